@@ -5,7 +5,6 @@ import { type Membership, makesPhase2Quorum } from "./membership.js";
 
 /** How many rounds are remembered. Acknowledgements of older ones are too old to be useful. */
 const ROUNDS = 256;
-
 export class Heartbeats {
   /**
    * The latest round. It is never reset while the process runs, not even at a new ballot, so each number is used once.
@@ -27,6 +26,10 @@ export class Heartbeats {
   full: Set<ReplicaId>;
   /** What each replica has synced, according to its acknowledgements at the current ballot. */
   synced: Map<ReplicaId, Slot>;
+  /** The replicas that have acknowledged the latest round, in the order of their answers. */
+  answered: ReplicaId[];
+  /** Until then, a round for reads need not go to every replica. */
+  quorumOnlyUntil: number;
   nextAt: number;
 
   constructor() {
@@ -37,6 +40,8 @@ export class Heartbeats {
     this.asking = new Map();
     this.full = new Set();
     this.synced = new Map();
+    this.answered = [];
+    this.quorumOnlyUntil = 0;
     this.nextAt = 0;
   }
 
@@ -48,6 +53,7 @@ export class Heartbeats {
     this.full = new Set();
     this.synced = new Map();
     for (const replica of promised) this.ackedSentAt.set(replica, now);
+    this.answered = [];
     this.nextAt = now;
   }
 
@@ -77,8 +83,24 @@ export class Heartbeats {
   begin(now: number, interval: number): number {
     this.round += 1;
     this.sentAt[this.round % ROUNDS] = now;
+    this.answered = [];
     this.nextAt = now + interval;
     return this.round;
+  }
+
+  /**
+   * The voters that were the first to acknowledge the latest round, as many as form a phase-2 quorum with `self`. Null
+   * if the next round must go to every replica.
+   */
+  quickestQuorum(now: number, membership: Membership, self: ReplicaId): ReplicaId[] | null {
+    if (now >= this.quorumOnlyUntil) return null;
+    const own = membership.voters.includes(self) ? 1 : 0;
+    const quickest: ReplicaId[] = [];
+    for (const replica of this.answered) {
+      if (membership.voters.includes(replica)) quickest.push(replica);
+      if (makesPhase2Quorum(membership, own + quickest.length)) return quickest;
+    }
+    return null;
   }
 
   acknowledge(
@@ -90,6 +112,7 @@ export class Heartbeats {
     if (round > this.round || round <= this.round - ROUNDS) return;
     if (round <= (this.acked.get(from) ?? 0)) return;
     this.acked.set(from, round);
+    if (round === this.round) this.answered.push(from);
     this.#hear(from, this.sentAt[round % ROUNDS]!);
     if (!said.damaged) this.asking.delete(from);
     else if (!this.asking.has(from)) this.asking.set(from, round);
@@ -137,6 +160,7 @@ export class Heartbeats {
     copy.asking = new Map(this.asking);
     copy.full = new Set(this.full);
     copy.synced = new Map(this.synced);
+    copy.answered = [...this.answered];
     return copy;
   }
 }

@@ -16,6 +16,9 @@ import { stopLeading } from "./stepping-down.js";
 import { emptyAbove, voidHidden } from "./voiding.js";
 import { isWitness } from "./witnessing.js";
 
+/** While reads keep coming, every replica gets a heartbeat after this part of the usual interval. */
+const QUORUM_ONLY = 0.1;
+
 export function onCanvass(p: PaxosState, from: ReplicaId, m: CanvassMessage, now: number, out: Outbox): void {
   const leads = p.isLeading && p.isQuorumConnected(now);
   const willing = !leads && p.election.isWilling(from, now, p.membership);
@@ -117,11 +120,27 @@ export function onReject(p: PaxosState, m: RejectMessage, now: number): void {
 }
 
 export function sendHeartbeat(p: PaxosState, now: number, out: Outbox): void {
-  const round = p.heartbeats.begin(now, p.heartbeatMs);
-  const to = p.audience;
+  p.announcedUpTo = p.learner.chosenUpTo;
+  sendRound(p, p.heartbeats.begin(now, p.heartbeatMs), p.audience, now, out);
+}
+
+/** R1: a quorum is enough to confirm reads, so rounds in quick succession go only to the replicas that answer first. */
+export function sendReadRound(p: PaxosState, now: number, out: Outbox): void {
+  const { heartbeats } = p;
+  const interval = p.heartbeatMs * QUORUM_ONLY;
+  const quorum = heartbeats.quickestQuorum(now, p.membership, p.self);
+  if (quorum === null) {
+    heartbeats.quorumOnlyUntil = now + interval;
+    sendHeartbeat(p, now, out);
+  } else {
+    // A round for every replica follows soon, in case these do not answer.
+    sendRound(p, heartbeats.begin(now, interval), quorum, now, out);
+  }
+}
+
+function sendRound(p: PaxosState, round: number, to: readonly ReplicaId[], now: number, out: Outbox): void {
   const { ballot } = p.proposer;
   const { chosenUpTo } = p.learner;
-  p.announcedUpTo = chosenUpTo;
   const message: HeartbeatMessage = {
     kind: "heartbeat",
     ballot,

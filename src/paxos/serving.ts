@@ -1,7 +1,7 @@
 // Requests of clients, here or at other replicas: commands forwarded to the leader, and linearizable reads (R1, X1).
 import type { ReplicaId, Slot } from "./ballot.js";
 import { onVoice } from "./diverging.js";
-import { sendHeartbeat } from "./leadership.js";
+import { sendReadRound } from "./leadership.js";
 import { onWatermark } from "./learning.js";
 import type {
   ForwardedMessage,
@@ -144,7 +144,7 @@ export function startReadRound(p: PaxosState, now: number, out: Outbox): void {
   const slot = learner.chosenUpTo;
   if (proposer.phaseOne.recoverUpTo > slot) return;
   if (!proposer.phaseOne.isCovered(slot + 1, p.membership)) return;
-  sendHeartbeat(p, now, out);
+  sendReadRound(p, now, out);
   reads.ride(p.heartbeats.round, slot, p.membership);
   confirmReads(p, out);
 }
