@@ -131,6 +131,18 @@ export const DISK_CONTRACT: readonly DiskContractCase[] = [
     },
   },
   {
+    name: "where space can be prefilled, that writes the same",
+    async run(makeDisk) {
+      const disk = await makeDisk();
+      const file = await disk.open("f", true);
+      const bytes = Uint8Array.from({ length: 100_000 }, (_, i) => i % 251);
+      await write(file, 0, [7]);
+      await settled((done) => (file.prefill ?? file.write).call(file, 1, bytes, done));
+      same(await disk.read("f"), [7, ...bytes], "the whole");
+      await file.close();
+    },
+  },
+  {
     name: "rename replaces, remove removes, an open file stays usable",
     async run(makeDisk) {
       const disk = await makeDisk();

@@ -38,5 +38,10 @@ export interface DiskFile {
    * without this method, the log calls the other two.
    */
   writeAndSync?(position: number, bytes: Uint8Array, done: DiskCallback): void;
+  /**
+   * Like `write`, for space that many short writes will overwrite later, if that makes those faster. After a failure,
+   * any part of it may be missing.
+   */
+  prefill?(position: number, bytes: Uint8Array, done: DiskCallback): void;
   close(): Promise<void>;
 }

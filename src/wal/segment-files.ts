@@ -239,7 +239,7 @@ export class SegmentFiles {
   async #create(index: number, opens: boolean): Promise<Segment> {
     const file = await this.#disk.open(segmentName(index), true);
     try {
-      await writeZeros(file, this.#segmentBytes);
+      await writeZeros(file, this.#segmentBytes, { isNewSegment: true });
       await settled((done) => file.write(0, segmentHeader(index, opens), done));
       await settled((done) => file.sync(done));
       await this.#disk.syncDirectory();

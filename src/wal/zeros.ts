@@ -13,6 +13,8 @@ export function isOfZeros(bytes: Uint8Array): boolean {
 export interface ZeroOptions {
   /** Where to start writing, by default 0. */
   readonly from?: number;
+  /** The file is a new segment, which is not used unless it is complete. */
+  readonly isNewSegment?: boolean;
   readonly goesOn?: () => boolean;
 }
 
@@ -21,12 +23,13 @@ export interface ZeroOptions {
  * early.
  */
 export async function writeZeros(file: DiskFile, bytes: number, options: ZeroOptions = {}): Promise<boolean> {
-  const { from = 0, goesOn = () => true } = options;
+  const { from = 0, isNewSegment = false, goesOn = () => true } = options;
+  const write = isNewSegment && file.prefill !== undefined ? file.prefill : file.write;
   const zeros = ZEROS.subarray(0, Math.min(ZEROS.length, bytes));
   for (let at = 0; at < bytes; at += zeros.length) {
     if (!goesOn()) return false;
     const chunk = zeros.subarray(0, Math.min(zeros.length, bytes - at));
-    await settled((done) => file.write(from + at, chunk, done));
+    await settled((done) => write.call(file, from + at, chunk, done));
     await settled((done) => file.sync(done));
   }
   return true;

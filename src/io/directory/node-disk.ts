@@ -4,11 +4,13 @@ import { close, constants, fdatasync, fstat, open, read, write } from "node:fs";
 import { readdir, rename, statfs, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { assert } from "../../base/assert.js";
+import { isNoSpace } from "../../base/no-space.js";
 import type { Disk, DiskCallback, DiskFile } from "../../wal/disk.js";
 import { makeDirectory, syncDirectory } from "./make-directory.js";
 
 /** Node.js accepts less than 2 GiB per call. */
 const MOST = 2 ** 30;
+const PREFILL_BYTES = 32 << 10;
 
 /** Only Linux promises that a write through such a descriptor is as durable as `fdatasync` makes it. */
 const WRITE_THROUGH = process.platform === "linux" ? constants.O_WRONLY | constants.O_DSYNC : null;
@@ -137,6 +139,24 @@ class NodeFile implements DiskFile {
 
   write(position: number, bytes: Uint8Array, done: DiskCallback): void {
     this.#writeFrom(this.#descriptor, position, bytes, 0, done);
+  }
+
+  /**
+   * Linux caches a file in units as large as the writes that created it, and every later write and sync goes through
+   * all blocks of its unit. With units of 1 MB, that doubles the CPU time for a short batch.
+   */
+  prefill(position: number, bytes: Uint8Array, done: DiskCallback): void {
+    const pieces = Math.max(1, Math.ceil(bytes.length / PREFILL_BYTES));
+    let left = pieces;
+    let failure: Error | null = null;
+    for (let at = 0; at < pieces * PREFILL_BYTES; at += PREFILL_BYTES) {
+      this.write(position + at, bytes.subarray(at, at + PREFILL_BYTES), (error) => {
+        // The caller tries again on a full disk, which must not hide a worse error.
+        if (error !== null && (failure === null || isNoSpace(failure))) failure = error;
+        left -= 1;
+        if (left === 0) done(failure);
+      });
+    }
   }
 
   /** A write may be incomplete; then the rest is written next. */
