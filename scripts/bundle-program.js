@@ -7,6 +7,25 @@ import { build } from "esbuild";
 /** The program starts the last two in processes of their own. */
 const PROGRAMS = ["src/cli/main.js", "src/io/lmdb/check.js", "src/io/inspect/store-child.js"];
 
+/** Node's own modules, and lmdb, which imports many of them. */
+const REQUIRED = /^(node:.*|lmdb)$/;
+
+/**
+ * Loads these with `require`. An `import` of one of Node's modules evaluates all its exports, even those that Node.js
+ * would load on first use: a whole WebSocket client for `node:http`, the root certificates for `node:tls`.
+ */
+const requiring = {
+  name: "requiring",
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: REQUIRED }, ({ path, kind }) =>
+      kind === "import-statement" ? { path, namespace: "required" } : { path, external: true },
+    );
+    onLoad({ filter: REQUIRED, namespace: "required" }, ({ path }) => ({
+      contents: `module.exports = require("${path}");`,
+    }));
+  },
+};
+
 const bundle = (entryPoints, options) =>
   build({
     absWorkingDir: resolve(process.argv[2]),
@@ -19,7 +38,9 @@ const bundle = (entryPoints, options) =>
     platform: "node",
     target: "node20.19",
     // Packages are bundled already. The simulator is only in a clone.
-    external: ["lmdb", "ffi-rs", "./src/packages/*", "./src/sim/*", "./src/cli/sim/*"],
+    external: ["ffi-rs", "./src/packages/*", "./src/sim/*", "./src/cli/sim/*"],
+    banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
+    plugins: [requiring],
     logLevel: "warning",
     ...options,
   });

@@ -75,7 +75,7 @@ const MISSING_STORE =
 
 function isMissingStore(error: unknown): boolean {
   const { code, message } = error as NodeJS.ErrnoException;
-  return code === "ERR_MODULE_NOT_FOUND" && message.startsWith("Cannot find package 'lmdb'");
+  return code === "MODULE_NOT_FOUND" && message.startsWith("Cannot find module 'lmdb'");
 }
 
 function report(program: Command, args: readonly string[], error: unknown): number {

@@ -3,7 +3,9 @@
 import type { Logger } from "pino";
 import { MemberRemoved, StateCorrupt } from "../../index.js";
 import { CommandFailed } from "../failures.js";
+import { compileEarly } from "./early-compiling.js";
 import type { Note } from "./foreign-settings.js";
+import { keepReturningFreedMemory } from "./freed-memory.js";
 import { keepHeapSmall } from "./heap-size.js";
 import { openLogger } from "./logger.js";
 import { mayHaveLostDisk, untilReplaced } from "./lost-disk.js";
@@ -26,9 +28,14 @@ const REPAIRS_WITHIN_MS = 3_600_000;
 /** `notes` about the settings are logged. */
 export async function runMember(plan: ServePlan, notes: readonly Note[]): Promise<void> {
   keepHeapSmall();
+  compileEarly();
   const logger = await openLogger(plan);
   for (const { level, text } of notes) logger[level]({}, text);
   const stop = stopAsked();
+  // Before there are sockets: ffi-rs creates a diagnostic report when it loads, which would look up their host names.
+  await keepReturningFreedMemory().catch((error) =>
+    logger.debug({ error }, "cannot return freed memory to the system"),
+  );
   const systemd = new Systemd(process.env.NOTIFY_SOCKET, (text) => logger.warn({}, text));
   void stop.then(() => systemd.stopping());
   const repairs: number[] = [];

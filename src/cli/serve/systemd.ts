@@ -2,7 +2,7 @@
 // Type=notify they must come from this process. Node.js does not support such sockets, so this calls the C library.
 import { close, closeSync, write } from "node:fs";
 import { promisify } from "node:util";
-import type { FieldType } from "ffi-rs";
+import { openCLibrary } from "./c-library.js";
 
 const AF_UNIX = 1;
 /** Includes Linux's SOCK_CLOEXEC, so that child processes do not inherit the socket. */
@@ -66,21 +66,12 @@ async function connect(socket: string): Promise<number> {
   if (!/^[/@]/.test(socket) || name.length > MAX_NAME_BYTES) {
     throw new Error(`NOTIFY_SOCKET is "${socket}", which is not a Unix socket`);
   }
-  const { default: ffi } = await import("ffi-rs");
-  const { I32, U8Array } = ffi.DataType;
-  // Without a path, this opens the library that the process has already loaded.
-  ffi.open({ library: "c", path: "" });
-  const call = (funcName: string, paramsType: FieldType[], paramsValue: unknown[]): number => {
-    const c = { library: "c", retType: I32, errno: true } as const;
-    const { value, errnoMessage } = ffi.load({ ...c, funcName, paramsType, paramsValue });
-    if (value < 0) throw new Error(`${funcName}: ${errnoMessage}`);
-    return value;
-  };
-  const descriptor = call("socket", [I32, I32, I32], [AF_UNIX, SOCK_DGRAM, 0]);
+  const call = await openCLibrary();
+  const descriptor = call("socket", AF_UNIX, SOCK_DGRAM, 0);
   const family = Buffer.from(Uint16Array.of(AF_UNIX).buffer);
   const address = Buffer.concat([family, name]);
   try {
-    call("connect", [I32, U8Array, I32], [descriptor, address, address.length]);
+    call("connect", descriptor, address, address.length);
     return descriptor;
   } catch (error) {
     closeSync(descriptor);
