@@ -30,7 +30,7 @@ export function tellMessage(flight: Flight, change: Change): Story {
     case "reject":
       return refusal(
         `Replica ${to} learns that a majority may have promised ${ballotText(message.promised)}, and ${change.before.role === "follower" ? "knows which ballot to beat" : "gives up its ballot"}.`,
-        "A higher ballot exists, so nothing it proposes at the old one can be sure to win.",
+        "A higher ballot exists, so nothing it proposes at the old one can be sure to win. If it kept leading, its clients could wait forever.",
         "P6",
       );
     case "heartbeat":
@@ -45,7 +45,7 @@ export function tellMessage(flight: Flight, change: Change): Story {
         ? story(`Replica ${to} would follow ${from}.`, "This promises nothing yet.", "E2")
         : refusal(
             `Replica ${to} would not follow ${from}.`,
-            "It hears a leader, or has only just started.",
+            "It hears a leader, or has only just started. Otherwise one replica with a bad connection could depose a working leader.",
             "E2",
           );
     }
@@ -84,7 +84,7 @@ function tellPrepare(from: ReplicaId, to: ReplicaId, ballot: Ballot, { after, se
   if (sent.some(({ message }) => message.kind === "reject")) {
     return refusal(
       `Replica ${to} rejects ballot ${ballotText(ballot)}: it has promised ${ballotText(after.promised)}.`,
-      "A promise says: no lower ballots from now on.",
+      "A promise says: no lower ballots from now on. Otherwise the older proposer could get a value chosen that the newer one never hears of.",
       "A1",
     );
   }
@@ -191,7 +191,7 @@ function tellWatermark(from: ReplicaId, change: Change): Story {
   if (sent.some(({ message }) => message.kind === "reject")) {
     return refusal(
       `Replica ${after.id} no longer follows ${from}: it has promised ${ballotText(after.promised)}.`,
-      "This is how an old leader learns that it has been replaced.",
+      "This is how an old leader learns that it has been replaced. Otherwise it could answer reads with outdated values.",
       "P6",
     );
   }

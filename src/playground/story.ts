@@ -2,6 +2,7 @@
 import type { ReplicaId } from "../paxos/ballot.js";
 import { tellMessage } from "./message-story.js";
 import { tellCandidacy, tellMove } from "./move-story.js";
+import type { Bug } from "./moves.js";
 import type { Step } from "./run.js";
 import { type Flight, linkOf, type WorldView } from "./view.js";
 import {
@@ -16,6 +17,12 @@ import {
   story,
 } from "./wording.js";
 
+const BROKEN_RULES: Readonly<Record<Bug, string>> = {
+  ignoresVotes: "P3",
+  breaksPromises: "A2",
+  answersEarly: "A7",
+};
+
 export function tell(before: WorldView, step: Step): Story {
   const told = tellCause(before, step);
   const { contradiction, decisions, replicas } = step.view;
@@ -25,7 +32,7 @@ export function tell(before: WorldView, step: Step): Story {
     return {
       what,
       why: `${told.what} ${blameFor(step.view)}`,
-      rules: ["P3", "A2"],
+      rules: step.view.bugs.map((bug) => BROKEN_RULES[bug]),
       tone: "broken",
     };
   }

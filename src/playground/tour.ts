@@ -80,6 +80,12 @@ function firstOf({ stops }: Tour, number: number): number {
 
 const setupOf = ({ setup, stops }: Tour, number: number): Setup => stops[number]?.newCluster ?? setup;
 
+export function runOf(setup: Setup, actions: readonly Action[]): Run {
+  const run = new Run(setup);
+  for (const action of actions) act(run, action, "every action comes to an end");
+  return run;
+}
+
 function act(run: Run, action: Action, claim: string): void {
   if (typeof action === "function") {
     for (const move of action(latest(run))) run.apply(move);

@@ -12,7 +12,8 @@ export function ActionBar() {
   const picked = selection.value;
   const { replicas, flights } = view.value;
   const flight = picked.kind === "flight" ? flights.find(({ id }) => id === picked.id) : undefined;
-  if (picked.kind === "link") return <LinkActions a={picked.a} b={picked.b} />;
+  if (picked.kind === "link" && Math.max(picked.a, picked.b) <= replicas.length)
+    return <LinkActions a={picked.a} b={picked.b} />;
   if (flight !== undefined) return <FlightActions flight={flight} />;
   return <ReplicaActions replica={replicas[lastReplica.value - 1] ?? replicas[0]!} />;
 }

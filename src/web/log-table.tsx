@@ -1,18 +1,21 @@
 // The log as a table, as on the slides: a row for each slot, a column for each replica.
+import { useSignal } from "@preact/signals";
 import { Fragment } from "preact";
 import type { ReplicaId, Slot } from "../paxos/ballot.js";
-import { type Cell, cellAt, lastSlot, type ReplicaView } from "../playground/view.js";
-import { ballotText, listOf } from "../playground/wording.js";
+import { type Cell, cellAt, type Decision, lastSlot, type ReplicaView } from "../playground/view.js";
+import { ballotText, listOf, quoted, slotsText } from "../playground/wording.js";
 import { SIGNS, shortened } from "./labels.js";
 import { view } from "./player.js";
 
-/** Earlier slots are summed up in one row. */
+/** Earlier slots are summed up in one row, which can be opened. */
 const MOST_ROWS = 6;
 
 export function LogTable() {
   const { replicas, periods } = view.value;
   const last = Math.max(lastSlot(view.value), 3, periods.length > 1 ? periods.at(-1)!.from : 0);
-  const first = Math.max(1, last - MOST_ROWS + 1);
+  const isOpen = useSignal(false);
+  const earlier = Math.max(0, last - MOST_ROWS);
+  const first = isOpen.value ? 1 : earlier + 1;
   const slots = Array.from({ length: last - first + 1 }, (_, i) => first + i);
   return (
     <section class="log" aria-labelledby="log-title">
@@ -35,10 +38,19 @@ export function LogTable() {
           </tr>
         </thead>
         <tbody>
-          {first > 1 && (
+          {earlier > 0 && (
             <tr class="earlier">
               <th scope="row">…</th>
-              <td colSpan={replicas.length + 1}>slots 1 to {first - 1}</td>
+              <td colSpan={replicas.length + 1}>
+                <button
+                  type="button"
+                  onClick={() => {
+                    isOpen.value = !isOpen.value;
+                  }}
+                >
+                  {isOpen.value ? "Hide" : "Show"} {slotsText(1, earlier)}
+                </button>
+              </td>
             </tr>
           )}
           {slots.map((slot) => (
@@ -72,9 +84,6 @@ function Row({ slot }: { readonly slot: Slot }) {
   const { replicas, decisions, contradiction } = view.value;
   const decision = decisions.get(slot);
   const isBroken = contradiction?.slot === slot;
-  const voters =
-    decision &&
-    `Chosen after ${Math.round(decision.at)} ms, by replicas ${listOf(decision.voters)} at ballot ${ballotText(decision.ballot)}`;
   const known = replicas.find(({ executedUpTo }) => executedUpTo >= slot);
   const text = isBroken
     ? contradiction.texts.join(" and ")
@@ -83,22 +92,46 @@ function Row({ slot }: { readonly slot: Slot }) {
     <tr class={isBroken ? "broken" : ""}>
       <th scope="row">{slot}</th>
       {replicas.map((replica) => (
-        <LogCell key={replica.id} replica={replica} cell={cellAt(replica, slot)} />
+        <LogCell key={replica.id} replica={replica} slot={slot} />
       ))}
-      <td class="outcome" title={voters}>
+      <td class="outcome" title={decision && decisionText(decision)}>
         {text === undefined ? "" : shortened(text)}
       </td>
     </tr>
   );
 }
 
-function LogCell({ replica, cell }: { readonly replica: ReplicaView; readonly cell: Cell | undefined }) {
+function decisionText({ text, at, voters, ballot }: Decision): string {
+  return `${quoted(text)} was chosen at ${Math.round(at)} ms, by ${replicasText(voters)} at ballot ${ballotText(ballot)}.`;
+}
+
+function replicasText(ids: readonly ReplicaId[]): string {
+  return `${ids.length === 1 ? "replica" : "replicas"} ${listOf(ids)}`;
+}
+
+/** Who has voted for the value in a cell, and what has become of its slot. */
+function historyOf(cell: Cell, slot: Slot): string {
+  const { replicas, decisions } = view.value;
+  const decision = decisions.get(slot);
+  if (cell.state !== "accepted") return decision ? decisionText(decision) : `${quoted(cell.text)} is chosen.`;
+  const voters = replicas
+    .filter((replica) => cellAt(replica, slot)?.ballot === cell.ballot)
+    .map(({ id }) => id);
+  const votes = `${quoted(cell.text)} is accepted at ballot ${ballotText(cell.ballot)} by ${replicasText(voters)}.`;
+  return `${votes} ${decision ? decisionText(decision) : "Nothing is chosen in this slot yet."}`;
+}
+
+function LogCell({ replica, slot }: { readonly replica: ReplicaView; readonly slot: Slot }) {
+  const cell = cellAt(replica, slot);
   const isDown = replica.life === "down" ? " down" : "";
-  if (cell === undefined) return <td class={`empty${isDown}`} aria-label="nothing" />;
+  if (cell === undefined) {
+    const isGap = [...replica.open.keys()].some((other) => other > slot);
+    return <td class={`empty${isDown}`}>{isGap ? "gap" : <span class="unseen">nothing</span>}</td>;
+  }
   const ballot = cell.ballot === 0 || cell.isNoop ? "" : ballotText(cell.ballot);
-  const title = `${cell.state}: ${cell.text}${ballot === "" ? "" : `, voted at ballot ${ballot}`}`;
   return (
-    <td class={`cell ${cell.state}${cell.isNoop ? " noop" : ""}${isDown}`} title={title}>
+    <td class={`cell ${cell.state}${cell.isNoop ? " noop" : ""}${isDown}`} title={historyOf(cell, slot)}>
+      <span class="unseen">{cell.state}</span>
       <span aria-hidden="true">{SIGNS[cell.state]}</span> {shortened(cell.text, 8)}
       <small>{ballot}</small>
     </td>

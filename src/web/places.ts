@@ -76,7 +76,10 @@ export function placeOnWay({ from, to, replicas, passed, rank = 0 }: Trip, width
   const b = placeOf(to, replicas);
   const length = Math.hypot(b.x - a.x, b.y - a.y);
   const way = { x: (b.x - a.x) / length, y: (b.y - a.y) / length };
-  const aside = Math.min(ASIDE / Math.abs(way.x), MOST_ASIDE) + rank * (PILL_HEIGHT + 2);
+  // Messages are much wider than high, so on a steep way they queue up instead of travelling side by side.
+  const isSteep = Math.abs(way.y) > Math.abs(way.x);
+  const apart = (rank * (PILL_HEIGHT + 2)) / Math.abs(isSteep ? way.y : way.x);
+  const aside = Math.min(ASIDE / Math.abs(way.x), MOST_ASIDE) + (isSteep ? 0 : apart);
   const shift = { x: -way.y * aside, y: way.x * aside };
   const middle = length / 2;
   const back = { x: -way.x, y: -way.y };
@@ -85,7 +88,7 @@ export function placeOnWay({ from, to, replicas, passed, rank = 0 }: Trip, width
   const end = length - Math.max(distanceFromCard(back, shift, width), least + (from % 2) * FARTHER);
   const first = Math.min(start, middle - LEAST_WAY / 2);
   const last = Math.max(end, middle + LEAST_WAY / 2);
-  const at = first + (last - first) * passed;
+  const at = first + (last - first) * passed - (isSteep ? apart : 0);
   return { x: a.x + way.x * at + shift.x, y: a.y + way.y * at + shift.y };
 }
 

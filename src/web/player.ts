@@ -17,6 +17,8 @@ const LONGEST_MS = 900;
 const IDLE_MS = 2500;
 
 interface Undo {
+  /** Says what has been replaced. */
+  readonly text: string;
   readonly setup: Setup;
   readonly moves: readonly TimedMove[];
   readonly at: number;
@@ -172,6 +174,8 @@ function arrive(): void {
   const { to } = leg;
   leg = null;
   show(to);
+  // In free play, the step that breaks safety must not fly by.
+  if (curtain === Number.POSITIVE_INFINITY && story.value.tone === "broken") pause();
   if (to < curtain) return;
   curtain = Number.POSITIVE_INFINITY;
   pause();
@@ -235,21 +239,34 @@ export function act(...moves: readonly Move[]): void {
   if (isPlaying.value) leg = null;
   else arrive();
   curtain = Number.POSITIVE_INFINITY;
-  const before = { setup: run.setup, moves: [...run.moves], at: at.value, seen: seen.value };
-  undo.value = at.value < seen.value ? before : null;
+  undo.value = at.value < seen.value ? undoFor("What came after this step is replaced.") : null;
   take(run.until(at.value));
   for (const move of moves) run.apply(move);
   seen.value = 0;
   version.value += 1;
   isIdle.value = false;
   show(run.last);
-  if (goesOn) play();
+  if (story.value.tone === "broken") pause();
+  else if (goesOn) play();
+}
+
+function undoFor(text: string): Undo {
+  return { text, setup: run.setup, moves: [...run.moves], at: at.value, seen: seen.value };
+}
+
+/** Plays all of another run. The person's own can be restored, even after several of these. */
+export function demonstrate(other: Run): void {
+  const text = "Your own run is set aside.";
+  const own = undo.value?.text === text ? undo.value : undoFor(text);
+  playPart(other, 0, other.last);
+  undo.value = own;
 }
 
 export function takeBack(): void {
   const before = undo.value;
   if (before === null) return;
   pause();
+  curtain = Number.POSITIVE_INFINITY;
   take(Run.replay(before.setup, before.moves, before.seen));
   undo.value = null;
   version.value += 1;

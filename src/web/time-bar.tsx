@@ -24,7 +24,7 @@ export function TimeBar() {
     <section class="time" aria-label="Time">
       {undo.value !== null && (
         <p class="undo" role="status">
-          What came after this step is replaced.{" "}
+          {undo.value.text}{" "}
           <button type="button" onClick={takeBack}>
             Bring it back
           </button>

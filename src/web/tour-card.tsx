@@ -1,6 +1,7 @@
 // A stop of a guided tour: a text, a question before the answer, and a button that shows what happens.
 import { TOURS } from "../playground/tours/all.js";
 import { following, isShown, leave, next, picked, showStop, stop, stopNumber, tour, visit } from "./guide.js";
+import { LectureIndex } from "./lecture-index.js";
 import { isPlaying } from "./player.js";
 
 export function TourCard() {
@@ -101,6 +102,7 @@ export function TourList() {
           </li>
         ))}
       </ol>
+      <LectureIndex />
       <p class="shortcuts">
         <kbd>space</kbd> plays, <kbd>←</kbd> <kbd>→</kbd> step, <kbd>1</kbd> to <kbd>5</kbd> pick a replica,{" "}
         <kbd>m</kbd> a message

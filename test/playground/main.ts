@@ -6,6 +6,9 @@ import { after, before, describe, test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { gzipSync } from "node:zlib";
 import { jsonMachine } from "../../src/index.js";
+import { counterexample } from "../../src/playground/counterexample.js";
+import { writeLink } from "../../src/playground/link.js";
+import { BUG_NAMES } from "../../src/playground/move-story.js";
 import { TOURS } from "../../src/playground/tours/all.js";
 import { simulate } from "../../src/testing/index.js";
 import { PROGRAM, ROOT, start } from "../cli/processes.js";
@@ -112,6 +115,51 @@ describe("by hand", () => {
     await student.tell(4, "OK", "Disk");
     await student.until(/Replica 1: .*value x/);
     await browser.resize(DESKTOP);
+  });
+
+  test("each planted bug has a shortest run that breaks agreement, and one's own run can be restored", async () => {
+    await browser.resize({ ...DESKTOP, isStill: true });
+    await browser.open(`${PAGE}#seed=1&moves=1.lead-1,8.propose-1-mine&at=31`);
+    await browser.click("header button", "Break it");
+    for (const name of Object.values(BUG_NAMES)) {
+      await browser.click(`[aria-label="Shortest run: ${name}"]`);
+      assert.equal((await textOf(".bug label:has(:checked)")).trim(), name);
+      assert.match(await textOf(".invariant"), /^Agreement is broken.*slot 1 has both/);
+      await browser.press("ArrowLeft");
+      assert.equal(await textOf(".invariant"), "");
+    }
+    await browser.click(".undo button");
+    assert.match(await labelOf(5), /value mine/);
+    await browser.resize(DESKTOP);
+  });
+
+  test("playing stops at the step that breaks agreement", async () => {
+    const { setup, moves, last } = counterexample("ignoresVotes");
+    await browser.open(`${PAGE}#${writeLink({ setup, moves, at: last - 1 })}`);
+    await browser.press(" ");
+    await browser.until(`document.querySelector("tr.broken") !== null`);
+    await browser.until(`document.querySelector(".keys").textContent.includes("Play")`);
+    assert.match(await textOf(".what"), /^Slot 1 now has two values/);
+  });
+
+  test("the log shows gaps and earlier slots, and its cells tell who has voted", async () => {
+    await browser.open(`${PAGE}#tour=gap.3`);
+    assert.match(await textOf(".log"), /gap/);
+    const titles = await browser.value<string>(
+      `[...document.querySelectorAll("td.cell")].map((td) => td.title).join()`,
+    );
+    assert.match(titles, /“b” is accepted at ballot 1.1 by replica 1. Nothing is chosen in this slot yet/);
+    assert.match(titles, /“d” was chosen at \d+ ms, by replicas \d, \d and \d at ballot 1.1/);
+    await browser.click(".earlier button", "Show slots 1 to 132");
+    assert.equal(await textOf(".earlier + tr th"), "1");
+  });
+
+  test("every claim of the lecture leads to a tour", async () => {
+    await browser.open(PAGE);
+    await browser.click(".lecture summary");
+    assert.equal(await browser.value(`document.querySelectorAll(".lecture dd:has(button)").length`), 13);
+    await browser.click(".lecture dl div:nth-child(9) button");
+    assert.equal(await textOf(".tour h2"), "The leader dies and leaves a gap");
   });
 
   test("nothing is wider than a phone", async () => {
