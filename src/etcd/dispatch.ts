@@ -55,6 +55,12 @@ export interface Origin {
   onCancel(cancel: (isGone: boolean) => void): void;
 }
 
+/** Where the outcome of a unary call goes. Exactly one of the two is called. */
+export interface Responder {
+  reply(response: Uint8Array): void;
+  fail(code: number, message: string): void;
+}
+
 /** A call without an end of its own: the server may end it. */
 interface OpenStream {
   readonly counts: MethodCounts;
@@ -126,21 +132,31 @@ export class Dispatch {
     }
   }
 
-  /** Rejects with `GrpcError` only. */
-  async unary(method: UnaryMethod, request: Uint8Array, origin: Origin): Promise<Uint8Array> {
+  unary(method: UnaryMethod, request: Uint8Array, origin: Origin, responder: Responder): void {
     const since = performance.now();
     const counts = this.#begin(method, request);
     const call = new UnaryCall(request, origin);
+    this.#invoke(method, call, origin).then(
+      (response) => {
+        counts.sentBytes += response.length;
+        count(counts, GrpcCode.ok);
+        countDuration(counts, since);
+        responder.reply(response);
+      },
+      (error: unknown) => {
+        const { code, message } = this.#fail(counts, error, call.isCanceled);
+        countDuration(counts, since);
+        responder.fail(code, message);
+      },
+    );
+  }
+
+  #invoke(method: UnaryMethod, call: Call, origin: Origin): Promise<Uint8Array> {
     try {
       this.#admit(method, origin);
-      const response = await method.invoke(request, call);
-      counts.sentBytes += response.length;
-      count(counts, GrpcCode.ok);
-      return response;
+      return method.invoke(call.request, call);
     } catch (error) {
-      throw this.#fail(counts, error, call.isCanceled);
-    } finally {
-      counts.seconds.observe((performance.now() - since) / 1000);
+      return Promise.reject(error);
     }
   }
 
@@ -213,7 +229,7 @@ export class Dispatch {
 
   #forget(stream: OpenStream): void {
     this.#streams.delete(stream);
-    stream.counts.seconds.observe((performance.now() - stream.since) / 1000);
+    countDuration(stream.counts, stream.since);
   }
 
   #begin(method: Method, request: Uint8Array): MethodCounts {
@@ -280,4 +296,8 @@ function emptyCounts({ path, kind }: Method): MethodCounts {
 
 function count(counts: MethodCounts, code: number): void {
   counts.ended.set(code, (counts.ended.get(code) ?? 0) + 1);
+}
+
+function countDuration(counts: MethodCounts, since: number): void {
+  counts.seconds.observe((performance.now() - since) / 1000);
 }

@@ -123,7 +123,11 @@ export class Gateway {
       const request = this.#encode(json, await firstOf(texts, arrivalTimeoutMs));
       if (method.kind === "unary") {
         origin.limitTime(requestTimeoutMs);
-        await send(await dispatch.unary(method, request, origin));
+        const response = new Promise<Uint8Array>((reply, reject) => {
+          const fail = (code: number, message: string): void => reject(new GrpcError(code, message));
+          dispatch.unary(method, request, origin, { reply, fail });
+        });
+        await send(await response);
       } else {
         for await (const message of dispatch.stream(method, request, origin)) await send(message);
       }

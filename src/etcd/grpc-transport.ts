@@ -13,7 +13,7 @@ import type { Gateway } from "./gateway.js";
 import { isGatewayPath } from "./gateway-paths.js";
 import { type Limits, MESSAGE_OVERHEAD_BYTES } from "./limits.js";
 import { fieldsOf, type Routes } from "./routes.js";
-import type { ExchangeMethod, Method, StreamMethod, UnaryMethod } from "./service.js";
+import type { ExchangeMethod, Method, StreamMethod } from "./service.js";
 import type { SharedBudget } from "./shared-budget.js";
 import { Http2Exchange } from "./web-exchange.js";
 
@@ -74,7 +74,7 @@ export class GrpcTransport {
 function serve(dispatch: Dispatch, method: Method, call: ServerCall, request: Uint8Array): void {
   switch (method.kind) {
     case "unary":
-      serveUnary(dispatch, method, call, request);
+      dispatch.unary(method, request, call, call);
       break;
     case "serverStream":
       void serveStream(dispatch, method, call, request);
@@ -85,13 +85,6 @@ function serve(dispatch: Dispatch, method: Method, call: ServerCall, request: Ui
     default:
       unreachable(method);
   }
-}
-
-function serveUnary(dispatch: Dispatch, method: UnaryMethod, call: ServerCall, request: Uint8Array): void {
-  dispatch.unary(method, request, call).then(
-    (response) => call.reply(response),
-    ({ code, message }: GrpcError) => call.fail(code, message),
-  );
 }
 
 async function serveStream(

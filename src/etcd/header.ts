@@ -1,15 +1,18 @@
 // The header of every response: cluster, answering member, revision, and as `raft_term` the round of the leader's
 // ballot, which never decreases.
 import { encodeMessage } from "../proto/encode.js";
+import type { KeyValue } from "../proto/gen/kv.js";
 import { type ResponseHeader, WatchResponse } from "../proto/gen/rpc.js";
 import type { KvReplica } from "./kv-replica.js";
 import { clusterIdOf, memberIdOf } from "./member-id.js";
+import { SingleKeyResponses } from "./single-key-response.js";
 
 export class Headers {
   readonly #clusterId: string;
   readonly #shownClusterId: bigint;
   readonly #memberIds: Map<number, bigint>;
   readonly #ownId: bigint;
+  readonly #singleKey: SingleKeyResponses;
   #term: number;
   /** The header that was encoded last. */
   #encoded: { readonly revision: number; readonly term: number; readonly bytes: Uint8Array };
@@ -21,6 +24,7 @@ export class Headers {
     this.#memberIds = new Map();
     const { id, round } = replica.status();
     this.#ownId = this.memberId(id);
+    this.#singleKey = new SingleKeyResponses(this.#shownClusterId, this.#ownId);
     this.#term = round;
     this.#encoded = { revision: -1, term: 0, bytes: new Uint8Array(0) };
     // Cached, because a status takes longer to create than most responses.
@@ -45,6 +49,11 @@ export class Headers {
     const encoded = encodeMessage(WatchResponse, { ...WatchResponse.create(), header: this.at(revision) });
     this.#encoded = { revision, term: this.#term, bytes: encoded };
     return encoded;
+  }
+
+  /** The whole encoded response to a read of one key, or without `count` to a put. */
+  withKey(revision: number, kv: KeyValue | undefined, count = 0): Uint8Array {
+    return this.#singleKey.encode(revision, this.#term, kv, count);
   }
 
   /** With `revision` 0 the header has none, as in the Cluster service. */

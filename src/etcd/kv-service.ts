@@ -8,14 +8,13 @@ import {
   DeleteRangeRequest,
   DeleteRangeResponse,
   PutRequest,
-  PutResponse,
   RangeRequest,
   RangeResponse,
   TxnRequest,
   TxnResponse,
 } from "../proto/gen/rpc.js";
 import { type Call, type Method, unary, unaryEncoded } from "./service.js";
-import { answerTo, type StoreCalls } from "./store-calls.js";
+import type { StoreCalls } from "./store-calls.js";
 
 export class KvService {
   readonly #store: StoreCalls;
@@ -27,10 +26,10 @@ export class KvService {
   methods(): Method[] {
     const path = (name: string): string => `/etcdserverpb.KV/${name}`;
     return [
-      unaryEncoded(path("Range"), RangeRequest, (request, call) => this.#range(request, call)),
-      unary(path("Put"), PutRequest, PutResponse, (request, call) =>
-        this.#store.forward({ kind: "put", request }, call),
+      unaryEncoded(path("Range"), RangeRequest, (request, call) =>
+        request.rangeEnd.length === 0 ? this.#store.get(request, call) : this.#range(request, call),
       ),
+      unaryEncoded(path("Put"), PutRequest, (request, call) => this.#store.put(request, call)),
       unary(path("DeleteRange"), DeleteRangeRequest, DeleteRangeResponse, (request, call) =>
         this.#store.forward({ kind: "deleteRange", request }, call),
       ),
@@ -43,12 +42,6 @@ export class KvService {
 
   async #range(request: RangeRequest, call: Call): Promise<Uint8Array> {
     const local = request.serializable;
-    if (request.rangeEnd.length === 0) {
-      // A single record is cheaper to encode together with the header.
-      const answer = await this.#store.ask({ kind: "range", request }, call, local);
-      const { response, revision } = answerTo("range", answer);
-      return encodeMessage(RangeResponse, { ...response, header: this.#store.header(revision) });
-    }
     const { parts, revision } = await this.#store.read({ kind: "encodedRange", request }, call, local);
     const header = this.#store.header(revision);
     const start = encodeMessage(RangeResponse, { header, kvs: [], more: false, count: 0 });

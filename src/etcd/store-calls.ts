@@ -2,7 +2,7 @@
 import type { CancelSignal } from "../base/cancel.js";
 import { checkCommand, checkQuery } from "../kv/check.js";
 import type { ClientCommand, KvAnswer, KvCommand, KvQuery, KvResult } from "../kv/commands.js";
-import type { ResponseHeader } from "../proto/gen/rpc.js";
+import type { PutRequest, RangeRequest, ResponseHeader } from "../proto/gen/rpc.js";
 import { Closed, OutcomeUnknown, Unavailable } from "../replica/calls/errors.js";
 import { notForLearners, refused, requestTooLarge } from "./errors.js";
 import type { Headers } from "./header.js";
@@ -17,7 +17,8 @@ export interface ProposalCounts {
 }
 
 type ClientResult = Extract<KvResult, { readonly response: unknown }>;
-type ResponseTo<Kind extends ClientCommand["kind"]> = Extract<ClientResult, { kind: Kind }>["response"];
+type ResultOf<Kind extends ClientCommand["kind"]> = Extract<ClientResult, { kind: Kind }>;
+type ResponseTo<Kind extends ClientCommand["kind"]> = ResultOf<Kind>["response"];
 
 type AnswerTo<Kind extends KvQuery["kind"]> = Extract<KvAnswer, { kind: Kind }>;
 
@@ -43,11 +44,23 @@ export class StoreCalls {
     call: Pick<Call, "signal">,
     local = false,
   ): Promise<AnswerTo<Kind>> {
-    return answerTo(query.kind, await this.ask(query, call, local));
+    return answerTo(query.kind, await this.#ask(query, call, local));
   }
 
-  /** `answerTo` turns the answer into a response or an error. Throws if the query is not valid. */
-  ask(query: KvQuery, { signal }: Pick<Call, "signal">, local: boolean): Promise<KvAnswer> {
+  /**
+   * Reads a single key, and returns the encoded response. Like `put`, it may throw instead of rejecting, and needs no
+   * closure or async function for each call: with many calls in progress, those keep the garbage collector busy.
+   */
+  get(request: RangeRequest, call: Call): Promise<Uint8Array> {
+    return this.#ask({ kind: "range", request }, call, request.serializable).then(this.#encodeGet);
+  }
+
+  readonly #encodeGet = (answer: KvAnswer): Uint8Array => {
+    const { revision, response } = answerTo("range", answer);
+    return this.#headers.withKey(revision, response.kvs[0], response.count);
+  };
+
+  #ask(query: KvQuery, { signal }: Pick<Call, "signal">, local: boolean): Promise<KvAnswer> {
     const refusal = checkQuery(query);
     if (refusal !== null) throw refused(refusal);
     if (!local && this.#replica.isLearner) throw notForLearners();
@@ -58,54 +71,68 @@ export class StoreCalls {
    * For a command that is the request of the call itself, which is then not encoded again. The client may repeat it in
    * its session.
    */
-  forward<Kind extends ClientCommand["kind"]>(
+  async forward<Kind extends ClientCommand["kind"]>(
     command: ClientCommand & { readonly kind: Kind },
     call: Call,
   ): Promise<ResponseTo<Kind>> {
-    try {
-      check(command);
-      const { request, signal } = call;
-      if (request.length > this.#maxRequestBytes) throw requestTooLarge();
-      const write = sessionWriteOf(call);
-      const encoded = { ...command, encoded: request };
-      const proposed =
-        write === null ? encoded : ({ kind: "sessionWrite", write, command: encoded } as const);
-      return this.#propose(proposed, command.kind, signal) as Promise<ResponseTo<Kind>>;
-    } catch (error) {
-      return Promise.reject(error);
-    }
+    const proposed = this.#proposalFor({ ...command, encoded: call.request }, call);
+    return this.#propose(proposed, call.signal, (result) => this.#responseTo<Kind>(command.kind, result));
   }
+
+  /** Like `forward`, but returns the encoded response. */
+  put(request: PutRequest, call: Call): Promise<Uint8Array> {
+    const proposed = this.#proposalFor({ kind: "put", request, encoded: call.request }, call);
+    return this.#propose(proposed, call.signal, this.#encodePut);
+  }
+
+  readonly #encodePut = (result: KvResult): Uint8Array => {
+    const { revision, response } = this.#settle("put", result);
+    return this.#headers.withKey(revision, response.prevKv);
+  };
 
   async change<Kind extends ClientCommand["kind"]>(
     command: ClientCommand & { readonly kind: Kind },
     { signal }: Pick<Call, "signal">,
   ): Promise<ResponseTo<Kind>> {
     check(command);
-    return (await this.#propose(command, command.kind, signal)) as ResponseTo<Kind>;
+    return this.#propose(command, signal, (result) => this.#responseTo<Kind>(command.kind, result));
   }
 
-  async #propose(
-    command: KvCommand,
-    kind: ClientCommand["kind"],
-    signal: CancelSignal,
-  ): Promise<ClientResult["response"]> {
+  #proposalFor(command: ClientCommand & KvCommand, call: Call): KvCommand {
+    check(command);
+    if (call.request.length > this.#maxRequestBytes) throw requestTooLarge();
+    const write = sessionWriteOf(call);
+    return write === null ? command : { kind: "sessionWrite", write, command };
+  }
+
+  /** The command counts as pending until it fails, or `respond` passes its result to `#settle`. */
+  #propose<T>(command: KvCommand, signal: CancelSignal, respond: (result: KvResult) => T): Promise<T> {
+    const result = this.#replica.propose(command, { signal });
     this.proposals.pending += 1;
-    try {
-      const result = await this.#replica.propose(command, { signal });
-      if (result.kind === "refused") throw refused(result.refusal);
-      if (result.kind !== kind || !("response" in result)) throw mismatch(kind, result.kind);
-      // Copied, because the replica's session table may keep the result.
-      return { ...result.response, header: this.#headers.at(result.revision) };
-    } catch (error) {
-      if (hasNoOutcome(error)) this.proposals.failed += 1;
-      throw error;
-    } finally {
-      this.proposals.pending -= 1;
-    }
+    return result.then(respond, this.#fail);
+  }
+
+  #settle<Kind extends ClientCommand["kind"]>(kind: Kind, result: KvResult): ResultOf<Kind> {
+    this.proposals.pending -= 1;
+    if (result.kind === "refused") throw refused(result.refusal);
+    if (result.kind !== kind) throw mismatch(kind, result.kind);
+    return result as ResultOf<Kind>;
+  }
+
+  readonly #fail = (error: unknown): never => {
+    this.proposals.pending -= 1;
+    if (hasNoOutcome(error)) this.proposals.failed += 1;
+    throw error;
+  };
+
+  #responseTo<Kind extends ClientCommand["kind"]>(kind: Kind, result: KvResult): ResponseTo<Kind> {
+    const { response, revision }: ClientResult = this.#settle(kind, result);
+    // Copied, because the replica's session table may keep the result.
+    return { ...response, header: this.#headers.at(revision) } as ResponseTo<Kind>;
   }
 }
 
-export function answerTo<Kind extends KvQuery["kind"]>(kind: Kind, answer: KvAnswer): AnswerTo<Kind> {
+function answerTo<Kind extends KvQuery["kind"]>(kind: Kind, answer: KvAnswer): AnswerTo<Kind> {
   if (answer.kind === "refused") throw refused(answer.refusal);
   if (answer.kind !== kind) throw mismatch(kind, answer.kind);
   return answer as AnswerTo<Kind>;

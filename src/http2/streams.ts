@@ -1,5 +1,6 @@
 // The streams of one connection: which ones are open, what arrives on them, and what they send. Rule: a stream is
 // closed only once, and its receiver is not called after that.
+import { Renewal } from "../base/renewal.js";
 import { ConnectionFault, ErrorCode, FrameKind, MAX_WINDOW } from "./codes.js";
 import type { HeaderList } from "./header-lists.js";
 import { requestFault, responseFault, trailersFault } from "./header-rules.js";
@@ -32,7 +33,8 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
   readonly #limits: ConnectionLimits;
   readonly #isServer: boolean;
   readonly #patience: Patience;
-  readonly #open: Map<number, Stream<Meaning>>;
+  #open: Map<number, Stream<Meaning>>;
+  readonly #renewal = new Renewal();
   readonly #left: Set<number>;
   readonly sender: Sender<Meaning>;
   /** Bytes received since the last update of the connection's window. */
@@ -124,6 +126,7 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
 
   #add(id: number): Stream<Meaning> {
     const stream = new Stream<Meaning>(this, id);
+    if (this.#renewal.isDue(this.#open.size)) this.#open = new Map(this.#open);
     this.#open.set(id, stream);
     this.#resetsToCome += 1;
     return stream;
@@ -379,6 +382,8 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
     this.#open.delete(stream.id);
     if (stream.waiting !== null) this.sender.drop(stream);
     stream.receiver?.onClosed(reset);
+    // A stream in the old generation must not keep everything of its call alive.
+    stream.receiver = null;
   }
 
   // ---- Time and the end
@@ -386,7 +391,7 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
   /** Resets streams whose data the other end has not accepted for too long (CVE-2019-9511, CVE-2023-43622). */
   resetStalled(): void {
     if (this.sender.waitingBytes === 0) return;
-    for (const stream of this.#open.values()) {
+    for (const stream of [...this.#open.values()]) {
       if (
         stream.waiting === null ||
         stream.isPatient ||

@@ -1,6 +1,8 @@
 // Encodes a command as a kind, followed by etcd's message if there is one for it. All replicas agree on which bytes are
 // not a valid command, because the generated decoders depend on nothing but the bytes, and limit the nesting depth.
+
 import { unreachable } from "../base/assert.js";
+import { ByteBlocks } from "../base/byte-blocks.js";
 import { ByteReader, ByteWriter } from "../base/bytes.js";
 import { encodeMessage } from "../proto/encode.js";
 import {
@@ -17,6 +19,8 @@ import { readLeaseId, writeLeaseId } from "./lease-codec.js";
 import type { GrantedLease } from "./leases.js";
 
 const NO_BYTES = new Uint8Array(0);
+
+const requestBlocks = new ByteBlocks();
 
 const KIND_PUT = 1;
 const KIND_DELETE_RANGE = 2;
@@ -54,7 +58,7 @@ export class MalformedCommand extends Error {
 export function encodeCommand(command: KvCommand): Uint8Array {
   const { kind, encoded } = command;
   if (encoded !== undefined) {
-    const bytes = new Uint8Array(1 + encoded.length);
+    const bytes = requestBlocks.allocate(1 + encoded.length);
     bytes[0] = KINDS[kind];
     bytes.set(encoded, 1);
     return bytes;

@@ -2,10 +2,11 @@
 // right.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ByteBlocks } from "../base/byte-blocks.js";
 import { concatBytes } from "../base/bytes.js";
 import { loadSnapshot } from "./loader.js";
 import { MemoryMedium, MemoryRecordStore } from "./memory-record-store.js";
-import { encodePut, RecordBlocks } from "./record.js";
+import { encodePut } from "./record.js";
 import { type Replacement, SEAL_BYTES } from "./record-store.js";
 import { bytes } from "./requests-for-tests.js";
 import { FRESH_DIGEST } from "./running-digest.js";
@@ -20,7 +21,7 @@ import {
 const MANY = 5 << 20;
 
 function record(main: number, size = MANY): FrozenRecord {
-  const sealed = encodePut(new RecordBlocks(), main, 0, bytes(`k${main}`), main, 1, 0n, new Uint8Array(size));
+  const sealed = encodePut(new ByteBlocks(), main, 0, bytes(`k${main}`), main, 1, 0n, new Uint8Array(size));
   return { main, sub: 0, body: sealed.subarray(SEAL_BYTES) };
 }
 

@@ -248,6 +248,10 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     return this.#committer.commit(slot, meta);
   }
 
+  get commitAfter(): DurableState["commitAfter"] {
+    return this.#records.commitAfter;
+  }
+
   uncommittedBytes(): number {
     return this.#committer.uncommittedBytes();
   }

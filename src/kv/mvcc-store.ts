@@ -2,6 +2,7 @@
 // compaction. Each change takes the next main revision, the sub revision numbers its parts, and nothing is ever
 // overwritten. Revisions are numbered as in etcd.
 import { assert } from "../base/assert.js";
+import { ByteBlocks } from "../base/byte-blocks.js";
 import { latin1OfBytes } from "../base/latin1.js";
 import type { KeyValue } from "../proto/gen/kv.js";
 import type { Bounds } from "./bounds.js";
@@ -11,7 +12,7 @@ import { type KeyIndex, NO_KEY } from "./key-index.js";
 import type { Lease } from "./lease.js";
 import { type GrantedLease, Leases } from "./leases.js";
 import { Overlay } from "./overlay.js";
-import { decodePut, encodePut, encodeTombstone, RecordBlocks } from "./record.js";
+import { decodePut, encodePut, encodeTombstone } from "./record.js";
 import { type RecordStore, recordName, StoreCorrupt } from "./record-store.js";
 import { type DigestLanes, RunningDigest } from "./running-digest.js";
 
@@ -32,7 +33,7 @@ export class MvccStore {
   /** Covers every change since the cluster was created. */
   readonly digest: RunningDigest;
   readonly #records: RecordStore;
-  readonly #blocks = new RecordBlocks();
+  readonly #blocks = new ByteBlocks();
   /** Revision of the last complete change. */
   revision: number;
   compactRevision: number;

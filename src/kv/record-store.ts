@@ -3,7 +3,7 @@
 // (D4).
 
 import { crc32 } from "../base/crc32.js";
-import { StateCorrupt } from "../machine/machine.js";
+import { type DurableState, StateCorrupt } from "../machine/machine.js";
 
 /** Length of the checksum at the front of a sealed record, head or chunk. */
 export const SEAL_BYTES = 4;
@@ -88,7 +88,7 @@ export interface Replacement {
   abandon(): Promise<void>;
 }
 
-export interface RecordStore {
+export interface RecordStore extends Pick<DurableState, "commitAfter"> {
   /** The head of the last flushed commit, read again each time; undefined in a fresh store. Throws `StoreCorrupt`. */
   head(): Uint8Array | undefined;
   /** The record's bytes without the seal, a copy. Undefined when there is none. Throws `StoreCorrupt`. */

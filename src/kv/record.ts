@@ -1,8 +1,10 @@
 // Encodes a part of a change as it is kept in the record store: the seal, a kind, and either the fields of etcd's
 // KeyValue or the keys that were deleted. The revision is not included, since it is the record's place in the store.
 // Records share large blocks of memory.
+import type { ByteBlocks } from "../base/byte-blocks.js";
 import { ByteReader } from "../base/bytes.js";
 import { bytesOfLatin1, latin1OfBytes } from "../base/latin1.js";
+import { varintLength, writeVarint } from "../base/varint.js";
 import type { KeyValue } from "../proto/gen/kv.js";
 import { readLeaseId, setLeaseId } from "./lease-codec.js";
 import { recordName, SEAL_BYTES, StoreCorrupt, seal } from "./record-store.js";
@@ -11,55 +13,11 @@ const KIND_TOMBSTONE = 0;
 const KIND_PUT = 1;
 const KIND_PUT_WITH_LEASE = 2;
 
-const BLOCK_BYTES = 1 << 20;
-/**
- * The first block has this size. Each further one is twice as large, up to `BLOCK_BYTES`, so that a small store uses
- * little memory.
- */
-const FIRST_BLOCK_BYTES = 1 << 12;
-const LARGEST_SHARED = BLOCK_BYTES / 4;
 const NO_BYTES = new Uint8Array(0);
-
-/** Allocates memory for records. A buffer of its own for each record would cost more than the record. */
-export class RecordBlocks {
-  #block = new Uint8Array(0);
-  #used = 0;
-  #next = FIRST_BLOCK_BYTES;
-
-  allocate(length: number): Uint8Array {
-    if (length > LARGEST_SHARED) return new Uint8Array(length);
-    if (this.#used + length > this.#block.length) {
-      while (this.#next < length) this.#next *= 2;
-      this.#block = new Uint8Array(this.#next);
-      this.#next = Math.min(BLOCK_BYTES, 2 * this.#next);
-      this.#used = 0;
-    }
-    this.#used += length;
-    return this.#block.subarray(this.#used - length, this.#used);
-  }
-}
-
-function varintLength(value: number): number {
-  let length = 1;
-  for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) length += 1;
-  return length;
-}
-
-function writeVarint(bytes: Uint8Array, at: number, value: number): number {
-  let end = at;
-  let rest = value;
-  while (rest >= 0x80) {
-    bytes[end] = (rest % 0x80) | 0x80;
-    end += 1;
-    rest = Math.floor(rest / 0x80);
-  }
-  bytes[end] = rest;
-  return end + 1;
-}
 
 /** A sealed record of a put. */
 export function encodePut(
-  blocks: RecordBlocks,
+  blocks: ByteBlocks,
   main: number,
   sub: number,
   key: Uint8Array,
@@ -86,7 +44,7 @@ export function encodePut(
 
 /** A sealed record of the deletion of these keys, which are latin1. There is at least one. */
 export function encodeTombstone(
-  blocks: RecordBlocks,
+  blocks: ByteBlocks,
   main: number,
   sub: number,
   keys: readonly string[],

@@ -162,6 +162,11 @@ export interface DurableState {
    */
   uncommittedBytes(): number;
   /**
+   * The replica commits when this many bytes are uncommitted, or this long after the first uncommitted command. Until
+   * then the log has them. Default: 8 MiB and 100 ms.
+   */
+  readonly commitAfter?: { readonly bytes: number; readonly ms: number } | undefined;
+  /**
    * Called before `close` when the machine has thrown `StateCorrupt`. Marks the saved state as damaged on disk, so that
    * the machine is empty at the next start and is rebuilt from the log and the other replicas.
    */

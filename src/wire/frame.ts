@@ -37,7 +37,12 @@ export type FrameKind = (typeof FRAME_KINDS)[keyof typeof FRAME_KINDS];
 
 /** Returns a writer for the body of a frame; `sealFrame` completes the frame. */
 export function startFrame(kind: FrameKind, capacity = 512): ByteWriter {
-  const writer = new ByteWriter(capacity);
+  return restartFrame(new ByteWriter(capacity), kind);
+}
+
+/** The same with an existing writer, whose last frame is overwritten. */
+export function restartFrame(writer: ByteWriter, kind: FrameKind): ByteWriter {
+  writer.clear();
   writer.u32(0);
   writer.u32(0);
   writer.u8(kind);
@@ -48,7 +53,7 @@ export function startFrame(kind: FrameKind, capacity = 512): ByteWriter {
 export function sealFrame(writer: ByteWriter): Uint8Array {
   writer.patchU32(4, writer.length - FRAME_HEADER_BYTES);
   const frame = writer.finish();
-  writer.patchU32(0, crc32(frame.subarray(4)));
+  writer.patchU32(0, crc32(frame, 0, 4));
   return frame;
 }
 
@@ -153,7 +158,7 @@ export class FrameParser {
   }
 
   #payload(frame: Uint8Array): Uint8Array | null {
-    if (crc32(frame.subarray(4)) === u32At(frame, 0)) return frame.subarray(FRAME_HEADER_BYTES);
+    if (crc32(frame, 0, 4) === u32At(frame, 0)) return frame.subarray(FRAME_HEADER_BYTES);
     this.fault = "checksum";
     return null;
   }

@@ -78,8 +78,7 @@ function readable(name: string, value: unknown): unknown {
   // The number of pages is up to LMDB.
   if (name === "size" || name === "sizeInUse") return undefined;
   if (typeof value === "bigint") return value.toString();
-  const { type, data } = (value ?? {}) as { type?: unknown; data?: readonly number[] };
-  return type === "Buffer" && data !== undefined ? Buffer.from(data).toString("latin1") : value;
+  return value instanceof Uint8Array ? Buffer.from(value).toString("latin1") : value;
 }
 
 const RAW = { encoding: "binary", keyEncoding: "binary" } as const;

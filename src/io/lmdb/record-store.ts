@@ -46,6 +46,8 @@ import { LmdbWrites, sizeOf } from "./writes.js";
 const SLICE_WRITES = 1_000;
 /** The head begins with area and revision, followed by the owner's bytes. */
 const HEAD_FACTS = 10;
+/** Reused for every read. */
+const READ_KEY = recordKey(0, 0, 0);
 const PASS: (head: Uint8Array) => void = () => {};
 
 interface UnreadRecord extends RevisionKey {
@@ -54,6 +56,8 @@ interface UnreadRecord extends RevisionKey {
 }
 
 export class LmdbRecordStore implements RecordStore {
+  /** Even a small commit takes several syncs, which delay those of the log. */
+  readonly commitAfter = { bytes: 1 << 20, ms: 1000 };
   readonly #db: Database<Uint8Array, Uint8Array>;
   readonly #threads: WriteThreads;
   readonly #values: ValueCopies;
@@ -195,7 +199,7 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   read(main: number, sub: number): Uint8Array | undefined {
-    const sealed = this.#reading(() => this.#db.getBinary(recordKey(this.#area, main, sub)));
+    const sealed = this.#reading(() => this.#db.get(recordKey(this.#area, main, sub, READ_KEY)));
     return sealed === undefined ? undefined : unseal(sealed, main, sub, recordName);
   }
 

@@ -1,22 +1,17 @@
 // Copies values out of lmdb's only buffer, many into one block, because a separate buffer for each would take longer
 // than reading it, and ten times longer to collect. Callers that look at each value only once get lmdb's buffer itself.
 import { assert } from "../../base/assert.js";
-
-const BLOCK_BYTES = 1 << 16;
-/** Larger values get their own buffer, so that keeping a small value never keeps more than one block. */
-const LARGEST_SHARED = BLOCK_BYTES / 8;
+import { ByteBlocks } from "../../base/byte-blocks.js";
 
 /** For lmdb's option `encoder`. Decoded values stay valid. */
 export class ValueCopies {
   /** lmdb may pass its own buffer, because it is copied. */
   readonly needsStableBuffer = false;
-  #block: Uint8Array;
-  #used: number;
+  readonly #blocks: ByteBlocks;
   #isLending: boolean;
 
   constructor() {
-    this.#block = new Uint8Array(BLOCK_BYTES);
-    this.#used = 0;
+    this.#blocks = new ByteBlocks();
     this.#isLending = false;
     // lmdb calls this as a function.
     this.decode = this.decode.bind(this);
@@ -43,15 +38,6 @@ export class ValueCopies {
    */
   decode(bytes: Uint8Array, length = bytes.length): Uint8Array {
     const value = new Uint8Array(bytes.buffer, bytes.byteOffset, length);
-    if (this.#isLending) return value;
-    if (length > LARGEST_SHARED) return value.slice();
-    if (this.#used + length > BLOCK_BYTES) {
-      this.#block = new Uint8Array(BLOCK_BYTES);
-      this.#used = 0;
-    }
-    const from = this.#used;
-    this.#used += length;
-    this.#block.set(value, from);
-    return this.#block.subarray(from, from + length);
+    return this.#isLending ? value : this.#blocks.copy(value);
   }
 }

@@ -12,6 +12,7 @@ import {
   MAX_HELLO_FRAME_BYTES,
 } from "../../wire/frame.js";
 import { encodeBare, encodeRefusal, type Hello } from "../../wire/handshake.js";
+import { memoryOf } from "../../wire/message-frame.js";
 
 /** Maximum size of a write, and so the resolution with which progress on a slow connection is noticed. */
 const WRITE_BYTES = 256 * 1024;
@@ -311,5 +312,5 @@ export class Link {
 }
 
 function costOf(frame: Uint8Array): number {
-  return frame.buffer.byteLength + FRAME_OVERHEAD_BYTES;
+  return memoryOf(frame) + FRAME_OVERHEAD_BYTES;
 }

@@ -1,5 +1,6 @@
 // Implements the Network port over TCP: a listener, one link to every other member (see `peer.ts`, F31), and the
 // handshake for incoming connections (see `reception.ts`, G2).
+
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { assert } from "../../base/assert.js";
 import { type HostPort, hostPortText, parseHostPort } from "../../base/host-port.js";
@@ -8,9 +9,8 @@ import type { Identity, Network, NetworkHandlers } from "../../replica/ports.js"
 import type { PeerMeasurements } from "../../replica/status.js";
 import { isOfTls } from "../../tls/handshake-fault.js";
 import type { PeerTls } from "../../tls/peer-tls.js";
-import { FRAME_KINDS, sealFrame, startFrame } from "../../wire/frame.js";
 import { encodeHello } from "../../wire/handshake.js";
-import { encodeMessage } from "../../wire/message-codec.js";
+import { frameOf } from "../../wire/message-frame.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
 import { AddressBook } from "./address-book.js";
 import { FaultLog } from "./fault-log.js";
@@ -328,7 +328,7 @@ export class TcpNetwork implements Network {
         this.#traffic?.notSent(id);
         continue;
       }
-      frame ??= encodeFrame(message);
+      frame ??= frameOf(message);
       link.send(frame);
     }
   }
@@ -378,10 +378,4 @@ function addressOf(replica: ReplicaId, text: string): HostPort {
   const address = parseHostPort(text);
   assert(address !== null, `the address of replica ${replica} is checked before it is used`);
   return address;
-}
-
-function encodeFrame(message: PeerMessage): Uint8Array {
-  const writer = startFrame(FRAME_KINDS.message);
-  encodeMessage(message, writer);
-  return sealFrame(writer);
 }

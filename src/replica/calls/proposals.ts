@@ -4,6 +4,7 @@
 
 import { Allowance } from "../../base/allowance.js";
 import type { CancelSignal } from "../../base/cancel.js";
+import { Renewal } from "../../base/renewal.js";
 import type { Event } from "../../paxos/event.js";
 import { SESSION_WINDOW } from "../../paxos/sessions.js";
 import type { Clock } from "../ports.js";
@@ -44,9 +45,10 @@ export class Proposals<Result> {
   /** What the last command that got its outcome took since it was handed over. */
   #latelyMs: number;
   /** In the order of the calls; not handed over. */
-  readonly #queued: Set<Pending<Result>>;
+  #queued: Set<Pending<Result>>;
   /** Handed over, by number, ascending. */
-  readonly #pending: Map<number, Pending<Result>>;
+  #pending: Map<number, Pending<Result>>;
+  readonly #renewal = new Renewal();
   #abandoned: number[];
   #last: number;
   /** Every number up to it has its outcome. */
@@ -97,6 +99,10 @@ export class Proposals<Result> {
     }
     if (this.#bytes + payload.length > WINDOW_BYTES && this.size > 0) {
       return Promise.reject(new Overloaded(`${this.#bytes} bytes of commands wait already: try again later`));
+    }
+    if (this.#renewal.isDue(this.size)) {
+      this.#queued = new Set(this.#queued);
+      this.#pending = new Map(this.#pending);
     }
     return new Promise((resolve, reject) => {
       const deadline = now + this.#timeoutMs;

@@ -7,6 +7,7 @@ import { Overloaded, Unavailable } from "./errors.js";
 
 /** Reads without an answer. */
 const WINDOW = 65_536;
+const FEW_QUESTIONS = 4;
 const NOTHING: readonly Event[] = [];
 
 /** An answer, or only to be told that this replica has caught up. */
@@ -33,7 +34,7 @@ export class Reads<Query, Answer> {
   readonly #explain: () => string;
   #queued: PendingRead<Query, Answer>[];
   /** Asked for: reads by the id of their question. */
-  readonly #asked: Map<number, PendingRead<Query, Answer>[]>;
+  #asked: Map<number, PendingRead<Query, Answer>[]>;
   /** Linearizable once `slot` is executed; ascending. */
   readonly #waiting: { readonly slot: Slot; readonly reads: readonly PendingRead<Query, Answer>[] }[];
   #abandoned: number[];
@@ -113,6 +114,8 @@ export class Reads<Query, Answer> {
     if (reads.length === 0) return events;
     this.#lastId += 1;
     for (const read of reads) read.id = this.#lastId;
+    // Keeps the map in the young generation; see `Renewal`.
+    if (this.#asked.size <= FEW_QUESTIONS) this.#asked = new Map(this.#asked);
     this.#asked.set(this.#lastId, reads);
     events.push({ kind: "read", id: this.#lastId });
     return events;

@@ -54,7 +54,7 @@ export async function hold<C, R, Q, A>(
       durable,
       snapshots,
       isSnapshotted: false,
-      pace: STORE_PACE,
+      pace: { ...STORE_PACE, ...durable.commitAfter },
       isCopying: () => false,
       safeUpTo,
     };

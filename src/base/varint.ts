@@ -1,0 +1,20 @@
+// Safe integers from 0, seven bits to a byte, for encoders that compute the length of their output first.
+
+export function varintLength(value: number): number {
+  let length = 1;
+  for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) length += 1;
+  return length;
+}
+
+/** Returns the position after the number. */
+export function writeVarint(bytes: Uint8Array, at: number, value: number): number {
+  let end = at;
+  let rest = value;
+  while (rest >= 0x80) {
+    bytes[end] = (rest % 0x80) | 0x80;
+    end += 1;
+    rest = Math.floor(rest / 0x80);
+  }
+  bytes[end] = rest;
+  return end + 1;
+}
