@@ -1,6 +1,5 @@
 // Encodes a command as a kind, followed by etcd's message if there is one for it. All replicas agree on which bytes are
 // not a valid command, because the generated decoders depend on nothing but the bytes, and limit the nesting depth.
-
 import { unreachable } from "../base/assert.js";
 import { ByteBlocks } from "../base/byte-blocks.js";
 import { ByteReader, ByteWriter } from "../base/bytes.js";

@@ -70,6 +70,7 @@ export class KeyIndex {
   readonly #pages: EntryPage[] = [];
   readonly #free: number[] = [];
   #end = 0;
+  #olderChanges = 0;
   /** Number of keys that exist at the newest revision. */
   live = 0;
   /** Sum of `mixOf` over the newest changes of those keys. */
@@ -82,6 +83,11 @@ export class KeyIndex {
   /** Number of keys, including deleted ones that still have a history. */
   get size(): number {
     return this.#tree.size;
+  }
+
+  /** Number of changes of all keys together. */
+  get changes(): number {
+    return this.size + this.#olderChanges;
   }
 
   find(key: string): number {
@@ -137,6 +143,7 @@ export class KeyIndex {
     const length = page.runLengths[at]!;
     page.runs[at] = this.#runs.push(page.runs[at]!, length, page.mains[at]!, page.marks[at]!);
     page.runLengths[at] = length + 1;
+    this.#olderChanges += 1;
   }
 
   /** Adds a put. Returns the key's number; its `created` and `version` then include this put. */
@@ -353,6 +360,7 @@ export class KeyIndex {
     }
     page.runs[at] = this.#runs.dropFirst(run, page.runLengths[at]!, count);
     page.runLengths[at] = page.runLengths[at]! - count;
+    this.#olderChanges -= count;
     return count === all;
   }
 }

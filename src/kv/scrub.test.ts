@@ -164,3 +164,18 @@ test("a step can also end among keys whose records a compaction released, and no
   assert.ok(steps >= 50, `${steps} steps`);
   assert.ok(Math.abs(part - 1) < 1e-9, `the parts add up to ${part}, not 1`);
 });
+
+test("every record of a key with a long history counts as an equal part, so that none is checked in a hurry", async () => {
+  const machine = await KvMachine.open(new MemoryRecordStore());
+  for (let i = 0; i < 100; i += 1) machine.apply(put("busy", `${i}`));
+  for (let i = 0; i < 100; i += 1) assert.equal(machine.scrub(ALWAYS).part, 0.01);
+});
+
+test("a pass gets past a key that changes faster than it is checked", async () => {
+  const machine = await KvMachine.open(new MemoryRecordStore());
+  machine.apply(put("busy", ""));
+  for (let steps = 0; !machine.scrub(ALWAYS).isEnd; steps += 1) {
+    assert.ok(steps < 10);
+    for (const value of ["a", "b"]) machine.apply(put("busy", value));
+  }
+});

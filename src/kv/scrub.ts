@@ -18,6 +18,10 @@ export class Scrub {
   #key: string;
   #doneMain: number;
   #doneSub: number;
+  /** That key's newest revision when its turn came. Later ones wait for the next pass, so that this one ends. */
+  #lastMain: number;
+  /** How many of its changes up to there have not been counted as progress yet. */
+  #left: number;
 
   constructor(records: RecordStore, store: MvccStore) {
     this.#records = records;
@@ -26,6 +30,8 @@ export class Scrub {
     this.#key = "";
     this.#doneMain = 0;
     this.#doneSub = 0;
+    this.#lastMain = 0;
+    this.#left = 0;
   }
 
   /** `head` is null while a commit may be replacing it. Its chunks are then checked in the next pass. */
@@ -40,15 +46,16 @@ export class Scrub {
         if (isOver()) return { checked, part: 0, isEnd: false };
       }
     }
-    const { records, keys, isEnd } = this.#checkKeys(isOver);
+    const { records, skipped, isEnd } = this.#checkKeys(isOver);
     if (isEnd) {
       this.#chunk = 0;
       this.#key = "";
       this.#doneMain = 0;
       this.#doneSub = 0;
     }
-    const { size } = this.#store.index;
-    return { checked: checked + records, part: size === 0 ? 1 : Math.min(1, keys / size), isEnd };
+    const { changes } = this.#store.index;
+    const part = changes === 0 ? 1 : Math.min(1, (records + skipped) / changes);
+    return { checked: checked + records, part, isEnd };
   }
 
   #checkHead(): void {
@@ -71,10 +78,11 @@ export class Scrub {
    * Skips what a compaction released: it is removed bit by bit, and after a start the index has it again until the
    * compactor has visited every key.
    */
-  #checkKeys(isOver: () => boolean): { records: number; keys: number; isEnd: boolean } {
+  #checkKeys(isOver: () => boolean): { records: number; skipped: number; isEnd: boolean } {
     const { index, compactRevision } = this.#store;
     const first = this.#key;
     let records = 0;
+    let skipped = 0;
     let keys = 0;
     let isStopped = false;
     index.visit(first, null, (key, id) => {
@@ -82,13 +90,17 @@ export class Scrub {
         this.#key = key;
         this.#doneMain = 0;
         this.#doneSub = 0;
+        this.#lastMain = index.main(id);
+        this.#left = index.changesAfter(id, 0);
       }
       const before = records;
       index.forEachKept(id, compactRevision, this.#doneMain, (main, sub) => {
         if (main === this.#doneMain && sub <= this.#doneSub) return true;
+        if (main > this.#lastMain) return false;
         this.#checkRecord(main, sub);
         this.#doneMain = main;
         this.#doneSub = sub;
+        this.#left -= 1;
         records += 1;
         isStopped = records >= MOST_RECORDS || isOver();
         return !isStopped;
@@ -96,10 +108,12 @@ export class Scrub {
       // Many keys in a row may have no records to check, so a step can end here too, but never at its first key: the
       // next step would start there again and make no progress.
       if (records === before && key !== first) isStopped = keys >= MOST_RECORDS || isOver();
-      if (!isStopped) keys += 1;
-      return !isStopped;
+      if (isStopped) return false;
+      keys += 1;
+      skipped += this.#left;
+      return true;
     });
-    return { records, keys, isEnd: !isStopped };
+    return { records, skipped, isEnd: !isStopped };
   }
 
   #checkRecord(main: number, sub: number): void {
