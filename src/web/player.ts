@@ -15,6 +15,7 @@ const SHORTEST_MS = 320;
 const LONGEST_MS = 900;
 /** If nothing happens for this long, in the cluster's time, nothing will happen by itself. */
 const IDLE_MS = 2500;
+const SET_ASIDE = "Your own run is set aside.";
 
 interface Undo {
   /** Says what has been replaced. */
@@ -84,8 +85,14 @@ export const told = computed(() => {
   while (number > 0 && !isStop(number)) number -= 1;
   return number;
 });
-export const story = computed<Story>(() => tellStep(told.value));
-export const toldStep = computed<Step>(() => film.steps[told.value]!);
+export const story = computed<Story>(() => {
+  version.value;
+  return tellStep(told.value);
+});
+export const toldStep = computed<Step>(() => {
+  version.value;
+  return film.steps[told.value]!;
+});
 
 function tellStep(number: number): Story {
   return tell(film.steps[Math.max(0, number - 1)]!.view, film.steps[number]!);
@@ -239,7 +246,9 @@ export function act(...moves: readonly Move[]): void {
   if (isPlaying.value) leg = null;
   else arrive();
   curtain = Number.POSITIVE_INFINITY;
-  undo.value = at.value < seen.value ? undoFor("What came after this step is replaced.") : null;
+  if (undo.value?.text !== SET_ASIDE) {
+    undo.value = at.value < seen.value ? undoFor("What came after this step is replaced.") : null;
+  }
   take(run.until(at.value));
   for (const move of moves) run.apply(move);
   seen.value = 0;
@@ -256,8 +265,7 @@ function undoFor(text: string): Undo {
 
 /** Plays all of another run. The person's own can be restored, even after several of these. */
 export function demonstrate(other: Run): void {
-  const text = "Your own run is set aside.";
-  const own = undo.value?.text === text ? undo.value : undoFor(text);
+  const own = undo.value?.text === SET_ASIDE ? undo.value : undoFor(SET_ASIDE);
   playPart(other, 0, other.last);
   undo.value = own;
 }
@@ -265,12 +273,7 @@ export function demonstrate(other: Run): void {
 export function takeBack(): void {
   const before = undo.value;
   if (before === null) return;
-  pause();
-  curtain = Number.POSITIVE_INFINITY;
-  take(Run.replay(before.setup, before.moves, before.seen));
-  undo.value = null;
-  version.value += 1;
-  seen.value = run.last;
+  open(Run.replay(before.setup, before.moves, before.seen), before.seen);
   show(before.at);
 }
 

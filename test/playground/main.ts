@@ -121,13 +121,15 @@ describe("by hand", () => {
     await browser.resize({ ...DESKTOP, isStill: true });
     await browser.open(`${PAGE}#seed=1&moves=1.lead-1,8.propose-1-mine&at=31`);
     await browser.click("header button", "Break it");
-    for (const name of Object.values(BUG_NAMES)) {
+    for (const [i, name] of Object.values(BUG_NAMES).entries()) {
       await browser.click(`[aria-label="Shortest run: ${name}"]`);
       assert.equal((await textOf(".bug label:has(:checked)")).trim(), name);
       assert.match(await textOf(".invariant"), /^Agreement is broken.*slot 1 has both/);
-      await browser.press("ArrowLeft");
-      assert.equal(await textOf(".invariant"), "");
+      assert.equal(await textOf(".rules button"), ["P3", "A2", "A7"][i]);
     }
+    await browser.press("ArrowLeft");
+    assert.equal(await textOf(".invariant"), "");
+    await browser.click(".bug :checked");
     await browser.click(".undo button");
     assert.match(await labelOf(5), /value mine/);
     await browser.resize(DESKTOP);
