@@ -3,15 +3,19 @@
 import type { ReplicaId, Slot } from "./ballot.js";
 import { type Membership, makesPhase2Quorum } from "./membership.js";
 
-/** How many rounds are remembered. Acknowledgements of older ones are too old to be useful. */
+/** How many rounds for every replica are remembered. Acknowledgements of older ones are too old to be useful. */
 const ROUNDS = 256;
+
 export class Heartbeats {
   /**
    * The latest round. It is never reset while the process runs, not even at a new ballot, so each number is used once.
    */
   round: number;
-  /** When round `r` was sent is at index `r % ROUNDS`. */
-  sentAt: number[];
+  /**
+   * When the latest rounds for every replica were sent, oldest first. Rounds for a quorum only, of which there can be
+   * thousands in a second, count as sent with the one before them.
+   */
+  sent: { readonly round: number; readonly at: number }[];
   /** The latest round that each replica has acknowledged at the current ballot. */
   acked: Map<ReplicaId, number>;
   /**
@@ -34,7 +38,7 @@ export class Heartbeats {
 
   constructor() {
     this.round = 0;
-    this.sentAt = new Array<number>(ROUNDS).fill(0);
+    this.sent = [];
     this.acked = new Map();
     this.ackedSentAt = new Map();
     this.asking = new Map();
@@ -59,7 +63,7 @@ export class Heartbeats {
 
   /** This process was suspended for `ms` milliseconds. All times move forward, so the pause does not count. */
   excuse(ms: number): void {
-    for (let i = 0; i < ROUNDS; i += 1) this.sentAt[i]! += ms;
+    this.sent = this.sent.map(({ round, at }) => ({ round, at: at + ms }));
     for (const [replica, at] of this.ackedSentAt) this.ackedSentAt.set(replica, at + ms);
   }
 
@@ -79,10 +83,15 @@ export class Heartbeats {
     this.ackedSentAt.set(replica, Math.max(at, this.ackedSentAt.get(replica) ?? at));
   }
 
-  /** Starts the next round and returns its number. */
+  /** Starts a round for every replica, and returns its number. */
   begin(now: number, interval: number): number {
+    if (this.sent.push({ round: this.round + 1, at: now }) > ROUNDS) this.sent.shift();
+    return this.beginForQuorum(now, interval);
+  }
+
+  /** The same for a round that goes only to `quickestQuorum`. */
+  beginForQuorum(now: number, interval: number): number {
     this.round += 1;
-    this.sentAt[this.round % ROUNDS] = now;
     this.answered = [];
     this.nextAt = now + interval;
     return this.round;
@@ -109,11 +118,12 @@ export class Heartbeats {
     said: { readonly damaged: boolean; readonly full: boolean; readonly syncedUpTo: Slot },
   ): void {
     if (said.syncedUpTo > (this.synced.get(from) ?? 0)) this.synced.set(from, said.syncedUpTo);
-    if (round > this.round || round <= this.round - ROUNDS) return;
+    const sent = this.sent.findLast((each) => each.round <= round);
+    if (round > this.round || sent === undefined) return;
     if (round <= (this.acked.get(from) ?? 0)) return;
     this.acked.set(from, round);
     if (round === this.round) this.answered.push(from);
-    this.#hear(from, this.sentAt[round % ROUNDS]!);
+    this.#hear(from, sent.at);
     if (!said.damaged) this.asking.delete(from);
     else if (!this.asking.has(from)) this.asking.set(from, round);
     if (said.full) this.full.add(from);
@@ -154,7 +164,7 @@ export class Heartbeats {
 
   copy(): Heartbeats {
     const copy = Object.assign(new Heartbeats(), this);
-    copy.sentAt = [...this.sentAt];
+    copy.sent = [...this.sent];
     copy.acked = new Map(this.acked);
     copy.ackedSentAt = new Map(this.ackedSentAt);
     copy.asking = new Map(this.asking);

@@ -16,7 +16,7 @@ import { stopLeading } from "./stepping-down.js";
 import { emptyAbove, voidHidden } from "./voiding.js";
 import { isWitness } from "./witnessing.js";
 
-/** While reads keep coming, every replica gets a heartbeat after this part of the usual interval. */
+/** In heartbeat intervals: how long rounds for reads may go to a quorum only, and how long that has to answer. */
 const QUORUM_ONLY = 0.1;
 
 export function onCanvass(p: PaxosState, from: ReplicaId, m: CanvassMessage, now: number, out: Outbox): void {
@@ -134,7 +134,7 @@ export function sendReadRound(p: PaxosState, now: number, out: Outbox): void {
     sendHeartbeat(p, now, out);
   } else {
     // A round for every replica follows soon, in case these do not answer.
-    sendRound(p, heartbeats.begin(now, interval), quorum, now, out);
+    sendRound(p, heartbeats.beginForQuorum(now, interval), quorum, now, out);
   }
 }
 

@@ -52,3 +52,18 @@ test("replicas outside the quorum keep hearing from the leader", () => {
     for (const id of [2, 3]) assert.ok(cluster.now - cluster.core(id).state.election.heardAt <= 10);
   }
 });
+
+test("the answer of a distant replica counts, however many rounds the quorum has confirmed meanwhile", () => {
+  const cluster = afterOneRead(3);
+  cluster.run(10);
+  cluster.read(1);
+  const { heartbeats } = cluster.core(1).state;
+  const { round } = heartbeats;
+  for (let i = 0; i < 1000; i += 1) {
+    answer(cluster, 3);
+    cluster.read(1);
+  }
+  answer(cluster, 2);
+  assert.equal(heartbeats.acked.get(2), round);
+  assert.equal(heartbeats.ackedSentAt.get(2), cluster.now);
+});

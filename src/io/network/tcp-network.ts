@@ -1,6 +1,5 @@
 // Implements the Network port over TCP: a listener, one link to every other member (see `peer.ts`, F31), and the
 // handshake for incoming connections (see `reception.ts`, G2).
-
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { assert } from "../../base/assert.js";
 import { type HostPort, hostPortText, parseHostPort } from "../../base/host-port.js";

@@ -25,7 +25,7 @@ export interface CommitPace {
   readonly atClose: boolean;
 }
 
-/** For machines with their own store. */
+/** For machines with their own store, which can change it with `commitAfter`. */
 export const STORE_PACE: CommitPace = { bytes: 8 << 20, ms: 100, mostBytes: 64 << 20, atClose: true };
 /** If the log does not catch up with the executed commands within this much more, execution waits for it. */
 const PAUSE_BYTES = 8 << 20;
