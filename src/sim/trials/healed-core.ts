@@ -160,11 +160,15 @@ export class HealedCore {
     });
   }
 
-  /** The leader, if all replicas of the core agree on it; otherwise null. */
+  /**
+   * The leader, if all replicas of the core agree on it; otherwise null. A witness does not canvass, so it need not
+   * know of a leader outside the core.
+   */
   get leader(): Host | null {
-    const { hosts } = this;
-    const leader = hosts[0]?.core?.leader ?? 0;
-    if (leader === 0 || hosts.some(({ core }) => core?.leader !== leader)) return null;
+    const leader = this.holders[0]?.core?.leader ?? 0;
+    const agrees = ({ core, isWitness }: Host): boolean =>
+      core?.leader === leader || (isWitness && core?.leader === 0 && !this.ids.includes(leader));
+    if (leader === 0 || !this.hosts.every(agrees)) return null;
     const host = this.world.host(leader);
     return host.core?.isLeading === true ? host : null;
   }
