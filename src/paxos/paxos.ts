@@ -75,6 +75,13 @@ export class Paxos {
     return this.state.isLeading;
   }
 
+  /**
+   * Whether it leads or tries to. If not, a `synced` event causes nothing by itself, and may wait for the next turn.
+   */
+  get isProposing(): boolean {
+    return this.state.proposer.phase !== "idle";
+  }
+
   get chosenUpTo(): Slot {
     return this.state.learner.chosenUpTo;
   }

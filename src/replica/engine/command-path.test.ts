@@ -10,7 +10,7 @@ import { CommandPath, type Core } from "./command-path.js";
 type Step = (event: Event, outbox: Outbox) => void;
 
 /** A core that does what the test says, with what its driver does, in order, in `trace`. */
-function fixture(step: Step) {
+function fixture(step: Step, isProposing = true) {
   const trace: string[] = [];
   const tasks: (() => void)[] = [];
   const core: Core = {
@@ -20,6 +20,7 @@ function fixture(step: Step) {
     leader: 0,
     ballot: 0,
     isLeading: false,
+    isProposing,
     isHolding: false,
     chosenUpTo: 0,
     promised: 0,
@@ -91,6 +92,23 @@ test("a turn sends what may go now, then writes, then hands out; after the proof
   assert.deepEqual(trace.splice(0), ["send accepted to 2"]);
   settle();
   assert.deepEqual(trace, ["step"]);
+});
+
+test("a follower answers as soon as it has synced, and its core is told first thing in the next turn", () => {
+  const seen: string[] = [];
+  const { path, trace, settle, synced } = fixture((event, outbox) => {
+    seen.push(`${outbox.turn} ${event.kind}`);
+    if (event.kind === "tick")
+      outbox.sendAfterSync([2], { kind: "accepted", ballot: 65537, upTo: 1, slots: [] });
+  }, false);
+  path.post(tick);
+  settle();
+  synced(1);
+  settle();
+  assert.equal(trace.at(-1), "send accepted to 2");
+  path.post({ kind: "linkUp", peer: 2 });
+  settle();
+  assert.deepEqual(seen, ["1 tick", "2 synced", "2 linkUp"]);
 });
 
 test("everything that waits is one turn, and the callers' wishes come with it", () => {

@@ -24,6 +24,7 @@ export interface Core {
   readonly leader: ReplicaId;
   readonly ballot: Ballot;
   readonly isLeading: boolean;
+  readonly isProposing: boolean;
   readonly chosenUpTo: Slot;
   readonly promised: Ballot;
   readonly isHolding: boolean;
@@ -181,7 +182,10 @@ export class CommandPath implements Timed {
         this.#unsynced.shift();
       }
     });
-    if (!this.#isStopped) this.post({ kind: "synced", turn: proof.turn });
+    if (this.#isStopped) return;
+    this.#inbox.push({ kind: "synced", turn: proof.turn });
+    // A follower needs to know only when it answers the next message. That saves every second turn.
+    if (this.#ports.core.isProposing) this.wake();
   }
 
   #chosen(entries: readonly ChosenEntry[]): void {

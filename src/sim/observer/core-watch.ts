@@ -92,6 +92,10 @@ export class CoreWatch implements Core {
     return this.paxos.memberships;
   }
 
+  get isProposing(): boolean {
+    return this.paxos.isProposing;
+  }
+
   get isHolding(): boolean {
     return this.paxos.isHolding;
   }
