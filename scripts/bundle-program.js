@@ -1,8 +1,10 @@
 // Bundles the program into `FOLDER/program`, because it starts faster from a few files than from several hundred. What
 // a command does not need stays in files that it does not load. Functions keep their names, and a comment above the
 // code of each module says where it comes from.
-import { resolve } from "node:path";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, resolve } from "node:path";
 import { build } from "esbuild";
+import { tuneBundle } from "./tune-bundle.js";
 
 /** The program starts the last two in processes of their own. */
 const PROGRAMS = ["src/cli/main.js", "src/io/lmdb/check.js", "src/io/inspect/store-child.js"];
@@ -26,7 +28,7 @@ const requiring = {
   },
 };
 
-const bundle = (entryPoints, options) =>
+const bundle = (entryPoints) =>
   build({
     absWorkingDir: resolve(process.argv[2]),
     entryPoints,
@@ -42,10 +44,17 @@ const bundle = (entryPoints, options) =>
     banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
     plugins: [requiring],
     logLevel: "warning",
-    ...options,
+    metafile: true,
+    write: false,
   });
 
 // A running program loads some modules only when it needs them, perhaps after another build. As entry points, they have
 // the same name in every build.
-const { metafile } = await bundle(PROGRAMS, { metafile: true, write: false });
-await bundle(Object.values(metafile.outputs).flatMap(({ entryPoint }) => entryPoint ?? []));
+const { metafile } = await bundle(PROGRAMS);
+const { outputFiles } = await bundle(
+  Object.values(metafile.outputs).flatMap(({ entryPoint }) => entryPoint ?? []),
+);
+for (const { path, text } of outputFiles) {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, tuneBundle(path, text));
+}
