@@ -1,6 +1,6 @@
 // What all drawings of a cluster share: the frame, a replica, the lines between replicas, and a message.
 import type { ComponentChildren, ComponentProps } from "preact";
-import { CARD, PILL_HEIGHT, placeOf, placeOnWay, shape, type Trip } from "./places.js";
+import { CARD, PILL_HEIGHT, pillWidth, placeOf, placeOnWay, shape, type Trip } from "./places.js";
 
 interface DrawingProps {
   readonly label: string;
@@ -74,7 +74,7 @@ interface PillProps extends Omit<ComponentProps<"g">, "class"> {
 
 /** A message on its way. */
 export function Pill({ trip, label, class: classes, ...rest }: PillProps) {
-  const width = label.length * 7.4 + 18;
+  const width = pillWidth(label);
   const { x, y } = placeOnWay(trip, width);
   return (
     <g {...rest} class={`flight ${classes}`} transform={`translate(${x.toFixed(1)} ${y.toFixed(1)})`}>

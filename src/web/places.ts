@@ -43,6 +43,8 @@ const FARTHER = 29;
 const LONG_WAY = 350;
 /** Even between close cards, a message moves a little. */
 const LEAST_WAY = 24;
+/** More messages than this do not lie beside each other, but on top. */
+const MOST_BESIDE = 4;
 
 /** Replica 1 is at the top, and the others follow clockwise. */
 export function placeOf(id: number, replicas: number): Point {
@@ -68,6 +70,34 @@ export interface Trip {
   readonly passed: number;
   /** How many messages beside it take the same way at the same time. */
   readonly rank?: number;
+}
+
+export interface Labelled {
+  readonly trip: Trip;
+  readonly label: string;
+}
+
+export function pillWidth(label: string): number {
+  return label.length * 7.4 + 18;
+}
+
+/**
+ * The trip with the lowest rank at which the message covers none of the `others` that go the same way. Messages on
+ * different ways cross only for a moment, and would jump around if they avoided each other.
+ */
+export function besideOthers({ trip, label }: Labelled, others: readonly Labelled[]): Trip {
+  const companions = others.filter((other) => other.trip.from === trip.from && other.trip.to === trip.to);
+  for (let rank = 0; ; rank += 1) {
+    const tried = { trip: { ...trip, rank }, label };
+    if (rank === MOST_BESIDE - 1 || !companions.some((other) => overlap(tried, other))) return tried.trip;
+  }
+}
+
+function overlap(one: Labelled, other: Labelled): boolean {
+  const widths = [pillWidth(one.label), pillWidth(other.label)] as const;
+  const a = placeOnWay(one.trip, widths[0]);
+  const b = placeOnWay(other.trip, widths[1]);
+  return Math.abs(a.x - b.x) < (widths[0] + widths[1]) / 2 && Math.abs(a.y - b.y) < PILL_HEIGHT;
 }
 
 /** Where the middle of a message is. It never covers the cards at both ends, if there is room between them. */

@@ -14,14 +14,10 @@ import {
 import { ballotText } from "../playground/wording.js";
 import { Card, Drawing, Pill } from "./card.js";
 import { isAnswer, labelOf, shortened, tintOf } from "./labels.js";
-import { placeOf } from "./places.js";
+import { besideOthers, type Labelled, placeOf } from "./places.js";
 import { isPlaying, isRecorded, pause, showsAll, time, toldStep, view } from "./player.js";
 import { focusActions, pick, type Selection, selection } from "./selection.js";
 
-/** More messages than this do not lie beside each other, but on top. */
-const MOST_BESIDE = 4;
-/** Messages that one replica sends to another within this many milliseconds look as if they were one. */
-const SAME_MOMENT_MS = 1;
 /** The longest value that fits on a card. */
 const LONGEST_VALUE = 8;
 
@@ -161,52 +157,39 @@ function DiskSign({ disk, isWriting }: { readonly disk: DiskState; readonly isWr
 
 const isWaiting = ({ arrivesAt }: Flight): boolean => arrivesAt === Number.POSITIVE_INFINITY;
 
-/** Whether one of them would cover the other. */
-function coincide(one: Flight, other: Flight): boolean {
-  if (one.from !== other.from || one.to !== other.to) return false;
-  if (isWaiting(one) && isWaiting(other)) return true;
-  return Math.abs(one.sentAt - other.sentAt) < SAME_MOMENT_MS;
+function passedOf(flight: Flight): number {
+  const { from, to, sentAt, arrivesAt } = flight;
+  const passed = isWaiting(flight)
+    ? 1
+    : Math.max(0, Math.min(1, (time.value - sentAt) / (arrivesAt - sentAt)));
+  return linkOf(view.value, from, to) === "cut" ? passed / 2 : passed;
 }
 
 function Flights() {
-  const { replicas } = view.value;
-  const shown = shownFlights(view.value);
+  const replicas = view.value.replicas.length;
+  const placed: Labelled[] = [];
   return (
     <g class="flights">
-      {shown.map((flight, i) => {
-        const rank = shown.slice(0, i).filter((other) => coincide(other, flight)).length;
-        return (
-          <FlightPill
-            key={flight.id}
-            flight={flight}
-            replicas={replicas.length}
-            rank={Math.min(rank, MOST_BESIDE - 1)}
-          />
-        );
+      {shownFlights(view.value).map((flight) => {
+        const { id, from, to, message } = flight;
+        const label = labelOf(message);
+        const trip = besideOthers({ trip: { from, to, replicas, passed: passedOf(flight) }, label }, placed);
+        placed.push({ trip, label });
+        return <FlightPill key={id} flight={flight} trip={trip} label={label} />;
       })}
     </g>
   );
 }
 
-interface FlightProps {
-  readonly flight: Flight;
-  readonly replicas: number;
-  readonly rank: number;
-}
-
-function FlightPill({ flight, replicas, rank }: FlightProps) {
-  const { id, from, to, message, sentAt, arrivesAt } = flight;
-  const passed = isWaiting(flight)
-    ? 1
-    : Math.max(0, Math.min(1, (time.value - sentAt) / (arrivesAt - sentAt)));
+function FlightPill({ flight, trip, label }: Labelled & { readonly flight: Flight }) {
+  const { id, from, to, message } = flight;
   const isLost = linkOf(view.value, from, to) === "cut";
-  const label = labelOf(message);
   return (
     <Pill
       class={[tintOf(message), isAnswer(message) ? "answer" : "", isLost ? "lost" : ""].join(" ")}
-      trip={{ from, to, replicas, rank, passed: isLost ? passed / 2 : passed }}
+      trip={trip}
       label={label}
-      style={{ opacity: isLost ? 1 - passed * 0.8 : 1 }}
+      style={{ opacity: isLost ? 1 - trip.passed * 1.6 : 1 }}
       {...picks({ kind: "flight", id }, `Message from ${from} to ${to}: ${label}`)}
     />
   );

@@ -69,7 +69,10 @@ export class Browser {
     const profile = mkdtempSync(join(tmpdir(), "synod-browser-"));
     const flags = [
       "--headless=new",
-      "--no-sandbox",
+      // Chromium does not start as root with its sandbox.
+      ...(process.getuid?.() === 0 ? ["--no-sandbox"] : []),
+      "--disable-background-networking",
+      "--disable-component-update",
       "--disable-dev-shm-usage",
       "--disable-gpu",
       "--hide-scrollbars",

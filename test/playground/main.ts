@@ -164,6 +164,24 @@ describe("by hand", () => {
     assert.equal(await textOf(".tour h2"), "The leader dies and leaves a gap");
   });
 
+  test("in a race, messages that go the same way do not cover each other", async () => {
+    await browser.resize({ ...DESKTOP, isStill: true });
+    await browser.open(`${PAGE}#seed=1&moves=1.lead-1,2.lead-5&at=2`);
+    const boxes = `[...document.querySelectorAll('[aria-label^="Message from 5 to 1"] rect')]
+      .map((pill) => pill.getBoundingClientRect().toJSON())`;
+    let pairs = 0;
+    for (let step = 0; step < 10; step += 1) {
+      const [a, b] = await browser.value<Record<"left" | "right" | "top" | "bottom", number>[]>(boxes);
+      if (a !== undefined && b !== undefined) {
+        assert.ok(a.right <= b.left || b.right <= a.left || a.bottom <= b.top || b.bottom <= a.top);
+        pairs += 1;
+      }
+      await browser.press("ArrowRight");
+    }
+    assert.ok(pairs > 0);
+    await browser.resize(DESKTOP);
+  });
+
   test("nothing is wider than a phone", async () => {
     await browser.resize(PHONE);
     await browser.open(`${PAGE}#tour=gap.4`);
