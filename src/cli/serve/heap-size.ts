@@ -1,6 +1,6 @@
 // Keeps a server's heap small. V8 prefers speed: under load its young generation grows beyond 100 MB, and the old one
 // is collected only when it has several times as much garbage as live data. If the operator has set the size of the
-// young generation, it is kept.
+// young generation, the whole heap is left to V8.
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 
@@ -11,9 +11,9 @@ const OLD_GROWTH_PERCENT = 50;
 
 /** Applies to the whole process from now on. */
 export function keepHeapSmall(): void {
-  setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
   const options = [...process.execArgv, process.env.NODE_OPTIONS ?? ""];
   if (options.some((option) => /semi[-_]space/.test(option))) return;
+  setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
   let mayGrow = true;
   const observer = new PerformanceObserver(() => {
     const fits = 2 * youngBytes() <= MOST_YOUNG_BYTES;
