@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { ByteReader, ByteWriter } from "./bytes.js";
 
 test("bytes taken from a writer do not change when others write", () => {
-  const taken = [3, 300, 20_000].map((length) => {
+  const taken = [3, 300, 20_000, 32_000, 31_001].map((length) => {
     const writer = ByteWriter.forShort();
     for (let i = 0; i < length; i += 1) writer.u8(length);
     return writer.take();
@@ -15,6 +15,8 @@ test("bytes taken from a writer do not change when others write", () => {
       [3, 3, 3],
       [300, 300 & 0xff, 300 & 0xff],
       [20_000, 20_000 & 0xff, 20_000 & 0xff],
+      [32_000, 32_000 & 0xff, 32_000 & 0xff],
+      [31_001, 31_001 & 0xff, 31_001 & 0xff],
     ],
   );
 });

@@ -38,6 +38,8 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
 const SPARE = 8;
 const SPARE_BYTES = 16 * 1024;
 const spare: ByteWriter[] = [];
+/** A long buffer that is this full is handed over instead of copied. */
+const FULL_ENOUGH = 7 / 8;
 
 /** A buffer that grows as needed. Numbers are little-endian. */
 export class ByteWriter {
@@ -57,7 +59,11 @@ export class ByteWriter {
     this.length = 0;
   }
 
-  #reserve(more: number): void {
+  /**
+   * Makes room for `more` bytes. Call it before writing many long values: growing in steps would allocate several times
+   * their length, which the garbage collector answers with full collections.
+   */
+  reserve(more: number): void {
     const needed = this.length + more;
     if (needed <= this.#buffer.length) return;
     const grown = new Uint8Array(Math.max(needed, this.#buffer.length * 2));
@@ -66,20 +72,20 @@ export class ByteWriter {
   }
 
   u8(value: number): void {
-    this.#reserve(1);
+    this.reserve(1);
     this.#buffer[this.length] = value;
     this.length += 1;
   }
 
   u16(value: number): void {
-    this.#reserve(2);
+    this.reserve(2);
     this.#buffer[this.length] = value;
     this.#buffer[this.length + 1] = value >>> 8;
     this.length += 2;
   }
 
   u32(value: number): void {
-    this.#reserve(4);
+    this.reserve(4);
     this.#putU32(this.length, value);
     this.length += 4;
   }
@@ -103,7 +109,7 @@ export class ByteWriter {
   /** Writes a safe integer, 0 or more, in one to eight bytes with seven bits each. */
   varint(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, "varint takes a safe integer from 0");
-    this.#reserve(8);
+    this.reserve(8);
     let rest = value;
     while (rest >= 0x80) {
       this.#buffer[this.length] = (rest % 0x80) | 0x80;
@@ -123,7 +129,7 @@ export class ByteWriter {
   raw(value: Uint8Array): void {
     // Leave room for a few more numbers. Otherwise the buffer would be doubled for them, which is a lot after a long
     // value.
-    this.#reserve(value.length + 32);
+    this.reserve(value.length + 32);
     this.#buffer.set(value, this.length);
     this.length += value.length;
   }
@@ -134,11 +140,13 @@ export class ByteWriter {
     this.#putU32(at, value);
   }
 
-  /** Returns a copy of the bytes written so far. Do not use the writer after that, because it will be reused. */
+  /** Returns bytes that the caller may keep. Do not use the writer after that, because it may be reused. */
   take(): Uint8Array {
+    const isShort = this.#buffer.length <= SPARE_BYTES;
+    if (!isShort && this.length >= FULL_ENOUGH * this.#buffer.length) return this.finish();
     const written = this.#buffer.slice(0, this.length);
     this.length = 0;
-    if (spare.length < SPARE && this.#buffer.length <= SPARE_BYTES) spare.push(this);
+    if (isShort && spare.length < SPARE) spare.push(this);
     return written;
   }
 

@@ -61,6 +61,9 @@ export function commandsOf(value: Value): readonly Command[] {
 
 export function writeCommands(writer: ByteWriter, commands: readonly Command[]): void {
   writer.varint(commands.length);
+  let size = 0;
+  for (const command of commands) size += commandSize(command);
+  writer.reserve(size);
   for (const command of commands) {
     writer.varint(command.origin);
     writer.varint(command.incarnation);

@@ -63,6 +63,9 @@ export function sealFrame(writer: ByteWriter): Uint8Array {
  */
 export type FrameFault = "oversized" | "empty" | "checksum";
 
+/** An incomplete frame gets room for this many times the bytes that have arrived, so most need only one buffer. */
+const GROWTH = 16;
+
 /**
  * Splits a stream into payloads. A frame within one chunk is returned as a view of it. A frame that spans several
  * chunks is collected in a buffer that grows as bytes arrive, so a large length alone costs no memory, and each byte is
@@ -139,7 +142,7 @@ export class FrameParser {
     const count = Math.min(this.#wanted - this.#gathered, this.#chunk.length - this.#at);
     const end = this.#gathered + count;
     if (end > this.#partial.length) {
-      const grown = new Uint8Array(Math.max(end, Math.min(this.#wanted, this.#partial.length * 2)));
+      const grown = new Uint8Array(Math.min(this.#wanted, end * GROWTH));
       grown.set(this.#partial.subarray(0, this.#gathered));
       this.#partial = grown;
     }

@@ -82,6 +82,11 @@ type ListKind = "promise" | "accept" | "accepted" | "learned" | "forward";
 type ListMessage = Extract<Message, { kind: ListKind }>;
 type NumberMessage = Exclude<Message, { kind: ListKind }>;
 
+/** At least what a value takes up in a message, with the numbers around it. */
+function roomFor(value: Uint8Array): number {
+  return value.length + 48;
+}
+
 function encodeLists(message: ListMessage, writer: ByteWriter): void {
   switch (message.kind) {
     case "promise":
@@ -97,6 +102,7 @@ function encodeLists(message: ListMessage, writer: ByteWriter): void {
       writer.varint(message.ballot);
       writer.varint(message.firstSlot);
       writer.varint(message.values.length);
+      writer.reserve(message.values.reduce((size, value) => size + roomFor(value), 0));
       for (const value of message.values) writer.bytes(value);
       writer.varint(message.chosenUpTo);
       break;
@@ -107,6 +113,7 @@ function encodeLists(message: ListMessage, writer: ByteWriter): void {
       break;
     case "learned":
       writer.varint(message.entries.length);
+      writer.reserve(message.entries.reduce((size, { value }) => size + roomFor(value), 0));
       for (const entry of message.entries) {
         writer.varint(entry.slot);
         writer.bytes(entry.value);
