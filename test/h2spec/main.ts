@@ -6,23 +6,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PROGRAM, ROOT, start } from "../cli/processes.js";
 import { freePorts } from "../free-port.js";
-import { readReport } from "./report.js";
+import { type Case, readReport } from "./report.js";
 
 const MODULE = "github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible";
 const CACHE = join(ROOT, "node_modules/.cache/h2spec");
 const RUN_MS = 120_000;
+/**
+ * Many cases begin with a valid request and then make their mistake. Now and then the member has answered by that time,
+ * and rightly ignores the rest. So a case fails only if it does so in each of this many runs.
+ */
+const RUNS = 5;
 
 /** Cases that may fail, with the reason. */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
   "http2/3.5: Sends invalid connection preface":
     "the port also speaks HTTP/1.1, which answers what does not begin like HTTP/2",
-  "http2/6.9: Sends a WINDOW_UPDATE frame with a flow control window increment of 0 on a stream":
-    "the request was answered before",
-  "http2/8.1: Sends a second HEADERS frame without the END_STREAM flag": "the request was answered before",
-  'http2/8.1.2.6: Sends a HEADERS frame with the "content-length" header field which does not equal the DATA frame payload length':
-    "the request was answered before",
-  'http2/8.1.2.6: Sends a HEADERS frame with the "content-length" header field which does not equal the sum of the multiple DATA frames payload length':
-    "the request was answered before",
 };
 
 function findH2spec(): string {
@@ -32,6 +30,24 @@ function findH2spec(): string {
     execFileSync("go", ["install", MODULE], { env: { ...process.env, GOBIN: CACHE }, stdio: "inherit" });
   }
   return built;
+}
+
+/** The result of every case, with a failure only if the case has never passed. */
+function runCases(program: string, port: number, report: string): Case[] {
+  const runOnce = (): Case[] => {
+    rmSync(report, { force: true });
+    spawnSync(program, ["--port", String(port), "--junit-report", report], { timeout: RUN_MS });
+    return readReport(readFileSync(report, "utf8"));
+  };
+  let cases = runOnce();
+  for (let run = 2; run <= RUNS; run += 1) {
+    const open = cases.filter(({ name, failure }) => failure !== null && EXCEPTIONS[name] === undefined);
+    if (open.length === 0) break;
+    for (const { name } of open) console.log(`trying again: ${name}`);
+    const again = runOnce();
+    cases = cases.map((known, i) => (known.failure === null ? known : again[i]!));
+  }
+  return cases;
 }
 
 async function main(): Promise<number> {
@@ -45,9 +61,7 @@ async function main(): Promise<number> {
   const member = start(process.execPath, [PROGRAM, "serve", "--data-dir", join(directory, "data"), ...urls]);
   try {
     await member.line("ready");
-    const report = join(directory, "report.xml");
-    spawnSync(program, ["--port", String(port), "--junit-report", report], { timeout: RUN_MS });
-    const cases = readReport(readFileSync(report, "utf8"));
+    const cases = runCases(program, port, join(directory, "report.xml"));
     let failed = cases.length === 0 ? 1 : 0;
     for (const { name, failure } of cases) {
       if (failure === null) continue;
