@@ -50,6 +50,10 @@ export class Forwarding {
   /** A command is known to be chosen, or its client has given up. It is not sent again. */
   drop(number: number): void {
     this.pending.delete(number);
+    // Without a leader nothing is sent, and the numbers of commands that were given up would pile up.
+    if (this.unsent.length > 2 * this.pending.size) {
+      this.unsent = this.unsent.filter((unsent) => this.pending.has(unsent));
+    }
   }
 
   /** All pending commands must be sent again: there is another leader, or messages may be lost. */
