@@ -93,10 +93,13 @@ export class WitnessKeeper<C, R, Q, A> implements Timed {
 
   /** Skips what all others have, if there is a reason to write that down. */
   async #follow({ upTo, meta }: HeldByAll): Promise<void> {
-    const { executor, rebuildUpTo } = this.#opened;
+    const { executor, rebuildUpTo, wal } = this.#opened;
     const isBehind = upTo > executor.appliedUpTo;
     const isNews = !bytesEqual(meta, this.#meta());
-    if (isBehind && (this.#ports.core.isHolding || isNews || executor.appliedUpTo < rebuildUpTo)) {
+    // Even without votes: a damaged segment stays, with all later ones, until the slots that it might hold are skipped.
+    const freesSegments = wal.compactable(upTo, 0) > executor.appliedUpTo;
+    const isRebuilding = executor.appliedUpTo < rebuildUpTo;
+    if (isBehind && (this.#ports.core.isHolding || isNews || isRebuilding || freesSegments)) {
       await this.#jump(upTo, meta);
     }
     this.#isLevel = upTo <= executor.appliedUpTo;
