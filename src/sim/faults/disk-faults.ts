@@ -30,6 +30,10 @@ export const DISK_FAULTS: readonly Fault[] = [
         host.disk.heal();
         if (!host.isUp && !host.isLost) host.start();
       });
+      // A slow disk may report the error only after that.
+      scene.later(scene.duration + LONGER, () => {
+        if (host.isDownAfterIoError && !host.isLost) host.start();
+      });
       return true;
     },
   },

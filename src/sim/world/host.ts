@@ -96,6 +96,7 @@ export class Host {
    * not a member of the cluster.
    */
   isLost: boolean;
+  isDownAfterIoError = false;
 
   constructor(id: ReplicaId, options: HostOptions) {
     this.id = id;
@@ -181,6 +182,7 @@ export class Host {
   start(differing: Partial<ClusterConfig> = {}): void {
     const { cluster, queue, network, ghost, random, executions, rot } = this.#options;
     this.#starts += 1;
+    this.isDownAfterIoError = false;
     const { release } = this.#options;
     release.change();
     this.#options.tell(this.id, `* starts with protocol version ${release.knownVersion}`);
@@ -304,8 +306,10 @@ export class Host {
     if (this.#running !== running) return;
     this.#options.tell(this.id, `has stopped: ${error.message}`);
     if (error instanceof InvariantBroken || error instanceof AssertionFailed) this.#options.violate(error);
-    else if (error.message.startsWith("EIO")) this.#options.reached("a replica stops at an i/o error");
-    else if (error instanceof MemberRemoved) {
+    else if (error.message.startsWith("EIO")) {
+      this.#options.reached("a replica stops at an i/o error");
+      this.isDownAfterIoError = true;
+    } else if (error instanceof MemberRemoved) {
       this.#options.reached("a removed member stops");
       this.isLost = true;
     } else if (TOO_OLD.test(error.message)) {
