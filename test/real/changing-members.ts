@@ -99,17 +99,28 @@ class ChangingMembers {
   async #restartEnded(): Promise<void> {
     while (!this.#isOver) {
       await sleep(POLL_MS);
-      await this.#alone(async () => {
-        for (const i of this.#current) {
-          const { process: child } = this.#cluster.members[i]!;
-          if (child !== null && child.exitCode !== null) this.#cluster.launch(i);
-        }
-      });
+      await this.#alone(async () => this.#relaunchExited());
     }
   }
 
   async #isServing(i: number): Promise<boolean> {
     return (await get(`http://${this.#cluster.endpoint(i)}/readyz?exclude=non_learner`)) !== null;
+  }
+
+  /** The last victim may still be starting, for longer than a client waits for a connection. */
+  async #untilServing(i: number): Promise<void> {
+    const { name } = this.#cluster.members[i]!;
+    for (const end = Date.now() + WITHIN_MS; !(await this.#isServing(i)); await sleep(POLL_MS)) {
+      if (Date.now() > end) throw new Error(`${name} does not serve:\n${this.#outputs}`);
+      this.#relaunchExited();
+    }
+  }
+
+  #relaunchExited(): void {
+    for (const i of this.#current) {
+      const { process: child } = this.#cluster.members[i]!;
+      if (child !== null && child.exitCode !== null) this.#cluster.launch(i);
+    }
   }
 
   #alone(work: () => Promise<void>): Promise<void> {
@@ -241,6 +252,7 @@ class ChangingMembers {
     await this.#loops;
     assert.ok(acknowledged.length > 20, `only ${acknowledged.length} puts were acknowledged`);
     for (const i of this.#current) {
+      await this.#untilServing(i);
       const client = connect({ endpoints: this.#cluster.endpoint(i) });
       const { kvs } = await client.list({ prefix: "w/" }, { timeoutMs: WITHIN_MS });
       client.close();
