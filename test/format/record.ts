@@ -1,12 +1,14 @@
 // Creates `test/golden/format/release-<version>`: small data directories written by this version, which later versions
 // must be able to open completely, with their contents and the machines' answers to every command. Run it once for each
 // release, with that release's build:
-//   node dist/test/format/record.js
-import { execFileSync, spawn } from "node:child_process";
-import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+//   node dist/test/format/record.js VERSION
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect, op } from "../../src/client/index.js";
+import { createReplica } from "../../src/index.js";
 import {
   bytes,
   compact,
@@ -17,20 +19,27 @@ import {
   range,
   txn,
 } from "../../src/kv/requests-for-tests.js";
-import { packDirectory } from "./packed-directory.js";
+import { PROGRAM, type Running, start } from "../cli/processes.js";
+import { freePort, freePorts } from "../free-port.js";
+import { packDirectory, unpackDirectory } from "./packed-directory.js";
 import {
-  type KvReplica,
+  type Expected,
+  jobs,
   kvMachine,
   kvState,
   type LedgerCommand,
   ledger,
   ONE,
   type Outcomes,
-  RELEASED,
+  released,
+  shown,
   startMembers,
-  THREE,
+  TOKEN,
 } from "./released-members.js";
 
+const [version] = process.argv.slice(2);
+assert.ok(version !== undefined, "name the version of this release");
+const RELEASED = released(version);
 const LONG_KEY = `long/${"k".repeat(2000)}`;
 
 function kvCommands() {
@@ -97,56 +106,161 @@ const LEDGER_COMMANDS: readonly LedgerCommand[] = [
   { do: "add", amount: 1 },
 ];
 
-async function recordKv(scratch: string): Promise<void> {
-  const outcomes: Outcomes = [];
-  const directories = THREE.map((_, i) => join(scratch, `member-${i + 1}`));
-  const machine = (path: string) => kvMachine(path, false, path === directories[0] ? outcomes : []);
-  const members = await startMembers({ addresses: THREE, directories, machine });
-  const commands = kvCommands();
-  for (const [i, command] of commands.entries()) await proposeTo(members[i % 3]!, command);
-  const state = await kvState(members[0]!);
-  // So that a kill leaves the data with nothing in progress, but without an orderly shutdown.
-  await new Promise((resolve) => setTimeout(resolve, 2000));
-  cpSync(directories[2]!, join(scratch, "killed"), { recursive: true });
-  await Promise.all(members.map((member) => member.close()));
-  const kept = [directories[0]!, directories[1]!, join(scratch, "killed")];
-  for (const [i, path] of kept.entries()) packDirectory(path, join(RELEASED, "three", `${i + 1}`));
-  save("three", { outcomes, state });
-}
-
-/** A server as people run it, and its backup. */
+/** A single member, with commands of every kind for keys, including refused ones. */
 async function recordAlone(scratch: string): Promise<void> {
   const directory = join(scratch, "alone");
   const outcomes: Outcomes = [];
-  const start = () =>
-    startMembers({
-      addresses: ONE,
-      directories: [directory],
-      machine: (path) => kvMachine(path, true, outcomes),
-    });
-  const [member] = await start();
-  for (const command of kvCommands()) await proposeTo(member!, command);
+  const [member] = await startMembers({
+    ...{ members: ONE, directories: [directory] },
+    machine: (path) => kvMachine(path, true, outcomes),
+  });
+  for (const command of kvCommands()) await member!.propose(command);
   const state = await kvState(member!);
   await member!.close();
-  const program = join(import.meta.dirname, "..", "..", "..", "bin", "synod.js");
-  const server = spawn(process.execPath, [program, "serve", "--data-dir", directory]);
-  for await (const text of server.stdout.setEncoding("utf8")) if (/^ready/m.test(text)) break;
-  execFileSync(process.execPath, [program, "snapshot", "save", join(RELEASED, "alone.backup")]);
-  server.kill();
-  await once(server, "exit");
   packDirectory(directory, join(RELEASED, "alone"));
   save("alone", { outcomes, state });
 }
 
-async function proposeTo(member: KvReplica, command: Parameters<KvReplica["propose"]>[0]): Promise<void> {
-  await member.propose(command);
+/** Real `synod serve` processes. Those with the ids 1 to 3 found the cluster, and 4 can join it. */
+async function servers(scratch: string, cluster: string, flags: readonly string[] = []) {
+  const port = await freePorts([1, 2, 3, 4, 11, 12, 13, 14]);
+  const address = (id: number) => `127.0.0.1:${port + id}`;
+  const endpoint = (id: number) => `127.0.0.1:${port + 10 + id}`;
+  const dataDir = (id: number) => join(scratch, cluster, `${id}`);
+  const running = new Map<number, Running>();
+  const launch = async (id: number, members: readonly number[], more: readonly string[]) => {
+    const member = start(process.execPath, [
+      ...[PROGRAM, "serve", "--name", `r${id}`, "--data-dir", dataDir(id)],
+      ...["--listen-client-urls", `http://${endpoint(id)}`, ...more],
+      ...["--initial-cluster", members.map((each) => `r${each}=http://${address(each)}`).join(",")],
+    ]);
+    running.set(id, member);
+    process.once("exit", () => member.process.kill("SIGKILL"));
+    await member.line("ready");
+  };
+  await Promise.all([1, 2, 3].map((id) => launch(id, [1, 2, 3], flags)));
+  const synod = (...args: string[]) =>
+    execFileSync(process.execPath, [PROGRAM, ...args, "--endpoints", endpoint(1)], { encoding: "utf8" });
+  const stop = async (id: number, signal: NodeJS.Signals) => {
+    running.get(id)!.process.kill(signal);
+    await running.get(id)!.ended;
+    packDirectory(dataDir(id), join(RELEASED, cluster, `${id}`));
+  };
+  return { address, endpoint, launch, synod, stop, ended: (id: number) => running.get(id)!.ended };
+}
+
+/** Saves what this release finds in the packed directories, when its members execute their logs from the start. */
+async function saveCluster(scratch: string, name: string, members: { id: number; address: string }[]) {
+  const outcomes: Outcomes = [];
+  const directories = members.map(({ id }) => {
+    const directory = join(scratch, `${name}-again`, `${id}`);
+    unpackDirectory(join(RELEASED, name, `${id}`), directory);
+    rmSync(join(directory, "store"), { recursive: true, force: true });
+    return directory;
+  });
+  const machine = (path: string) => kvMachine(path, false, path === directories[0] ? outcomes : []);
+  const replicas = await startMembers({ members, directories, machine });
+  save(name, { outcomes, state: await kvState(replicas[0]!), members: replicas[0]!.members() });
+  await Promise.all(replicas.map((replica) => replica.close()));
+}
+
+/** Leases, sessions, history and compaction, in a cluster whose third member was replaced; and its backup. */
+async function recordCluster(scratch: string): Promise<void> {
+  const { address, endpoint, launch, synod, stop, ended } = await servers(scratch, "cluster");
+  const grant = (ttl: number) => BigInt(`0x${synod("lease", "grant", `${ttl}`).split(" ")[1]}`);
+  const [held, revoked] = [grant(3600), grant(7200), grant(86_400)];
+  const client = connect({ endpoints: endpoint(1) });
+  for (let i = 0; i < 12; i += 1) await client.put(`key-${i % 5}`, `value ${i}`);
+  await client.put("leased/a", "1", { lease: held });
+  await client.put("leased/b", "2", { lease: held });
+  await client.put("leased/gone", "3", { lease: revoked });
+  await client.put("leased/expired", "4", { lease: grant(2) });
+  for await (const _ of client.watch("leased/expired", { startRevision: 1, type: "delete" })) break;
+  await client.compact(8);
+
+  const replacing = start(process.execPath, [
+    PROGRAM,
+    "member",
+    "replace",
+    "r3",
+    `--peer-urls=http://${address(4)}`,
+    "--endpoints",
+    endpoint(1),
+  ]);
+  await replacing.line("Member ");
+  await launch(4, [1, 2, 4], ["--initial-cluster-state", "existing"]);
+  assert.equal(await replacing.ended, 0);
+  await ended(3);
+
+  await client.revokeLease(revoked);
+  await client
+    .txn()
+    .do(op.delete("key-3"), op.put("key-4", "leased later", { lease: held }))
+    .commit();
+  client.close();
+  // Its session keeps the answer, because no later write confirms it.
+  const last = connect({ endpoints: endpoint(4) });
+  await last.put("key-0", "last of all", { prevKv: true });
+  last.close();
+  synod("get", "key-0");
+  synod("snapshot", "save", join(RELEASED, "cluster.backup"));
+  await stop(2, "SIGKILL");
+  await Promise.all([stop(1, "SIGTERM"), stop(4, "SIGTERM")]);
+  await saveCluster(
+    scratch,
+    "cluster",
+    [1, 2, 4].map((id) => ({ id, address: address(id) })),
+  );
+}
+
+/** Member 2 is down during the last writes, so only member 1 and the witness have them. */
+async function recordWitness(scratch: string): Promise<void> {
+  const { address, endpoint, stop } = await servers(scratch, "witness", ["--witness", "r3"]);
+  const client = connect({ endpoints: endpoint(1) });
+  for (let i = 0; i < 5; i += 1) await client.put(`both-${i % 3}`, `value ${i}`);
+  await stop(2, "SIGTERM");
+  for (let i = 0; i < 5; i += 1) await client.put(`witnessed-${i % 3}`, `value ${i}`);
+  client.close();
+  await Promise.all([stop(1, "SIGKILL"), stop(3, "SIGKILL")]);
+  await saveCluster(
+    scratch,
+    "witness",
+    [1, 2, 3].map((id) => ({ id, address: address(id) })),
+  );
+}
+
+/** A snapshot, and a log that goes on after it. */
+async function recordJobs(scratch: string): Promise<void> {
+  const dataDir = join(scratch, "jobs");
+  const listen = `127.0.0.1:${await freePort()}`;
+  const replica = createReplica({
+    id: 1,
+    members: { 1: ONE[0]!.address },
+    listen,
+    token: TOKEN,
+    dataDir,
+    machine: jobs,
+  });
+  const work = async (round: string) => {
+    for (const name of ["a", "b", "c"]) await replica.commands.add(`${round} ${name}`);
+    await replica.commands.claim(`${round} b`);
+    await assert.rejects(replica.commands.claim("missing"), /no job missing/);
+  };
+  await work("finished");
+  await replica.commands.finishAll();
+  await work("in the snapshot");
+  for await (const _ of (await replica.snapshot()).pieces);
+  await work("in the log");
+  save("jobs", { outcomes: [], state: [shown(await replica.queries.all())] });
+  await replica.close();
+  packDirectory(dataDir, join(RELEASED, "jobs"));
 }
 
 async function recordLedger(scratch: string, name: string, snapshotBytes: number): Promise<void> {
   const outcomes: Outcomes = [];
   const directory = join(scratch, name);
   const [replica] = await startMembers({
-    addresses: ONE,
+    members: ONE,
     directories: [directory],
     machine: () => ledger(outcomes),
     snapshotBytes,
@@ -159,7 +273,7 @@ async function recordLedger(scratch: string, name: string, snapshotBytes: number
   // What a restart makes of it. That may differ from before, for example because a snapshot has no dates.
   const again: Outcomes = [];
   const [restarted] = await startMembers({
-    addresses: ONE,
+    members: ONE,
     directories: [directory],
     machine: () => ledger(again),
   });
@@ -167,14 +281,16 @@ async function recordLedger(scratch: string, name: string, snapshotBytes: number
   await restarted!.close();
 }
 
-function save(name: string, expected: { outcomes: Outcomes; state: string[] }): void {
+function save(name: string, expected: Expected): void {
   writeFileSync(join(RELEASED, `${name}.json`), `${JSON.stringify(expected, null, 1)}\n`);
 }
 
 const scratch = mkdtempSync(join(tmpdir(), "synod-record-"));
 mkdirSync(RELEASED);
-await recordKv(scratch);
 await recordAlone(scratch);
+await recordCluster(scratch);
+await recordWitness(scratch);
+await recordJobs(scratch);
 await recordLedger(scratch, "ledger", 1 << 20);
 await recordLedger(scratch, "ledger-snapshots", 100);
 rmSync(scratch, { recursive: true });

@@ -3,35 +3,47 @@
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { jsonMachine } from "../../src/index.js";
-import { openStorage } from "../../src/io/directory/storage.js";
+import { embeddedStorage } from "../../src/io/embedded-storage.js";
 import { openKv } from "../../src/io/lmdb/kv-opening.js";
 import { NodeClock } from "../../src/io/node-clock.js";
 import { randomHex } from "../../src/io/random-hex.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../src/kv/commands.js";
 import { range } from "../../src/kv/requests-for-tests.js";
 import type { StateMachine } from "../../src/machine/machine.js";
-import { defaultConfig } from "../../src/paxos/genesis.js";
+import { type ClusterMember, defaultConfig } from "../../src/paxos/genesis.js";
 import { Paxos } from "../../src/paxos/paxos.js";
+import type { MemberStatus } from "../../src/replica/members/member-status.js";
 import { MemoryHub } from "../../src/replica/memory-network.js";
 import { Replica } from "../../src/replica/replica.js";
 import { GOLDEN } from "./golden-disk.js";
 
-/** The first release. Later ones get their own directories for what they add. */
-export const RELEASED = join(GOLDEN, "release-0.1.0");
+/** The folder with the data of a release. */
+export const released = (version: string): string => join(GOLDEN, `release-${version}`);
 export const TOKEN = "synod-cluster";
 
-/** The addresses that `npm start` uses. */
-export const THREE = ["127.0.0.1:2380", "127.0.0.1:12380", "127.0.0.1:22380"];
 /** The address of a `synod serve` without flags. */
-export const ONE = ["localhost:2380"];
+export const ONE = numbered(["localhost:2380"]);
+
+export function numbered(addresses: readonly string[]): ClusterMember[] {
+  return addresses.map((address, i) => ({ id: i + 1, address }));
+}
 
 /** The answers of a machine to its commands, in order. */
 export type Outcomes = string[];
 
+/** What a release has found in its own data. */
+export interface Expected {
+  /** The machine's answer to each command that it executes at the start. */
+  readonly outcomes: Outcomes;
+  readonly state: readonly string[];
+  /** Only for clusters of real processes. */
+  readonly members?: readonly MemberStatus[];
+}
+
 export interface MemberOptions<C, R, Q, A> {
-  readonly addresses: readonly string[];
-  /** The directory of each replica, starting with replica 1. */
-  readonly directories: readonly string[];
+  readonly members: readonly ClusterMember[];
+  /** The directory of each member, in the same order. Null: it stays down. */
+  readonly directories: readonly (string | null)[];
   readonly machine: (dataDir: string) => StateMachine<C, R, Q, A> | Promise<StateMachine<C, R, Q, A>>;
   readonly snapshotBytes?: number;
 }
@@ -41,25 +53,37 @@ export async function startMembers<C, R, Q, A>(
   options: MemberOptions<C, R, Q, A>,
 ): Promise<Replica<C, R, Q, A>[]> {
   const clock = new NodeClock();
-  const members = options.addresses.map((address, i) => ({ id: i + 1, address }));
-  const ids = members.map(({ id }) => id);
-  const hub = new MemoryHub(clock, ids);
-  const replicas = ids.map(
-    (id) =>
-      new Replica<C, R, Q, A>({
-        id,
-        cluster: defaultConfig(TOKEN, members),
-        openStorage: (prepare) => openStorage(options.directories[id - 1]!, options.machine, prepare),
-        network: hub.network(id),
-        clock,
-        randomHex,
-        makeCore: (core) => new Paxos(core),
-        heartbeatMs: 50,
-        electionMs: 500,
-        requestTimeoutMs: 60_000,
-        ...(options.snapshotBytes === undefined ? {} : { snapshotBytes: options.snapshotBytes }),
-      }),
+  const { members, directories, machine } = options;
+  const cluster = defaultConfig(TOKEN, members);
+  const hub = new MemoryHub(
+    clock,
+    members.map(({ id }) => id),
   );
+  const replicas = members.flatMap(({ id }, i) => {
+    const dataDir = directories[i]!;
+    if (dataDir === null) return [];
+    return new Replica<C, R, Q, A>({
+      id,
+      cluster,
+      openStorage: embeddedStorage<C, R, Q, A>({
+        id,
+        cluster,
+        dataDir,
+        machine,
+        storage: null,
+        restore: null,
+        faults: [],
+      }),
+      network: hub.network(id),
+      clock,
+      randomHex,
+      makeCore: (core) => new Paxos(core),
+      heartbeatMs: 50,
+      electionMs: 500,
+      requestTimeoutMs: 60_000,
+      ...(options.snapshotBytes === undefined ? {} : { snapshotBytes: options.snapshotBytes }),
+    });
+  });
   for (const replica of replicas) replica.start();
   for (const replica of replicas) await replica.ready();
   return replicas;
@@ -86,7 +110,7 @@ function noting<C, R, Q, A>(
 }
 
 /** A single line that distinguishes `undefined`, dates and `NaN`. */
-function shown(value: unknown): string {
+export function shown(value: unknown): string {
   return inspect(value, { depth: null, breakLength: Infinity });
 }
 
@@ -109,8 +133,8 @@ export async function kvMachine(dataDir: string, isAlone: boolean, outcomes: Out
 export type KvReplica = Replica<KvCommand, KvResult, KvQuery, KvAnswer>;
 
 /**
- * The contents of a key-value member: the changes of each revision that can still be read, and everything in the last
- * one.
+ * The contents of a key-value member: the changes of each revision that can still be read, everything in the last one,
+ * the leases and the sessions of clients.
  */
 export async function kvState(replica: KvReplica): Promise<string[]> {
   const status = await replica.read({ kind: "status" });
@@ -127,7 +151,19 @@ export async function kvState(replica: KvReplica): Promise<string[]> {
     const changed = at === revision ? kvs : kvs.filter((kv) => kv.modRevision === at);
     lines.push(`revision ${at}, ${kvs.length} keys: ${withBytes(changed)}`);
   }
-  return lines;
+  const leases = await replica.read({ kind: "leases" });
+  if (leases.kind !== "leases") throw new Error(leases.kind);
+  for (const id of leases.ids) {
+    lines.push(`lease ${id}: ${withBytes(await replica.read({ kind: "lease", id, keys: true }))}`);
+  }
+  return [...lines, ...(await sessionsOf(replica)).map((session) => `session ${withBytes(session)}`)];
+}
+
+/** In the order of their last use. */
+export async function sessionsOf(replica: KvReplica) {
+  const answer = await replica.read({ kind: "sessions" });
+  if (answer.kind !== "sessions") throw new Error(answer.kind);
+  return answer.sessions;
 }
 
 interface Ledger {
@@ -180,4 +216,34 @@ export function ledger(outcomes: Outcomes): StateMachine<LedgerCommand, unknown,
     query: (state, _query: "all") => shown(state),
   });
   return noting(machine, outcomes, shown);
+}
+
+interface Job {
+  readonly token: number;
+  claimedAt?: Date;
+}
+
+/** A machine with named commands, which use the time and random numbers. */
+export function jobs() {
+  return jsonMachine({
+    initial: { open: {} as Record<string, Job>, done: [] as Map<string, Job>[], lastClaim: 0 },
+    commands: {
+      add(state, name: string, { random }) {
+        state.open[name] = { token: random() };
+        return random();
+      },
+      claim(state, name: string, { now }) {
+        state.lastClaim = now;
+        const job = state.open[name];
+        if (job === undefined) throw new RangeError(`there is no job ${name}`);
+        job.claimedAt = new Date(now);
+        return job;
+      },
+      finishAll(state) {
+        state.done.push(new Map(Object.entries(state.open)));
+        state.open = {};
+      },
+    },
+    queries: { all: (state) => state },
+  });
 }

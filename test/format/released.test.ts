@@ -1,41 +1,95 @@
 // Data that members of released versions have left on disk can be opened completely, and executing their logs again
 // gives the same results. `record.ts` created the data with the build of each release and recorded what was in it.
 import assert from "node:assert/strict";
-import { readFileSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { restoreBackup } from "../../src/io/backup/restore-backup.js";
 import { inspectDirectory } from "../../src/io/inspect/inspect-directory.js";
+import { put, text } from "../../src/kv/requests-for-tests.js";
+import type { ClusterMember } from "../../src/paxos/genesis.js";
+import type { Replica } from "../../src/replica/replica.js";
 import { unpackDirectory } from "./packed-directory.js";
 import {
+  type Expected,
+  jobs,
+  type KvReplica,
   kvMachine,
   kvState,
   ledger,
+  numbered,
   ONE,
   type Outcomes,
-  RELEASED,
+  released,
+  sessionsOf,
+  shown,
   startMembers,
-  THREE,
   TOKEN,
 } from "./released-members.js";
 import { inScratch } from "./store.js";
 
-interface Expected {
-  /** The machine's answer to each command of the log, from the first one on. */
-  readonly outcomes: string[];
-  readonly state: string[];
+/** The releases after the first one. `record.ts` has recorded the same kinds of data with each of them. */
+const LATER = ["0.2.0"];
+const ALL = ["0.1.0", ...LATER];
+/** The members that `npm start` creates. */
+const THREE = numbered(["127.0.0.1:2380", "127.0.0.1:12380", "127.0.0.1:22380"]);
+
+const expected = (version: string, name: string) =>
+  JSON.parse(readFileSync(join(released(version), `${name}.json`), "utf8")) as Expected;
+
+function membersOf(version: string, name: string): readonly ClusterMember[] {
+  const recorded = expected(version, name).members?.map(({ id, address }) => ({ id, address }));
+  return recorded ?? (name === "three" ? THREE : ONE);
 }
 
-const expected = (name: string) =>
-  JSON.parse(readFileSync(join(RELEASED, `${name}.json`), "utf8")) as Expected;
-
-/** Unpacks the released directories of a cluster, each into its own folder in `scratch`. */
-function unpacked(scratch: string, names: readonly string[]): string[] {
-  return names.map((name, i) => {
-    const directory = join(scratch, `${i + 1}`);
-    unpackDirectory(join(RELEASED, name), directory);
+/** Unpacks the directories of a cluster, each into its own folder in `scratch`. */
+function unpacked(scratch: string, version: string, name: string) {
+  const members = membersOf(version, name);
+  const directories = members.map(({ id }) => {
+    const directory = join(scratch, `${id}`);
+    unpackDirectory(join(released(version), name, members.length === 1 ? "" : `${id}`), directory);
     return directory;
   });
+  return { members, directories };
+}
+
+/** Starts the members, and closes them even if `check` fails. */
+async function withMembers<C, R, Q, A>(
+  options: Parameters<typeof startMembers<C, R, Q, A>>[0],
+  check: (replicas: Replica<C, R, Q, A>[]) => Promise<void>,
+): Promise<void> {
+  const replicas = await startMembers(options);
+  try {
+    await check(replicas);
+  } finally {
+    await Promise.all(replicas.map((replica) => replica.close()));
+  }
+}
+
+const isWitness = (replica: KvReplica): boolean =>
+  replica.members().some(({ id, isWitness }) => id === replica.status().id && isWitness === true);
+
+async function assertHolds(replicas: readonly KvReplica[], { state, members }: Expected): Promise<void> {
+  for (const replica of replicas.filter((each) => !isWitness(each))) {
+    assert.deepEqual(await kvState(replica), state);
+    if (members !== undefined) assert.deepEqual(replica.members(), members);
+  }
+}
+
+async function assertTakesWrite(replica: KvReplica): Promise<void> {
+  const { revision } = await replica.read({ kind: "revision" });
+  const result = await replica.propose(put("after the upgrade", "1"));
+  assert.deepEqual([result.kind, result.revision], ["put", revision + 1]);
+}
+
+/** The last write of the recorded cluster was the first one of its session, and replaced "value 10". */
+async function assertRemembersAnswer(replica: KvReplica): Promise<void> {
+  const { revision } = await replica.read({ kind: "revision" });
+  const write = { session: (await sessionsOf(replica)).at(-1)!.id, number: 1, settled: 0 };
+  const command = put("key-0", "last of all", { prevKv: true });
+  const result = await replica.propose({ kind: "sessionWrite", write, command });
+  assert.equal(result.kind, "put");
+  assert.deepEqual([result.revision, text(result.response.prevKv!.value)], [revision, "value 10"]);
 }
 
 async function assertSound(directory: string): Promise<void> {
@@ -43,87 +97,116 @@ async function assertSound(directory: string): Promise<void> {
   assert.deepEqual(findings, []);
 }
 
-for (const [name, addresses, members] of [
-  ["three", THREE, ["three/1", "three/2", "three/3"]],
-  ["alone", ONE, ["alone"]],
-] as const) {
-  const isAlone = addresses.length === 1;
+for (const [version, name] of [
+  ["0.1.0", "three"] as const,
+  ...ALL.map((version) => [version, "alone"] as const),
+  ...LATER.flatMap((version) => [[version, "cluster"] as const, [version, "witness"] as const]),
+]) {
+  const isAlone = name === "alone";
 
-  test(`key-value data of 0.1.0 can be opened completely: ${name}`, () =>
+  test(`key-value data of ${version} can be opened completely: ${name}`, () =>
     inScratch(async (scratch) => {
-      const directories = unpacked(scratch, members);
-      for (const directory of directories) await assertSound(directory);
-      const replicas = await startMembers({
-        addresses,
-        directories,
-        machine: (path) => kvMachine(path, isAlone, []),
+      const cluster = unpacked(scratch, version, name);
+      for (const directory of cluster.directories) await assertSound(directory);
+      await withMembers({ ...cluster, machine: (path) => kvMachine(path, isAlone, []) }, async (replicas) => {
+        await assertHolds(replicas, expected(version, name));
+        if (name === "cluster") await assertRemembersAnswer(replicas[0]!);
+        await assertTakesWrite(replicas[0]!);
       });
-      for (const replica of replicas) assert.deepEqual(await kvState(replica), expected(name).state);
-      await Promise.all(replicas.map((replica) => replica.close()));
       // From now on, 0.1.0 refuses it, because it would misread what this release may have written.
-      for (const directory of directories) {
+      for (const directory of cluster.directories) {
         assert.equal((await inspectDirectory(directory, false)).identity!.format, 2);
       }
     }));
 
-  test(`executing a log of 0.1.0 again gives the same results and the same keys: ${name}`, () =>
+  test(`executing a log of ${version} again gives the same results and the same keys: ${name}`, () =>
     inScratch(async (scratch) => {
-      const directories = unpacked(scratch, members);
-      const outcomes = new Map<string, Outcomes>(directories.map((path) => [path, []]));
-      for (const directory of directories) rmSync(join(directory, "store"), { recursive: true });
-      const replicas = await startMembers({
-        addresses,
-        directories,
-        machine: (path) => kvMachine(path, isAlone, outcomes.get(path)!),
+      const cluster = unpacked(scratch, version, name);
+      for (const path of cluster.directories) rmSync(join(path, "store"), { recursive: true, force: true });
+      const outcomes: Outcomes[] = [];
+      const machine = (path: string) => {
+        outcomes.push([]);
+        return kvMachine(path, isAlone, outcomes.at(-1)!);
+      };
+      await withMembers({ ...cluster, machine }, async (replicas) => {
+        await assertHolds(replicas, expected(version, name));
+        for (const told of outcomes) assert.deepEqual(told, expected(version, name).outcomes);
       });
-      for (const replica of replicas) assert.deepEqual(await kvState(replica), expected(name).state);
-      for (const told of outcomes.values()) assert.deepEqual(told, expected(name).outcomes);
-      await Promise.all(replicas.map((replica) => replica.close()));
     }));
 }
 
 test("a cluster of 0.1.0 whose members have moved since can be opened completely, and keeps its id", () =>
   inScratch(async (scratch) => {
-    const directories = unpacked(scratch, ["three/1", "three/2", "three/3"]);
+    const { directories } = unpacked(scratch, "0.1.0", "three");
     const { identity } = await inspectDirectory(directories[0]!, false);
-    const replicas = await startMembers({
-      ...{ addresses: ["10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1"], directories },
-      machine: (path) => kvMachine(path, false, []),
-    });
-    for (const replica of replicas) {
-      assert.deepEqual(await kvState(replica), expected("three").state);
-      assert.equal(replica.status().clusterId, identity!.clusterId);
-    }
-    await Promise.all(replicas.map((replica) => replica.close()));
+    const members = numbered(["10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1"]);
+    await withMembers(
+      { members, directories, machine: (path) => kvMachine(path, false, []) },
+      async (replicas) => {
+        await assertHolds(replicas, expected("0.1.0", "three"));
+        for (const replica of replicas) assert.equal(replica.status().clusterId, identity!.clusterId);
+      },
+    );
   }));
 
-test("a backup of 0.1.0 is restored completely", () =>
-  inScratch(async (scratch) => {
-    const dataDir = join(scratch, "restored");
-    // Another address, because the token and members of the original cluster are refused.
-    const address = "localhost:3380";
-    const file = join(RELEASED, "alone.backup");
-    await restoreBackup({ file, dataDir, token: TOKEN, members: [{ id: 1, address }], replica: 1 });
-    const [replica] = await startMembers({
-      ...{ addresses: [address], directories: [dataDir] },
-      machine: (path) => kvMachine(path, true, []),
-    });
-    assert.deepEqual(await kvState(replica!), expected("alone").state);
-    await replica!.close();
-  }));
-
-for (const name of ["ledger", "ledger-snapshots"]) {
-  test(`an embedded machine of 0.1.0 continues with its state: ${name}`, () =>
+for (const version of ALL) {
+  test(`a backup of ${version} is restored completely`, () =>
     inScratch(async (scratch) => {
-      const directories = unpacked(scratch, [name]);
-      await assertSound(directories[0]!);
-      const outcomes: Outcomes = [];
-      const [replica] = await startMembers({
-        ...{ addresses: ONE, directories },
-        machine: () => ledger(outcomes),
+      const name = version === "0.1.0" ? "alone" : "cluster";
+      const dataDir = join(scratch, "restored");
+      // Another address, because the token and members of the original cluster are refused.
+      const members = numbered(["localhost:3380"]);
+      const file = join(released(version), `${name}.backup`);
+      await restoreBackup({ file, dataDir, token: TOKEN, members, replica: 1 });
+      const machine = (path: string) => kvMachine(path, true, []);
+      await withMembers({ members, directories: [dataDir], machine }, async ([replica]) => {
+        assert.deepEqual(await kvState(replica!), expected(version, name).state);
+        if (name === "cluster") await assertRemembersAnswer(replica!);
+        await assertTakesWrite(replica!);
       });
-      assert.deepEqual([await replica!.read("all")], expected(name).state);
-      assert.deepEqual(outcomes, expected(name).outcomes);
-      await replica!.close();
     }));
+
+  for (const name of ["ledger", "ledger-snapshots"]) {
+    test(`an embedded machine of ${version} continues with its state: ${name}`, () =>
+      inScratch(async (scratch) => {
+        const cluster = unpacked(scratch, version, name);
+        await assertSound(cluster.directories[0]!);
+        const outcomes: Outcomes = [];
+        await withMembers({ ...cluster, machine: () => ledger(outcomes) }, async ([replica]) => {
+          assert.deepEqual([await replica!.read("all")], expected(version, name).state);
+          assert.deepEqual(outcomes, expected(version, name).outcomes);
+        });
+      }));
+  }
+}
+
+for (const version of LATER) {
+  test(`a witness of ${version} has the writes that a member has missed`, () =>
+    inScratch(async (scratch) => {
+      const { members, directories } = unpacked(scratch, version, "witness");
+      const machine = (path: string) => kvMachine(path, false, []);
+      await withMembers(
+        { members, directories: [null, ...directories.slice(1)], machine },
+        async (replicas) => {
+          await assertHolds(replicas, expected(version, "witness"));
+          await assertTakesWrite(replicas[0]!);
+        },
+      );
+    }));
+
+  for (const source of ["snapshot", "whole log"]) {
+    test(`named commands of ${version} keep their times and random numbers: from the ${source}`, () =>
+      inScratch(async (scratch) => {
+        const cluster = unpacked(scratch, version, "jobs");
+        const directory = cluster.directories[0]!;
+        await assertSound(directory);
+        const snapshots = readdirSync(directory).filter((name) => name.startsWith("snapshot-"));
+        assert.equal(snapshots.length, 1);
+        if (source === "whole log") rmSync(join(directory, snapshots[0]!));
+        await withMembers({ ...cluster, machine: jobs }, async ([replica]) => {
+          assert.deepEqual([shown(await replica!.read("all"))], expected(version, "jobs").state);
+          assert.equal(typeof (await replica!.propose({ add: "after the upgrade" })), "number");
+        });
+      }));
+  }
 }
