@@ -1,6 +1,6 @@
 // Makes sure that the clusters of a benchmark end with it, whatever happens. Their processes are ended by their ids, at
 // the latest when the benchmark's time is over.
-import { Processes, type ProcessesOptions } from "../test/real/processes.js";
+import { Processes, type ProcessesOptions } from "../test/system/cluster/processes.js";
 import { findEtcd } from "./against/etcd-program.js";
 
 /** Measures a new cluster of three members of Synod, and then one of etcd if that is wanted. */

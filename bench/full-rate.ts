@@ -1,7 +1,7 @@
 // Puts at full rate to one member, to see what other work costs them.
 import { connect } from "node:net";
-import { connectGrpc, type GrpcChannel } from "../src/net/grpc-channel.js";
-import { PutRequest } from "../src/proto/gen/rpc.js";
+import { PutRequest } from "../src/transport/proto/gen/rpc.js";
+import { connectGrpc, type GrpcChannel } from "../src/transport/sockets/grpc-channel.js";
 import { type NextRequest, runGenerator } from "./against/generator.js";
 import type { Load } from "./against/load.js";
 

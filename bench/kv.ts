@@ -6,11 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { Random } from "../src/base/random.js";
-import { LmdbRecordStore } from "../src/io/lmdb/record-store.js";
-import type { KvCommand } from "../src/kv/commands.js";
-import { KvMachine } from "../src/kv/machine.js";
-import { MemoryRecordStore } from "../src/kv/memory-record-store.js";
-import type { RecordStore } from "../src/kv/record-store.js";
+import { KvMachine } from "../src/server/kv/machine.js";
+import { MemoryRecordStore } from "../src/server/kv/records/memory-record-store.js";
+import type { RecordStore } from "../src/server/kv/records/record-store.js";
+import type { KvCommand } from "../src/server/kv/state/commands.js";
+import { LmdbRecordStore } from "../src/server/lmdb/record-store.js";
 
 const VALUE_BYTES = 256;
 const PUTS_PER_TURN = 100;

@@ -1,8 +1,8 @@
 // `npm run bench -- leases`: how fast a cluster of three ends many leases whose time is over at once, and what that
 // costs puts. Each lease has one key. All clients run in this process.
 import { parseArgs } from "node:util";
-import { LeaseGrantRequest } from "../src/proto/gen/rpc.js";
-import { type Processes, sleep } from "../test/real/processes.js";
+import { LeaseGrantRequest } from "../src/transport/proto/gen/rpc.js";
+import { type Processes, sleep } from "../test/system/cluster/processes.js";
 import { forEachSystem } from "./clusters.js";
 import { CONNECTIONS, channelTo, PUT, putOf, putsAtFullRate, STREAMS } from "./full-rate.js";
 

@@ -2,9 +2,9 @@
 // a surviving replica stall when the leader is killed or stopped. Prints medians; asserts nothing. For its other forms
 // see `USAGE`.
 import { parseArgs } from "node:util";
-import { Processes, sleep } from "../test/real/processes.js";
-import { connect, put } from "../test/real/unary.js";
 import { helpIfAsked } from "../test/support/help.js";
+import { Processes, sleep } from "../test/system/cluster/processes.js";
+import { connect, put } from "../test/system/cluster/unary.js";
 import { benchAgainst } from "./against/against.js";
 import { isComparison } from "./against/plan.js";
 import { benchEmbedded } from "./embedded/embedded.js";

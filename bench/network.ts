@@ -3,9 +3,9 @@
 import { fork } from "node:child_process";
 import { setTimeout as after, setImmediate as turn } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { networkCounters, TcpNetwork } from "../src/io/network/tcp-network.js";
-import { PROTOCOL_VERSION } from "../src/wire/handshake.js";
-import type { PeerMessage } from "../src/wire/peer-message.js";
+import { networkCounters, TcpNetwork } from "../src/library/node/network/tcp-network.js";
+import { PROTOCOL_VERSION } from "../src/library/wire/handshake.js";
+import type { PeerMessage } from "../src/library/wire/peer-message.js";
 
 const SECONDS = 3;
 const listen = { host: "127.0.0.1", port: 0 };

@@ -2,8 +2,8 @@
 // cluster with many keys. All clients run in this process, and go on at another member when one is gone.
 import { parseArgs } from "node:util";
 import { type Client, ClientError, connect } from "../src/client/index.js";
-import { isVoter, type ListedMember, listedBy } from "../test/real/member-list.js";
-import { Processes, sleep } from "../test/real/processes.js";
+import { isVoter, type ListedMember, listedBy } from "../test/system/cluster/member-list.js";
+import { Processes, sleep } from "../test/system/cluster/processes.js";
 import { withClusters } from "./clusters.js";
 
 const MINUTES = 5;

@@ -1,10 +1,10 @@
 // `npm run bench -- watches`: how fast events reach the watches of one member of three, and what watches cost puts. All
 // clients run in this process.
 import { parseArgs } from "node:util";
-import type { ClientCall } from "../src/grpc/client-call.js";
-import type { GrpcChannel } from "../src/net/grpc-channel.js";
-import { WatchRequest } from "../src/proto/gen/rpc.js";
-import type { Processes } from "../test/real/processes.js";
+import type { ClientCall } from "../src/transport/grpc/client-call.js";
+import { WatchRequest } from "../src/transport/proto/gen/rpc.js";
+import type { GrpcChannel } from "../src/transport/sockets/grpc-channel.js";
+import type { Processes } from "../test/system/cluster/processes.js";
 import { type Load, loadOf } from "./against/load.js";
 import { forEachSystem } from "./clusters.js";
 import { CONNECTIONS, channelTo, KEYS, PUT, putOf, putsAtFullRate } from "./full-rate.js";

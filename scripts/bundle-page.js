@@ -1,4 +1,4 @@
-// Bundles the playground into one file, `FOLDER/src/web/playground.html`, which needs no server: page, styles, scripts,
+// Bundles the playground into one file, `FOLDER/program/playground.html`, which needs no server: page, styles, scripts,
 // and the rules of the protocol as the documentation and the code have them. Only this very script may run in the page.
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -6,18 +6,19 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { licencesOf } from "./licences.js";
 
-const target = join(process.argv[2], "src/web");
+const target = join(process.argv[2], "program");
 
 /** The text of the function or method `name` in a source, without its comment. */
 function functionIn(file, name) {
   const found = new RegExp(`^( *)(?:(?:export )?function )?${name}\\([^]*?^\\1}$`, "m").exec(
     readFileSync(file, "utf8"),
   );
-  if (found === null) throw new Error(`src/web/rule-code.json names ${name}, which is not in ${file}`);
+  if (found === null)
+    throw new Error(`src/playground/page/rule-code.json names ${name}, which is not in ${file}`);
   return found[0].replaceAll(`\n${found[1]}`, "\n").trim();
 }
 
-const places = Object.entries(JSON.parse(readFileSync("src/web/rule-code.json", "utf8")));
+const places = Object.entries(JSON.parse(readFileSync("src/playground/page/rule-code.json", "utf8")));
 const codeOfRules = Object.fromEntries(
   places.map(([rule, [file, name]]) => [rule, { file, name, text: functionIn(file, name) }]),
 );
@@ -34,14 +35,14 @@ function rulesOf(document) {
 }
 
 const { outputFiles, metafile } = await build({
-  entryPoints: ["src/web/main.tsx", "src/web/page.css"],
+  entryPoints: ["src/playground/page/main.tsx", "src/playground/page/page.css"],
   bundle: true,
   minify: true,
   write: false,
   outdir: target,
   format: "iife",
   target: "es2023",
-  tsconfig: "src/web/tsconfig.json",
+  tsconfig: "src/playground/page/tsconfig.json",
   define: {
     PROTOCOL_RULES: JSON.stringify(rulesOf(readFileSync("docs/internals/protocol.md", "utf8"))),
     RULE_CODE: JSON.stringify(codeOfRules),
@@ -60,7 +61,7 @@ const head = [
   `<meta http-equiv="Content-Security-Policy" content="${policy}" />`,
   `<style>${textOf(".css")}</style>`,
 ].join("\n");
-const page = readFileSync("src/web/page.html", "utf8")
+const page = readFileSync("src/playground/page/page.html", "utf8")
   .replace("</head>", () => `${head}\n</head>`)
   .replace("</body>", () => `<script>${script}</script></body>`);
 mkdirSync(target, { recursive: true });

@@ -7,7 +7,7 @@ import { build } from "esbuild";
 import { tuneBundle } from "./tune-bundle.js";
 
 /** The program starts the last two in processes of their own. */
-const PROGRAMS = ["src/cli/main.js", "src/io/lmdb/check.js", "src/io/inspect/store-child.js"];
+const PROGRAMS = ["src/cli/main.js", "src/server/lmdb/check.js", "src/server/inspect/store-child.js"];
 
 /** Node's own modules, and lmdb, which imports many of them. */
 const REQUIRED = /^(node:.*|lmdb)$/;
@@ -39,8 +39,8 @@ const bundle = (entryPoints) =>
     format: "esm",
     platform: "node",
     target: "node20.19",
-    // Packages are bundled already. The simulator is only in a clone.
-    external: ["ffi-rs", "./src/packages/*", "./src/sim/*", "./src/cli/sim/*"],
+    // Packages are bundled already.
+    external: ["ffi-rs", "./src/packages/*"],
     banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
     plugins: [requiring],
     logLevel: "warning",

@@ -82,7 +82,7 @@ function fingerprint() {
   const files = ["tsconfig.json", "package.json", "package-lock.json", "docs/internals/protocol.md"].filter(
     existsSync,
   );
-  for (const folder of ["scripts", "src", "test", "bench"]) {
+  for (const folder of ["scripts", "src", "test", "verify", "bench", "examples"]) {
     if (!existsSync(folder)) continue;
     for (const name of readdirSync(folder, { recursive: true })) files.push(join(folder, String(name)));
   }
@@ -156,7 +156,7 @@ function build(wanted) {
   run(process.execPath, [COMPILER, "-p", "tsconfig.json", "--outDir", FRESH]);
   run(process.execPath, ["scripts/bundle-packages.js", FRESH]);
   if (existsSync("src/cli")) run(process.execPath, ["scripts/bundle-program.js", FRESH]);
-  if (existsSync("src/web")) run(process.execPath, ["scripts/bundle-page.js", FRESH]);
+  if (existsSync("src/playground/page")) run(process.execPath, ["scripts/bundle-page.js", FRESH]);
   writeFileSync(join(FRESH, ".built"), wanted);
   rmSync("dist", { recursive: true, force: true });
   renameSync(FRESH, "dist");

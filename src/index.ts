@@ -1,39 +1,16 @@
-// The library: runs a replica of your own state machine in your process, over Node.js's sockets and files.
-
-import { type EmbeddedReplica, embed } from "./embedded/embed.js";
-import { checkRegistry, fillRegistry, type MetricsRegistry } from "./embedded/fill-registry.js";
-import type { ReplicaOf } from "./embedded/named.js";
-import { diskTimes, timingInto } from "./io/directory/disk-times.js";
-import { embeddedStorage, type MachineSource } from "./io/embedded-storage.js";
-import { JoiningPlace } from "./io/joining-place.js";
-import { networkCounters, TcpNetwork } from "./io/network/tcp-network.js";
-import { NodeClock } from "./io/node-clock.js";
-import { warnOfFault } from "./io/process-warning.js";
-import { randomHex } from "./io/random-hex.js";
-import { checkOptions, parseAddress } from "./io/replica-options.js";
-import type { StateMachine } from "./machine/machine.js";
-import { defaultConfig } from "./paxos/genesis.js";
-import { Paxos } from "./paxos/paxos.js";
-import type { GivenQuorums } from "./paxos/quorum-sizes.js";
-import { GreetingNetwork } from "./replica/custom/greeting.js";
-import type { ReplicaNetwork } from "./replica/custom/network.js";
-import type { ReplicaStorage } from "./replica/custom/storage.js";
-import { Replica } from "./replica/replica.js";
-import type { Logger } from "./replica/status.js";
-import type { PeerTls } from "./tls/peer-tls.js";
+// `synod`: runs a replica of your own state machine in your process.
 
 export type { CancelSignal } from "./base/cancel.js";
 export type { Distribution } from "./base/histogram.js";
-export { type AppliedCommand, type AppliedOptions, CommandsMissed } from "./embedded/applied.js";
-export type { EmbeddedReplica } from "./embedded/embed.js";
-export type { MetricsRegistry } from "./embedded/fill-registry.js";
-export type { Leadership, LeaderWork } from "./embedded/lead.js";
-export type { Methods, NamedReplica, ReplicaOf } from "./embedded/named.js";
-export type { WatchOptions } from "./embedded/watch.js";
-export type { MachineSource } from "./io/embedded-storage.js";
-export { ListenError } from "./io/network/listen-error.js";
-export { type ContractCase, type ContractSubject, machineContract } from "./machine/contract.js";
-export { type JsonMachineOptions, jsonMachine } from "./machine/json-machine.js";
+export { type AppliedCommand, type AppliedOptions, CommandsMissed } from "./library/api/applied.js";
+export type { EmbeddedReplica } from "./library/api/embed.js";
+export type { MetricsRegistry } from "./library/api/fill-registry.js";
+export type { Leadership, LeaderWork } from "./library/api/lead.js";
+export type { Methods, NamedReplica, ReplicaOf } from "./library/api/named.js";
+export type { WatchOptions } from "./library/api/watch.js";
+export { type CreateReplicaOptions, createReplica, type ReplicaOptions } from "./library/create-replica.js";
+export { type ContractCase, type ContractSubject, machineContract } from "./library/machine/contract.js";
+export { type JsonMachineOptions, jsonMachine } from "./library/machine/json-machine.js";
 export {
   type DurableState,
   type MachineControl,
@@ -43,7 +20,7 @@ export {
   StateCorrupt,
   type StateMachine,
   StateNotWritable,
-} from "./machine/machine.js";
+} from "./library/machine/machine.js";
 export type {
   AnyFunctions,
   ArgumentOf,
@@ -55,9 +32,11 @@ export type {
   QueryContext,
   QueryFunctions,
   ResultOf,
-} from "./machine/named-functions.js";
-export type { NamedMachineOptions } from "./machine/named-machine.js";
-export type { JsonMachine } from "./machine/saving.js";
+} from "./library/machine/named-functions.js";
+export type { NamedMachineOptions } from "./library/machine/named-machine.js";
+export type { JsonMachine } from "./library/machine/saving.js";
+export type { MachineSource } from "./library/node/embedded-storage.js";
+export { ListenError } from "./library/node/network/listen-error.js";
 export {
   Closed,
   CommandRefused,
@@ -66,25 +45,25 @@ export {
   OutcomeUnknown,
   Overloaded,
   Unavailable,
-} from "./replica/calls/errors.js";
+} from "./library/replica/calls/errors.js";
 export {
   type NetworkContractCase,
   type NetworkContractSubject,
   networkContract,
-} from "./replica/custom/contract.js";
-export type { NetworkEvents, ReplicaNetwork } from "./replica/custom/network.js";
+} from "./library/replica/custom/contract.js";
+export type { NetworkEvents, ReplicaNetwork } from "./library/replica/custom/network.js";
 export {
   type ReplicaStorage,
   type StorageContractCase,
   type StorageFile,
   storageContract,
-} from "./replica/custom/storage.js";
-export { MemberError, type MemberErrorCode } from "./replica/members/member-error.js";
-export { MemberRemoved } from "./replica/members/member-removed.js";
-export type { MemberStatus } from "./replica/members/member-status.js";
-export type { NewAddress, NewMember } from "./replica/members/requests.js";
-export type { ProposeOptions, ReadOptions, ReadyOptions } from "./replica/replica.js";
-export { BadBackup } from "./replica/snapshots/bad-backup.js";
+} from "./library/replica/custom/storage.js";
+export { MemberError, type MemberErrorCode } from "./library/replica/members/member-error.js";
+export { MemberRemoved } from "./library/replica/members/member-removed.js";
+export type { MemberStatus } from "./library/replica/members/member-status.js";
+export type { NewAddress, NewMember } from "./library/replica/members/requests.js";
+export type { ProposeOptions, ReadOptions, ReadyOptions } from "./library/replica/replica.js";
+export { BadBackup } from "./library/replica/snapshots/bad-backup.js";
 export type {
   Logger,
   PeerMeasurements,
@@ -93,149 +72,7 @@ export type {
   ReplicaMeasurements,
   ReplicaStatus,
   StateSnapshot,
-} from "./replica/status.js";
-export { CertificateError } from "./tls/certificate-error.js";
-export type { PeerTls, PemSource } from "./tls/peer-tls.js";
-export { DataDirectoryError } from "./wal/data-directory-error.js";
-
-/** The options of `createReplica`. */
-export interface ReplicaOptions<Machine> {
-  /** This replica's key in `members`. Required, unless there is `join`. */
-  readonly id?: number | undefined;
-  /**
-   * The `host:port` of every replica by its id (1 to 65535). The same in every process that starts a new cluster.
-   * Required, unless there is `join`.
-   */
-  readonly members?: Readonly<Record<number, string>> | undefined;
-  /**
-   * Joins a cluster that exists, in place of `id` and `members`: the `host:port` of some of its members. They know the
-   * id of this replica, because `addMember` was called with its `address` before. They are asked only once; after that,
-   * the data directory says who this replica is.
-   */
-  readonly join?: readonly string[] | undefined;
-  /** The `host:port` at which the other replicas reach this one. Only with `join`. */
-  readonly address?: string | undefined;
-  /** A name for this replica. Only with `join`; otherwise, see `names`. */
-  readonly name?: string | undefined;
-  /** `host:port` to listen on. Default: this replica's entry in `members`, or its `address`. */
-  readonly listen?: string | undefined;
-  /** A directory for this replica alone. Created if it does not exist. Required, unless there is `storage`. */
-  readonly dataDir?: string | undefined;
-  /** Storage of your own, in place of `dataDir`. Only one replica may use it at a time. */
-  readonly storage?: ReplicaStorage | undefined;
-  /** A network of your own, in place of TCP. The addresses in `members` can be any text that it understands. */
-  readonly network?: ReplicaNetwork | undefined;
-  /**
-   * The state machine, or a function that opens one. The function is called once this replica has locked its data
-   * directory. It gets the path of the directory, and a function that reports a problem as a `fault` event.
-   */
-  readonly machine: MachineSource<Machine>;
-  /**
-   * The path of a backup, which is a file with the `pieces` of `snapshot()`. Starts a new cluster with its state: give
-   * the same file and an empty `dataDir` to every replica. Has no effect on a directory that was restored from the same
-   * file.
-   */
-  readonly restore?: string | undefined;
-  /** A name for the cluster: replicas with different tokens refuse each other. Default: `synod`. */
-  readonly token?: string | undefined;
-  /**
-   * For a new cluster: how many replicas must have a command on disk before it counts (`accept`), and how many must
-   * agree to a new leader (`prepare`). Together they must be more than there are members. The same in every process.
-   * Default: a majority for both. If one is missing, it is as small as possible.
-   */
-  readonly quorums?: GivenQuorums | undefined;
-  /**
-   * For a new cluster: the id of a replica that only votes. It has a log but no state, never leads, and rejects
-   * commands and queries. With it, two other replicas survive the failure of any one of the three. The same in every
-   * process.
-   */
-  readonly witness?: number | undefined;
-  /**
-   * A name for each replica, by id. Names are stored in the data directory, so that a replica started on the wrong
-   * directory is detected even if the addresses in `members` have changed.
-   */
-  readonly names?: Readonly<Record<number, string>> | undefined;
-  /** The URLs at which this process serves clients of its own, for the `members()` of every replica. */
-  readonly clientUrls?: readonly string[] | undefined;
-  /** The URLs at which the other replicas reach this one, also for `members()`. */
-  readonly peerUrls?: readonly string[] | undefined;
-  /** Milliseconds between heartbeats of an idle leader. Default: 50. */
-  readonly heartbeatMs?: number | undefined;
-  /** Milliseconds without a leader before an election. At least five times `heartbeatMs`. Default: 500. */
-  readonly electionMs?: number | undefined;
-  /** Milliseconds before `propose` and `read` time out. Default: 5000 plus twice `electionMs`. */
-  readonly requestTimeoutMs?: number | undefined;
-  /** For example a pino logger. Default: nothing is logged. */
-  readonly logger?: Logger | undefined;
-  /** A registry of prom-client, such as its `register`, that gets the metrics of this replica. */
-  readonly metrics?: MetricsRegistry | undefined;
-  /** Encrypts the connections between replicas, which check each other's certificates. Default: plain TCP. */
-  readonly tls?: PeerTls | undefined;
-}
-
-export type CreateReplicaOptions<Command, Result, Query, Answer> = ReplicaOptions<
-  StateMachine<Command, Result, Query, Answer>
->;
-
-/**
- * Starts a replica. Throws a `TypeError` if an option is invalid. Other problems reject `started()` and `ready()`, or
- * resolve `crashed`.
- */
-export function createReplica<
-  Command,
-  Result,
-  Query,
-  Answer,
-  Machine extends StateMachine<Command, Result, Query, Answer> = StateMachine<Command, Result, Query, Answer>,
->(options: ReplicaOptions<Machine>): ReplicaOf<Machine>;
-export function createReplica<Command, Result, Query, Answer>(
-  options: CreateReplicaOptions<Command, Result, Query, Answer>,
-): EmbeddedReplica<Command, Result, Query, Answer> {
-  const { id, members, join, token, quorum, witness, tcp, ...checked } = checkOptions(options);
-  const { heartbeatMs, electionMs, requestTimeoutMs } = checked;
-  const { machine, logger, metrics, tls } = options;
-  if (metrics) checkRegistry(metrics);
-  const cluster = defaultConfig(token, members, quorum, witness);
-  const counters = networkCounters();
-  const clock = new NodeClock();
-  const network =
-    checked.network === null
-      ? new TcpNetwork({ ...tcp!, counters, tls: tls ?? undefined })
-      : new GreetingNetwork({
-          network: checked.network,
-          members: new Map(members.map((member) => [member.id, member.address])),
-          clock,
-          counters,
-        });
-  const logSyncs = diskTimes();
-  const replica = new Replica<Command, Result, Query, Answer>({
-    id,
-    cluster,
-    ...(join === null
-      ? {}
-      : {
-          placeFinder: new JoiningPlace({ ...join, token, network: checked.network, tls: tls ?? undefined }),
-        }),
-    about: checked.about,
-    checkAddress: tcp === null ? undefined : (address) => void parseAddress(address, "address"),
-    openStorage: embeddedStorage({ ...checked, id, cluster, machine }),
-    network,
-    clock,
-    randomHex,
-    makeCore: (core) => new Paxos(core),
-    heartbeatMs,
-    electionMs,
-    requestTimeoutMs,
-    logger: logger ?? undefined,
-    onUnheard: warnOfFault,
-    counters: () => ({ ...counters }),
-    timeSync: timingInto(logSyncs),
-  });
-  const measurements = () => ({ logSyncs: logSyncs.copy(), peers: network.measured });
-  if (metrics) {
-    const status = () => replica.status();
-    fillRegistry(metrics, { isOpen: () => replica.isOpen, status, measurements });
-  }
-  replica.start();
-  return embed(replica, { measurements });
-}
+} from "./library/replica/status.js";
+export { DataDirectoryError } from "./library/wal/data-directory-error.js";
+export { CertificateError } from "./transport/tls/certificate-error.js";
+export type { PeerTls, PemSource } from "./transport/tls/peer-tls.js";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Script } from "./cluster/script.js";
+import { Script } from "./core/script.js";
 
 const FOLDER = join(import.meta.dirname, "..", "..", "test", "scenarios");
 

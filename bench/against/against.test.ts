@@ -1,7 +1,7 @@
 // The comparison with etcd: its arguments, what it reads from the system and the load generator, and what it reports.
 import assert from "node:assert/strict";
 import test from "node:test";
-import { PutRequest, TxnRequest } from "../../src/proto/gen/rpc.js";
+import { PutRequest, TxnRequest } from "../../src/transport/proto/gen/rpc.js";
 import { failedCalls } from "./against.js";
 import { chartOf } from "./chart.js";
 import { busyWarning, type Figures, jsonOf, type RowFigures, tableOf } from "./comparison.js";

@@ -1,11 +1,13 @@
 // `npm run bench -- --against etcd`: the same work on clusters of etcd and of Synod, in turns. All members run on this
 // machine, with fsync on. Prints each round and the medians, and writes them to a JSON file and a chart.
+
 import { spawnSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
-import { makeCertificate } from "../../src/tls/make-certificate.js";
-import { Processes, SYNOD, sleep } from "../../test/real/processes.js";
+import { makeCertificate } from "../../src/transport/tls/make-certificate.js";
+import { PROGRAM } from "../../test/support/checkout.js";
+import { Processes, sleep } from "../../test/system/cluster/processes.js";
 import { withClusters } from "../clusters.js";
 import { readMemory } from "../store/process-figures.js";
 import { chartOf } from "./chart.js";
@@ -67,7 +69,7 @@ function say(line: string): void {
 function synodOn(node: string): System {
   const { status, stdout } = spawnSync(node, ["--version"], { encoding: "utf8" });
   if (status !== 0) throw new Error(`--node ${node}: there is no Node.js that runs`);
-  return { name: `Synod, Node.js ${stdout.trim().slice(1)}`, command: [node, SYNOD, "serve"] };
+  return { name: `Synod, Node.js ${stdout.trim().slice(1)}`, command: [node, PROGRAM, "serve"] };
 }
 
 interface RowInProgress extends RowFigures {

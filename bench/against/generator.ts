@@ -2,8 +2,8 @@
 // with the client side of Synod's own transport, so that a call costs less here than on any server.
 import { connect } from "node:net";
 import { Random } from "../../src/base/random.js";
-import { connectGrpc, type GrpcChannel } from "../../src/net/grpc-channel.js";
-import { PutRequest, TxnRequest } from "../../src/proto/gen/rpc.js";
+import { PutRequest, TxnRequest } from "../../src/transport/proto/gen/rpc.js";
+import { connectGrpc, type GrpcChannel } from "../../src/transport/sockets/grpc-channel.js";
 import { type Load, loadOf } from "./load.js";
 
 const KEYS = 100_000;

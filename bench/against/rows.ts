@@ -1,5 +1,5 @@
 // The work that both systems do. Each item is one row of the table. All requests go to the leader.
-import { PutRequest, RangeRequest } from "../../src/proto/gen/rpc.js";
+import { PutRequest, RangeRequest } from "../../src/transport/proto/gen/rpc.js";
 import { randomPuts, randomTxns, runGenerator } from "./generator.js";
 import { runH2load } from "./h2load.js";
 import type { Load } from "./load.js";

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../test/free-port.js";
+import { freePorts } from "../../test/support/free-port.js";
 import { median } from "../median.js";
 
 /** What a member is asked to do, and its answer. */

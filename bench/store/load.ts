@@ -2,9 +2,9 @@
 // as many as possible or at a fixed rate.
 import type { Client } from "@grpc/grpc-js";
 import { Random } from "../../src/base/random.js";
-import { TxnRequest, TxnResponse } from "../../src/proto/gen/rpc.js";
-import { sleep } from "../../test/real/processes.js";
-import { put, unary } from "../../test/real/unary.js";
+import { TxnRequest, TxnResponse } from "../../src/transport/proto/gen/rpc.js";
+import { sleep } from "../../test/system/cluster/processes.js";
+import { put, unary } from "../../test/system/cluster/unary.js";
 
 const PUTS_IN_TXN = 100;
 const TXNS_IN_FLIGHT = 8;

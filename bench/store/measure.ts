@@ -1,7 +1,7 @@
 // Measures one system, starting with an empty folder: a member that misses the whole load, a backup while puts
 // continue, and kills. Synod and etcd get the same calls, so that their results can be compared as ratios.
 import type { Client } from "@grpc/grpc-js";
-import { type Processes, sleep } from "../../test/real/processes.js";
+import { type Processes, sleep } from "../../test/system/cluster/processes.js";
 import { fill, type PutFigures, type PutsOptions, putUntil } from "./load.js";
 import { clientOf, mark, metricOf, servesNewest, takeSnapshot } from "./member-calls.js";
 import type { StorePlan } from "./plan.js";

@@ -2,9 +2,9 @@
 import { once } from "node:events";
 import { connect as connectSocket } from "node:net";
 import type { Client } from "@grpc/grpc-js";
-import { SnapshotRequest, SnapshotResponse } from "../../src/proto/gen/rpc.js";
-import { sleep } from "../../test/real/processes.js";
-import { connect, put, range } from "../../test/real/unary.js";
+import { SnapshotRequest, SnapshotResponse } from "../../src/transport/proto/gen/rpc.js";
+import { sleep } from "../../test/system/cluster/processes.js";
+import { connect, put, range } from "../../test/system/cluster/unary.js";
 import { untilDone } from "./load.js";
 
 /** No limit, because parts of a backup, and other answers, can have any length. */

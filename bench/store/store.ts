@@ -1,7 +1,7 @@
 // `npm run bench -- store`: measures a cluster of three processes with many keys, and optionally the same with etcd,
 // for ratios. Whatever happens, its folder is removed and its processes are ended, by their ids, at the latest when its
 // time is over.
-import { Processes, type ProcessesOptions } from "../../test/real/processes.js";
+import { Processes, type ProcessesOptions } from "../../test/system/cluster/processes.js";
 import { type EtcdProgram, findEtcd } from "../against/etcd-program.js";
 import { withClusters } from "../clusters.js";
 import { type StoreFigures, StoreMeasurement } from "./measure.js";

@@ -1,6 +1,6 @@
 // Lists the commands of `synod`. Each is loaded only when it is used, so that client commands do not load the server.
 import { Command } from "commander";
-import { API_CLUSTER_VERSION, packageVersion } from "../etcd/version.js";
+import { API_CLUSTER_VERSION, packageVersion } from "../server/etcd/calls/version.js";
 
 interface CommandEntry {
   readonly name: string;

@@ -1,23 +1,23 @@
 // The client: everything that a program does with a cluster.
-import { KVDefinition } from "../proto/gen/rpc.js";
-import { SessionDefinition } from "../proto/gen/session.js";
+import { KVDefinition } from "../transport/proto/gen/rpc.js";
+import { SessionDefinition } from "../transport/proto/gen/session.js";
 import type { CallOptions } from "./api/call-options.js";
 import type { Client, ConnectOptions } from "./api/client.js";
 import type { Election } from "./api/election.js";
+import { InvalidArgument } from "./api/errors.js";
 import type { Bytes } from "./api/keys.js";
 import type { Lease, LeaseOptions } from "./api/lease.js";
 import type { Lock, LockOptions } from "./api/lock.js";
-import { Calls } from "./calls.js";
-import { Connections } from "./connecting/connections.js";
-import { parseEndpoint } from "./connecting/endpoint.js";
-import { InvalidArgument } from "./errors.js";
-import { acquireLock, withLock } from "./held-lock.js";
-import { bytesOf } from "./key-spans.js";
-import { grantLease, revokeLease } from "./leases.js";
-import { NamedElection } from "./named-election.js";
-import { partsWithin, RemoteStore, type StoreParts } from "./remote-store.js";
-import { WatchStream } from "./watch-stream.js";
-import { WriteSessions } from "./write-session.js";
+import { Calls } from "./calls/calls.js";
+import { WriteSessions } from "./calls/write-session.js";
+import { Connections } from "./connection/connections.js";
+import { parseEndpoint } from "./connection/endpoint.js";
+import { acquireLock, withLock } from "./coordination/held-lock.js";
+import { grantLease, revokeLease } from "./coordination/leases.js";
+import { NamedElection } from "./coordination/named-election.js";
+import { bytesOf } from "./store/key-spans.js";
+import { partsWithin, RemoteStore, type StoreParts } from "./store/remote-store.js";
+import { WatchStream } from "./store/watch-stream.js";
 
 class ClusterClient extends RemoteStore implements Client {
   async lease({ ttlSeconds, ...options }: LeaseOptions): Promise<Lease> {

@@ -1,11 +1,11 @@
 // The state and messages as text, for reading traces, and a digest of the state, for comparing runs.
 import { EMPTY_DIGEST, mixBytes, mixNumber } from "../base/digest.js";
-import { describeBallot, LAST_SLOT, type Slot } from "./ballot.js";
-import type { Memberships } from "./membership.js";
-import { changeIn } from "./membership-change.js";
-import type { Message } from "./message.js";
-import type { PaxosState } from "./state.js";
-import { commandsOf, isNoop, KIND_ROSTER, type Value } from "./value.js";
+import type { PaxosState } from "./roles/state.js";
+import { describeBallot, LAST_SLOT, type Slot } from "./terms/ballot.js";
+import type { Memberships } from "./terms/membership.js";
+import { changeIn } from "./terms/membership-change.js";
+import type { Message } from "./terms/message.js";
+import { commandsOf, isNoop, KIND_ROSTER, type Value } from "./terms/value.js";
 
 export function describeSlot(slot: Slot): string {
   return slot === LAST_SLOT ? "end" : String(slot);

@@ -1,5 +1,11 @@
 // The protocol as a separate library (`synod/paxos`), for teaching, simulators and other programs.
-export type { Vote } from "./acceptor-rules.js";
+
+export { describeMessage, describeValue } from "./describe.js";
+export { Paxos } from "./paxos.js";
+export type { Vote } from "./roles/acceptor-rules.js";
+export type { PaxosOptions, RecoveredState } from "./roles/state.js";
+export { MemoryLog } from "./teaching/memory-log.js";
+export * from "./teaching/single-decree.js";
 export {
   type Ballot,
   ballotAbove,
@@ -11,15 +17,10 @@ export {
   replicaOf,
   roundOf,
   type Slot,
-} from "./ballot.js";
-export { describeMessage, describeValue } from "./describe.js";
-export type { Event } from "./event.js";
-export type { LostSlots } from "./lost-slots.js";
-export { type Membership, Memberships, majorityOf } from "./membership.js";
-export { MemoryLog } from "./memory-log.js";
-export type * from "./message.js";
-export { type Envelope, type LogRecord, type Notice, Outbox, type Synced } from "./outbox.js";
-export { Paxos } from "./paxos.js";
-export * from "./single-decree.js";
-export type { PaxosOptions, RecoveredState } from "./state.js";
-export { type Command, commandsOf, encodeBatch, isNoop, NOOP, sameValue, type Value } from "./value.js";
+} from "./terms/ballot.js";
+export type { Event } from "./terms/event.js";
+export type { LostSlots } from "./terms/lost-slots.js";
+export { type Membership, Memberships, majorityOf } from "./terms/membership.js";
+export type * from "./terms/message.js";
+export { type Envelope, type LogRecord, type Notice, Outbox, type Synced } from "./terms/outbox.js";
+export { type Command, commandsOf, encodeBatch, isNoop, NOOP, sameValue, type Value } from "./terms/value.js";

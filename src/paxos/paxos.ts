@@ -2,13 +2,12 @@
 // pure, synchronous and deterministic, with no clock, timer, disk or network. Source: Lamport, "Paxos Made Simple",
 // section 3. The rules are in docs/internals/protocol.md.
 import { assert, unreachable } from "../base/assert.js";
-import type { Ballot, ReplicaId, Slot } from "./ballot.js";
-import { changeMembers, syncedUpTo, watchChange } from "./changing.js";
 import { describeState, digestState } from "./describe.js";
-import { onDigest, onFenced, onResynced, watchDigests } from "./diverging.js";
-import type { Event } from "./event.js";
-import { onAccept, onHeartbeat, onPrepare } from "./following.js";
-import { onInstalled, onOffered } from "./installing.js";
+import { type PaxosOptions, PaxosState } from "./roles/state.js";
+import { changeMembers, syncedUpTo, watchChange } from "./steps/changing.js";
+import { onDigest, onFenced, onResynced, watchDigests } from "./steps/diverging.js";
+import { onAccept, onHeartbeat, onPrepare } from "./steps/following.js";
+import { onInstalled, onOffered } from "./steps/installing.js";
 import {
   elapse,
   leave,
@@ -20,12 +19,9 @@ import {
   sendHeartbeat,
   sendPrepare,
   transfer,
-} from "./leadership.js";
-import { onLearn, onLearned } from "./learning.js";
-import type { Memberships } from "./membership.js";
-import type { Message } from "./message.js";
-import type { Outbox } from "./outbox.js";
-import { onAccepted, onSynced, proposeWaiting, watchProposals } from "./proposing.js";
+} from "./steps/leadership.js";
+import { onLearn, onLearned } from "./steps/learning.js";
+import { onAccepted, onSynced, proposeWaiting, watchProposals } from "./steps/proposing.js";
 import {
   announceChosen,
   handOver,
@@ -36,12 +32,16 @@ import {
   onReadIndexReply,
   startReadRound,
   tellCallers,
-} from "./serving.js";
-import { excuseLongMessage, excuseStall } from "./stalls.js";
-import { type PaxosOptions, PaxosState } from "./state.js";
-import { watchLost } from "./watching-losses.js";
-import { watchRoom } from "./watching-room.js";
-import { watchWitness } from "./witnessing.js";
+} from "./steps/serving.js";
+import { excuseLongMessage, excuseStall } from "./steps/stalls.js";
+import { watchLost } from "./steps/watching-losses.js";
+import { watchRoom } from "./steps/watching-room.js";
+import { watchWitness } from "./steps/witnessing.js";
+import type { Ballot, ReplicaId, Slot } from "./terms/ballot.js";
+import type { Event } from "./terms/event.js";
+import type { Memberships } from "./terms/membership.js";
+import type { Message } from "./terms/message.js";
+import type { Outbox } from "./terms/outbox.js";
 
 const NEVER = Number.POSITIVE_INFINITY;
 

@@ -2,13 +2,13 @@
 // sent one after the other.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { syncedUpTo } from "../../test/cluster/forge.js";
-import type { Event } from "./event.js";
-import { Memberships, majorityOf } from "./membership.js";
-import type { Message } from "./message.js";
-import { Outbox } from "./outbox.js";
+import { syncedUpTo } from "../../test/core/forge.js";
 import { Paxos } from "./paxos.js";
-import { commandsOf } from "./value.js";
+import type { Event } from "./terms/event.js";
+import { Memberships, majorityOf } from "./terms/membership.js";
+import type { Message } from "./terms/message.js";
+import { Outbox } from "./terms/outbox.js";
+import { commandsOf } from "./terms/value.js";
 
 /** Three replicas with a perfect network and instant disks. Time passes only in `run`. */
 class World {

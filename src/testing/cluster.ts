@@ -1,13 +1,13 @@
 // A simulated cluster: replicas, the network between them, and what happens to both. `testCluster` lets a test use it,
 // `simulate` uses it at random.
 import { Random } from "../base/random.js";
-import { defaultConfig } from "../paxos/genesis.js";
-import { Closed, OutcomeUnknown } from "../replica/calls/errors.js";
-import { GOOD_WIRE, SimNetwork } from "../virtual/network.js";
+import { Closed, OutcomeUnknown } from "../library/replica/calls/errors.js";
+import { defaultConfig } from "../paxos/cluster/genesis.js";
 import { commandOf, digestOf, type Execution, Executions } from "./executions.js";
 import { Host, type MakeMachine, type Running } from "./host.js";
 import { type Call, PassingTime } from "./passing-time.js";
 import type { Recorder } from "./recorder.js";
+import { GOOD_WIRE, SimNetwork } from "./virtual/network.js";
 
 export interface ClusterOptions {
   readonly replicas: number;

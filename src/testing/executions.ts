@@ -1,5 +1,5 @@
 // Compares what the machines of all replicas did with each command: the first difference is an error that names it.
-import type { Elsewhere } from "../machine/another-time.js";
+import type { Elsewhere } from "../library/machine/another-time.js";
 import { literalOf } from "./literal.js";
 import type { SomeMachine } from "./some-machine.js";
 

@@ -2,20 +2,20 @@
 // the crashes.
 import { Histogram } from "../base/histogram.js";
 import { Random } from "../base/random.js";
-import { embed } from "../embedded/embed.js";
-import type { ReplicaOf } from "../embedded/named.js";
-import { checkMachine } from "../io/replica-options.js";
-import { elsewhere } from "../machine/another-time.js";
-import type { ClusterConfig } from "../paxos/genesis.js";
+import { embed } from "../library/api/embed.js";
+import type { ReplicaOf } from "../library/api/named.js";
+import { elsewhere } from "../library/machine/another-time.js";
+import { checkMachine } from "../library/node/replica-options.js";
+import { Replica } from "../library/replica/replica.js";
+import type { ClusterConfig } from "../paxos/cluster/genesis.js";
 import { Paxos } from "../paxos/paxos.js";
-import { Replica } from "../replica/replica.js";
-import { VirtualDisk } from "../virtual/disk.js";
-import type { EventQueue } from "../virtual/event-queue.js";
-import type { SimNetwork } from "../virtual/network.js";
-import { EPOCH, ProcessLife } from "../virtual/process-life.js";
 import type { Executions } from "./executions.js";
 import type { Recorder } from "./recorder.js";
 import type { SomeMachine } from "./some-machine.js";
+import { VirtualDisk } from "./virtual/disk.js";
+import type { EventQueue } from "./virtual/event-queue.js";
+import type { SimNetwork } from "./virtual/network.js";
+import { EPOCH, ProcessLife } from "./virtual/process-life.js";
 
 /** Makes a new machine for each start of a replica. */
 export type MakeMachine = () => SomeMachine | Promise<SomeMachine>;

@@ -1,6 +1,6 @@
 // Checks the invariant of a simulation after every command.
-import { copyOf } from "../machine/copy.js";
-import { isPromise } from "../machine/synchronous.js";
+import { copyOf } from "../library/machine/copy.js";
+import { isPromise } from "../library/machine/synchronous.js";
 import { literalOf } from "./literal.js";
 import type { SomeMachine } from "./some-machine.js";
 

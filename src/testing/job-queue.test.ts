@@ -1,7 +1,7 @@
 // A job queue with named commands on the simulated cluster: jobs are claimed for a time.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../machine/json-machine.js";
+import { jsonMachine } from "../library/machine/json-machine.js";
 import { simulate } from "./simulate.js";
 import { testCluster } from "./test-cluster.js";
 

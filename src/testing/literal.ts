@@ -1,5 +1,5 @@
 // Writes a value as JavaScript, for messages and for calls to paste.
-import { describeKind, isPlain } from "../machine/plain.js";
+import { describeKind, isPlain } from "../library/machine/plain.js";
 
 const NAME = /^[\p{L}_$][\p{L}\p{N}_$]*$/u;
 

@@ -1,6 +1,6 @@
 // State machines for the tests of the simulator: a correct one, and some with common mistakes.
-import { jsonMachine } from "../machine/json-machine.js";
-import type { JsonMachine } from "../machine/saving.js";
+import { jsonMachine } from "../library/machine/json-machine.js";
+import type { JsonMachine } from "../library/machine/saving.js";
 
 export interface Sum {
   total: number;

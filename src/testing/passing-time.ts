@@ -1,6 +1,7 @@
 // Virtual time passes only while somebody waits for something that happens in it, such as the answer of a replica.
-import { EventQueue } from "../virtual/event-queue.js";
+
 import { idleTurn, turn } from "./turn.js";
+import { EventQueue } from "./virtual/event-queue.js";
 
 /** Promises get a turn at least once in this many events, and in this much virtual time. */
 const EVENTS_A_TURN = 32;

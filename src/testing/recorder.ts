@@ -1,22 +1,22 @@
 // Records a run of the simulated cluster for the playground: after each event, what can be seen of every replica, with
 // the commands, results and states of the machine under test.
 import { encodeUtf8 } from "../base/utf8.js";
-import { isPromise } from "../machine/synchronous.js";
-import type { ReplicaId, Slot } from "../paxos/ballot.js";
-import type { Event } from "../paxos/event.js";
-import { glanceAt } from "../paxos/glance.js";
-import type { Message } from "../paxos/message.js";
-import type { Outbox } from "../paxos/outbox.js";
+import { isPromise } from "../library/machine/synchronous.js";
 import { Paxos } from "../paxos/paxos.js";
-import type { PaxosOptions } from "../paxos/state.js";
-import { commandsOf, encodeBatch, isNoop, type Value } from "../paxos/value.js";
-import type { RecordedRun } from "../playground/recorded-run.js";
-import type { Cell, Flight, ReplicaView, WorldView } from "../playground/view.js";
-import type { Cause } from "../playground/world.js";
-import type { NetworkWatch } from "../virtual/network.js";
+import type { PaxosOptions } from "../paxos/roles/state.js";
+import { glanceAt } from "../paxos/teaching/glance.js";
+import type { ReplicaId, Slot } from "../paxos/terms/ballot.js";
+import type { Event } from "../paxos/terms/event.js";
+import type { Message } from "../paxos/terms/message.js";
+import type { Outbox } from "../paxos/terms/outbox.js";
+import { commandsOf, encodeBatch, isNoop, type Value } from "../paxos/terms/value.js";
+import type { RecordedRun } from "../playground/model/recorded-run.js";
+import type { Cell, Flight, ReplicaView, WorldView } from "../playground/model/view.js";
+import type { Cause } from "../playground/model/world.js";
 import { commandOf, type Execution } from "./executions.js";
 import { literalOf } from "./literal.js";
 import type { SomeMachine } from "./some-machine.js";
+import type { NetworkWatch } from "./virtual/network.js";
 
 /** The beginning of a longer run is left out. */
 const MOST_MOMENTS = 5000;

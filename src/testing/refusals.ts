@@ -1,6 +1,6 @@
 // Finds commands that the machine refused every time, for example because of a typing error in them: a simulation of
 // them passes, but has tested nothing.
-import type { CommandRefused } from "../replica/calls/errors.js";
+import type { CommandRefused } from "../library/replica/calls/errors.js";
 
 /** With fewer, it may be chance that the state never allowed the command. */
 const ENOUGH = 100;

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { blocksOf } from "../../test/document-examples.js";
+import { blocksOf } from "../../test/support/document-examples.js";
 import { readRun } from "../base/run-file.js";
-import { jsonMachine } from "../machine/json-machine.js";
-import type { RecordedRun } from "../playground/recorded-run.js";
+import { jsonMachine } from "../library/machine/json-machine.js";
+import type { RecordedRun } from "../playground/model/recorded-run.js";
 import { type Add, sum, sumOf, withChance, withClock, withVariable, withYear } from "./machines-for-tests.js";
 import { simulate } from "./simulate.js";
 

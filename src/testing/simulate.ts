@@ -2,7 +2,13 @@
 // invariant is broken.
 import { checkKnown } from "../base/known-options.js";
 import { Random } from "../base/random.js";
-import { Closed, CommandRefused, OutcomeUnknown, Overloaded, Unavailable } from "../replica/calls/errors.js";
+import {
+  Closed,
+  CommandRefused,
+  OutcomeUnknown,
+  Overloaded,
+  Unavailable,
+} from "../library/replica/calls/errors.js";
 import { checkCount, checkMake, checkReplicas, checkSeed } from "./check-options.js";
 import { Cluster } from "./cluster.js";
 import { commandOf } from "./executions.js";

@@ -1,5 +1,5 @@
 // The types that belong to a state machine.
-import type { StateMachine } from "../machine/machine.js";
+import type { StateMachine } from "../library/machine/machine.js";
 
 /** Any state machine. */
 export type SomeMachine = StateMachine<unknown, unknown, unknown, unknown>;

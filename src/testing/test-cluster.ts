@@ -2,14 +2,14 @@
 
 /// <reference lib="esnext.disposable" preserve="true" />
 import { checkKnown } from "../base/known-options.js";
-import type { ReplicaOf } from "../embedded/named.js";
-import { Closed } from "../replica/calls/errors.js";
-import { EPOCH } from "../virtual/process-life.js";
+import type { ReplicaOf } from "../library/api/named.js";
+import { Closed } from "../library/replica/calls/errors.js";
 import { checkGroups, checkId, checkMake, checkReplicas, checkSeed } from "./check-options.js";
 import { Cluster } from "./cluster.js";
 import { handleOf, type Until } from "./handle.js";
 import type { Host } from "./host.js";
 import type { SomeMachine } from "./some-machine.js";
+import { EPOCH } from "./virtual/process-life.js";
 
 export interface TestClusterOptions<Machine extends SomeMachine> {
   /** Makes a new state machine. It is called whenever a replica starts. */

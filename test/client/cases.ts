@@ -2,7 +2,7 @@
 // namespace and leaves all members running.
 import assert from "node:assert/strict";
 import { type Client, connect } from "../../src/client/index.js";
-import type { Processes } from "../real/processes.js";
+import type { Processes } from "../system/cluster/processes.js";
 
 export interface ClientCase {
   readonly name: string;

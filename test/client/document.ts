@@ -1,12 +1,13 @@
 // Runs the examples of docs/client.md as one program, and compares the output with their comments.
+
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { ROOT } from "../cli/processes.js";
-import { blocksOf } from "../document-examples.js";
+import { ROOT } from "../support/checkout.js";
+import { blocksOf } from "../support/document-examples.js";
 
 const execute = promisify(execFile);
 const ENDPOINTS = /\["127\.0\.0\.1:2379".*?\]/;

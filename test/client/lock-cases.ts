@@ -10,7 +10,7 @@ import {
   LockLost,
   op,
 } from "../../src/client/index.js";
-import { sleep } from "../real/processes.js";
+import { sleep } from "../system/cluster/processes.js";
 import type { ClientCase } from "./cases.js";
 
 /** Ends the lease of the only key with this prefix, as if its holder had lost contact. */

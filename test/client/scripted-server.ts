@@ -1,13 +1,13 @@
 // A server whose answers are written by the test.
 import { createServer, type Socket } from "node:net";
 import type { TestContext } from "node:test";
-import type { ServerCall } from "../../src/grpc/server-call.js";
-import { DEFAULT_CONNECTION_LIMITS } from "../../src/http2/limits.js";
-import { BudgetForTests } from "../../src/net/calls-for-tests.js";
-import { GrpcConnections } from "../../src/net/grpc-connections.js";
-import { encodeMessage } from "../../src/proto/encode.js";
-import { KVDefinition } from "../../src/proto/gen/rpc.js";
-import { SessionDefinition } from "../../src/proto/gen/session.js";
+import type { ServerCall } from "../../src/transport/grpc/server-call.js";
+import { DEFAULT_CONNECTION_LIMITS } from "../../src/transport/http2/limits.js";
+import { encodeMessage } from "../../src/transport/proto/encode.js";
+import { KVDefinition } from "../../src/transport/proto/gen/rpc.js";
+import { SessionDefinition } from "../../src/transport/proto/gen/session.js";
+import { BudgetForTests } from "../../src/transport/sockets/calls-for-tests.js";
+import { GrpcConnections } from "../../src/transport/sockets/grpc-connections.js";
 
 export interface ScriptedServer {
   readonly endpoint: string;

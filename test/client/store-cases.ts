@@ -10,7 +10,7 @@ import {
   op,
   Refused,
 } from "../../src/client/index.js";
-import { sleep } from "../real/processes.js";
+import { sleep } from "../system/cluster/processes.js";
 import type { ClientCase } from "./cases.js";
 
 async function putNumbers(client: Client, count: number): Promise<void> {

@@ -1,6 +1,6 @@
 // `synod/client` with a Synod cluster of three processes. `npm run test:etcd` runs the same cases with etcd.
 import { after, before, describe, test } from "node:test";
-import { Processes } from "../real/processes.js";
+import { Processes } from "../system/cluster/processes.js";
 import { CLIENT_CASES } from "./all-cases.js";
 import { runCase } from "./cases.js";
 

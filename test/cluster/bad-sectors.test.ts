@@ -2,8 +2,8 @@
 // the lost records are fetched from the others without an operator.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import type { MemoryDisk } from "../../src/wal/memory-disk.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import type { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 const SECTOR = 512;

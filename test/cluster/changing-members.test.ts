@@ -1,8 +1,8 @@
 // Members are added, promoted, replaced, moved and removed through any replica, whatever happens to the leader.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import { MemberError, type MemberErrorCode } from "../../src/replica/members/member-error.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { MemberError, type MemberErrorCode } from "../../src/library/replica/members/member-error.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 function cluster(later: number, replicas = 3) {

@@ -3,7 +3,7 @@
 // in time.
 import assert from "node:assert/strict";
 import { Random } from "../../src/base/random.js";
-import { jsonMachine } from "../../src/machine/json-machine.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 const STEPS = 60;

@@ -1,7 +1,7 @@
 // Orderly shutdown: a leader hands over to a replica that stays, and does not wait if none can take over.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 async function startCluster(replicas: number) {

@@ -1,15 +1,15 @@
 // Tests of the test cluster itself: what its disk keeps and loses, and that the invariants catch every violation.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ballotOf } from "../../src/paxos/ballot.js";
-import { Memberships, majorityOf } from "../../src/paxos/membership.js";
-import type { AcceptMessage, PromiseMessage } from "../../src/paxos/message.js";
-import { NOOP } from "../../src/paxos/value.js";
-import { castVote, Ghost, putVote } from "../../src/sim/observer/ghost.js";
-import * as invariants from "../../src/sim/observer/invariants.js";
-import { onAppend, onExecute, onSend } from "../../src/sim/observer/observe.js";
-import { Cluster } from "./cluster.js";
-import { LOSE_ALL, TestDisk } from "./disk.js";
+import { ballotOf } from "../../src/paxos/terms/ballot.js";
+import { Memberships, majorityOf } from "../../src/paxos/terms/membership.js";
+import type { AcceptMessage, PromiseMessage } from "../../src/paxos/terms/message.js";
+import { NOOP } from "../../src/paxos/terms/value.js";
+import { castVote, Ghost, putVote } from "../../verify/sim/observer/ghost.js";
+import * as invariants from "../../verify/sim/observer/invariants.js";
+import { onAppend, onExecute, onSend } from "../../verify/sim/observer/observe.js";
+import { Cluster } from "../core/cluster.js";
+import { LOSE_ALL, TestDisk } from "../core/disk.js";
 
 const [X, Y] = [Uint8Array.of(2, 1), Uint8Array.of(2, 2)];
 const LOW = ballotOf(1, 1);

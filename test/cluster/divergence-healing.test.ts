@@ -2,12 +2,12 @@
 // one dies, and into a store of its own. Its wrong state spreads to no other replica (C1).
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KvMachine } from "../../src/kv/machine.js";
-import { MemoryMedium, MemoryRecordStore } from "../../src/kv/memory-record-store.js";
-import { put as kvPut } from "../../src/kv/requests-for-tests.js";
-import { Unavailable } from "../../src/replica/calls/errors.js";
-import type { Disk } from "../../src/wal/disk.js";
-import type { MemoryDisk } from "../../src/wal/memory-disk.js";
+import { Unavailable } from "../../src/library/replica/calls/errors.js";
+import type { Disk } from "../../src/library/wal/disk.js";
+import type { MemoryDisk } from "../../src/library/wal/memory-disk.js";
+import { KvMachine } from "../../src/server/kv/machine.js";
+import { MemoryMedium, MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
+import { put as kvPut } from "../../src/server/kv/requests/requests-for-tests.js";
 import {
   assertSame,
   fences,

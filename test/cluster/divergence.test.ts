@@ -2,7 +2,7 @@
 // F14). Without a majority, every replica reports the difference and keeps its state.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Unavailable } from "../../src/replica/calls/errors.js";
+import { Unavailable } from "../../src/library/replica/calls/errors.js";
 import {
   assertSame,
   fences,

@@ -3,9 +3,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import { Closed, CommandRefused, OutcomeUnknown, Unavailable } from "../../src/replica/calls/errors.js";
-import { MemoryDisk } from "../../src/wal/memory-disk.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import {
+  Closed,
+  CommandRefused,
+  OutcomeUnknown,
+  Unavailable,
+} from "../../src/library/replica/calls/errors.js";
+import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 import { WalLife } from "../support/wal-life.js";
 

@@ -1,8 +1,8 @@
 // A durable machine under the driver: it continues from its stored state, the rest is replayed, and nothing runs twice.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { machineContract } from "../../src/machine/contract.js";
-import type { StateMachine } from "../../src/machine/machine.js";
+import { machineContract } from "../../src/library/machine/contract.js";
+import type { StateMachine } from "../../src/library/machine/machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 /** What a durable machine has on its disk. */

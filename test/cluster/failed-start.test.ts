@@ -2,10 +2,10 @@
 // directory is released as after any other shutdown: no file stays open, and nothing is written later.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import { StateCorrupt } from "../../src/machine/machine.js";
-import type { DiskFile } from "../../src/wal/disk.js";
-import { MemoryDisk } from "../../src/wal/memory-disk.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { StateCorrupt } from "../../src/library/machine/machine.js";
+import type { DiskFile } from "../../src/library/wal/disk.js";
+import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 /** Keeps track of open files. */

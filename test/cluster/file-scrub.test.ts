@@ -2,7 +2,7 @@
 // the replica knows, before a start needs them.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 /** The first pass begins a minute after the start. */

@@ -1,7 +1,7 @@
 // What operators see during the first start of a cluster: missing members are named, in time but not too early.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 function makeCluster(replicas: number) {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noSpace } from "../../src/base/no-space.js";
-import { jsonMachine } from "../../src/machine/json-machine.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 interface Put {

@@ -1,9 +1,9 @@
 // Whole replicas, with logs, snapshots and restarts, whose voters change.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import { OutcomeUnknown, Unavailable } from "../../src/replica/calls/errors.js";
-import { compactedUpToOf } from "../../src/wal/open-log.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { OutcomeUnknown, Unavailable } from "../../src/library/replica/calls/errors.js";
+import { compactedUpToOf } from "../../src/library/wal/open-log.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 function cluster(later: number, snapshotBytes = 1 << 20, replicas = 3) {

@@ -2,9 +2,9 @@
 // it gets a number, and everything after it goes on.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { StateMachine } from "../../src/machine/machine.js";
-import { MAX_COMMAND_BYTES, MAX_COMMAND_BYTES_ALONE } from "../../src/replica/calls/command-limit.js";
-import { CommandTooLarge } from "../../src/replica/calls/errors.js";
+import type { StateMachine } from "../../src/library/machine/machine.js";
+import { MAX_COMMAND_BYTES, MAX_COMMAND_BYTES_ALONE } from "../../src/library/replica/calls/command-limit.js";
+import { CommandTooLarge } from "../../src/library/replica/calls/errors.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 /** Its commands are lengths, which it adds up. */

@@ -1,10 +1,10 @@
 // Long reads, as callers of a replica see them.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KvMachine } from "../../src/kv/machine.js";
-import { MemoryRecordStore } from "../../src/kv/memory-record-store.js";
-import { range } from "../../src/kv/requests-for-tests.js";
-import type { StateMachine } from "../../src/machine/machine.js";
+import type { StateMachine } from "../../src/library/machine/machine.js";
+import { KvMachine } from "../../src/server/kv/machine.js";
+import { MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
+import { range } from "../../src/server/kv/requests/requests-for-tests.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 test("a machine gets the abort signal of a read and can stop", async () => {

@@ -3,8 +3,8 @@
 // replica is enough.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import { ruinEnd } from "../../src/sim/observer/disk-damage.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { ruinEnd } from "../../verify/sim/observer/disk-damage.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 const machine = () =>

@@ -2,7 +2,7 @@
 // restart, or another replica's snapshot. If a state cannot be written, the log is enough.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 interface State {

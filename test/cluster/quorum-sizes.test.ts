@@ -1,7 +1,7 @@
 // Clusters whose quorums are not majorities: what they survive, and what sizes they have when the voters change.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 function cluster(accept: number, prepare: number, replicas: number, later = 0) {

@@ -1,7 +1,7 @@
 // Which replicas the leader asks to confirm reads that follow each other quickly (R1).
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "./cluster.js";
+import { Cluster } from "../core/cluster.js";
 
 /** Replica 1 leads, and has just confirmed a read. The replicas with the highest ids answered first. */
 function afterOneRead(replicas: number) {

@@ -1,8 +1,8 @@
 // A member that was removed stops, whether it is there when that happens or comes back later.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import { MemberRemoved } from "../../src/replica/members/member-removed.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { MemberRemoved } from "../../src/library/replica/members/member-removed.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 function cluster() {

@@ -2,17 +2,17 @@
 // votes before all have met, even though the state contains chosen slots.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KvMachine } from "../../src/kv/machine.js";
-import { MemoryRecordStore } from "../../src/kv/memory-record-store.js";
-import { put, range } from "../../src/kv/requests-for-tests.js";
-import { clusterIdOf, defaultConfig, restoredConfig } from "../../src/paxos/genesis.js";
-import { Sessions } from "../../src/paxos/sessions.js";
-import { encodeMeta } from "../../src/replica/state/meta.js";
-import { DiskSpace } from "../../src/wal/disk-space.js";
-import { makeRestored } from "../../src/wal/identity.js";
-import { MemoryDisk } from "../../src/wal/memory-disk.js";
-import { openLog } from "../../src/wal/open-log.js";
-import { readPromises } from "../../src/wal/promise-file.js";
+import { encodeMeta } from "../../src/library/replica/state/meta.js";
+import { DiskSpace } from "../../src/library/wal/disk-space.js";
+import { makeRestored } from "../../src/library/wal/identity.js";
+import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
+import { openLog } from "../../src/library/wal/open-log.js";
+import { readPromises } from "../../src/library/wal/promise-file.js";
+import { clusterIdOf, defaultConfig, restoredConfig } from "../../src/paxos/cluster/genesis.js";
+import { Sessions } from "../../src/paxos/cluster/sessions.js";
+import { KvMachine } from "../../src/server/kv/machine.js";
+import { MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
+import { put, range } from "../../src/server/kv/requests/requests-for-tests.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 import { VirtualClock } from "../support/virtual-clock.js";
 

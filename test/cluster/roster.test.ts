@@ -1,9 +1,9 @@
 // The roster of whole replicas: one register in the log, which only the leader replaces.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import type { Roster } from "../../src/paxos/roster.js";
-import { Unavailable } from "../../src/replica/calls/errors.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { Unavailable } from "../../src/library/replica/calls/errors.js";
+import type { Roster } from "../../src/paxos/cluster/roster.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 function cluster() {

@@ -2,7 +2,7 @@
 // damage, and the owner writes another one. Operators are not told to restore the cluster from a backup.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { kvCluster } from "../support/kv-cluster.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 import { name } from "../support/snapshot-samples.js";

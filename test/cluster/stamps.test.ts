@@ -1,7 +1,7 @@
 // The time and the seed that a replica adds to commands, and commands that are tied to a ballot.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NotLeading, type StateMachine } from "../../src/machine/machine.js";
+import { NotLeading, type StateMachine } from "../../src/library/machine/machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 interface Stamped {

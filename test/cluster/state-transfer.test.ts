@@ -2,7 +2,7 @@
 // do not grow forever.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 import { slowPieces } from "../support/slow-pieces.js";
 

@@ -2,13 +2,13 @@
 // peers, it refuses to start if the log does not reach back far enough.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../src/kv/commands.js";
-import { KvMachine } from "../../src/kv/machine.js";
-import { MemoryMedium, MemoryRecordStore } from "../../src/kv/memory-record-store.js";
-import { StoreCorrupt } from "../../src/kv/record-store.js";
-import { compact, put, range, text } from "../../src/kv/requests-for-tests.js";
-import { DEFAULT_DIGEST_INTERVAL } from "../../src/paxos/genesis.js";
-import { OutcomeUnknown, Unavailable } from "../../src/replica/calls/errors.js";
+import { OutcomeUnknown, Unavailable } from "../../src/library/replica/calls/errors.js";
+import { DEFAULT_DIGEST_INTERVAL } from "../../src/paxos/cluster/genesis.js";
+import { KvMachine } from "../../src/server/kv/machine.js";
+import { MemoryMedium, MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
+import { StoreCorrupt } from "../../src/server/kv/records/record-store.js";
+import { compact, put, range, text } from "../../src/server/kv/requests/requests-for-tests.js";
+import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../src/server/kv/state/commands.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 const VALUE = "x".repeat(4_000);

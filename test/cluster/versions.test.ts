@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "../../src/base/crc32.js";
 import { encodeUtf8 } from "../../src/base/utf8.js";
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import { readIdentity } from "../../src/wal/identity.js";
-import { PROTOCOL_VERSION } from "../../src/wire/handshake.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { readIdentity } from "../../src/library/wal/identity.js";
+import { PROTOCOL_VERSION } from "../../src/library/wire/handshake.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 const NOW = PROTOCOL_VERSION;

@@ -3,14 +3,22 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import { Random } from "../../src/base/random.js";
-import { boundsOf } from "../../src/kv/bounds.js";
-import type { KvCommand } from "../../src/kv/commands.js";
-import type { EventBatch } from "../../src/kv/event-batch.js";
-import { KvMachine } from "../../src/kv/machine.js";
-import { MemoryMedium, MemoryRecordStore } from "../../src/kv/memory-record-store.js";
-import { bytes, del, deleteRequest, put, putRequest, text, txn } from "../../src/kv/requests-for-tests.js";
-import type { Watch, Watcher } from "../../src/kv/watch.js";
-import { WatchResponse } from "../../src/proto/gen/rpc.js";
+import { KvMachine } from "../../src/server/kv/machine.js";
+import { MemoryMedium, MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
+import {
+  bytes,
+  del,
+  deleteRequest,
+  put,
+  putRequest,
+  text,
+  txn,
+} from "../../src/server/kv/requests/requests-for-tests.js";
+import { boundsOf } from "../../src/server/kv/state/bounds.js";
+import type { KvCommand } from "../../src/server/kv/state/commands.js";
+import type { EventBatch } from "../../src/server/kv/watch/event-batch.js";
+import type { Watch, Watcher } from "../../src/server/kv/watch/watch.js";
+import { WatchResponse } from "../../src/transport/proto/gen/rpc.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 interface Told {

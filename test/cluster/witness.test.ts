@@ -1,7 +1,7 @@
 // Two replicas and a witness: any one of the three can fail, at any time, and no command is lost.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonMachine } from "../../src/machine/json-machine.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 const WITNESS = 3;

@@ -1,6 +1,6 @@
 // Sends an operation to a server, and returns its answer in the form of answers.jsonl.
 import type { Client } from "@grpc/grpc-js";
-import * as rpc from "../../src/proto/gen/rpc.js";
+import * as rpc from "../../src/transport/proto/gen/rpc.js";
 import { type Answered, plain, withoutTopHeader } from "./answers.js";
 import type { Operation } from "./operations.js";
 

@@ -1,7 +1,6 @@
 // Operations for the comparison with etcd: handwritten edge cases, then many random ones from a seed, over so few keys
 // that they affect each other. Revisions are relative to that of the store when the operation was created.
 import type { Random } from "../../src/base/random.js";
-import type { ClientCommand } from "../../src/kv/commands.js";
 import {
   bytes,
   compact,
@@ -12,8 +11,9 @@ import {
   putRequest,
   range,
   txn,
-} from "../../src/kv/requests-for-tests.js";
-import type { Compare, RangeRequest, RequestOp } from "../../src/proto/gen/rpc.js";
+} from "../../src/server/kv/requests/requests-for-tests.js";
+import type { ClientCommand } from "../../src/server/kv/state/commands.js";
+import type { Compare, RangeRequest, RequestOp } from "../../src/transport/proto/gen/rpc.js";
 
 export type Operation = ClientCommand | { readonly kind: "range"; readonly request: RangeRequest };
 

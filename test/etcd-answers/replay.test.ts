@@ -5,10 +5,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { concatBytes } from "../../src/base/bytes.js";
-import type { KvRefusal } from "../../src/kv/commands.js";
-import { KvMachine } from "../../src/kv/machine.js";
-import { MemoryMedium, MemoryRecordStore } from "../../src/kv/memory-record-store.js";
-import * as rpc from "../../src/proto/gen/rpc.js";
+import { KvMachine } from "../../src/server/kv/machine.js";
+import { MemoryMedium, MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
+import type { KvRefusal } from "../../src/server/kv/state/commands.js";
+import * as rpc from "../../src/transport/proto/gen/rpc.js";
 import { type Answered, type Plain, plain, withoutTopHeader } from "./answers.js";
 import type { Operation } from "./operations.js";
 

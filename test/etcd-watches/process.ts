@@ -1,6 +1,6 @@
 // Takes the steps of the comparison with a process, etcd or Synod, that is started for it with an empty store.
-import { connect } from "../../src/etcd/client-for-tests.js";
-import { Processes, sleep } from "../real/processes.js";
+import { connect } from "../../src/server/etcd/client-for-tests.js";
+import { Processes, sleep } from "../system/cluster/processes.js";
 import { type Told, talk } from "./talk.js";
 
 /** etcd looks every 100 ms for watches that have to catch up. */

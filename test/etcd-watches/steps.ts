@@ -1,8 +1,16 @@
 // Steps for the comparison of watches with etcd: handwritten cases, then random steps from a seed. Revisions are
 // relative to that of the store when the step was created.
 import type { Random } from "../../src/base/random.js";
-import { bytes, compact, del, deleteRequest, put, putRequest, txn } from "../../src/kv/requests-for-tests.js";
-import type { RequestOp, WatchCreateRequest, WatchRequest } from "../../src/proto/gen/rpc.js";
+import {
+  bytes,
+  compact,
+  del,
+  deleteRequest,
+  put,
+  putRequest,
+  txn,
+} from "../../src/server/kv/requests/requests-for-tests.js";
+import type { RequestOp, WatchCreateRequest, WatchRequest } from "../../src/transport/proto/gen/rpc.js";
 import type { Operation } from "../etcd-answers/operations.js";
 
 export type Step =

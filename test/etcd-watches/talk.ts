@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import type { Client, ClientDuplexStream } from "@grpc/grpc-js";
 import { Random } from "../../src/base/random.js";
-import { WatchRequest, WatchResponse } from "../../src/proto/gen/rpc.js";
+import { WatchRequest, WatchResponse } from "../../src/transport/proto/gen/rpc.js";
 import { type Plain, plain } from "../etcd-answers/answers.js";
 import { ask } from "../etcd-answers/ask.js";
 import { type Step, someStep, watchCorners } from "./steps.js";

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { builtEtcd } from "../../bench/against/etcd-program.js";
 import { CLIENT_CASES } from "../client/all-cases.js";
 import { runCase } from "../client/cases.js";
-import { Processes } from "../real/processes.js";
+import { Processes } from "../system/cluster/processes.js";
 import { LOGIN_CASE } from "./login-case.js";
 import { Tally } from "./tally.js";
 

@@ -1,11 +1,10 @@
 // A real etcd cluster of three members and a Synod cluster of three, each in its own temporary directory.
+
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-
-export const PROGRAM = fileURLToPath(new URL("../../../bin/synod.js", import.meta.url));
+import { PROGRAM } from "../support/checkout.js";
 
 /** Below the ports that the system assigns, so that no connection uses one. Each cluster has its own. */
 let nextPort = 4379;

@@ -1,6 +1,6 @@
 // Runs the cases of the npm package `etcd3` with three members of Synod, and of etcd.
 import { Etcd3 } from "etcd3";
-import { Processes, type ProcessesOptions } from "../real/processes.js";
+import { Processes, type ProcessesOptions } from "../system/cluster/processes.js";
 import { ETCD3_CASES } from "./etcd3-cases.js";
 import { Tally } from "./tally.js";
 

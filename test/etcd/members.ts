@@ -1,5 +1,5 @@
 // The members of a cluster change under load by the commands of etcdctl.
-import { growAndShrink, type MemberTool, replaceEach } from "../real/changing-members.js";
+import { growAndShrink, type MemberTool, replaceEach } from "../system/cluster/changing-members.js";
 import { Tally } from "./tally.js";
 
 const tool: MemberTool = { command: ["etcdctl"], canReplace: false };

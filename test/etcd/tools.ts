@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { findEtcdctl } from "../../bench/against/etcd-program.js";
 import { type Client, connect } from "../../src/client/index.js";
-import { Processes, sleep } from "../real/processes.js";
+import { Processes, sleep } from "../system/cluster/processes.js";
 import { Tally } from "./tally.js";
 
 const WITHIN_MS = 60_000;

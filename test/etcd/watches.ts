@@ -1,10 +1,11 @@
 // Watches on a large scale, and compared with those of a recent etcd.
+
 import { randomInt } from "node:crypto";
 import { builtEtcd } from "../../bench/against/etcd-program.js";
 import { talkWithProcess } from "../etcd-watches/process.js";
 import { assertSame } from "../etcd-watches/talk.js";
-import { SYNOD } from "../real/processes.js";
-import { watchThroughKills } from "../real/watched-kills.js";
+import { PROGRAM } from "../support/checkout.js";
+import { watchThroughKills } from "../system/cluster/watched-kills.js";
 import { Tally } from "./tally.js";
 
 const WATCHES = 1_000;
@@ -27,7 +28,7 @@ export async function testWatches(): Promise<Tally> {
 async function compare(etcd: string, seed: number): Promise<void> {
   const [expected, told] = await Promise.all([
     talkWithProcess([etcd], seed, STEPS),
-    talkWithProcess([process.execPath, SYNOD, "serve"], seed, STEPS),
+    talkWithProcess([process.execPath, PROGRAM, "serve"], seed, STEPS),
   ]);
   assertSame(told, expected);
 }

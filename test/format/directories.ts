@@ -1,8 +1,8 @@
 // Small data directories in the current formats, identical to the byte each time: `test/golden/format` contains them.
 import { crc32 } from "../../src/base/crc32.js";
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import { makeRestored } from "../../src/wal/identity.js";
-import { MemoryDisk } from "../../src/wal/memory-disk.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { makeRestored } from "../../src/library/wal/identity.js";
+import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 export const SEGMENT_BYTES = 4096;

@@ -1,7 +1,7 @@
 // The golden data directories, in memory and as copies on the disk.
 import { cpSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { MemoryDisk } from "../../src/wal/memory-disk.js";
+import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 
 export const GOLDEN = join(import.meta.dirname, "..", "..", "..", "test", "golden", "format");
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createReplica, jsonMachine } from "../../src/index.js";
-import { freePorts } from "../free-port.js";
+import { freePorts } from "../support/free-port.js";
 import { inScratch } from "./store.js";
 
 const counter = () =>

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "../../src/base/crc32.js";
-import { encodeFirstSector } from "../../src/replica/snapshots/format.js";
-import { readHeader } from "../../src/wal/record-codec.js";
-import { segmentName } from "../../src/wal/segment-files.js";
+import { encodeFirstSector } from "../../src/library/replica/snapshots/format.js";
+import { readHeader } from "../../src/library/wal/record-codec.js";
+import { segmentName } from "../../src/library/wal/segment-files.js";
 
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

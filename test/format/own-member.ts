@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createReplica } from "../../src/index.js";
-import { openKv } from "../../src/io/lmdb/kv-opening.js";
-import { put } from "../../src/kv/requests-for-tests.js";
-import { freePorts } from "../free-port.js";
+import { put } from "../../src/server/kv/requests/requests-for-tests.js";
+import { openKv } from "../../src/server/lmdb/kv-opening.js";
+import { freePorts } from "../support/free-port.js";
 
 export const port = await freePorts([0, 1, 2]);
 

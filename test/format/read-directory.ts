@@ -1,11 +1,11 @@
 // Everything that a data directory contains, as text, according to the current readers.
 
-import { decodeGenesis } from "../../src/paxos/genesis.js";
-import { SnapshotFiles } from "../../src/replica/snapshots/files.js";
-import { DataDirectory } from "../../src/wal/identity.js";
-import type { MemoryDisk } from "../../src/wal/memory-disk.js";
-import { readPromises } from "../../src/wal/promise-file.js";
-import { Wal } from "../../src/wal/wal.js";
+import { SnapshotFiles } from "../../src/library/replica/snapshots/files.js";
+import { DataDirectory } from "../../src/library/wal/identity.js";
+import type { MemoryDisk } from "../../src/library/wal/memory-disk.js";
+import { readPromises } from "../../src/library/wal/promise-file.js";
+import { Wal } from "../../src/library/wal/wal.js";
+import { decodeGenesis } from "../../src/paxos/cluster/genesis.js";
 import { VirtualClock } from "../support/virtual-clock.js";
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");

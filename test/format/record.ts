@@ -2,6 +2,7 @@
 // must be able to open completely, with their contents and the machines' answers to every command. Run it once for each
 // release, with that release's build:
 //   node dist/test/format/record.js VERSION
+
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -18,9 +19,10 @@ import {
   putRequest,
   range,
   txn,
-} from "../../src/kv/requests-for-tests.js";
-import { PROGRAM, type Running, start } from "../cli/processes.js";
-import { freePort, freePorts } from "../free-port.js";
+} from "../../src/server/kv/requests/requests-for-tests.js";
+import { PROGRAM } from "../support/checkout.js";
+import { freePort, freePorts } from "../support/free-port.js";
+import { type Running, start } from "../system/cli/processes.js";
 import { packDirectory, unpackDirectory } from "./packed-directory.js";
 import {
   type Expected,

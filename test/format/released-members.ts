@@ -3,18 +3,18 @@
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { jsonMachine } from "../../src/index.js";
-import { embeddedStorage } from "../../src/io/embedded-storage.js";
-import { openKv } from "../../src/io/lmdb/kv-opening.js";
-import { NodeClock } from "../../src/io/node-clock.js";
-import { randomHex } from "../../src/io/random-hex.js";
-import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../src/kv/commands.js";
-import { range } from "../../src/kv/requests-for-tests.js";
-import type { StateMachine } from "../../src/machine/machine.js";
-import { type ClusterMember, defaultConfig } from "../../src/paxos/genesis.js";
+import type { StateMachine } from "../../src/library/machine/machine.js";
+import { embeddedStorage } from "../../src/library/node/embedded-storage.js";
+import { NodeClock } from "../../src/library/node/node-clock.js";
+import { randomHex } from "../../src/library/node/random-hex.js";
+import type { MemberStatus } from "../../src/library/replica/members/member-status.js";
+import { MemoryHub } from "../../src/library/replica/memory-network.js";
+import { Replica } from "../../src/library/replica/replica.js";
+import { type ClusterMember, defaultConfig } from "../../src/paxos/cluster/genesis.js";
 import { Paxos } from "../../src/paxos/paxos.js";
-import type { MemberStatus } from "../../src/replica/members/member-status.js";
-import { MemoryHub } from "../../src/replica/memory-network.js";
-import { Replica } from "../../src/replica/replica.js";
+import { range } from "../../src/server/kv/requests/requests-for-tests.js";
+import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../src/server/kv/state/commands.js";
+import { openKv } from "../../src/server/lmdb/kv-opening.js";
 import { GOLDEN } from "./golden-disk.js";
 
 /** The folder with the data of a release. */

@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { restoreBackup } from "../../src/io/backup/restore-backup.js";
-import { inspectDirectory } from "../../src/io/inspect/inspect-directory.js";
-import { put, text } from "../../src/kv/requests-for-tests.js";
-import type { ClusterMember } from "../../src/paxos/genesis.js";
-import type { Replica } from "../../src/replica/replica.js";
+import type { Replica } from "../../src/library/replica/replica.js";
+import type { ClusterMember } from "../../src/paxos/cluster/genesis.js";
+import { restoreBackup } from "../../src/server/backup/restore-backup.js";
+import { inspectDirectory } from "../../src/server/inspect/inspect-directory.js";
+import { put, text } from "../../src/server/kv/requests/requests-for-tests.js";
 import { unpackDirectory } from "./packed-directory.js";
 import {
   type Expected,

@@ -6,12 +6,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { open } from "lmdb";
-import { LmdbRecordStore } from "../../src/io/lmdb/record-store.js";
-import { backupPieces } from "../../src/kv/backup-format.js";
-import { KvMachine } from "../../src/kv/machine.js";
-import { compact, del, put, putRequest, range, txn } from "../../src/kv/requests-for-tests.js";
-import { SnapshotFiles } from "../../src/replica/snapshots/files.js";
-import { MemoryDisk } from "../../src/wal/memory-disk.js";
+import { SnapshotFiles } from "../../src/library/replica/snapshots/files.js";
+import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
+import { KvMachine } from "../../src/server/kv/machine.js";
+import { backupPieces } from "../../src/server/kv/persistence/backup-format.js";
+import {
+  compact,
+  del,
+  put,
+  putRequest,
+  range,
+  txn,
+} from "../../src/server/kv/requests/requests-for-tests.js";
+import { LmdbRecordStore } from "../../src/server/lmdb/record-store.js";
 
 const PACE = { records: 4, keys: 100, keysPerRecord: 4, chunkKeys: 2 };
 

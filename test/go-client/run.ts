@@ -1,5 +1,6 @@
 // Runs the Go tests of this folder: etcd's Go client, with its packages for locks, elections and Kubernetes, against
 // three members that the tests kill and restart.
+
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
@@ -7,8 +8,8 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { ROOT } from "../cli/processes.js";
-import { Processes } from "../real/processes.js";
+import { ROOT } from "../support/checkout.js";
+import { Processes } from "../system/cluster/processes.js";
 
 const TIME_LIMIT = "10m";
 /** So many tests wait for the same failover, however few cores there are. */

@@ -1,11 +1,13 @@
 // `npm run test:h2spec`: runs the public HTTP/2 conformance tests against a member's client port. It uses h2spec from
 // PATH, or builds it if Go is installed.
+
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { PROGRAM, ROOT, start } from "../cli/processes.js";
-import { freePorts } from "../free-port.js";
+import { PROGRAM, ROOT } from "../support/checkout.js";
+import { freePorts } from "../support/free-port.js";
+import { start } from "../system/cli/processes.js";
 import { type Case, readReport } from "./report.js";
 
 const MODULE = "github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible";

@@ -1,7 +1,7 @@
 // S1, learning the chosen value: from its promises, a later proposer discovers a value that may be chosen.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../cluster/cluster.js";
+import { Cluster } from "../core/cluster.js";
 
 test("S1: from its promises, a later proposer discovers a value that may be chosen", () => {
   for (const voters of [

@@ -1,7 +1,7 @@
 // S2, propagate the chosen value: a proposer uses the value reported at the highest ballot instead of its own.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../cluster/cluster.js";
+import { Cluster } from "../core/cluster.js";
 
 test("S2: a proposer proposes the value reported at the highest ballot, not its own", () => {
   const cluster = new Cluster({ replicas: 5, autoSync: true });

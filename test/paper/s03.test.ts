@@ -1,7 +1,7 @@
 // S3, everyone learns the outcome: all learners learn the same value, even late ones.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../cluster/cluster.js";
+import { Cluster } from "../core/cluster.js";
 
 test("S3: every learner learns the same value, and a late one can still learn it", () => {
   const cluster = new Cluster({ replicas: 5, autoSync: true });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Cluster } from "../cluster/cluster.js";
+import { Cluster } from "../core/cluster.js";
 
 test("S4: when two proposers race among five servers, at most one value is chosen, whatever the interleaving", () => {
   // Every order in which the accepts of two ballots can reach three servers that promised both.

@@ -1,7 +1,7 @@
 // S5, implementing a state machine: one instance of Paxos per slot, executed in slot order, the same everywhere.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../cluster/cluster.js";
+import { Cluster } from "../core/cluster.js";
 
 test("S5: commands are executed in slot order, and all replicas have the same state, in whatever order values are chosen", () => {
   const cluster = new Cluster({ replicas: 3, autoSync: true });

@@ -1,7 +1,7 @@
 // S6, distinguished proposer: one leader runs all instances, but safety never depends on there being only one.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../cluster/cluster.js";
+import { Cluster } from "../core/cluster.js";
 
 test("S6: two replicas that both believe they lead choose a single value in each slot", () => {
   const cluster = new Cluster({ replicas: 5, autoSync: true });

@@ -2,8 +2,8 @@
 // no-ops.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isNoop } from "../../src/paxos/value.js";
-import { Cluster } from "../cluster/cluster.js";
+import { isNoop } from "../../src/paxos/terms/value.js";
+import { Cluster } from "../core/cluster.js";
 
 test("S7: slots 1-134 are chosen, 138 is accepted by one: the new leader fills 135-137 with no-ops and executes all", () => {
   const cluster = new Cluster({ replicas: 3, autoSync: true });

@@ -1,8 +1,8 @@
 // S8, phase 1 for infinitely many instances: one prepare covers all slots from a given one on.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LAST_SLOT } from "../../src/paxos/ballot.js";
-import { Cluster } from "../cluster/cluster.js";
+import { LAST_SLOT } from "../../src/paxos/terms/ballot.js";
+import { Cluster } from "../core/cluster.js";
 
 test("S8: one prepare to each replica, answered once, serves a thousand slots", () => {
   const cluster = new Cluster({ replicas: 3, autoSync: true });

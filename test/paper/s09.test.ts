@@ -1,9 +1,9 @@
 // S9, reasonably short messages: a promise contains only votes above what is known to be chosen, in parts if large.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Acceptor } from "../../src/paxos/acceptor.js";
-import { ballotOf, LAST_SLOT } from "../../src/paxos/ballot.js";
-import { Cluster } from "../cluster/cluster.js";
+import { Acceptor } from "../../src/paxos/roles/acceptor.js";
+import { ballotOf, LAST_SLOT } from "../../src/paxos/terms/ballot.js";
+import { Cluster } from "../core/cluster.js";
 
 test("S9: a promise contains only slots that were accepted and are above what is known to be chosen", () => {
   const cluster = new Cluster({ replicas: 3, autoSync: true });

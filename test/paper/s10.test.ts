@@ -1,8 +1,8 @@
 // S10, cost of Paxos = cost of phase 2: one round trip and one parallel disk write for each command or batch.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { payloadKey } from "../../src/sim/observer/ghost.js";
-import { Cluster } from "../cluster/cluster.js";
+import { payloadKey } from "../../verify/sim/observer/ghost.js";
+import { Cluster } from "../core/cluster.js";
 
 test("S10: a command costs an accept and an accepted per follower, and one disk write per replica", () => {
   const cluster = new Cluster({ replicas: 3 });

@@ -1,8 +1,8 @@
 // S11, skip prepare until a propose is rejected: phase 1 is repeated only after a reject with a higher ballot.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ballotOf } from "../../src/paxos/ballot.js";
-import { Cluster } from "../cluster/cluster.js";
+import { ballotOf } from "../../src/paxos/terms/ballot.js";
+import { Cluster } from "../core/cluster.js";
 
 test("S11: a leader prepares again only after a reject with a higher ballot", () => {
   const cluster = new Cluster({ replicas: 3, autoSync: true });

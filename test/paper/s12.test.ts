@@ -1,7 +1,7 @@
 // S12, servers play all roles: each replica is proposer, acceptor and learner.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../cluster/cluster.js";
+import { Cluster } from "../core/cluster.js";
 
 test("S12: every replica proposes, accepts and learns in one run", () => {
   const cluster = new Cluster({ replicas: 3, autoSync: true });

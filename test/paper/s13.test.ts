@@ -1,10 +1,10 @@
 // S13, write to disk prior to sending ACK: no promise or accepted leaves before its record is synced.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ballotOf } from "../../src/paxos/ballot.js";
-import { Outbox } from "../../src/paxos/outbox.js";
-import { Cluster } from "../cluster/cluster.js";
-import { syncedUpTo } from "../cluster/forge.js";
+import { ballotOf } from "../../src/paxos/terms/ballot.js";
+import { Outbox } from "../../src/paxos/terms/outbox.js";
+import { Cluster } from "../core/cluster.js";
+import { syncedUpTo } from "../core/forge.js";
 
 test("S13: no prepare, promise or accepted leaves before what it vouches for is synced", () => {
   const cluster = new Cluster({ replicas: 3 });

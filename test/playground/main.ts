@@ -3,19 +3,20 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { pathToFileURL } from "node:url";
 import { gzipSync } from "node:zlib";
 import { jsonMachine } from "../../src/index.js";
-import { counterexample } from "../../src/playground/counterexample.js";
-import { writeLink } from "../../src/playground/link.js";
-import { BUG_NAMES } from "../../src/playground/move-story.js";
-import { TOURS } from "../../src/playground/tours/all.js";
+import { counterexample } from "../../src/playground/model/counterexample.js";
+import { writeLink } from "../../src/playground/model/link.js";
+import { BUG_NAMES } from "../../src/playground/model/move-story.js";
+import { TOURS } from "../../src/playground/model/tours/all.js";
 import { simulate } from "../../src/testing/index.js";
-import { PROGRAM, ROOT, start } from "../cli/processes.js";
+import { PROGRAM, ROOT } from "../support/checkout.js";
+import { start } from "../system/cli/processes.js";
 import { Browser } from "./browser.js";
 import { KeyboardStudent, MouseStudent, SCENES } from "./scenes.js";
 
-const FILE = fileURLToPath(new URL("../../src/web/playground.html", import.meta.url));
+const FILE = join(ROOT, "dist/program/playground.html");
 const PAGE = pathToFileURL(FILE).href;
 const DESKTOP = { width: 1280, height: 800 };
 /** A run of the simulator takes seconds, and much longer on a busy machine. */
@@ -218,9 +219,14 @@ describe("guided tours", () => {
 });
 
 test("the end of a simulated run, as `npm run sim` suggests for a seed that fails", async (t) => {
-  const running = start(process.execPath, [PROGRAM, "playground", "--port", "0", "--sim", "1"]);
+  const running = start(process.execPath, [
+    join(ROOT, "dist/verify/sim/cli/main.js"),
+    "--seed",
+    "1",
+    "--show",
+  ]);
   t.after(() => running.process.kill("SIGKILL"));
-  const [url] = /http:\S+/.exec(await running.line("the playground is at"))!;
+  const [url] = /http:\S+/.exec(await running.line("the run is at"))!;
   await browser.open(url);
   await browser.until(`document.querySelector(".trace [aria-current=true]") !== null`, SIMULATION_MS);
   const last = await textOf(".trace [aria-current=true]");

@@ -1,8 +1,9 @@
 // The metadata of a state after changes of the members: voters 4 and 5, who took over from 1 to 3, and a roster.
-import { majorityOf } from "../../src/paxos/membership.js";
-import { encodeRoster, firstRoster, rosterAfter } from "../../src/paxos/roster.js";
-import { Sessions } from "../../src/paxos/sessions.js";
-import { encodeMeta } from "../../src/replica/state/meta.js";
+
+import { encodeMeta } from "../../src/library/replica/state/meta.js";
+import { encodeRoster, firstRoster, rosterAfter } from "../../src/paxos/cluster/roster.js";
+import { Sessions } from "../../src/paxos/cluster/sessions.js";
+import { majorityOf } from "../../src/paxos/terms/membership.js";
 
 const member = (id: number) => ({ id, diskId: `${id}`.repeat(32) });
 

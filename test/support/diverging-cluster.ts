@@ -1,8 +1,8 @@
 // In-memory clusters in which some states become wrong, for tests of how this is detected and repaired.
 import assert from "node:assert/strict";
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import type { Disk } from "../../src/wal/disk.js";
-import type { MemoryDisk } from "../../src/wal/memory-disk.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import type { Disk } from "../../src/library/wal/disk.js";
+import type { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import { MemoryCluster } from "./memory-cluster.js";
 
 /** Slots between two digests. */

@@ -1,5 +1,5 @@
 // A disk that counts its operations and stops working at a given one, so that tests can crash at each of them in turn.
-import type { Disk, DiskFile } from "../../src/wal/disk.js";
+import type { Disk, DiskFile } from "../../src/library/wal/disk.js";
 
 export class DyingDisk implements Disk {
   readonly #disk: Disk;

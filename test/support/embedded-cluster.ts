@@ -1,5 +1,5 @@
 // In-memory replicas with everything that embedding programs get.
-import { type EmbeddedReplica, embed } from "../../src/embedded/embed.js";
+import { type EmbeddedReplica, embed } from "../../src/library/api/embed.js";
 import { MemoryCluster } from "./memory-cluster.js";
 
 const measurements = () => {

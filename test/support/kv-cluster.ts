@@ -1,7 +1,7 @@
 // In-memory replicas of the key-value machine, with logs so small that a replica which misses something needs a
 // snapshot.
-import { KvMachine } from "../../src/kv/machine.js";
-import { MemoryMedium, MemoryRecordStore } from "../../src/kv/memory-record-store.js";
+import { KvMachine } from "../../src/server/kv/machine.js";
+import { MemoryMedium, MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
 import { MemoryCluster } from "./memory-cluster.js";
 
 /** `put(at, i)` writes one of 50 keys through replica `at`, with a value of `bytes` bytes. */

@@ -1,6 +1,6 @@
 // In-memory replicas with everything that embedding programs get, and a machine that knows which leader has begun.
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import { NotLeading, type StateMachine } from "../../src/machine/machine.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { NotLeading, type StateMachine } from "../../src/library/machine/machine.js";
 import { EmbeddedCluster } from "./embedded-cluster.js";
 
 export interface Add {

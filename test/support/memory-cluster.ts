@@ -1,16 +1,16 @@
 // Replicas with real cores and logs in one process, with in-memory disks and a virtual clock.
 import { Random } from "../../src/base/random.js";
-import type { StateMachine } from "../../src/machine/machine.js";
-import { DEFAULT_ALPHA, DEFAULT_DIGEST_INTERVAL } from "../../src/paxos/genesis.js";
+import type { StateMachine } from "../../src/library/machine/machine.js";
+import { SNAPSHOT_BYTES } from "../../src/library/replica/engine/held-machine.js";
+import { MemoryHub } from "../../src/library/replica/memory-network.js";
+import type { Network } from "../../src/library/replica/ports.js";
+import { Replica } from "../../src/library/replica/replica.js";
+import { WitnessMachine } from "../../src/library/replica/state/witness-machine.js";
+import type { Disk } from "../../src/library/wal/disk.js";
+import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
+import { DEFAULT_ALPHA, DEFAULT_DIGEST_INTERVAL } from "../../src/paxos/cluster/genesis.js";
 import { Paxos } from "../../src/paxos/paxos.js";
-import type { QuorumRule } from "../../src/paxos/quorum-sizes.js";
-import { SNAPSHOT_BYTES } from "../../src/replica/engine/held-machine.js";
-import { MemoryHub } from "../../src/replica/memory-network.js";
-import type { Network } from "../../src/replica/ports.js";
-import { Replica } from "../../src/replica/replica.js";
-import { WitnessMachine } from "../../src/replica/state/witness-machine.js";
-import type { Disk } from "../../src/wal/disk.js";
-import { MemoryDisk } from "../../src/wal/memory-disk.js";
+import type { QuorumRule } from "../../src/paxos/terms/quorum-sizes.js";
 import { VirtualClock } from "./virtual-clock.js";
 
 export interface MemoryClusterOptions<C, R, Q, A> {

@@ -1,6 +1,6 @@
 // Makes snapshot pieces between replicas of one process slow or lost; all other messages arrive at once.
-import type { MemoryHub } from "../../src/replica/memory-network.js";
-import type { Network } from "../../src/replica/ports.js";
+import type { MemoryHub } from "../../src/library/replica/memory-network.js";
+import type { Network } from "../../src/library/replica/ports.js";
 import type { VirtualClock } from "./virtual-clock.js";
 
 /** To be called before the replicas start. A piece takes `ms`; replicas in the returned set send none. */

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { concatBytes } from "../../src/base/bytes.js";
 import { Random } from "../../src/base/random.js";
-import { SnapshotFiles } from "../../src/replica/snapshots/files.js";
-import type { SnapshotInfo } from "../../src/replica/snapshots/format.js";
-import { MemoryDisk } from "../../src/wal/memory-disk.js";
+import { SnapshotFiles } from "../../src/library/replica/snapshots/files.js";
+import type { SnapshotInfo } from "../../src/library/replica/snapshots/format.js";
+import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 
 export interface Sample {
   readonly slot: number;

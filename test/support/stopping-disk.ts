@@ -1,8 +1,8 @@
 // A disk on which the process is killed or the power fails at any chosen step, which may create, write, sync, rename or
 // remove something. Runs a test's operations up to each step in turn, and checks what is left.
 import { Random } from "../../src/base/random.js";
-import type { Disk, DiskCallback, DiskFile } from "../../src/wal/disk.js";
-import type { MemoryDisk } from "../../src/wal/memory-disk.js";
+import type { Disk, DiskCallback, DiskFile } from "../../src/library/wal/disk.js";
+import type { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 
 export class StoppingDisk implements Disk {
   readonly #disk: MemoryDisk;

@@ -1,7 +1,7 @@
 // A clock for tests in one process. Time passes only when nothing else is left to do, so tests do not depend on real
 // time.
 import assert from "node:assert/strict";
-import type { Clock } from "../../src/replica/ports.js";
+import type { Clock } from "../../src/library/replica/ports.js";
 
 /** The time of day when the clock starts. */
 const EPOCH = Date.UTC(2030, 0);

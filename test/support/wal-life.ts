@@ -1,13 +1,13 @@
 // One life of a log in a test: it appends, notes which turns are reported as durable, and can end in every possible
 // way.
 import assert from "node:assert/strict";
-import type { Ballot, Slot } from "../../src/paxos/ballot.js";
-import type { AcceptedRecord, ChosenRecord, LearnedRecord, LogRecord } from "../../src/paxos/outbox.js";
-import type { Disk } from "../../src/wal/disk.js";
-import type { DiskSpace } from "../../src/wal/disk-space.js";
-import type { Recovered } from "../../src/wal/recovered-state.js";
-import { Wal } from "../../src/wal/wal.js";
-import type { WalClock } from "../../src/wal/wal-options.js";
+import type { Disk } from "../../src/library/wal/disk.js";
+import type { DiskSpace } from "../../src/library/wal/disk-space.js";
+import type { Recovered } from "../../src/library/wal/recovered-state.js";
+import { Wal } from "../../src/library/wal/wal.js";
+import type { WalClock } from "../../src/library/wal/wal-options.js";
+import type { Ballot, Slot } from "../../src/paxos/terms/ballot.js";
+import type { AcceptedRecord, ChosenRecord, LearnedRecord, LogRecord } from "../../src/paxos/terms/outbox.js";
 
 /** A clock that stands still until a test moves it. */
 export class ManualClock implements WalClock {

@@ -2,8 +2,8 @@
 // crash, the log must show exactly some prefix; after damage, it must show each slot correctly or as faulty, and never
 // omit or invent anything.
 import assert from "node:assert/strict";
-import type { Ballot, Slot } from "../../src/paxos/ballot.js";
-import type { LogRecord } from "../../src/paxos/outbox.js";
+import type { Ballot, Slot } from "../../src/paxos/terms/ballot.js";
+import type { LogRecord } from "../../src/paxos/terms/outbox.js";
 import { textOf, type WalLife } from "./wal-life.js";
 
 export interface Turn {

@@ -1,6 +1,6 @@
 // In-memory replicas of a list of words, for tests of what embedding programs are told of changes.
-import { jsonMachine } from "../../src/machine/json-machine.js";
-import { StateCorrupt } from "../../src/machine/machine.js";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { StateCorrupt } from "../../src/library/machine/machine.js";
 import { EmbeddedCluster } from "./embedded-cluster.js";
 
 /** The machine rejects the first of these words, and the second one stops its replica. */

@@ -2,13 +2,13 @@
 // with the wrong reading.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Acceptor } from "../../src/paxos/acceptor.js";
-import { ballotOf, LAST_SLOT } from "../../src/paxos/ballot.js";
-import { majorityOf } from "../../src/paxos/membership.js";
-import type { PromiseMessage } from "../../src/paxos/message.js";
-import { PhaseOne } from "../../src/paxos/phase-one.js";
-import { NOOP } from "../../src/paxos/value.js";
-import { Cluster } from "../cluster/cluster.js";
+import { Acceptor } from "../../src/paxos/roles/acceptor.js";
+import { PhaseOne } from "../../src/paxos/roles/phase-one.js";
+import { ballotOf, LAST_SLOT } from "../../src/paxos/terms/ballot.js";
+import { majorityOf } from "../../src/paxos/terms/membership.js";
+import type { PromiseMessage } from "../../src/paxos/terms/message.js";
+import { NOOP } from "../../src/paxos/terms/value.js";
+import { Cluster } from "../core/cluster.js";
 
 test("F1: a late accept of an old ballot does not change a slot that is known to be chosen", () => {
   const cluster = new Cluster({ replicas: 5, autoSync: true });

@@ -1,9 +1,9 @@
 // Traps of changing the voters, as traces of the whole core, with all invariants checked after each event.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ballotAbove, LAST_SLOT, type ReplicaId } from "../../src/paxos/ballot.js";
-import { majorityOf } from "../../src/paxos/membership.js";
-import { Cluster } from "../cluster/cluster.js";
+import { ballotAbove, LAST_SLOT, type ReplicaId } from "../../src/paxos/terms/ballot.js";
+import { majorityOf } from "../../src/paxos/terms/membership.js";
+import { Cluster } from "../core/cluster.js";
 
 const T = 500;
 

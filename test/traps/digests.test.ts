@@ -2,9 +2,9 @@
 // reads, but its votes still count; and after it has received a good state, it is a normal replica again.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { HeartbeatAckMessage, HeartbeatMessage } from "../../src/paxos/message.js";
-import type { Notice } from "../../src/paxos/outbox.js";
-import { Cluster } from "../cluster/cluster.js";
+import type { HeartbeatAckMessage, HeartbeatMessage } from "../../src/paxos/terms/message.js";
+import type { Notice } from "../../src/paxos/terms/outbox.js";
+import { Cluster } from "../core/cluster.js";
 
 const SLOT = 64;
 

@@ -2,7 +2,7 @@
 // the leader makes all of them refuse commands that grow the state, so that the reserves last.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../cluster/cluster.js";
+import { Cluster } from "../core/cluster.js";
 
 /** A cluster led by replica 1. `full` changes whether a replica's disk is full. */
 function led(replicas: number): {

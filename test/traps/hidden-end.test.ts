@@ -2,8 +2,8 @@
 // useless forever. Each test is a trace of the whole core, with all invariants checked after each event.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ReplicaId } from "../../src/paxos/ballot.js";
-import { Cluster } from "../cluster/cluster.js";
+import type { ReplicaId } from "../../src/paxos/terms/ballot.js";
+import { Cluster } from "../core/cluster.js";
 
 const T = 500;
 

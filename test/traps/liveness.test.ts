@@ -1,11 +1,11 @@
 // Traps that stop or delay a healthy majority: F21, F22, F24, F25, F31, F33. Each trace ends with progress, in time.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ballotOf } from "../../src/paxos/ballot.js";
-import { Election } from "../../src/paxos/election.js";
-import { majorityOf } from "../../src/paxos/membership.js";
-import { commandsOf } from "../../src/paxos/value.js";
-import { Cluster } from "../cluster/cluster.js";
+import { Election } from "../../src/paxos/roles/election.js";
+import { ballotOf } from "../../src/paxos/terms/ballot.js";
+import { majorityOf } from "../../src/paxos/terms/membership.js";
+import { commandsOf } from "../../src/paxos/terms/value.js";
+import { Cluster } from "../core/cluster.js";
 
 test("F21: slots that only a dead replica knew to be chosen are proposed again from the votes of the others", () => {
   const cluster = new Cluster({ replicas: 3, autoSync: true });

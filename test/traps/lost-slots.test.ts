@@ -2,8 +2,8 @@
 // fills it (A4, P3).
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ballotOf, LAST_SLOT } from "../../src/paxos/ballot.js";
-import { Cluster } from "../cluster/cluster.js";
+import { ballotOf, LAST_SLOT } from "../../src/paxos/terms/ballot.js";
+import { Cluster } from "../core/cluster.js";
 
 const noticed = (cluster: Cluster, id: number) => cluster.core(id).state.noticedLost;
 

@@ -2,11 +2,11 @@
 // implementation with the wrong reading.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ballotOf } from "../../src/paxos/ballot.js";
-import { Memberships } from "../../src/paxos/membership.js";
-import { Sessions } from "../../src/paxos/sessions.js";
-import { type Command, commandsOf } from "../../src/paxos/value.js";
-import { Cluster } from "../cluster/cluster.js";
+import { Sessions } from "../../src/paxos/cluster/sessions.js";
+import { ballotOf } from "../../src/paxos/terms/ballot.js";
+import { Memberships } from "../../src/paxos/terms/membership.js";
+import { type Command, commandsOf } from "../../src/paxos/terms/value.js";
+import { Cluster } from "../core/cluster.js";
 
 /** Replica 1 leads b1.1 with 2 and 3. Its link to 3 closes, and 3, 4 and 5 make 4 the leader of b2.4, unknown to 1. */
 function rivals(): Cluster {

@@ -2,8 +2,8 @@
 // other values, and must keep everything above it.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ballotOf } from "../../src/paxos/ballot.js";
-import { Cluster } from "../cluster/cluster.js";
+import { ballotOf } from "../../src/paxos/terms/ballot.js";
+import { Cluster } from "../core/cluster.js";
 
 /** Replica 1 leads three or five replicas, all of which know that slots 1 to 5 are chosen. */
 function cluster(replicas: number): Cluster {

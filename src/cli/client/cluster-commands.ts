@@ -1,6 +1,6 @@
 // `endpoint status|health|hashkv`: what the servers report about themselves.
 import { Command } from "commander";
-import { ClusterDefinition, KVDefinition, MaintenanceDefinition } from "../../proto/gen/rpc.js";
+import { ClusterDefinition, KVDefinition, MaintenanceDefinition } from "../../transport/proto/gen/rpc.js";
 import { CommandFailed } from "../failures.js";
 import type { EndpointHash, EndpointHealth, EndpointStatus } from "../print/printer.js";
 import { clusterPrinter } from "../print/printers.js";

@@ -1,12 +1,12 @@
 // The connection of the client commands: that of `synod/client`, with etcdctl's error texts.
 
-import { Calls, type Method, type Service } from "../../client/calls.js";
-import { Connections } from "../../client/connecting/connections.js";
-import { parseEndpoint } from "../../client/connecting/endpoint.js";
-import type { TlsOptions } from "../../client/connecting/tls-options.js";
-import { InvalidArgument } from "../../client/errors.js";
-import type { ClientCall } from "../../grpc/client-call.js";
-import { GrpcCode, GrpcError } from "../../grpc/codes.js";
+import { InvalidArgument } from "../../client/api/errors.js";
+import type { TlsOptions } from "../../client/api/tls-options.js";
+import { Calls, type Method, type Service } from "../../client/calls/calls.js";
+import { Connections } from "../../client/connection/connections.js";
+import { parseEndpoint } from "../../client/connection/endpoint.js";
+import type { ClientCall } from "../../transport/grpc/client-call.js";
+import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
 import { CommandFailed, UsageError } from "../failures.js";
 
 export interface ConnectionOptions {

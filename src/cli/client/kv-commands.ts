@@ -1,6 +1,6 @@
 // `put`, `get`, `del` and `compaction`: each sends one request and prints the response.
 import { Command } from "commander";
-import { KVDefinition } from "../../proto/gen/rpc.js";
+import { KVDefinition } from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { kvPrinter } from "../print/printers.js";
 import { parseInteger } from "./go-numbers.js";

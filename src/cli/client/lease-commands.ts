@@ -1,6 +1,6 @@
 // The `lease` commands.
 import { Command } from "commander";
-import { LeaseDefinition } from "../../proto/gen/rpc.js";
+import { LeaseDefinition } from "../../transport/proto/gen/rpc.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { leasePrinter, leaseText } from "../print/lease-printer.js";
 import { parseInteger } from "./go-numbers.js";

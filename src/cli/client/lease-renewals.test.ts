@@ -1,7 +1,7 @@
 // Renewals of a lease in virtual time, while the cluster sometimes does not answer.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TimedOut } from "../../client/errors.js";
+import { TimedOut } from "../../client/api/errors.js";
 import { renewals } from "./lease-renewals.js";
 
 const CALL_MS = 200;

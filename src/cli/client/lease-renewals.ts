@@ -1,7 +1,7 @@
 // Renews a lease again and again. If the cluster does not answer, that is repeated until the lease may have ended.
-import { TimedOut, Unavailable } from "../../client/errors.js";
-import { sleep } from "../../client/waiting.js";
-import type { LeaseKeepAliveResponse } from "../../proto/gen/rpc.js";
+import { TimedOut, Unavailable } from "../../client/api/errors.js";
+import { sleep } from "../../client/connection/waiting.js";
+import type { LeaseKeepAliveResponse } from "../../transport/proto/gen/rpc.js";
 import { fail } from "./connection.js";
 
 /** A lease is renewed after a third of its time. */

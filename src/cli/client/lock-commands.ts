@@ -1,9 +1,9 @@
 // The commands `lock` and `elect`.
 import { Command } from "commander";
-import { NamedElection } from "../../client/named-election.js";
-import { getRequest } from "../../client/requests.js";
-import { type Turn, takeTurn } from "../../client/turn.js";
-import { KVDefinition, type RangeResponse } from "../../proto/gen/rpc.js";
+import { NamedElection } from "../../client/coordination/named-election.js";
+import { type Turn, takeTurn } from "../../client/coordination/turn.js";
+import { getRequest } from "../../client/store/requests.js";
+import { KVDefinition, type RangeResponse } from "../../transport/proto/gen/rpc.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { bytesOfText, textOfBytes } from "../format/utf8.js";
 import type { KvPrinter } from "../print/printer.js";

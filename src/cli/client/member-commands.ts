@@ -1,7 +1,7 @@
 // The `member` commands, with etcdctl's usage and output. `replace` is in `replace-member.ts`.
 import { Command } from "commander";
-import { parsePeerUrl } from "../../etcd/peer-url.js";
-import { ClusterDefinition } from "../../proto/gen/rpc.js";
+import { parsePeerUrl } from "../../server/etcd/services/peer-url.js";
+import { ClusterDefinition } from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
 import { memberPrinter } from "../print/member-printer.js";

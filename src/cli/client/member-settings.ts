@@ -1,5 +1,5 @@
 // The settings with which a new member joins the cluster.
-import type { Member } from "../../proto/gen/rpc.js";
+import type { Member } from "../../transport/proto/gen/rpc.js";
 import { quote } from "../format/go-quote.js";
 
 /** As variables, like etcdctl. */

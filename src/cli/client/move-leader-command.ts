@@ -1,6 +1,6 @@
 // `move-leader`, with etcdctl's usage and output.
 import { Command } from "commander";
-import { MaintenanceDefinition } from "../../proto/gen/rpc.js";
+import { MaintenanceDefinition } from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { parseHexId } from "./go-numbers.js";
 import { type ClientFlags, print, withConnection } from "./session.js";

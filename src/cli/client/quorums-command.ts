@@ -1,6 +1,6 @@
 // `member quorums`: changes how many members are needed.
 import { Command } from "commander";
-import { QuorumsDefinition } from "../../proto/gen/quorums.js";
+import { QuorumsDefinition } from "../../transport/proto/gen/quorums.js";
 import { UsageError } from "../failures.js";
 import { integerFlag } from "./request-commands.js";
 import { type ClientFlags, print, withConnection } from "./session.js";

@@ -1,12 +1,12 @@
 // `member replace`: adds a member that takes over the vote of another one, and shows how far it is. The cluster does
 // the work, so the command can be interrupted and started again.
-import { sleep } from "../../client/waiting.js";
+import { sleep } from "../../client/connection/waiting.js";
 import {
   ClusterDefinition,
   MaintenanceDefinition,
   type Member,
   type MemberListResponse,
-} from "../../proto/gen/rpc.js";
+} from "../../transport/proto/gen/rpc.js";
 import { CommandFailed } from "../failures.js";
 import { parseHexId } from "./go-numbers.js";
 import { change } from "./member-change.js";

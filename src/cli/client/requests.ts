@@ -5,7 +5,7 @@ import {
   type RangeRequest,
   RangeRequest_SortOrder,
   RangeRequest_SortTarget,
-} from "../../proto/gen/rpc.js";
+} from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { quote } from "../format/go-quote.js";
 import { bytesOfText } from "../format/utf8.js";

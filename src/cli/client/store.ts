@@ -1,6 +1,6 @@
 // Gives watches and locks the connection of a client command.
-import { RemoteStore } from "../../client/remote-store.js";
-import { WatchStream } from "../../client/watch-stream.js";
+import { RemoteStore } from "../../client/store/remote-store.js";
+import { WatchStream } from "../../client/store/watch-stream.js";
 import type { Connection } from "./connection.js";
 import type { ClientFlags } from "./session.js";
 

@@ -1,6 +1,6 @@
 // The command `txn`: reads a transaction from standard input.
 import { Command } from "commander";
-import { KVDefinition } from "../../proto/gen/rpc.js";
+import { KVDefinition } from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { kvPrinter } from "../print/printers.js";
 import { type ClientFlags, print, withConnection } from "./session.js";

@@ -7,7 +7,7 @@ import {
   Compare_CompareTarget,
   type RequestOp,
   type TxnRequest,
-} from "../../proto/gen/rpc.js";
+} from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { quote, unquote } from "../format/go-quote.js";
 import { bytesOfText } from "../format/utf8.js";

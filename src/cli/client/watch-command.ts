@@ -1,7 +1,7 @@
 // The command `watch`.
 import { Command } from "commander";
-import { Compacted } from "../../client/errors.js";
-import type { RemoteStore } from "../../client/remote-store.js";
+import { Compacted } from "../../client/api/errors.js";
+import type { RemoteStore } from "../../client/store/remote-store.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { quote } from "../format/go-quote.js";
 import { bytesOfText } from "../format/utf8.js";

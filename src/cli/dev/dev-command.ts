@@ -1,7 +1,7 @@
 // `synod dev`, which `npm start` runs: a cluster on this machine with one process per replica.
 import { join } from "node:path";
 import { Command } from "commander";
-import { foundersIn } from "../../io/directory/whose-directory.js";
+import { foundersIn } from "../../library/node/directory/whose-directory.js";
 import { integerFlag } from "../client/request-commands.js";
 import { CommandFailed } from "../failures.js";
 import { checkPort } from "../serve/preflight.js";

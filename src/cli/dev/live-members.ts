@@ -1,7 +1,7 @@
 // The status of the members of `synod dev`, for the page that shows the cluster. They are asked only while it is open.
 
-import type { LiveMember } from "../../playground/live.js";
-import { MaintenanceDefinition } from "../../proto/gen/rpc.js";
+import type { LiveMember } from "../../playground/model/live.js";
+import { MaintenanceDefinition } from "../../transport/proto/gen/rpc.js";
 import { Connection } from "../client/connection.js";
 import { CommandFailed } from "../failures.js";
 import type { DevMember } from "./dev-plan.js";

@@ -1,6 +1,6 @@
 // `synod check DIR`: reports everything that is wrong with a data directory, without changing it.
 import { Command } from "commander";
-import type { Finding } from "../../io/inspect/inspect-directory.js";
+import type { Finding } from "../../server/inspect/inspect-directory.js";
 import { inspected, onlyArgument } from "./directory-argument.js";
 
 const HELP = `

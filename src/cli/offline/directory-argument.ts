@@ -1,7 +1,7 @@
 // The data directory argument of `check` and `status`.
 import { statSync } from "node:fs";
-import { DataDirectoryError } from "../../index.js";
-import { type Inspection, inspectDirectory } from "../../io/inspect/inspect-directory.js";
+import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { type Inspection, inspectDirectory } from "../../server/inspect/inspect-directory.js";
 import { CommandFailed, UsageError } from "../failures.js";
 
 /** Throws `UsageError` if `path` is not a directory, `CommandFailed` if it cannot be inspected. */

@@ -2,12 +2,12 @@
 import { readFile } from "node:fs/promises";
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { ListenError } from "../../io/network/listen-error.js";
+import { ListenError } from "../../library/node/network/listen-error.js";
 import { CommandFailed } from "../failures.js";
 
 const HOST = "127.0.0.1";
 /** The whole page is one file, which `scripts/bundle-page.js` makes. */
-const PAGE = new URL("dist/src/web/playground.html", import.meta.resolve("synod/package.json"));
+const PAGE = new URL("dist/program/playground.html", import.meta.resolve("synod/package.json"));
 
 export interface PageServer {
   readonly url: string;

@@ -2,13 +2,12 @@
 import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { isatty } from "node:tty";
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import { readRun } from "../../base/run-file.js";
 import { integerFlag } from "../client/request-commands.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { stopAsked } from "../serve/signals.js";
 import { pageWith, servePage } from "./page-server.js";
-import { traceSeed } from "./trace-seed.js";
 
 const MAX_PORT = 65_535;
 const STDOUT = 1;
@@ -21,7 +20,6 @@ interface Flags {
   readonly port: number;
   readonly open: boolean;
   readonly export?: string;
-  readonly sim?: number;
   readonly run?: string;
 }
 
@@ -32,10 +30,9 @@ export function playgroundCommand(): Command {
     .option("--no-open", "only print the address, and do not open a browser")
     .option("--export <file>", "save the page as one file that needs no server, and exit")
     .option("--run <file>", "show a failing run of your state machine: its test prints this option")
-    .addOption(new Option("--sim <seed>").argParser(integerFlag("--sim")).hideHelp())
     .addHelpText("after", PLAYGROUND_HELP);
   return command.action(async () => {
-    const { port, open, export: file, sim, run } = command.opts<Flags>();
+    const { port, open, export: file, run } = command.opts<Flags>();
     const recorded = run === undefined ? null : readRecorded(run);
     if (file !== undefined) {
       savePage(file, await pageWith(recorded));
@@ -44,12 +41,9 @@ export function playgroundCommand(): Command {
     if (port < 0 || port > MAX_PORT)
       throw new UsageError(`--port ${port}: a port must be from 0 to ${MAX_PORT}`);
     const stop = stopAsked();
-    const server = await servePage(port, () => pageWith(recorded), {
-      "/sim": (query) => traceSeed(query.get("seed") ?? ""),
-    });
-    const url = sim === undefined ? server.url : `${server.url}#sim=${sim}`;
-    console.log(`the playground is at ${url} (Ctrl-C stops it)`);
-    if (open && isatty(STDOUT)) openBrowser(url);
+    const server = await servePage(port, () => pageWith(recorded));
+    console.log(`the playground is at ${server.url} (Ctrl-C stops it)`);
+    if (open && isatty(STDOUT)) openBrowser(server.url);
     await stop;
     server.close();
   });

@@ -1,6 +1,6 @@
 // `--write-out=fields`: prints each field of a response on its own line, with strings quoted as in Go.
-import type { KeyValue } from "../../proto/gen/kv.js";
-import type { ResponseHeader } from "../../proto/gen/rpc.js";
+import type { KeyValue } from "../../transport/proto/gen/kv.js";
+import type { ResponseHeader } from "../../transport/proto/gen/rpc.js";
 import { formatDuration } from "../format/go-duration.js";
 import { quote } from "../format/go-quote.js";
 import type { Output, Printer } from "./printer.js";

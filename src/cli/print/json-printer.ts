@@ -1,5 +1,5 @@
 // `--write-out=json`: prints messages as Go does, with etcdctl 3.4's field names.
-import type { KeyValue } from "../../proto/gen/kv.js";
+import type { KeyValue } from "../../transport/proto/gen/kv.js";
 import type {
   DeleteRangeResponse,
   HashKVResponse,
@@ -9,7 +9,7 @@ import type {
   ResponseHeader,
   ResponseOp,
   StatusResponse,
-} from "../../proto/gen/rpc.js";
+} from "../../transport/proto/gen/rpc.js";
 import { formatDuration } from "../format/go-duration.js";
 import { type GoObject, goJson, goString, Present } from "../format/go-json.js";
 import type { EndpointHealth, Printer } from "./printer.js";

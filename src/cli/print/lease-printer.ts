@@ -7,7 +7,7 @@ import type {
   LeaseRevokeResponse,
   LeaseTimeToLiveResponse,
   ResponseHeader,
-} from "../../proto/gen/rpc.js";
+} from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { goJson } from "../format/go-json.js";
 import { field, header as headerFields } from "./fields-printer.js";

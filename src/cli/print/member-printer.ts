@@ -6,7 +6,7 @@ import type {
   MemberRemoveResponse,
   MemberUpdateResponse,
   ResponseHeader,
-} from "../../proto/gen/rpc.js";
+} from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { goJson } from "../format/go-json.js";
 import type { Format } from "./formats.js";

@@ -1,5 +1,5 @@
 // Members, and what endpoints report, as rows of text, for the simple and the table format.
-import type { MemberListResponse } from "../../proto/gen/rpc.js";
+import type { MemberListResponse } from "../../transport/proto/gen/rpc.js";
 import { formatSize } from "../format/byte-size.js";
 import type { EndpointHash, EndpointStatus } from "./printer.js";
 

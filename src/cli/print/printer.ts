@@ -7,7 +7,7 @@ import type {
   RangeResponse,
   StatusResponse,
   TxnResponse,
-} from "../../proto/gen/rpc.js";
+} from "../../transport/proto/gen/rpc.js";
 
 /** Output in order. Text is written as UTF-8, bytes are written unchanged. */
 export type Output = readonly (string | Uint8Array)[];

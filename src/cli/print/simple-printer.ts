@@ -1,6 +1,6 @@
 // `--write-out=simple`: prints keys and values unchanged, one per line.
-import type { KeyValue } from "../../proto/gen/kv.js";
-import type { ResponseOp } from "../../proto/gen/rpc.js";
+import type { KeyValue } from "../../transport/proto/gen/kv.js";
+import type { ResponseOp } from "../../transport/proto/gen/rpc.js";
 import { formatDuration } from "../format/go-duration.js";
 import { hashRows, memberRows, statusRows } from "./member-rows.js";
 import type { KvPrinter, Output, Printer } from "./printer.js";

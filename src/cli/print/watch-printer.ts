@@ -1,7 +1,7 @@
 // Prints the events of watches, in etcdctl's formats.
 import { unreachable } from "../../base/assert.js";
-import { type Event, Event_EventType } from "../../proto/gen/kv.js";
-import type { WatchResponse } from "../../proto/gen/rpc.js";
+import { type Event, Event_EventType } from "../../transport/proto/gen/kv.js";
+import type { WatchResponse } from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { goJson } from "../format/go-json.js";
 import { field, header as headerFields, kv as kvFields } from "./fields-printer.js";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import type { KvReplicaStatus } from "../../etcd/kv-replica.js";
+import type { KvReplicaStatus } from "../../server/etcd/calls/kv-replica.js";
 import { startAutoCompaction } from "./auto-compaction.js";
 
 const HOUR_MS = 3_600_000;

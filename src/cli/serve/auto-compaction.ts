@@ -1,6 +1,6 @@
 // Compacts the key history automatically. Every member keeps track of the schedule, but only the leader proposes.
 import type { Logger } from "pino";
-import type { KvReplica } from "../../etcd/kv-replica.js";
+import type { KvReplica } from "../../server/etcd/calls/kv-replica.js";
 import { type CompactionRule, type CompactionSchedule, scheduleOf } from "./compaction-schedule.js";
 
 type Replica = Pick<KvReplica, "propose" | "read" | "status">;

@@ -3,8 +3,8 @@
 
 import { resolve } from "node:path";
 import { hostPortText } from "../../base/host-port.js";
-import { DataDirectoryError } from "../../index.js";
-import { hasMember, isMemberOf } from "../../io/directory/whose-directory.js";
+import { hasMember, isMemberOf } from "../../library/node/directory/whose-directory.js";
+import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { UsageError } from "../failures.js";
 import type { Note } from "./foreign-settings.js";
 import { type Identity, identityOf } from "./serve-plan.js";

@@ -1,11 +1,11 @@
 // A member that has lost its disk starts like a new one, and its cluster refuses it. Once it was replaced, another id
 // is reserved for its address. It finds that out by itself, so nobody has to start it again.
 import { hostPortText } from "../../base/host-port.js";
-import { sleep } from "../../client/waiting.js";
-import { CertificateError } from "../../index.js";
-import { hasMember, memberMayHaveTakenPart } from "../../io/directory/whose-directory.js";
-import type { Reply } from "../../io/network/ask-member.js";
-import { askMembers } from "../../io/network/ask-members.js";
+import { sleep } from "../../client/connection/waiting.js";
+import { hasMember, memberMayHaveTakenPart } from "../../library/node/directory/whose-directory.js";
+import type { Reply } from "../../library/node/network/ask-member.js";
+import { askMembers } from "../../library/node/network/ask-members.js";
+import { CertificateError } from "../../transport/tls/certificate-error.js";
 import { openTls } from "./open-tls.js";
 import type { ServePlan } from "./serve-plan.js";
 

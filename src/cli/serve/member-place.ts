@@ -1,8 +1,8 @@
 // Who a member is when it starts: the options of `createReplica` that say so. Rule: once its cluster is formed, its
 // data directory knows, whatever became of the other members that the settings list.
 import { hostPortText } from "../../base/host-port.js";
-import type { ReplicaOptions } from "../../index.js";
-import { memberMayHaveTakenPart, numberedIn } from "../../io/directory/whose-directory.js";
+import type { ReplicaOptions } from "../../library/create-replica.js";
+import { memberMayHaveTakenPart, numberedIn } from "../../library/node/directory/whose-directory.js";
 import type { ServePlan } from "./serve-plan.js";
 
 type Place = Pick<

@@ -1,11 +1,11 @@
 // Opens the certificates of a plan: files, which can be replaced while the member runs, or generated ones.
 import { hostname } from "node:os";
-import type { ClientTls } from "../../etcd/client-tls.js";
-import { CertificateError } from "../../tls/certificate-error.js";
-import { Credentials } from "../../tls/credentials.js";
-import { openPeerCredentials } from "../../tls/peer-credentials.js";
-import type { PeerTls } from "../../tls/peer-tls.js";
-import { protocolOptions } from "../../tls/protocol-options.js";
+import type { ClientTls } from "../../server/etcd/listener/client-tls.js";
+import { CertificateError } from "../../transport/tls/certificate-error.js";
+import { Credentials } from "../../transport/tls/credentials.js";
+import { openPeerCredentials } from "../../transport/tls/peer-credentials.js";
+import type { PeerTls } from "../../transport/tls/peer-tls.js";
+import { protocolOptions } from "../../transport/tls/protocol-options.js";
 import { CommandFailed } from "../failures.js";
 import type { ClientTlsPlan, OwnCertificate, PeerTlsPlan, TlsPlan } from "./tls-plan.js";
 
@@ -65,7 +65,7 @@ async function openClients(plan: ClientTlsPlan, logger: TlsLogger): Promise<Clie
 
 async function pairOf(own: OwnCertificate): Promise<{ readonly cert: string; readonly key: string }> {
   if (own !== "auto") return own;
-  const { makeCertificate } = await import("../../tls/make-certificate.js");
+  const { makeCertificate } = await import("../../transport/tls/make-certificate.js");
   const { cert, key } = await makeCertificate({
     commonName: "synod",
     hosts: ["localhost", "127.0.0.1", "::1", hostname()],

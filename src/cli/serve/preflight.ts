@@ -2,9 +2,9 @@
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, resolve } from "node:path";
-import { otherStoreIn } from "../../io/directory/other-stores.js";
-import { memberDataIn } from "../../io/directory/whole-directory.js";
-import { ListenError } from "../../io/network/listen-error.js";
+import { otherStoreIn } from "../../library/node/directory/other-stores.js";
+import { memberDataIn } from "../../library/node/directory/whole-directory.js";
+import { ListenError } from "../../library/node/network/listen-error.js";
 import { CommandFailed } from "../failures.js";
 import { checkCertificates } from "./open-tls.js";
 import type { ServePlan } from "./serve-plan.js";

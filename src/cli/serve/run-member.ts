@@ -1,7 +1,8 @@
 // Runs one member in this process until it stops. Two things restart it in the same process, so that they work without
 // a supervisor: a damaged store, which any restart replaces, and another id in the cluster after its disk was lost.
 import type { Logger } from "pino";
-import { MemberRemoved, StateCorrupt } from "../../index.js";
+import { StateCorrupt } from "../../library/machine/machine.js";
+import { MemberRemoved } from "../../library/replica/members/member-removed.js";
 import { CommandFailed } from "../failures.js";
 import { compileEarly } from "./early-compiling.js";
 import type { Note } from "./foreign-settings.js";

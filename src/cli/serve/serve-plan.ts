@@ -1,7 +1,7 @@
 // Turns settings into a plan: all members with their replica ids and addresses. Only reads the settings, so an error in
 // them changes nothing on disk.
 import { isIPv4 } from "node:net";
-import { type GivenQuorums, quorumsRefusal } from "../../io/quorum-options.js";
+import { type GivenQuorums, quorumsRefusal } from "../../library/node/quorum-options.js";
 import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
 import { type CompactionRule, compactionRuleOf } from "./compaction-schedule.js";

@@ -2,24 +2,22 @@
 import type { Logger } from "pino";
 import { assert } from "../../base/assert.js";
 import { hostPortText } from "../../base/host-port.js";
-import { type EtcdServer, type ListenAddress, startEtcdServer } from "../../etcd/server.js";
-import {
-  CertificateError,
-  createReplica,
-  DataDirectoryError,
-  ListenError,
-  MemberRemoved,
-  Unavailable,
-} from "../../index.js";
-import { diskTimes } from "../../io/directory/disk-times.js";
-import { openKv } from "../../io/lmdb/kv-opening.js";
-import { storeRoom } from "../../io/lmdb/store-disk.js";
-import { FaultLog } from "../../io/network/fault-log.js";
-import { NodeClock } from "../../io/node-clock.js";
-import { type AskingReplica, LeaseTimes } from "../../kv/lease-times.js";
-import type { KvMachine } from "../../kv/machine.js";
-import { UnknownStoreFormat } from "../../kv/record-store.js";
-import { Replica } from "../../replica/replica.js";
+import { createReplica } from "../../library/create-replica.js";
+import { diskTimes } from "../../library/node/directory/disk-times.js";
+import { FaultLog } from "../../library/node/network/fault-log.js";
+import { ListenError } from "../../library/node/network/listen-error.js";
+import { NodeClock } from "../../library/node/node-clock.js";
+import { Unavailable } from "../../library/replica/calls/errors.js";
+import { MemberRemoved } from "../../library/replica/members/member-removed.js";
+import { Replica } from "../../library/replica/replica.js";
+import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { type EtcdServer, type ListenAddress, startEtcdServer } from "../../server/etcd/server.js";
+import { type AskingReplica, LeaseTimes } from "../../server/kv/expiry/lease-times.js";
+import type { KvMachine } from "../../server/kv/machine.js";
+import { UnknownStoreFormat } from "../../server/kv/records/record-store.js";
+import { openKv } from "../../server/lmdb/kv-opening.js";
+import { storeRoom } from "../../server/lmdb/store-disk.js";
+import { CertificateError } from "../../transport/tls/certificate-error.js";
 import { CommandFailed } from "../failures.js";
 import { startAutoCompaction } from "./auto-compaction.js";
 import { placeIn } from "./member-place.js";

@@ -1,6 +1,6 @@
 // Turns settings into a TLS plan for both ports: which certificates are presented and required. Reads no files.
-import type { PeerTls } from "../../tls/peer-tls.js";
-import { type ProtocolWishes, protocolOptions } from "../../tls/protocol-options.js";
+import type { PeerTls } from "../../transport/tls/peer-tls.js";
+import { type ProtocolWishes, protocolOptions } from "../../transport/tls/protocol-options.js";
 import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
 import type { SettingName, Settings } from "./settings.js";

@@ -1,6 +1,6 @@
 // Describes a backup in the formats of `--write-out`, like etcdctl's `snapshot status`.
 import { unreachable } from "../../base/assert.js";
-import type { Backup } from "../../io/backup/backup-file.js";
+import type { Backup } from "../../server/backup/backup-file.js";
 import { formatSize } from "../format/byte-size.js";
 import { renderTable } from "../format/text-table.js";
 import type { Format } from "../print/formats.js";

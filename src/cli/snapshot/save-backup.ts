@@ -1,8 +1,8 @@
 // Writes a backup to a file: from a server, or from the data directory of a stopped member.
 import { statSync } from "node:fs";
-import { backUpMember, type MemberBackup } from "../../io/backup/back-up-member.js";
-import { writeBackup } from "../../io/backup/write-backup.js";
-import { MaintenanceDefinition } from "../../proto/gen/rpc.js";
+import { backUpMember, type MemberBackup } from "../../server/backup/back-up-member.js";
+import { writeBackup } from "../../server/backup/write-backup.js";
+import { MaintenanceDefinition } from "../../transport/proto/gen/rpc.js";
 import { type ClientFlags, withConnection } from "../client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
 

@@ -1,11 +1,12 @@
 // The client as callers see it.
-import type { TlsOptions } from "../connecting/tls-options.js";
+
 import type { CallOptions } from "./call-options.js";
 import type { Election } from "./election.js";
 import type { Bytes } from "./keys.js";
 import type { Lease, LeaseOptions } from "./lease.js";
 import type { Lock, LockOptions } from "./lock.js";
 import type { Store } from "./store.js";
+import type { TlsOptions } from "./tls-options.js";
 
 export interface ConnectOptions {
   /**

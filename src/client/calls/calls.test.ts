@@ -1,0 +1,162 @@
+// Tests which calls are retried on another server, and which errors callers get for the others.
+import assert from "node:assert/strict";
+import { createServer } from "node:net";
+import { type TestContext, test } from "node:test";
+import { answerKv, type ScriptedServer, serveScript } from "../../../test/client/scripted-server.js";
+import { freePort } from "../../../test/support/free-port.js";
+import { GrpcCode } from "../../transport/grpc/codes.js";
+import type { ServerCall } from "../../transport/grpc/server-call.js";
+import type { Client } from "../index.js";
+import { connect, OutcomeUnknown, TimedOut, Unavailable } from "../index.js";
+
+type Answer = (call: ServerCall, name: string, server: ScriptedServer) => void;
+
+/** Two servers: `first` answers the first call that either of them gets, and all later ones succeed. */
+async function clientOfTwo(
+  t: TestContext,
+  first: Answer,
+): Promise<{ client: Client; called: () => string[] }> {
+  let isFirst = true;
+  const answer: Answer = (call, name, server) => {
+    if (!isFirst) answerKv(call, name);
+    else {
+      isFirst = false;
+      first(call, name, server);
+    }
+  };
+  const servers = [await serveScript(t, answer), await serveScript(t, answer)];
+  const client = connect({ endpoints: servers.map(({ endpoint }) => endpoint) });
+  t.after(() => client.close());
+  return { client, called: () => servers.flatMap(({ called }) => called) };
+}
+
+const failing =
+  (code: number, text: string): Answer =>
+  (call) =>
+    call.fail(code, text);
+const breaking: Answer = (_, __, server) => server.disconnect();
+const silent: Answer = () => {};
+
+test("a read is repeated after any failure that may pass", async (t) => {
+  const failures = [
+    breaking,
+    silent,
+    failing(GrpcCode.unavailable, "etcdserver: request timed out"),
+    failing(GrpcCode.unknown, "context deadline exceeded"),
+  ];
+  for (const failure of failures) {
+    const { client, called } = await clientOfTwo(t, failure);
+    assert.equal(await client.get("a"), null);
+    assert.deepEqual(called(), ["Range", "Range"]);
+  }
+});
+
+test("a write is repeated only if the server certainly did not execute it", async (t) => {
+  const harmless = await clientOfTwo(t, failing(GrpcCode.unavailable, "etcdserver: no leader"));
+  await harmless.client.put("a", "1");
+  assert.deepEqual(harmless.called(), ["Put", "Put"]);
+
+  for (const failure of [breaking, failing(GrpcCode.unavailable, "etcdserver: request timed out")]) {
+    const { client, called } = await clientOfTwo(t, failure);
+    await assert.rejects(client.put("a", "1"), { code: "OUTCOME_UNKNOWN", maybeExecuted: true });
+    assert.deepEqual(called(), ["Put"]);
+    await client.put("a", "1");
+  }
+});
+
+test("a refusal of the server is final", async (t) => {
+  const refusals: readonly [number, string, string][] = [
+    [GrpcCode.invalidArgument, "etcdserver: request is too large", "REFUSED"],
+    [GrpcCode.resourceExhausted, "etcdserver: mvcc: database space exceeded", "NO_SPACE"],
+    [GrpcCode.resourceExhausted, "etcdserver: too many requests", "OVERLOADED"],
+    [GrpcCode.notFound, "etcdserver: requested lease not found", "LEASE_NOT_FOUND"],
+    [GrpcCode.permissionDenied, "etcdserver: permission denied", "ACCESS_DENIED"],
+    [GrpcCode.outOfRange, "etcdserver: mvcc: required revision has been compacted", "COMPACTED"],
+    [GrpcCode.unimplemented, "unknown service", "REFUSED"],
+  ];
+  for (const [code, text, expected] of refusals) {
+    const { client, called } = await clientOfTwo(t, failing(code, text));
+    await assert.rejects(client.put("a", "1"), { code: expected, maybeExecuted: false });
+    assert.equal(called().length, 1);
+  }
+});
+
+test("a call that takes too long or is canceled says whether it may have been executed", async (t) => {
+  const { endpoint, called } = await serveScript(t, silent);
+  const client = connect({ endpoints: endpoint });
+  t.after(() => client.close());
+  await assert.rejects(client.get("a", { timeoutMs: 50 }), TimedOut);
+  await assert.rejects(client.put("a", "1", { timeoutMs: 50 }), OutcomeUnknown);
+  const reason = new Error("no longer needed");
+  const canceled = async (call: (signal: AbortSignal) => Promise<unknown>): Promise<unknown> => {
+    const abort = new AbortController();
+    const before = called.length;
+    const outcome = call(abort.signal).catch((error: unknown) => error);
+    while (called.length === before) await new Promise((resolve) => setTimeout(resolve, 1));
+    abort.abort(reason);
+    return outcome;
+  };
+  assert.equal(await canceled((signal) => client.get("a", { signal })), reason);
+  const write = await canceled((signal) => client.put("a", "1", { signal }));
+  assert.ok(write instanceof OutcomeUnknown);
+  assert.equal(write.cause, reason);
+});
+
+test("without a server, a call fails after `connectTimeoutMs`, or at once if waiting does not help", async (t) => {
+  const listener = createServer((socket) => {
+    socket.on("error", () => {}).end("HTTP/1.1 400 Bad Request\r\n\r\n");
+  });
+  await new Promise<void>((resolve) => listener.listen(0, "127.0.0.1", resolve));
+  const { port } = listener.address() as { port: number };
+  const refused = connect({
+    endpoints: `127.0.0.1:${port}`,
+    timeoutMs: 3_600_000,
+    connectTimeoutMs: 3_600_000,
+  });
+  await assert.rejects(refused.put("a", "1"), {
+    name: "Unavailable",
+    message: /^cannot connect to \S+: the server does not speak HTTP\/2; if it uses TLS, use https:/,
+  });
+  refused.close();
+  listener.close();
+  const client = connect({ endpoints: `127.0.0.1:${await freePort()}`, connectTimeoutMs: 50 });
+  t.after(() => client.close());
+  await assert.rejects(client.get("a"), (error) => {
+    assert.ok(error instanceof Unavailable);
+    assert.match(error.message, /no server is listening there/);
+    return true;
+  });
+});
+
+test("a server that accepts connections but does not answer is not reported as missing", async (t) => {
+  const listener = createServer(() => {});
+  await new Promise<void>((resolve) => listener.listen(0, "127.0.0.1", resolve));
+  t.after(() => listener.close());
+  const { port } = listener.address() as { port: number };
+  const endpoints = [`127.0.0.1:${port}`, `127.0.0.1:${await freePort()}`];
+  const client = connect({ endpoints, connectTimeoutMs: 200 });
+  t.after(() => client.close());
+  await assert.rejects(client.get("a"), {
+    name: "Unavailable",
+    message: `cannot connect to ${endpoints.join(", ")}: ${endpoints[0]}: no reply in time`,
+  });
+});
+
+test("invalid options are refused at once, and a closed client takes no calls", async () => {
+  const invalid: [unknown, RegExp][] = [
+    [undefined, /endpoints is missing/],
+    [{ endpoints: [] }, /endpoints is missing/],
+    [{ endpoints: "a b:1" }, /contains a space/],
+    [{ endpoints: "ftp://a:1" }, /is not a valid address; use host:port/],
+    [{ endpoints: "a:1", timeoutMs: -1 }, /timeoutMs is -1/],
+    [{ endpoints: "a:1", tls: { cert: "a.crt" } }, /tls.cert and tls.key must be used together/],
+  ];
+  for (const [options, message] of invalid) {
+    assert.throws(() => connect(options as never), { code: "INVALID_ARGUMENT", message });
+  }
+  const client = connect({ endpoints: "127.0.0.1:1" });
+  client.close();
+  await assert.rejects(client.get("a"), { code: "CLOSED" });
+  await assert.rejects(client.watch("a").ready(), { code: "CLOSED" });
+  await assert.rejects(client.lease({ ttlSeconds: 1 }), { code: "CLOSED" });
+});

@@ -1,0 +1,265 @@
+// Sends calls to the cluster and retries them on other servers. Rule: outside of a session, a write is sent again only
+// if the first attempt certainly had no effect. Everything else is retried until it times out.
+import { type CancelSignal, checkSignal } from "../../base/cancel.js";
+import type { ClientCall } from "../../transport/grpc/client-call.js";
+import { GrpcError } from "../../transport/grpc/codes.js";
+import { encodeMessage, type MessageEncoder } from "../../transport/proto/encode.js";
+import type { CallOptions } from "../api/call-options.js";
+import { InvalidArgument, OutcomeUnknown, Refused, TimedOut, Unavailable } from "../api/errors.js";
+import type { Connections } from "../connection/connections.js";
+import type { Link } from "../connection/link.js";
+import { sleep } from "../connection/waiting.js";
+import { isHarmless, isLate, isLoggedOut, isPassing, isPassingRefusal, refusalIn } from "./server-errors.js";
+import type { CallEnd, NumberedWrite, WriteSessions } from "./write-session.js";
+
+interface Codec<T> extends MessageEncoder<T> {
+  decode(input: Uint8Array): T;
+}
+
+/** A method of one of the services in `proto/gen`. */
+export interface Method<Request, Response> {
+  readonly name: string;
+  readonly requestType: Codec<Request>;
+  readonly responseType: Codec<Response>;
+}
+
+export interface Service {
+  readonly fullName: string;
+}
+
+export interface CallsOptions {
+  readonly timeoutMs: number;
+  readonly connectTimeoutMs: number;
+  readonly auth?: { readonly username: string; readonly password: string } | undefined;
+}
+
+/** How a call is made, in addition to the options of its caller. */
+export interface Handling extends CallOptions {
+  /** A healthy server answers this call at once. If it does not, the next server is tried early. */
+  readonly isQuick?: boolean;
+  /** A server without a leader refuses the call instead of waiting for one. Default: true. */
+  readonly needsLeader?: boolean;
+  /** Default: true. */
+  readonly needsLogin?: boolean;
+}
+
+interface Exchange extends Omit<Handling, "timeoutMs" | "signal">, CallEnd {
+  readonly path: string;
+  readonly request: Uint8Array;
+  /** It is safe to execute the call more than once. */
+  readonly isRepeatable: boolean;
+  /** Given if the servers execute it only once, however often it is sent. */
+  readonly write: NumberedWrite | null;
+}
+
+const LEADER_NEEDED = { hasleader: "true" };
+/** How long the first server has to answer a quick call. Each later one has twice as long. */
+const FIRST_ATTEMPT_MS = 1_000;
+const PAUSE_MS = 20;
+/** A server that is behind may not know the latest login or user yet, so one attempt is not enough. */
+const MAX_LOGINS = 5;
+const MAX_PAUSE_MS = 200;
+
+export class Calls {
+  readonly #connections: Connections;
+  readonly #options: CallsOptions;
+  readonly #atClose: Set<() => void>;
+  /** The result of logging in, empty if the cluster has no users. Null before that. */
+  #token: Promise<string> | null;
+  /** If set, writes are repeated where servers have sessions. This costs the first write a round trip. */
+  sessions: WriteSessions | null = null;
+
+  constructor(connections: Connections, options: CallsOptions) {
+    this.#connections = connections;
+    this.#options = options;
+    this.#atClose = new Set();
+    this.#token = null;
+  }
+
+  /** Makes a call that is safe to execute more than once. */
+  repeatable<Request, Response>(
+    service: Service,
+    method: Method<Request, Response>,
+    message: Request,
+    handling: Handling = {},
+  ): Promise<Response> {
+    return this.#call(service, method, message, { ...handling, isRepeatable: true });
+  }
+
+  /** Makes a call that must be executed at most once. */
+  once<Request, Response>(
+    service: Service,
+    method: Method<Request, Response>,
+    message: Request,
+    handling: Handling = {},
+  ): Promise<Response> {
+    return this.#call(service, method, message, { ...handling, isQuick: false, isRepeatable: false });
+  }
+
+  async #call<Request, Response>(
+    service: Service,
+    method: Method<Request, Response>,
+    message: Request,
+    handling: Handling & { readonly isRepeatable: boolean },
+  ): Promise<Response> {
+    checkCallOptions(handling);
+    const { isRepeatable, timeoutMs = this.#options.timeoutMs } = handling;
+    const request = encodeMessage(method.requestType, message);
+    const deadline = performance.now() + timeoutMs;
+    const path = pathOf(service, method);
+    const exchange = { ...handling, timeoutMs, deadline, path, request, write: null };
+    const response =
+      isRepeatable || this.sessions === null
+        ? await this.#exchange(exchange)
+        : await this.sessions.run(exchange, (write) =>
+            this.#exchange({ ...exchange, write, isQuick: write !== null }),
+          );
+    return method.responseType.decode(response);
+  }
+
+  async #exchange(exchange: Exchange): Promise<Uint8Array> {
+    const { isQuick = false, isRepeatable, write, signal, timeoutMs, deadline } = exchange;
+    let attemptMs = isQuick && this.#connections.size > 1 ? FIRST_ATTEMPT_MS : Number.POSITIVE_INFINITY;
+    let pauseMs = PAUSE_MS;
+    let loginsLeft = this.#options.auth === undefined || exchange.needsLogin === false ? 0 : MAX_LOGINS;
+    for (let attempt = 1; ; attempt += 1) {
+      if (signal?.aborted) throw signal.reason;
+      const metadata = await this.#metadata(exchange);
+      const link = this.#connections.current() ?? (await this.#connect(deadline, signal));
+      try {
+        const leftMs = Math.min(attemptMs, deadline - performance.now());
+        return await ask(link, exchange, { ...metadata, ...write?.metadata }, leftMs);
+      } catch (error) {
+        if (!(error instanceof GrpcError)) throw error;
+        if (loginsLeft > 0 && isLoggedOut(error.message)) {
+          loginsLeft -= 1;
+          this.logOut();
+          await sleep(pauseMs, signal);
+          continue;
+        }
+        const refusal = refusalIn(error);
+        const mayPass = write?.isCutOff && isPassingRefusal(refusal);
+        if (refusal !== null && !mayPass) throw refusal;
+        if (signal?.aborted && isRepeatable) throw signal.reason;
+        this.#connections.avoid(link);
+        if (write !== null && !isHarmless(error)) write.isCutOff = true;
+        const mayRepeat = isRepeatable || write !== null ? mayPass || isPassing(error) : isHarmless(error);
+        const isOver = performance.now() + pauseMs >= deadline;
+        if (!mayRepeat || isOver) throw failureOf(error, isRepeatable, signal, timeoutMs);
+      }
+      attemptMs *= 2;
+      if (attempt % this.#connections.size !== 0) continue;
+      await sleep(pauseMs, signal);
+      pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS);
+    }
+  }
+
+  async #metadata({ needsLeader = true, needsLogin = true }: Handling): Promise<Record<string, string>> {
+    const leader = needsLeader ? LEADER_NEEDED : {};
+    if (this.#options.auth === undefined || !needsLogin) return leader;
+    this.#token ??= this.#logIn(this.#options.auth);
+    const token = await this.#token;
+    return token === "" ? leader : { ...leader, token };
+  }
+
+  async #logIn({ username, password }: NonNullable<CallsOptions["auth"]>): Promise<string> {
+    // Loaded only here, because most clusters have no users.
+    const { AuthDefinition } = await import("../../transport/proto/gen/auth.js");
+    const request = { name: username, password };
+    const handling = { isQuick: true, needsLogin: false };
+    try {
+      const { authenticate } = AuthDefinition.methods;
+      return (await this.repeatable(AuthDefinition, authenticate, request, handling)).token;
+    } catch (error) {
+      if (error instanceof Refused && error.message === "authentication is not enabled") return "";
+      this.logOut();
+      throw error;
+    }
+  }
+
+  /** Makes the next call log in again. */
+  logOut(): void {
+    this.#token = null;
+  }
+
+  #connect(deadline: number, signal: CancelSignal | undefined): Promise<Link> {
+    const leftMs = deadline - performance.now();
+    return this.#connections.open(Math.min(leftMs, this.#options.connectTimeoutMs), signal);
+  }
+
+  /** Opens a call with any number of messages in both directions. */
+  async stream(
+    service: Service,
+    method: { readonly name: string },
+    handling: Omit<Handling, "signal"> = {},
+  ): Promise<StreamingCall> {
+    const { timeoutMs = Number.POSITIVE_INFINITY } = handling;
+    const deadline = performance.now() + timeoutMs;
+    const metadata = await this.#metadata(handling);
+    const link = this.#connections.current() ?? (await this.#connect(deadline, undefined));
+    const call = link.channel!.client.open(pathOf(service, method), {
+      timeoutMs: deadline - performance.now(),
+      metadata,
+    });
+    return { call, avoid: () => this.#connections.avoid(link) };
+  }
+
+  /** Calls `listener` when the client is closed. Returns a function that removes it. */
+  onClose(listener: () => void): () => void {
+    this.#atClose.add(listener);
+    return () => this.#atClose.delete(listener);
+  }
+
+  close(): void {
+    this.#connections.close();
+    for (const listener of this.#atClose) listener();
+  }
+}
+
+export interface StreamingCall {
+  readonly call: ClientCall;
+  /** Makes the next call use another server. For when this one has failed. */
+  avoid(): void;
+}
+
+function ask(
+  link: Link,
+  { path, request, signal }: Exchange,
+  metadata: Record<string, string>,
+  timeoutMs: number,
+): Promise<Uint8Array> {
+  const options = { timeoutMs: Math.max(1, timeoutMs), signal, metadata };
+  return link.channel!.client.unary(path, request, options);
+}
+
+/** The error for the caller. */
+function failureOf(
+  cause: GrpcError,
+  isRepeatable: boolean,
+  signal: CancelSignal | undefined,
+  timeoutMs: number,
+): Error {
+  const hasNoAnswer = isLate(cause);
+  const reason = hasNoAnswer ? `no answer within ${timeoutMs} ms` : cause.message;
+  if (isRepeatable || isHarmless(cause)) {
+    return hasNoAnswer ? new TimedOut(reason, { cause }) : new Unavailable(reason, { cause });
+  }
+  if (!signal?.aborted) return new OutcomeUnknown(`the write may have been executed: ${reason}`, { cause });
+  return new OutcomeUnknown("the write was canceled, but may have been executed", { cause: signal.reason });
+}
+
+/** Throws `InvalidArgument`. */
+export function checkCallOptions({ signal, timeoutMs }: CallOptions): void {
+  try {
+    checkSignal(signal);
+  } catch (error) {
+    throw new InvalidArgument((error as Error).message);
+  }
+  if (timeoutMs !== undefined && !(timeoutMs > 0)) {
+    throw new InvalidArgument(`timeoutMs is ${timeoutMs}; use a number of milliseconds above 0`);
+  }
+}
+
+function pathOf(service: Service, method: { readonly name: string }): string {
+  return `/${service.fullName}/${method.name}`;
+}

@@ -1,0 +1,110 @@
+// The connection to one endpoint. It is opened again whenever it is needed.
+import { connect, type Socket } from "node:net";
+import { connectGrpc, type GrpcChannel, NO_ANSWER } from "../../transport/sockets/grpc-channel.js";
+import type { Credentials } from "../../transport/tls/credentials.js";
+import type { TlsOptions } from "../api/tls-options.js";
+import type { Endpoint } from "./endpoint.js";
+import type { Refusal } from "./refusal.js";
+
+const USER_AGENT = "synod";
+/** etcd closes connections that ping it more often than every five seconds. */
+const PINGS = { pingIntervalMs: 6_000, pingTimeoutMs: 4_000 };
+
+export interface LinkOptions {
+  /** For each attempt. */
+  readonly timeoutMs: number;
+  readonly tls: TlsOptions;
+  /** What users should check if a server closes a TLS connection. */
+  readonly advice: string;
+}
+
+export class Link {
+  readonly endpoint: Endpoint;
+  readonly #options: LinkOptions;
+  /** For TLS. Read for the first connection. */
+  #credentials: Credentials | null;
+  #channel: GrpcChannel | null;
+  #opening: Promise<boolean> | null;
+  #isClosed: boolean;
+  /** Why the last attempt failed; null if it did not. */
+  refusal: Refusal | null;
+  /** Called when an open connection has ended. */
+  onEnd: () => void;
+
+  constructor(endpoint: Endpoint, options: LinkOptions) {
+    this.endpoint = endpoint;
+    this.#options = options;
+    this.#credentials = null;
+    this.#channel = null;
+    this.#opening = null;
+    this.#isClosed = false;
+    this.refusal = null;
+    this.onEnd = () => {};
+  }
+
+  /** Null if no connection is open. */
+  get channel(): GrpcChannel | null {
+    return this.#channel?.isOpen ? this.#channel : null;
+  }
+
+  /** Resolves with false if it fails; `refusal` then has the reason. Rejects with a `CertificateError`. */
+  open(): Promise<boolean> {
+    if (this.channel !== null) return Promise.resolve(true);
+    this.#opening ??= this.#connect().finally(() => {
+      this.#opening = null;
+    });
+    return this.#opening;
+  }
+
+  async #connect(): Promise<boolean> {
+    const { endpoint } = this;
+    const { timeoutMs, advice } = this.#options;
+    const secure = endpoint.isSecure ? await this.#openSecuring() : null;
+    try {
+      const { authority, host, port, proxy } = endpoint;
+      const proxied = proxy === null ? null : await throughProxy(proxy, endpoint, timeoutMs);
+      const socket = secure === null ? (proxied ?? connect(port, host)) : secure(proxied);
+      const channel = await connectGrpc(socket, {
+        authority,
+        timeoutMs,
+        userAgent: USER_AGENT,
+        pings: PINGS,
+      });
+      if (this.#isClosed) channel.close();
+      socket.once("close", () => this.onEnd());
+      this.#channel = channel;
+      this.refusal = null;
+      return true;
+    } catch (error) {
+      // A timeout tells less than the reason of the attempt before it.
+      if ((error as Error).message !== NO_ANSWER || this.refusal === null) {
+        const { refusalOf } = await import("./refusal.js");
+        this.refusal = refusalOf(error as Error, endpoint.isSecure, advice);
+      }
+      return false;
+    }
+  }
+
+  /** Returns a function that adds TLS to a connection, or connects with TLS if it gets null. */
+  async #openSecuring(): Promise<(socket: Socket | null) => Socket> {
+    // Loaded only here, because many clients connect without TLS.
+    const { connectSecurely, openCredentials } = await import("./secure-connection.js");
+    const { tls } = this.#options;
+    this.#credentials ??= await openCredentials(tls);
+    const { current } = this.#credentials;
+    const { host, port } = this.endpoint;
+    return (socket) => connectSecurely({ host, port, socket }, current, tls.skipVerify ?? false);
+  }
+
+  /** Calls under way fail. */
+  close(): void {
+    this.#isClosed = true;
+    this.#channel?.close();
+  }
+}
+
+async function throughProxy(proxy: URL, endpoint: Endpoint, timeoutMs: number): Promise<Socket> {
+  // Loaded only here, because most clients need no proxy.
+  const { connectThrough } = await import("./proxy-connection.js");
+  return connectThrough(proxy, endpoint, timeoutMs);
+}

@@ -1,0 +1,51 @@
+// Locks: acquires and releases them.
+
+import { LockLost } from "../api/errors.js";
+import type { Bytes } from "../api/keys.js";
+import type { LossSignal } from "../api/lease.js";
+import type { Lock, LockOptions } from "../api/lock.js";
+import type { Txn } from "../api/txn.js";
+import type { RemoteStore } from "../store/remote-store.js";
+import { type Turn, takeTurn } from "./turn.js";
+
+class HeldLock implements Lock {
+  readonly #turn: Turn;
+  readonly revision: number;
+  readonly signal: LossSignal;
+
+  constructor(turn: Turn) {
+    this.#turn = turn;
+    this.revision = turn.revision;
+    this.signal = turn.signal;
+  }
+
+  txn(): Txn {
+    return this.#turn.txn();
+  }
+
+  release(): Promise<void> {
+    return this.#turn.end();
+  }
+}
+
+export async function acquireLock(store: RemoteStore, name: Bytes, options: LockOptions): Promise<Lock> {
+  return new HeldLock(await takeTurn(store, name, "", options));
+}
+
+/** Resolves with the result of `work`. Rejects with `LockLost` if the lock was lost before `work` ended. */
+export async function withLock<Result>(
+  store: RemoteStore,
+  name: Bytes,
+  work: (lock: Lock) => Promise<Result> | Result,
+  options: LockOptions,
+): Promise<Result> {
+  const lock = await acquireLock(store, name, options);
+  try {
+    const result = await work(lock);
+    if (!lock.signal.aborted) return result;
+  } finally {
+    // If this fails, the lease expires.
+    await lock.release().catch(() => {});
+  }
+  throw new LockLost("the lock was lost before the work was done", { cause: lock.signal.reason });
+}

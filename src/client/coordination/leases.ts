@@ -1,0 +1,108 @@
+// Creates leases and renews them. Rule: a lease counts as lost as soon as it may have expired. Its time is counted from
+// when the last successful renewal was sent, not from when it was answered.
+import { LeaseDefinition, type LeaseGrantResponse } from "../../transport/proto/gen/rpc.js";
+import type { CallOptions } from "../api/call-options.js";
+import { InvalidArgument, LeaseLost, LeaseNotFound, TimedOut, Unavailable } from "../api/errors.js";
+import type { Lease, LossSignal } from "../api/lease.js";
+import type { Calls } from "../calls/calls.js";
+import { MAX_TIMER_MS } from "../connection/waiting.js";
+
+const { methods } = LeaseDefinition;
+/** A lease is renewed after a third of its time, which leaves time to try other servers. */
+const RENEWALS = 3;
+const RETRY_MS = 100;
+
+export async function grantLease(calls: Calls, ttlSeconds: number, options: CallOptions): Promise<KeptLease> {
+  if (!Number.isSafeInteger(ttlSeconds) || ttlSeconds < 1) {
+    throw new InvalidArgument(`ttlSeconds is ${ttlSeconds}; use a whole number of seconds from 1`);
+  }
+  const sentAt = performance.now();
+  // This may be retried: a lease that was granted without our knowledge expires.
+  const request = { TTL: ttlSeconds, ID: 0n };
+  const response = await calls.repeatable(LeaseDefinition, methods.leaseGrant, request, options);
+  return new KeptLease(calls, response, sentAt);
+}
+
+export class KeptLease implements Lease {
+  readonly id: bigint;
+  readonly ttlSeconds: number;
+  readonly signal: LossSignal;
+  readonly #calls: Calls;
+  readonly #loss: AbortController;
+  #endsAt: number;
+  #renewal: NodeJS.Timeout | undefined;
+  #expiry: NodeJS.Timeout | undefined;
+  #isRevoked: boolean;
+  readonly #ignoreClose: () => void;
+
+  constructor(calls: Calls, { ID, TTL }: LeaseGrantResponse, sentAt: number) {
+    this.id = ID;
+    this.ttlSeconds = TTL;
+    this.#calls = calls;
+    this.#loss = new AbortController();
+    this.signal = this.#loss.signal;
+    this.#endsAt = 0;
+    this.#isRevoked = false;
+    this.#ignoreClose = calls.onClose(() => this.#lose("the client was closed"));
+    this.#renewed(sentAt);
+  }
+
+  #renewed(sentAt: number): void {
+    const ttlMs = this.ttlSeconds * 1000;
+    this.#endsAt = sentAt + ttlMs;
+    clearTimeout(this.#expiry);
+    const leftMs = this.#endsAt - performance.now();
+    if (leftMs <= MAX_TIMER_MS) {
+      this.#expiry = setTimeout(() => this.#lose("no server has confirmed the lease in time"), leftMs);
+    }
+    this.#renewal = setTimeout(() => void this.#renew(), Math.min(ttlMs / RENEWALS, MAX_TIMER_MS));
+  }
+
+  async #renew(): Promise<void> {
+    const sentAt = performance.now();
+    try {
+      const options = { timeoutMs: Math.max(1, this.#endsAt - sentAt), signal: this.signal, isQuick: true };
+      const { TTL } = await this.#calls.repeatable(
+        LeaseDefinition,
+        methods.leaseKeepAlive,
+        { ID: this.id },
+        options,
+      );
+      if (this.#isRevoked || this.signal.aborted) return;
+      if (TTL > 0) this.#renewed(sentAt);
+      else this.#lose("the lease has expired or was revoked");
+    } catch (error) {
+      if (this.#isRevoked || this.signal.aborted) return;
+      const isPassing = error instanceof Unavailable || error instanceof TimedOut;
+      if (isPassing) this.#renewal = setTimeout(() => void this.#renew(), RETRY_MS);
+      else this.#lose("the lease cannot be kept alive", error);
+    }
+  }
+
+  #lose(text: string, cause?: unknown): void {
+    if (this.#isRevoked || this.signal.aborted) return;
+    this.#stop();
+    this.#loss.abort(new LeaseLost(text, { cause }));
+  }
+
+  #stop(): void {
+    this.#ignoreClose();
+    clearTimeout(this.#renewal);
+    clearTimeout(this.#expiry);
+  }
+
+  async revoke(options: CallOptions = {}): Promise<void> {
+    this.#isRevoked = true;
+    this.#stop();
+    await revokeLease(this.#calls, this.id, options);
+  }
+}
+
+/** Also succeeds if the lease has already ended. */
+export async function revokeLease(calls: Calls, id: bigint, options: CallOptions): Promise<void> {
+  try {
+    await calls.repeatable(LeaseDefinition, methods.leaseRevoke, { ID: id }, options);
+  } catch (error) {
+    if (!(error instanceof LeaseNotFound)) throw error;
+  }
+}

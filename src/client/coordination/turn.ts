@@ -1,0 +1,198 @@
+// A queue for locks and elections. Each waiting client has a key `NAME/LEASE` with its own lease, and the oldest key is
+// first in the queue. etcd's own libraries and its lock service use the same keys, so they can share locks with this
+// client.
+import { bytesEqual, concatBytes } from "../../base/bytes.js";
+import type { CancelSignal } from "../../base/cancel.js";
+import { encodeUtf8 } from "../../base/utf8.js";
+import {
+  type Compare,
+  RangeRequest_SortOrder,
+  RangeRequest_SortTarget,
+} from "../../transport/proto/gen/rpc.js";
+import type { CallOptions } from "../api/call-options.js";
+import { Compacted, LockHeld, LockLost } from "../api/errors.js";
+import type { Bytes, KeyValue } from "../api/keys.js";
+import type { LossSignal } from "../api/lease.js";
+import type { LockOptions } from "../api/lock.js";
+import type { Txn } from "../api/txn.js";
+import { within } from "../connection/waiting.js";
+import { bytesOf, spanOf } from "../store/key-spans.js";
+import type { RemoteStore } from "../store/remote-store.js";
+import {
+  compareRequest,
+  getRequest,
+  putRequest,
+  rangeRequest,
+  txnRequest,
+  txnResultOf,
+  wholeNumber,
+} from "../store/requests.js";
+import { isReadOnly } from "../store/steps.js";
+import { beginTxn } from "../store/txn-builder.js";
+import { grantLease, type KeptLease } from "./leases.js";
+
+const DEFAULT_TTL_SECONDS = 10;
+/** How long a caller who gave up waits at most for the cluster to know it. */
+const LEAVING_MS = 1000;
+const SLASH = "/".charCodeAt(0);
+
+/** The prefix of all keys in the queue `name`. */
+export function queuePrefix(name: Bytes): Uint8Array {
+  return concatBytes([bytesOf(name, "the name"), Uint8Array.of(SLASH)]);
+}
+
+/** Enters the queue and waits until it is first. */
+export async function takeTurn(
+  store: RemoteStore,
+  name: Bytes,
+  value: Bytes,
+  options: LockOptions,
+): Promise<Turn> {
+  const { ttlSeconds = DEFAULT_TTL_SECONDS, signal } = options;
+  const waitMs =
+    options.waitMs === undefined ? Number.POSITIVE_INFINITY : wholeNumber(options.waitMs, "waitMs", 0);
+  const prefix = queuePrefix(name);
+  const lease = await grantLease(store.parts.calls, ttlSeconds, { signal });
+  const stop = new AbortController();
+  const abort = (): void => stop.abort(signal!.reason);
+  const lose = (): void => stop.abort(lease.signal.reason);
+  signal?.addEventListener("abort", abort);
+  lease.signal.addEventListener("abort", lose);
+  if (signal?.aborted) abort();
+  try {
+    const key = concatBytes([prefix, encodeUtf8(lease.id.toString(16))]);
+    const revision = await enter(store, key, value, lease, stop.signal);
+    await waitForOthers(store, { prefix, key, revision }, performance.now() + waitMs, stop.signal);
+    return new Turn(store, lease, key, revision);
+  } catch (error) {
+    // This also deletes the key, before the caller can close the client. If it fails, the lease expires.
+    await lease.revoke({ timeoutMs: LEAVING_MS }).catch(() => {});
+    throw error;
+  } finally {
+    signal?.removeEventListener("abort", abort);
+    lease.signal.removeEventListener("abort", lose);
+  }
+}
+
+/** Creates the key and returns its revision. It is safe to execute this more than once. */
+async function enter(
+  store: RemoteStore,
+  key: Uint8Array,
+  value: Bytes,
+  lease: KeptLease,
+  signal: CancelSignal,
+): Promise<number> {
+  const { namespace } = store.parts;
+  const request = {
+    compare: [isCreatedAt(key, 0, namespace)],
+    success: [{ requestPut: putRequest(key, value, { lease }, namespace) }],
+    failure: [{ requestRange: getRequest(key, {}, namespace) }],
+  };
+  const { header, succeeded, responses } = await store.execute(request, { signal }, true);
+  return succeeded ? header!.revision : responses[0]!.responseRange!.kvs[0]!.createRevision;
+}
+
+/** Revision 0 means that the key does not exist. */
+function isCreatedAt(key: Uint8Array, revision: number, namespace: Uint8Array): Compare {
+  return compareRequest({ keys: key, target: "createRevision", relation: "=", operand: revision }, namespace);
+}
+
+interface Place {
+  readonly prefix: Uint8Array;
+  readonly key: Uint8Array;
+  readonly revision: number;
+}
+
+async function waitForOthers(
+  store: RemoteStore,
+  place: Place,
+  deadline: number,
+  signal: CancelSignal,
+): Promise<void> {
+  for (;;) {
+    const { before, revision } = await nextInFront(store, place, signal);
+    if (before === null) return;
+    const leftMs = deadline - performance.now();
+    if (leftMs <= 0) throw new LockHeld("someone else holds it");
+    const watch = store.watch(before.keyBytes, { startRevision: revision + 1, type: "delete", signal });
+    try {
+      await within(watch[Symbol.asyncIterator]().next(), leftMs, signal);
+    } catch (error) {
+      // The key may have been deleted in the meantime. The next round finds out.
+      if (!(error instanceof Compacted)) throw error;
+    } finally {
+      watch.close();
+    }
+  }
+}
+
+/** Finds the key before ours in the queue; null if we are first. Throws `LockLost` if our own key was deleted. */
+async function nextInFront(
+  store: RemoteStore,
+  { prefix, key, revision }: Place,
+  signal: CancelSignal,
+): Promise<{ readonly before: KeyValue | null; readonly revision: number }> {
+  const request = rangeRequest({
+    ...spanOf({ prefix }, store.parts.namespace),
+    maxCreateRevision: revision,
+    sortTarget: RangeRequest_SortTarget.CREATE,
+    sortOrder: RangeRequest_SortOrder.DESCEND,
+    keysOnly: true,
+    limit: 2,
+  });
+  let list = await store.range(request, { signal }, true);
+  const isOther = ({ keyBytes }: KeyValue): boolean => keyBytes.includes(SLASH, prefix.length);
+  // The range also has the keys of queues with longer names, such as `a/b` for `a`.
+  if (list.kvs.some(isOther)) list = await store.range({ ...request, limit: 0 }, { signal }, true);
+  const [own, before = null] = list.kvs.filter((kv) => !isOther(kv));
+  if (own === undefined || !bytesEqual(own.keyBytes, key))
+    throw new LockLost("the key was deleted while waiting");
+  return { before, revision: list.revision };
+}
+
+/** The first place in the queue, which lasts until the lease ends. */
+export class Turn {
+  readonly key: Uint8Array;
+  readonly revision: number;
+  readonly signal: LossSignal;
+  readonly #store: RemoteStore;
+  readonly #lease: KeptLease;
+
+  constructor(store: RemoteStore, lease: KeptLease, key: Uint8Array, revision: number) {
+    this.#store = store;
+    this.#lease = lease;
+    this.key = key;
+    this.revision = revision;
+    this.signal = lease.signal;
+  }
+
+  /** A transaction that is executed only while we are first. Otherwise it rejects with `LockLost`. */
+  txn(): Txn {
+    const { namespace } = this.#store.parts;
+    const isOurs = isCreatedAt(this.key, this.revision, namespace);
+    return beginTxn(async (steps, options) => {
+      const inner = txnRequest(steps, namespace);
+      const request = { compare: [isOurs], success: [{ requestTxn: inner }], failure: [] };
+      const { header, succeeded, responses } = await this.#store.execute(request, options, isReadOnly(steps));
+      if (!succeeded) throw new LockLost("not executed: the lock is no longer held");
+      return txnResultOf(steps, { ...responses[0]!.responseTxn!, header }, namespace);
+    }, true);
+  }
+
+  /** Changes the value of the key. */
+  async setValue(value: Bytes, options: CallOptions): Promise<void> {
+    const { namespace } = this.#store.parts;
+    const request = {
+      compare: [isCreatedAt(this.key, this.revision, namespace)],
+      success: [{ requestPut: putRequest(this.key, value, { lease: this.#lease }, namespace) }],
+      failure: [],
+    };
+    const { succeeded } = await this.#store.execute(request, options, true);
+    if (!succeeded) throw new LockLost("not executed: this candidate no longer leads");
+  }
+
+  /** Leaves the queue, so that the next one is first. */
+  end(): Promise<void> {
+    return this.#lease.revoke();
+  }
+}

@@ -1,0 +1,217 @@
+// The stream that all watches of a client share. When it breaks, a new one is opened on another server, where each
+// watch continues from the next revision that it needs.
+import type { ClientCall } from "../../transport/grpc/client-call.js";
+import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
+import { encodeMessage } from "../../transport/proto/encode.js";
+import {
+  type WatchCreateRequest,
+  WatchDefinition,
+  type WatchRequest,
+  type WatchResponse,
+} from "../../transport/proto/gen/rpc.js";
+import { Closed, Compacted, Unavailable } from "../api/errors.js";
+import type { Calls, StreamingCall } from "../calls/calls.js";
+import { isLoggedOut, refusalIn, refusalOf } from "../calls/server-errors.js";
+import { sleep } from "../connection/waiting.js";
+
+/** A watch that uses the stream. */
+export interface Watcher {
+  /** The request to create the watch, from the next revision that it needs. */
+  request(): WatchCreateRequest;
+  /** A server has created the watch. */
+  onCreated(): void;
+  /** Receives events or progress. `isForAll` is set for requested progress, which is sent to all watches. */
+  onResponse(response: WatchResponse, isForAll: boolean): void;
+  /** The watch has ended. */
+  onEnd(error: Error): void;
+}
+
+const FIRST_PAUSE_MS = 10;
+const MAX_PAUSE_MS = 500;
+const FOR_ALL = -1;
+
+export class WatchStream {
+  readonly #calls: Calls;
+  readonly #watchers: Set<Watcher>;
+  /** The watches that the server has created, by its IDs. */
+  readonly #taken: Map<number, Watcher>;
+  readonly #ids: Map<Watcher, number>;
+  /** The watches whose creation was requested, in order. Null for those that were removed since. */
+  #asked: (Watcher | null)[];
+  #call: ClientCall | null;
+  #isRunning: boolean;
+  #isClosed: boolean;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+    this.#watchers = new Set();
+    this.#taken = new Map();
+    this.#ids = new Map();
+    this.#asked = [];
+    this.#call = null;
+    this.#isRunning = false;
+    this.#isClosed = false;
+  }
+
+  add(watcher: Watcher): void {
+    if (this.#isClosed) {
+      watcher.onEnd(new Closed("the client is closed"));
+      return;
+    }
+    this.#watchers.add(watcher);
+    if (this.#call !== null) this.#ask(watcher);
+    else if (!this.#isRunning) void this.#run();
+  }
+
+  remove(watcher: Watcher): void {
+    if (!this.#watchers.delete(watcher)) return;
+    if (this.#watchers.size === 0) {
+      this.#hangUp();
+      return;
+    }
+    const id = this.#ids.get(watcher);
+    if (id === undefined) this.#asked = this.#asked.map((each) => (each === watcher ? null : each));
+    else this.#cancel(id);
+  }
+
+  /** The server sends progress to all watches once they are up to date. */
+  requestProgress(): void {
+    this.#send({ progressRequest: {} });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#endAll(new Closed("the client is closed"));
+  }
+
+  #hangUp(): void {
+    const call = this.#call;
+    this.#call = null;
+    call?.cancel();
+  }
+
+  #send(request: WatchRequest): void {
+    void this.#call?.send(encodeMessage(WatchDefinition.methods.watch.requestType, request));
+  }
+
+  #ask(watcher: Watcher): void {
+    this.#asked.push(watcher);
+    this.#send({ createRequest: watcher.request() });
+  }
+
+  #cancel(watchId: number): void {
+    this.#forget(watchId);
+    this.#send({ cancelRequest: { watchId } });
+  }
+
+  #forget(watchId: number): void {
+    const watcher = this.#taken.get(watchId);
+    if (watcher === undefined) return;
+    this.#taken.delete(watchId);
+    this.#ids.delete(watcher);
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    let pauseMs = FIRST_PAUSE_MS;
+    while (this.#watchers.size > 0) {
+      let stream: StreamingCall | null = null;
+      let hasServed = false;
+      try {
+        stream = await this.#calls.stream(WatchDefinition, WatchDefinition.methods.watch);
+        this.#begin(stream.call);
+        for (let bytes = await stream.call.next(); bytes !== null; bytes = await stream.call.next()) {
+          hasServed = true;
+          if (this.#call === stream.call)
+            this.#take(WatchDefinition.methods.watch.responseType.decode(bytes));
+        }
+      } catch (error) {
+        if (stream === null || this.#call === stream.call) this.#judge(error);
+      }
+      const isOurs = stream !== null && this.#call !== stream.call;
+      this.#hangUp();
+      if (isOurs) continue;
+      stream?.avoid();
+      // If the server had worked, try the next one without a pause.
+      if (hasServed) pauseMs = FIRST_PAUSE_MS;
+      else {
+        await sleep(pauseMs);
+        pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS);
+      }
+    }
+    this.#isRunning = false;
+  }
+
+  #begin(call: ClientCall): void {
+    this.#call = call;
+    this.#taken.clear();
+    this.#ids.clear();
+    this.#asked = [];
+    for (const watcher of this.#watchers) this.#ask(watcher);
+  }
+
+  /** Ends all watches if another server would return the same error. */
+  #judge(error: unknown): void {
+    if (error instanceof Unavailable) return;
+    const refusal = error instanceof GrpcError ? refusalIn(error) : (error as Error);
+    if (refusal !== null) this.#endAll(refusal);
+  }
+
+  #take(response: WatchResponse): void {
+    const { watchId, created, canceled } = response;
+    if (created) {
+      this.#created(response);
+      return;
+    }
+    if (watchId === FOR_ALL) {
+      for (const watcher of this.#taken.values()) watcher.onResponse(response, true);
+      return;
+    }
+    const watcher = this.#taken.get(watchId);
+    if (watcher === undefined) return;
+    if (canceled) this.#end(watcher, response);
+    else watcher.onResponse(response, false);
+  }
+
+  /** Servers answer in the order of the requests. */
+  #created(response: WatchResponse): void {
+    const watcher = this.#asked.shift();
+    if (watcher === undefined || watcher === null) {
+      if (!response.canceled) this.#cancel(response.watchId);
+      return;
+    }
+    if (response.canceled && isLoggedOut(response.cancelReason)) {
+      // The stream still has the old login, so all watches need a new one.
+      this.#calls.logOut();
+      this.#call?.cancel();
+      return;
+    }
+    if (response.canceled) {
+      this.#end(watcher, response);
+      return;
+    }
+    this.#taken.set(response.watchId, watcher);
+    this.#ids.set(watcher, response.watchId);
+    watcher.onCreated();
+  }
+
+  #end(watcher: Watcher, { watchId, compactRevision, cancelReason }: WatchResponse): void {
+    this.#forget(watchId);
+    this.#watchers.delete(watcher);
+    watcher.onEnd(
+      compactRevision > 0
+        ? new Compacted(
+            `changes were missed: the history before revision ${compactRevision} has been compacted`,
+            compactRevision,
+          )
+        : refusalOf(cancelReason || "the server ended the watch", GrpcCode.unknown),
+    );
+  }
+
+  #endAll(error: Error): void {
+    const watchers = [...this.#watchers];
+    this.#watchers.clear();
+    this.#hangUp();
+    for (const watcher of watchers) watcher.onEnd(error);
+  }
+}

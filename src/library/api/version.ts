@@ -1,0 +1,88 @@
+// Puts a new version of the state machine in force once every member runs a program that has it. Until then, members
+// with a newer one tell the leader again and again, and the leader proposes the highest version that all of them have.
+// Rule: only recent reports count, because a member may have gone back to an older program.
+import { ByteReader, ByteWriter } from "../../base/bytes.js";
+import { messageOf } from "../../base/thrown.js";
+import type { MachineControl } from "../machine/machine.js";
+import { Closed, OutcomeUnknown, Overloaded, Unavailable } from "../replica/calls/errors.js";
+import { Topic } from "../replica/calls/questions.js";
+import type { Replica } from "../replica/replica.js";
+import { waitUntil } from "./waiting.js";
+
+const REPORT_MS = 1000;
+const RECENT_MS = 3 * REPORT_MS;
+const NOTHING = new Uint8Array(0);
+
+/** Resolves when the version of this program is in force, or the replica is closed. */
+export async function keepVersion<C, R, Q, A>(replica: Replica<C, R, Q, A>): Promise<void> {
+  await waitUntil(replica, () => replica.isReadable);
+  const { control, clock } = replica;
+  if (control === undefined) return;
+  const reports = new Reports(replica, control);
+  replica.answerQuestions(async (report) => reports.add(report), Topic.version);
+  const writer = new ByteWriter(16);
+  writer.varint(replica.status().id);
+  writer.varint(control.version);
+  const report = writer.finish();
+  const isInForce = () => control.inForce() >= control.version;
+  while (replica.isOpen && !isInForce()) {
+    await waitUntil(replica, () => isInForce() || replica.leader !== 0);
+    await unlessBusy(replica, () => replica.askLeader(report, { topic: Topic.version }));
+    const next = clock.now() + REPORT_MS;
+    await waitUntil(replica, () => isInForce() || clock.now() >= next, { at: next });
+  }
+}
+
+/** What the members have told this replica while it led. */
+class Reports<C, R, Q, A> {
+  readonly #replica: Replica<C, R, Q, A>;
+  readonly #control: MachineControl;
+  /** By member. */
+  readonly #reports: Map<number, { readonly version: number; readonly at: number }>;
+  #isRaising: boolean;
+
+  constructor(replica: Replica<C, R, Q, A>, control: MachineControl) {
+    this.#replica = replica;
+    this.#control = control;
+    this.#reports = new Map();
+    this.#isRaising = false;
+  }
+
+  add(report: Uint8Array): Uint8Array {
+    const reader = new ByteReader(report);
+    const member = reader.varint();
+    const version = reader.varint();
+    if (reader.failed) throw new TypeError("not a report of a version");
+    this.#reports.set(member, { version, at: this.#replica.clock.now() });
+    void this.#raise();
+    return NOTHING;
+  }
+
+  async #raise(): Promise<void> {
+    // A new member that has not started yet will get a state of the new version, or refuse to work.
+    const members = this.#replica.members().filter(({ hasStarted, goal }) => hasStarted && goal !== "gone");
+    const since = this.#replica.clock.now() - RECENT_MS;
+    const versions = members.map(({ id }) => {
+      const report = this.#reports.get(id);
+      return report === undefined || report.at < since ? 0 : report.version;
+    });
+    const version = Math.min(...versions);
+    if (version <= this.#control.inForce() || this.#isRaising) return;
+    this.#isRaising = true;
+    await unlessBusy(this.#replica, () => this.#replica.proposeEncoded(this.#control.raise(version)));
+    this.#isRaising = false;
+  }
+}
+
+/** Whatever keeps a replica from serving is told elsewhere, and the next report tries again. */
+async function unlessBusy<C, R, Q, A>(
+  replica: Replica<C, R, Q, A>,
+  call: () => Promise<unknown>,
+): Promise<void> {
+  try {
+    await call();
+  } catch (error) {
+    if ([Unavailable, OutcomeUnknown, Overloaded, Closed].some((kind) => error instanceof kind)) return;
+    replica.report(`cannot put the new version of the state machine in force: ${messageOf(error)}`, error);
+  }
+}

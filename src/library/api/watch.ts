@@ -1,0 +1,61 @@
+// `watch`: the answers to one query, again and again as the state here changes. The query runs only while the reader
+// waits for an answer, so a slow reader skips states, but never the last one.
+import { type CancelSignal, checkSignal } from "../../base/cancel.js";
+import { checkKnown } from "../../base/known-options.js";
+import { copyOf } from "../machine/copy.js";
+import type { Replica } from "../replica/replica.js";
+import { waitUntil } from "./waiting.js";
+
+export interface WatchOptions {
+  /** Also answers after this many milliseconds without a change, for answers that depend on the time. */
+  readonly everyMs?: number | undefined;
+  /** Ends the watch: the reader gets the signal's reason as an error. */
+  readonly signal?: CancelSignal | undefined;
+}
+
+/** As `EmbeddedReplica` says. */
+export function watch<C, R, Q, A>(
+  replica: Replica<C, R, Q, A>,
+  query: Q,
+  options: WatchOptions = {},
+): AsyncGenerator<A, void, void> {
+  checkKnown("watch", options, ["everyMs", "signal"]);
+  const { everyMs, signal } = options;
+  checkSignal(signal);
+  if (everyMs !== undefined && !(typeof everyMs === "number" && everyMs >= 1)) {
+    throw new TypeError(`everyMs is ${String(everyMs)}, but must be a number of milliseconds, at least 1`);
+  }
+  // The caller may change it.
+  return answers(replica, copyOf(query), options);
+}
+
+async function* answers<C, R, Q, A>(
+  replica: Replica<C, R, Q, A>,
+  query: Q,
+  { everyMs = Number.POSITIVE_INFINITY, signal }: WatchOptions,
+): AsyncGenerator<A, void, void> {
+  const { clock } = replica;
+  let seen = -1;
+  let nextAt = Number.POSITIVE_INFINITY;
+  const isDue = () => replica.isReadable && (replica.revision !== seen || clock.now() >= nextAt);
+  for (;;) {
+    await waitUntil(replica, isDue, { at: nextAt, signal });
+    if (signal?.aborted) throw signal.reason;
+    if (!replica.isOpen) break;
+    // It may have stopped serving in the same turn.
+    if (!isDue()) continue;
+    // Before the query, because the state may change while it runs.
+    seen = replica.revision;
+    nextAt = clock.now() + everyMs;
+    let answer: A;
+    try {
+      answer = await replica.read(query, { local: true, signal });
+    } catch (error) {
+      // A query that was cut short by the end of the replica says less than the reason for that end.
+      if (replica.isOpen) throw error;
+      break;
+    }
+    yield answer;
+  }
+  if (replica.failure !== null) throw replica.failure;
+}

@@ -1,0 +1,165 @@
+// Starts a replica of a program's own state machine: connects it with the sockets, files and clock of Node.js.
+
+import { defaultConfig } from "../paxos/cluster/genesis.js";
+import { Paxos } from "../paxos/paxos.js";
+import type { GivenQuorums } from "../paxos/terms/quorum-sizes.js";
+import type { PeerTls } from "../transport/tls/peer-tls.js";
+import { type EmbeddedReplica, embed } from "./api/embed.js";
+import { checkRegistry, fillRegistry, type MetricsRegistry } from "./api/fill-registry.js";
+import type { ReplicaOf } from "./api/named.js";
+import type { StateMachine } from "./machine/machine.js";
+import { diskTimes, timingInto } from "./node/directory/disk-times.js";
+import { embeddedStorage, type MachineSource } from "./node/embedded-storage.js";
+import { JoiningPlace } from "./node/joining-place.js";
+import { networkCounters, TcpNetwork } from "./node/network/tcp-network.js";
+import { NodeClock } from "./node/node-clock.js";
+import { warnOfFault } from "./node/process-warning.js";
+import { randomHex } from "./node/random-hex.js";
+import { checkOptions, parseAddress } from "./node/replica-options.js";
+import { GreetingNetwork } from "./replica/custom/greeting.js";
+import type { ReplicaNetwork } from "./replica/custom/network.js";
+import type { ReplicaStorage } from "./replica/custom/storage.js";
+import { Replica } from "./replica/replica.js";
+import type { Logger } from "./replica/status.js";
+
+/** The options of `createReplica`. */
+export interface ReplicaOptions<Machine> {
+  /** This replica's key in `members`. Required, unless there is `join`. */
+  readonly id?: number | undefined;
+  /**
+   * The `host:port` of every replica by its id (1 to 65535). The same in every process that starts a new cluster.
+   * Required, unless there is `join`.
+   */
+  readonly members?: Readonly<Record<number, string>> | undefined;
+  /**
+   * Joins a cluster that exists, in place of `id` and `members`: the `host:port` of some of its members. They know the
+   * id of this replica, because `addMember` was called with its `address` before. They are asked only once; after that,
+   * the data directory says who this replica is.
+   */
+  readonly join?: readonly string[] | undefined;
+  /** The `host:port` at which the other replicas reach this one. Only with `join`. */
+  readonly address?: string | undefined;
+  /** A name for this replica. Only with `join`; otherwise, see `names`. */
+  readonly name?: string | undefined;
+  /** `host:port` to listen on. Default: this replica's entry in `members`, or its `address`. */
+  readonly listen?: string | undefined;
+  /** A directory for this replica alone. Created if it does not exist. Required, unless there is `storage`. */
+  readonly dataDir?: string | undefined;
+  /** Storage of your own, in place of `dataDir`. Only one replica may use it at a time. */
+  readonly storage?: ReplicaStorage | undefined;
+  /** A network of your own, in place of TCP. The addresses in `members` can be any text that it understands. */
+  readonly network?: ReplicaNetwork | undefined;
+  /**
+   * The state machine, or a function that opens one. The function is called once this replica has locked its data
+   * directory. It gets the path of the directory, and a function that reports a problem as a `fault` event.
+   */
+  readonly machine: MachineSource<Machine>;
+  /**
+   * The path of a backup, which is a file with the `pieces` of `snapshot()`. Starts a new cluster with its state: give
+   * the same file and an empty `dataDir` to every replica. Has no effect on a directory that was restored from the same
+   * file.
+   */
+  readonly restore?: string | undefined;
+  /** A name for the cluster: replicas with different tokens refuse each other. Default: `synod`. */
+  readonly token?: string | undefined;
+  /**
+   * For a new cluster: how many replicas must have a command on disk before it counts (`accept`), and how many must
+   * agree to a new leader (`prepare`). Together they must be more than there are members. The same in every process.
+   * Default: a majority for both. If one is missing, it is as small as possible.
+   */
+  readonly quorums?: GivenQuorums | undefined;
+  /**
+   * For a new cluster: the id of a replica that only votes. It has a log but no state, never leads, and rejects
+   * commands and queries. With it, two other replicas survive the failure of any one of the three. The same in every
+   * process.
+   */
+  readonly witness?: number | undefined;
+  /**
+   * A name for each replica, by id. Names are stored in the data directory, so that a replica started on the wrong
+   * directory is detected even if the addresses in `members` have changed.
+   */
+  readonly names?: Readonly<Record<number, string>> | undefined;
+  /** The URLs at which this process serves clients of its own, for the `members()` of every replica. */
+  readonly clientUrls?: readonly string[] | undefined;
+  /** The URLs at which the other replicas reach this one, also for `members()`. */
+  readonly peerUrls?: readonly string[] | undefined;
+  /** Milliseconds between heartbeats of an idle leader. Default: 50. */
+  readonly heartbeatMs?: number | undefined;
+  /** Milliseconds without a leader before an election. At least five times `heartbeatMs`. Default: 500. */
+  readonly electionMs?: number | undefined;
+  /** Milliseconds before `propose` and `read` time out. Default: 5000 plus twice `electionMs`. */
+  readonly requestTimeoutMs?: number | undefined;
+  /** For example a pino logger. Default: nothing is logged. */
+  readonly logger?: Logger | undefined;
+  /** A registry of prom-client, such as its `register`, that gets the metrics of this replica. */
+  readonly metrics?: MetricsRegistry | undefined;
+  /** Encrypts the connections between replicas, which check each other's certificates. Default: plain TCP. */
+  readonly tls?: PeerTls | undefined;
+}
+
+export type CreateReplicaOptions<Command, Result, Query, Answer> = ReplicaOptions<
+  StateMachine<Command, Result, Query, Answer>
+>;
+
+/**
+ * Starts a replica. Throws a `TypeError` if an option is invalid. Other problems reject `started()` and `ready()`, or
+ * resolve `crashed`.
+ */
+export function createReplica<
+  Command,
+  Result,
+  Query,
+  Answer,
+  Machine extends StateMachine<Command, Result, Query, Answer> = StateMachine<Command, Result, Query, Answer>,
+>(options: ReplicaOptions<Machine>): ReplicaOf<Machine>;
+export function createReplica<Command, Result, Query, Answer>(
+  options: CreateReplicaOptions<Command, Result, Query, Answer>,
+): EmbeddedReplica<Command, Result, Query, Answer> {
+  const { id, members, join, token, quorum, witness, tcp, ...checked } = checkOptions(options);
+  const { heartbeatMs, electionMs, requestTimeoutMs } = checked;
+  const { machine, logger, metrics, tls } = options;
+  if (metrics) checkRegistry(metrics);
+  const cluster = defaultConfig(token, members, quorum, witness);
+  const counters = networkCounters();
+  const clock = new NodeClock();
+  const network =
+    checked.network === null
+      ? new TcpNetwork({ ...tcp!, counters, tls: tls ?? undefined })
+      : new GreetingNetwork({
+          network: checked.network,
+          members: new Map(members.map((member) => [member.id, member.address])),
+          clock,
+          counters,
+        });
+  const logSyncs = diskTimes();
+  const replica = new Replica<Command, Result, Query, Answer>({
+    id,
+    cluster,
+    ...(join === null
+      ? {}
+      : {
+          placeFinder: new JoiningPlace({ ...join, token, network: checked.network, tls: tls ?? undefined }),
+        }),
+    about: checked.about,
+    checkAddress: tcp === null ? undefined : (address) => void parseAddress(address, "address"),
+    openStorage: embeddedStorage({ ...checked, id, cluster, machine }),
+    network,
+    clock,
+    randomHex,
+    makeCore: (core) => new Paxos(core),
+    heartbeatMs,
+    electionMs,
+    requestTimeoutMs,
+    logger: logger ?? undefined,
+    onUnheard: warnOfFault,
+    counters: () => ({ ...counters }),
+    timeSync: timingInto(logSyncs),
+  });
+  const measurements = () => ({ logSyncs: logSyncs.copy(), peers: network.measured });
+  if (metrics) {
+    const status = () => replica.status();
+    fillRegistry(metrics, { isOpen: () => replica.isOpen, status, measurements });
+  }
+  replica.start();
+  return embed(replica, { measurements });
+}

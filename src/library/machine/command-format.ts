@@ -1,0 +1,91 @@
+// How a machine with named commands encodes them: a byte for the kind, what the replica has added, and the command as
+// JSON. JSON text, which machines with `apply` write, never starts with such a byte.
+import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
+import type { Stamp } from "./machine.js";
+
+/** Followed by the time and the seed. */
+const COMMAND = 1;
+/** Followed by the time, the seed and the ballot. */
+const TIED_COMMAND = 2;
+/** Followed by a ballot. */
+const BEGIN = 3;
+/** Followed by a version. */
+const RAISE = 4;
+
+const SEED_AT = 9;
+const BALLOT_AT = 13;
+const LONGEST_HEAD = 21;
+
+const SHORT_BYTES = 64;
+
+/** Creating a `DataView` for every command would take longer than copying its few bytes. */
+const head = new Uint8Array(LONGEST_HEAD);
+const view = new DataView(head.buffer);
+
+export type Encoded =
+  | { readonly kind: "command"; readonly stamp: Stamp; readonly json: string }
+  | { readonly kind: "begin" | "raise"; readonly number: number };
+
+export function encodeStamped(json: string, { now, seed, ballot }: Stamp): Uint8Array {
+  head[0] = ballot === undefined ? COMMAND : TIED_COMMAND;
+  view.setFloat64(1, now);
+  view.setUint32(SEED_AT, seed);
+  if (ballot !== undefined) view.setFloat64(BALLOT_AT, ballot);
+  return withHead(ballot === undefined ? BALLOT_AT : LONGEST_HEAD, json);
+}
+
+export function encodeControl(kind: "begin" | "raise", number: number): Uint8Array {
+  head[0] = kind === "begin" ? BEGIN : RAISE;
+  view.setFloat64(1, number);
+  return withHead(SEED_AT, "");
+}
+
+function withHead(headBytes: number, json: string): Uint8Array {
+  return shortWithHead(headBytes, json) ?? longWithHead(headBytes, json);
+}
+
+/** Most commands are short ASCII text, for which one small array is several times faster. Null for all others. */
+function shortWithHead(headBytes: number, json: string): Uint8Array | null {
+  const size = headBytes + json.length;
+  if (size > SHORT_BYTES) return null;
+  const bytes = new Uint8Array(size);
+  for (let i = 0; i < headBytes; i += 1) bytes[i] = head[i]!;
+  for (let i = 0; i < json.length; i += 1) {
+    const unit = json.charCodeAt(i);
+    if (unit > 0x7f) return null;
+    bytes[headBytes + i] = unit;
+  }
+  return bytes;
+}
+
+function longWithHead(headBytes: number, json: string): Uint8Array {
+  const body = encodeUtf8(json);
+  const bytes = new Uint8Array(headBytes + body.length);
+  for (let i = 0; i < headBytes; i += 1) bytes[i] = head[i]!;
+  bytes.set(body, headBytes);
+  return bytes;
+}
+
+/** Whether a machine with `apply` has written the command. */
+export function isJsonText(bytes: Uint8Array): boolean {
+  return bytes.length > 0 && bytes[0]! >= 0x20;
+}
+
+/** Whether a machine with named commands has written the command. */
+export function isStamped(bytes: Uint8Array): boolean {
+  return bytes.length >= SEED_AT && bytes[0]! >= COMMAND && bytes[0]! <= RAISE;
+}
+
+/** Throws a `TypeError` if the bytes are not a command. */
+export function decodeStamped(bytes: Uint8Array): Encoded {
+  const kind = bytes[0];
+  const headBytes = kind === COMMAND ? BALLOT_AT : kind === TIED_COMMAND ? LONGEST_HEAD : SEED_AT;
+  if (!isStamped(bytes) || bytes.length < headBytes) throw new TypeError("not a command");
+  for (let i = 0; i < headBytes; i += 1) head[i] = bytes[i]!;
+  const number = view.getFloat64(1);
+  if (kind === BEGIN || kind === RAISE) return { kind: kind === BEGIN ? "begin" : "raise", number };
+  const json = decodeUtf8(bytes.subarray(headBytes));
+  if (json === null) throw new TypeError("not a command: it is not valid UTF-8");
+  const ballot = kind === TIED_COMMAND ? view.getFloat64(BALLOT_AT) : undefined;
+  return { kind: "command", stamp: { now: number, seed: view.getUint32(SEED_AT), ballot }, json };
+}

@@ -1,0 +1,190 @@
+// The interface of a replicated state machine, which users of the library implement. The same commands in the same
+// order must give the same state and results on every replica. Source: Schneider, "Implementing Fault-Tolerant
+// Services".
+import type { CancelSignal } from "../../base/cancel.js";
+
+/**
+ * Throw this from a state machine that finds its state damaged, for example by a failing disk. This replica stops and
+ * does not acknowledge the command; the other replicas continue.
+ */
+export class StateCorrupt extends Error {
+  override readonly name: string = "StateCorrupt";
+  readonly code: string = "STATE_CORRUPT";
+}
+
+/**
+ * Throw this from a state machine that cannot continue with the commands or the state of its cluster, for example since
+ * they come from a newer version of the program. This replica stops; the other replicas continue.
+ */
+export class MachineMismatch extends Error {
+  override readonly name = "MachineMismatch";
+  readonly code = "MACHINE_MISMATCH";
+}
+
+/** Thrown by queries that are still running when the machine is closed. */
+export class StateClosed extends Error {
+  override readonly name: string = "StateClosed";
+}
+
+/**
+ * Throw this from `snapshot` or `digest` if the state contains a value that cannot be saved, such as a function, and
+ * name the value in the message. The replica continues without snapshots, so its log keeps growing. `status().alarms`
+ * shows the message.
+ */
+export class StateNotWritable extends Error {
+  override readonly name: string = "StateNotWritable";
+  readonly code: string = "STATE_NOT_WRITABLE";
+}
+
+/**
+ * The command belonged to a leader's term (`propose(command, { ballot })`), and a later leader has begun. It had no
+ * effect and never will have.
+ */
+export class NotLeading extends Error {
+  override readonly name = "NotLeading";
+  readonly code = "NOT_LEADING";
+}
+
+/**
+ * What the replica where a command is proposed adds to it. As a part of the encoded command it is the same on every
+ * replica, and in a replay.
+ */
+export interface Stamp {
+  /** That replica's clock, in milliseconds since 1970. */
+  readonly now: number;
+  /** 32 random bits, to seed a random number generator. */
+  readonly seed: number;
+  /** The command must have no effect once a leader with a higher ballot has begun. */
+  readonly ballot?: number | undefined;
+}
+
+/** Commands that the library proposes on its own. */
+export interface MachineControl {
+  /** An encoded command: from here on, `apply` throws `NotLeading` for commands with a lower ballot. */
+  begin(ballot: number): Uint8Array;
+  /** The version of the machine in this program. */
+  readonly version: number;
+  /** The version that the replicas execute commands with: part of the state. */
+  inForce(): number;
+  /** An encoded command that puts `version` in force. Propose it when every replica's program has this version. */
+  raise(version: number): Uint8Array;
+}
+
+/**
+ * A replicated state machine. `apply` must be deterministic: it may use only the state and the command, not the clock,
+ * random numbers or local settings. To reject a command, return a result that says so, or throw before changing
+ * anything; the caller then gets `CommandRefused`. (`StateCorrupt` is different: it stops the replica.)
+ */
+export interface StateMachine<Command, Result, Query, Answer> {
+  /**
+   * Encodes a command for the disk and the network. Throws if the command is invalid. A machine that needs the time or
+   * random numbers includes the `stamp`.
+   */
+  encode(command: Command, stamp?: Stamp): Uint8Array;
+  /** The inverse of `encode`. Bytes that are not a command must make it throw on every replica. */
+  decode(bytes: Uint8Array): Command;
+  /**
+   * Executes a command and returns its result. `slot` is the command's position in the log. It never decreases, but
+   * several commands can share a slot.
+   */
+  apply(command: Command, slot: number): Result;
+  /**
+   * Answers a query from the current state, without changing it. `signal` is the one that the caller passed to `read`,
+   * if any. A long query can stop when it is aborted, and should then reject with its `reason`. `now` is this replica's
+   * clock, in milliseconds since 1970.
+   */
+  query(query: Query, signal?: CancelSignal, now?: number): Answer | Promise<Answer>;
+  /**
+   * The whole state at the time of the call, in chunks. Commands applied while it is read must not show in it. The
+   * memory of a chunk may be reused for the next one.
+   */
+  snapshot(): AsyncIterable<Uint8Array>;
+  /**
+   * Used instead of `snapshot` if present; for state that takes long to copy. Returns the whole state in chunks, each
+   * made in a few milliseconds, so that the replica can do other work in between. No command is applied until the last
+   * chunk is taken, so you need not copy the state first. The memory of a chunk may be reused for the next one.
+   */
+  snapshotInSteps?(): Iterable<Uint8Array>;
+  /**
+   * Replaces the state with that of a snapshot. If it rejects, the replica stops, except for an error with the `code`
+   * `ENOSPC`: then the state must be unchanged, and the replica tries again when there may be space.
+   */
+  restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  /**
+   * A hash of the state, from 0 to `Number.MAX_SAFE_INTEGER`. Equal states must have equal digests, also after a
+   * snapshot was restored. Replicas compare digests about every thousand slots; one whose state differs from the
+   * majority's is repaired. Without this method, differences in your state are not detected.
+   */
+  digest?(): number;
+  /**
+   * Used instead of `digest` if present; for state that takes long to hash. Returns the digest after steps of a few
+   * milliseconds each. No command is applied in between.
+   */
+  digestInSteps?(): Iterator<unknown, number>;
+  /**
+   * Normally the replica copies encoded commands, results and answers, so that callers cannot change the state through
+   * them. (Instances of classes with methods are not copied.) Set this to `true` to skip the copies, if your machine
+   * never shares memory with callers and its results never contain promises.
+   */
+  readonly sharesNothing?: boolean;
+  /**
+   * Whether a command may make the state larger. While the disk is full, such commands are rejected with `NoSpace`.
+   * Without this method all commands are, even those that would delete something.
+   */
+  grows?(command: Command): boolean;
+  /** Without it, `propose` rejects the option `ballot` for this machine, and the machine has no versions. */
+  readonly control?: MachineControl | undefined;
+  /**
+   * The command as its caller proposed it, from the bytes of `encode`; null for the commands of `control`. Needed only
+   * if `decode` returns something else.
+   */
+  proposed?(bytes: Uint8Array): Command | null;
+  /** Present if the machine keeps its state on disk itself. */
+  readonly durable?: DurableState;
+}
+
+/**
+ * For a machine that keeps its state on disk itself. Other machines are volatile: at startup, the replica restores the
+ * last snapshot and replays the log.
+ */
+export interface DurableState {
+  /** The `slot` and `meta` of the last successful `commit`; slot 0 for an empty machine. */
+  held(): { readonly slot: number; readonly meta: Uint8Array };
+  /**
+   * Saves the state at the time of the call atomically with `slot` and `meta`, and resolves when all of it is flushed
+   * to disk. Commands are applied meanwhile, but `commit` is not called again until it has settled. If it rejects, the
+   * replica stops, except for an error with the `code` `ENOSPC`: then the saved state must be unchanged, and the
+   * replica tries again when there may be space.
+   */
+  commit(slot: number, meta: Uint8Array): Promise<void>;
+  /**
+   * Bytes applied but not committed yet. The replica uses it to decide when to commit, and when to slow down callers.
+   */
+  uncommittedBytes(): number;
+  /**
+   * The replica commits when this many bytes are uncommitted, or this long after the first uncommitted command. Until
+   * then the log has them. Default: 8 MiB and 100 ms.
+   */
+  readonly commitAfter?: { readonly bytes: number; readonly ms: number } | undefined;
+  /**
+   * Called before `close` when the machine has thrown `StateCorrupt`. Marks the saved state as damaged on disk, so that
+   * the machine is empty at the next start and is rebuilt from the log and the other replicas.
+   */
+  condemn?(reason: string): Promise<void>;
+  /**
+   * Checks the saved state for damage, continuing where the previous call stopped, until `isOver` returns true. Starts
+   * again after the end. Throws `StateCorrupt` if it finds any.
+   */
+  scrub?(isOver: () => boolean): ScrubStep;
+  close(): Promise<void>;
+}
+
+/** The result of one call of `scrub`. */
+export interface ScrubStep {
+  /** How many records, or other units, were checked. */
+  readonly checked: number;
+  /** Their share of the whole state, from 0 to 1. */
+  readonly part: number;
+  /** Whether the end was reached; the next call starts again from the beginning. */
+  readonly isEnd: boolean;
+}

@@ -1,0 +1,208 @@
+// Accesses a data directory as a `Disk`, with mode 0700 for the directory and 0600 for files. A failed write or sync is
+// reported once and never retried here (Rebello et al., "Can Applications Recover from fsync Failures?").
+import { close, constants, fdatasync, fstat, open, read, write } from "node:fs";
+import { readdir, rename, statfs, unlink } from "node:fs/promises";
+import { join } from "node:path";
+import { assert } from "../../../base/assert.js";
+import { isNoSpace } from "../../../base/no-space.js";
+import type { Disk, DiskCallback, DiskFile } from "../../wal/disk.js";
+import { makeDirectory, syncDirectory } from "./make-directory.js";
+
+/** Node.js accepts less than 2 GiB per call. */
+const MOST = 2 ** 30;
+const PREFILL_BYTES = 32 << 10;
+
+/** Only Linux promises that a write through such a descriptor is as durable as `fdatasync` makes it. */
+const WRITE_THROUGH = process.platform === "linux" ? constants.O_WRONLY | constants.O_DSYNC : null;
+
+/** Turns a callback of Node.js into a promise. */
+function settle<T>(action: (done: (error: Error | null, value: T) => void) => void): Promise<T> {
+  return new Promise((resolve, reject) => {
+    action((error, value) => {
+      if (error) reject(error);
+      else resolve(value);
+    });
+  });
+}
+
+export class NodeDisk implements Disk {
+  readonly path: string;
+  readonly #isReadOnly: boolean;
+
+  private constructor(path: string, isReadOnly: boolean) {
+    this.path = path;
+    this.#isReadOnly = isReadOnly;
+  }
+
+  /** Creates the directory if necessary. */
+  static async open(path: string): Promise<NodeDisk> {
+    await makeDirectory(path);
+    return NodeDisk.in(path);
+  }
+
+  /** For a directory on which this process has called `makeDirectory`. */
+  static in(path: string): NodeDisk {
+    return new NodeDisk(path, false);
+  }
+
+  /** For an existing directory, in which nothing can be changed. */
+  static forReading(path: string): NodeDisk {
+    return new NodeDisk(path, true);
+  }
+
+  #change(): void {
+    assert(!this.#isReadOnly, "a directory that is opened for reading cannot be changed");
+  }
+
+  async list(): Promise<string[]> {
+    const entries = await readdir(this.path, { withFileTypes: true });
+    return entries
+      .filter((entry) => entry.isFile())
+      .map((entry) => entry.name)
+      .sort();
+  }
+
+  /**
+   * Not `readFile`: if a sector of a small file is unreadable, it returns the part before it as if it were the whole
+   * file.
+   */
+  async read(name: string): Promise<Uint8Array> {
+    const descriptor = await settle<number>((done) => open(join(this.path, name), "r", done));
+    const file = new NodeFile(this.path, name, descriptor);
+    try {
+      return await file.read(0, await file.size());
+    } finally {
+      await file.close();
+    }
+  }
+
+  async open(name: string, create: boolean): Promise<DiskFile> {
+    if (create) this.#change();
+    const flags = create ? "wx+" : this.#isReadOnly ? "r" : "r+";
+    const descriptor = await settle<number>((done) => open(join(this.path, name), flags, 0o600, done));
+    return new NodeFile(this.path, name, descriptor);
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    this.#change();
+    await rename(join(this.path, from), join(this.path, to));
+  }
+
+  async remove(name: string): Promise<void> {
+    this.#change();
+    await unlink(join(this.path, name));
+  }
+
+  syncDirectory(): Promise<void> {
+    return syncDirectory(this.path);
+  }
+
+  async freeBytes(): Promise<number> {
+    const { bavail, bsize } = await statfs(this.path);
+    return bavail * bsize;
+  }
+}
+
+class NodeFile implements DiskFile {
+  readonly name: string;
+  readonly #path: string;
+  readonly #descriptor: number;
+  /** The same file, opened for `writeAndSync` when that is first called. */
+  #through: number | null;
+
+  constructor(directory: string, name: string, descriptor: number) {
+    this.name = name;
+    this.#path = join(directory, name);
+    this.#descriptor = descriptor;
+    this.#through = null;
+  }
+
+  async size(): Promise<number> {
+    return (await settle<{ size: number }>((done) => fstat(this.#descriptor, done))).size;
+  }
+
+  async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
+    const left = Math.max(0, (await this.size()) - position);
+    const most = Math.min(length, left);
+    const bytes = into === undefined ? new Uint8Array(most) : into.subarray(0, most);
+    let at = 0;
+    while (at < bytes.length) {
+      const from = at;
+      const count = await settle<number>((done) =>
+        read(this.#descriptor, bytes, from, Math.min(bytes.length - from, MOST), position + from, done),
+      );
+      if (count === 0) break;
+      at += count;
+    }
+    return bytes.subarray(0, at);
+  }
+
+  write(position: number, bytes: Uint8Array, done: DiskCallback): void {
+    this.#writeFrom(this.#descriptor, position, bytes, 0, done);
+  }
+
+  /**
+   * Linux caches a file in units as large as the writes that created it, and every later write and sync goes through
+   * all blocks of its unit. With units of 1 MB, that doubles the CPU time for a short batch.
+   */
+  prefill(position: number, bytes: Uint8Array, done: DiskCallback): void {
+    const pieces = Math.max(1, Math.ceil(bytes.length / PREFILL_BYTES));
+    let left = pieces;
+    let failure: Error | null = null;
+    for (let at = 0; at < pieces * PREFILL_BYTES; at += PREFILL_BYTES) {
+      this.write(position + at, bytes.subarray(at, at + PREFILL_BYTES), (error) => {
+        // The caller tries again on a full disk, which must not hide a worse error.
+        if (error !== null && (failure === null || isNoSpace(failure))) failure = error;
+        left -= 1;
+        if (left === 0) done(failure);
+      });
+    }
+  }
+
+  /** A write may be incomplete; then the rest is written next. */
+  #writeFrom(
+    descriptor: number,
+    position: number,
+    bytes: Uint8Array,
+    from: number,
+    done: DiskCallback,
+  ): void {
+    const length = Math.min(bytes.length - from, MOST);
+    write(descriptor, bytes, from, length, position + from, (error, count) => {
+      if (error) done(error);
+      else if (count === 0 && from < bytes.length) done(new Error(`${this.name}: nothing could be written`));
+      else if (from + count < bytes.length) this.#writeFrom(descriptor, position, bytes, from + count, done);
+      else done(null);
+    });
+  }
+
+  /** A trip to the thread pool less than `write` and `sync`: single writes take about a tenth less time. */
+  writeAndSync(position: number, bytes: Uint8Array, done: DiskCallback): void {
+    if (this.#through !== null) {
+      this.#writeFrom(this.#through, position, bytes, 0, done);
+    } else if (WRITE_THROUGH === null) {
+      this.write(position, bytes, (error) => (error === null ? this.sync(done) : done(error)));
+    } else {
+      open(this.#path, WRITE_THROUGH, (error, descriptor) => {
+        if (error) {
+          done(error);
+          return;
+        }
+        this.#through = descriptor;
+        this.#writeFrom(descriptor, position, bytes, 0, done);
+      });
+    }
+  }
+
+  sync(done: DiskCallback): void {
+    fdatasync(this.#descriptor, done);
+  }
+
+  async close(): Promise<void> {
+    const descriptors = this.#through === null ? [this.#descriptor] : [this.#through, this.#descriptor];
+    this.#through = null;
+    for (const descriptor of descriptors) {
+      await settle<void>((done) => close(descriptor, (error) => done(error ?? null, undefined)));
+    }
+  }
+}

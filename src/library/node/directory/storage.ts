@@ -1,0 +1,53 @@
+// Opens the data directory of a replica: locks it, checks it, then opens the machine. Rule: two processes never use the
+// same directory, and a refused directory is not changed.
+import { readdir, rm } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { isNoSpace } from "../../../base/no-space.js";
+import type { StateMachine } from "../../machine/machine.js";
+import type { Storage } from "../../replica/engine/open-directory.js";
+import { noSpaceToCreate } from "../../wal/data-directory-error.js";
+import type { Disk } from "../../wal/disk.js";
+import { RESERVE_NAME } from "../../wal/disk-space.js";
+import { IDENTITY_NAME } from "../../wal/open-log.js";
+import { lockDirectory } from "./directory-lock.js";
+import { NodeDisk } from "./node-disk.js";
+import { assertWhole } from "./whole-directory.js";
+
+/**
+ * Calls `openMachine` once the directory is locked and accepted by `prepare` and `assertWhole`. `tell` reports faults
+ * to the operator. Rejects with their errors or with `DataDirectoryError`. If `isNoSpace` is true of the error, it can
+ * be retried.
+ */
+export async function openStorage<C, R, Q, A>(
+  dataDir: string,
+  openMachine: (
+    dataDir: string,
+    tell: (fault: string) => void,
+  ) => StateMachine<C, R, Q, A> | Promise<StateMachine<C, R, Q, A>>,
+  prepare: (disk: Disk) => Promise<unknown>,
+): Promise<Storage<C, R, Q, A>> {
+  const path = resolve(dataDir);
+  const lock = await lockDirectory(path);
+  try {
+    const disk = NodeDisk.in(path);
+    await assertWhole(path, disk);
+    await prepare(disk);
+    const faults: string[] = [];
+    const machine = await openMachine(path, (fault) => faults.push(fault));
+    return { disk, machine, faults, release: () => lock.release() };
+  } catch (error) {
+    try {
+      throw isNoSpace(error) ? await withoutRoom(path, error) : error;
+    } finally {
+      await lock.release();
+    }
+  }
+}
+
+/** Frees the reserve for the next attempt. A new directory is refused instead, because nothing depends on it yet. */
+async function withoutRoom(path: string, error: Error): Promise<Error> {
+  const names = await readdir(path);
+  if (!names.includes(IDENTITY_NAME)) return noSpaceToCreate(error);
+  await rm(join(path, RESERVE_NAME), { force: true });
+  return error;
+}

@@ -1,0 +1,104 @@
+// The storage of a replica in an embedding program: its data directory and its state machine, and the backup from which
+// they start.
+import { basename, dirname, resolve } from "node:path";
+import type { ClusterConfig } from "../../paxos/cluster/genesis.js";
+import { claimMachine } from "../machine/claim.js";
+import type { StateMachine } from "../machine/machine.js";
+import { diskOf, type ReplicaStorage } from "../replica/custom/storage.js";
+import type { OpenStorage, Storage } from "../replica/engine/open-directory.js";
+import { restore } from "../replica/engine/restoring.js";
+import { Backup } from "../replica/snapshots/backup.js";
+import { BadBackup } from "../replica/snapshots/bad-backup.js";
+import { WitnessMachine } from "../replica/state/witness-machine.js";
+import type { Disk, DiskFile } from "../wal/disk.js";
+import { NodeDisk } from "./directory/node-disk.js";
+import { openStorage } from "./directory/storage.js";
+import { randomHex } from "./random-hex.js";
+import { checkMachine } from "./replica-options.js";
+
+/** A state machine, or a function that opens one. */
+export type MachineSource<Machine> =
+  | Machine
+  | ((dataDir: string, tell: (fault: string) => void) => Machine | Promise<Machine>);
+
+export interface EmbeddedStorageOptions<C, R, Q, A> {
+  readonly id: number;
+  readonly cluster: ClusterConfig;
+  readonly dataDir: string;
+  /** Takes the place of `dataDir`. */
+  readonly storage: ReplicaStorage | null;
+  readonly machine: MachineSource<StateMachine<C, R, Q, A>>;
+  /** The path of a backup; null: start without one. */
+  readonly restore: string | null;
+  /** Problems found before the start, for the operator. */
+  readonly faults: readonly string[];
+}
+
+export function embeddedStorage<C, R, Q, A>(
+  options: EmbeddedStorageOptions<C, R, Q, A>,
+): OpenStorage<C, R, Q, A> {
+  const { id, cluster, dataDir, machine: source } = options;
+  return async (prepare) => {
+    const faults = [...options.faults];
+    let releaseMachine = () => {};
+    let isWitness = id === cluster.witness;
+    const openMachine = async () => {
+      if (isWitness) return new WitnessMachine();
+      const tell = (fault: string) => void faults.push(fault);
+      const machine = typeof source === "function" ? await source(dataDir && resolve(dataDir), tell) : source;
+      checkMachine(machine);
+      releaseMachine = await claimMachine(machine, id);
+      return machine;
+    };
+    let restored: StateMachine<C, R, Q, A> | null = null;
+    const prepareOrRestore = async (disk: Disk) => {
+      if (options.restore !== null) {
+        restored = await withBackup(options.restore, (backup) =>
+          restore(disk, backup, { id, cluster, now: Date.now(), randomHex, openMachine }),
+        );
+      }
+      ({ isWitness } = await prepare(disk));
+    };
+    try {
+      const open = async () => restored ?? openMachine();
+      const storage =
+        options.storage === null
+          ? await openStorage(dataDir, open, prepareOrRestore)
+          : await openOwn(options.storage, open, prepareOrRestore);
+      const release = () => {
+        releaseMachine();
+        return storage.release();
+      };
+      return { ...storage, release, faults };
+    } catch (error) {
+      releaseMachine();
+      throw error;
+    }
+  };
+}
+
+/** Nothing is locked: the program sees to it that only one replica uses its storage. */
+async function openOwn<C, R, Q, A>(
+  storage: ReplicaStorage,
+  openMachine: () => Promise<StateMachine<C, R, Q, A>>,
+  prepare: (disk: Disk) => Promise<void>,
+): Promise<Storage<C, R, Q, A>> {
+  const disk = diskOf(storage);
+  await prepare(disk);
+  return { disk, machine: await openMachine(), release: async () => {} };
+}
+
+async function withBackup<T>(path: string, use: (backup: Backup) => Promise<T>): Promise<T> {
+  const full = resolve(path);
+  let file: DiskFile;
+  try {
+    file = await NodeDisk.forReading(dirname(full)).open(basename(full), false);
+  } catch (error) {
+    throw new BadBackup(`the backup cannot be opened: ${(error as Error).message}`, { cause: error });
+  }
+  try {
+    return await use(await Backup.open(full, file));
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,153 @@
+// The place of a replica that joins a cluster: from its data directory if it has taken part before, otherwise from
+// another member, which knows the id that was reserved for its address. After a lost disk, a start with the old
+// settings may have created a directory that the cluster refuses. It is as good as an empty one.
+import { type ClusterConfig, type ClusterMember, decodeGenesis } from "../../paxos/cluster/genesis.js";
+import type { PeerTls } from "../../transport/tls/peer-tls.js";
+import { Closed, Unavailable } from "../replica/calls/errors.js";
+import type { ReplicaNetwork } from "../replica/custom/network.js";
+import { checkGenesis } from "../replica/engine/open-directory.js";
+import type { OwnPlace, PlaceFinder } from "../replica/own-place.js";
+import type { Disk } from "../wal/disk.js";
+import { checkNew, handOver, type IdentityFile, readGenesis, readIdentity } from "../wal/identity.js";
+import { mayHaveTakenPart } from "../wal/open-log.js";
+import type { Place } from "../wire/newcomer.js";
+import type { Reply } from "./network/ask-member.js";
+import { askMembers } from "./network/ask-members.js";
+import { askOver } from "./network/ask-over.js";
+
+/** How long to ask. A member that was just added may not be known to all others yet. */
+const PATIENCE_MS = 5000;
+const AGAIN_MS = 250;
+
+export interface JoiningOptions {
+  /** The addresses of some members of the cluster. */
+  readonly members: readonly string[];
+  /** At which the others reach this replica. */
+  readonly address: string;
+  readonly name: string | undefined;
+  readonly token: string;
+  /** Null: the members are asked over TCP. */
+  readonly network: ReplicaNetwork | null;
+  readonly tls: PeerTls | undefined;
+}
+
+export class JoiningPlace implements PlaceFinder {
+  readonly #options: JoiningOptions;
+  /** Why the last attempt to join has failed; null if none has. */
+  #reason: string | null;
+  /** Whether a member has said so, and its cluster is formed. */
+  #isRefused: boolean;
+  #isStopped: boolean;
+  #wake: () => void;
+
+  constructor(options: JoiningOptions) {
+    this.#options = options;
+    this.#reason = null;
+    this.#isRefused = false;
+    this.#isStopped = false;
+    this.#wake = () => {};
+  }
+
+  async find(disk: Disk): Promise<OwnPlace> {
+    const identity = await readIdentity(disk);
+    const files = await disk.list();
+    if (identity === null) await checkNew(disk, files);
+    const genesis = await readGenesis(disk, files, identity?.genesisCrc ?? 0);
+    if (identity === null) return this.#placed(await this.#ask());
+    const isUsed = await mayHaveTakenPart(disk);
+    const { diskId } = identity;
+    if (genesis === null) return this.#moved(disk, isUsed, identity, await this.#ask(diskId));
+    const found = isUsed ? null : await this.#askAgain(diskId);
+    if (found !== null) return this.#moved(disk, isUsed, identity, found);
+    const { replica, clusterId, cluster } = identity;
+    return { id: replica, clusterId, cluster: this.#clusterOf(genesis, replica, cluster?.members ?? []) };
+  }
+
+  /** A directory that was used is not changed, and the start will refuse it if it is another replica's. */
+  async #moved(disk: Disk, isUsed: boolean, old: IdentityFile, found: Place): Promise<OwnPlace> {
+    const place = this.#placed(found);
+    if (!isUsed) await handOver(disk, old, { ...found, cluster: place.cluster });
+    return place;
+  }
+
+  #placed({ replica, clusterId, members, genesis, isWitness }: Place): OwnPlace {
+    const cluster = this.#clusterOf(genesis, replica, members);
+    const role = isWitness ? { witness: replica } : {};
+    return { id: replica, clusterId, genesis, cluster: { ...cluster, ...role } };
+  }
+
+  /** Returns null if no member answers or the cluster has not formed yet. The place in the directory is then kept. */
+  async #askAgain(diskId: string): Promise<Place | null> {
+    try {
+      return await this.#ask(diskId);
+    } catch (error) {
+      if (error instanceof Unavailable && !this.#isRefused) return null;
+      throw error;
+    }
+  }
+
+  /** `members`: as they are known. This replica may have moved since. */
+  #clusterOf(genesis: Uint8Array, id: number, members: readonly ClusterMember[]): ClusterConfig {
+    checkGenesis(genesis);
+    const { address, name, token } = this.#options;
+    const { alpha, digestInterval } = decodeGenesis(genesis)!;
+    const own = { ...members.find((member) => member.id === id), id, address };
+    const all = [
+      ...members.filter((member) => member.id !== id),
+      name === undefined ? own : { ...own, name },
+    ];
+    // The quorum sizes are in the log. The configuration would have those that somebody wants for a new cluster.
+    const quorum = "majority";
+    return { token, members: all.sort((a, b) => a.id - b.id), alpha, quorum, digestInterval };
+  }
+
+  async #ask(diskId?: string): Promise<Place> {
+    const { members, address, network, tls } = this.#options;
+    for (const end = performance.now() + PATIENCE_MS; ; ) {
+      if (this.#isStopped) throw new Closed("this replica was closed before it could join its cluster");
+      const replies = await (network === null
+        ? askMembers(members, { address, diskId }, tls)
+        : askOver(network, members, { address, diskId }));
+      const places = replies.flatMap((reply) => ("place" in reply ? [reply.place] : []));
+      // One that is behind may still know of an earlier member with this address.
+      places.sort((a, b) => b.replica - a.replica);
+      if (places[0] !== undefined) return places[0];
+      this.#reason = reasonOf(members, replies);
+      this.#isRefused = replies.some((reply) => "refusal" in reply && reply.isFinal === true);
+      if (performance.now() > end) throw new Unavailable(`cannot join the cluster: ${this.#reason}`);
+      await this.#pause();
+    }
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, AGAIN_MS);
+      this.#wake = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
+  }
+
+  explain(): string | null {
+    return this.#reason === null ? null : `: it cannot join the cluster yet: ${this.#reason}`;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#wake();
+  }
+}
+
+/** What a member says is more useful than that others cannot be reached. */
+function reasonOf(asked: readonly string[], replies: readonly Reply[]): string {
+  const said = new Set(replies.flatMap((reply) => ("refusal" in reply ? [reply.refusal] : [])));
+  if (said.size > 0) return [...said].join("; ");
+  const silent = replies.map((reply, i) => {
+    return `${asked[i]} (${"silence" in reply ? reply.silence : ""})`;
+  });
+  return (
+    `no member has answered at ${silent.join(", ")}: start one, or correct the addresses; to create a cluster, use ` +
+    "--initial-cluster-state new (in programs: id and members)"
+  );
+}

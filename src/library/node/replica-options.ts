@@ -1,0 +1,350 @@
+// Checks the options of `createReplica` before anything starts. Rule: each error message names the option, the value
+// given and the value expected; options that a released version accepted stay valid.
+import { type HostPort, hostPortText, parseHostPort } from "../../base/host-port.js";
+import type { ClusterMember } from "../../paxos/cluster/genesis.js";
+import type { GivenQuorums, QuorumRule } from "../../paxos/terms/quorum-sizes.js";
+import { checkPeerTls } from "../../transport/tls/check-peer-tls.js";
+import { describeKind, isPlain } from "../machine/plain.js";
+import { checkSynchronous } from "../machine/synchronous.js";
+import { checkNetwork, type ReplicaNetwork } from "../replica/custom/network.js";
+import { checkStorage, type ReplicaStorage } from "../replica/custom/storage.js";
+import type { About } from "../replica/members/requests.js";
+import { quorumRuleOf } from "./quorum-options.js";
+
+const METHODS = ["encode", "decode", "apply", "query", "snapshot", "restore"] as const;
+const LOG_METHODS = ["info", "warn", "error"] as const;
+const OPTIONS = [
+  "id",
+  "members",
+  "join",
+  "address",
+  "name",
+  "listen",
+  "dataDir",
+  "machine",
+  "restore",
+  "storage",
+  "network",
+  "token",
+  "quorums",
+  "witness",
+  "names",
+  "clientUrls",
+  "peerUrls",
+  "heartbeatMs",
+  "electionMs",
+  "requestTimeoutMs",
+  "logger",
+  "metrics",
+  "tls",
+];
+
+type Given = Readonly<Record<string, unknown>>;
+
+/** How a replica joins a cluster that exists. */
+export interface JoinOptions {
+  /** The addresses of some members of the cluster. */
+  readonly members: readonly string[];
+  readonly address: string;
+  readonly name: string | undefined;
+}
+
+export interface CheckedOptions {
+  /** 0 with `join`. */
+  readonly id: number;
+  /** Null: `id` and `members` say who this replica is. */
+  readonly join: JoinOptions | null;
+  /** Empty if there is `storage` instead. */
+  readonly dataDir: string;
+  readonly storage: ReplicaStorage | null;
+  /** Null: the replicas are connected over TCP. */
+  readonly network: ReplicaNetwork | null;
+  /**
+   * With the addresses as written, because the cluster id is computed from them. With `join`, only this replica is
+   * known.
+   */
+  readonly members: readonly ClusterMember[];
+  /** Null if there is `network`, because the addresses mean something only to it. */
+  readonly tcp: { readonly listen: HostPort; readonly members: ReadonlyMap<number, HostPort> } | null;
+  readonly token: string;
+  readonly quorum: QuorumRule;
+  readonly witness: number | undefined;
+  /** For the other members. */
+  readonly about: About;
+  /** The path of a backup, or null. */
+  readonly restore: string | null;
+  readonly heartbeatMs: number;
+  readonly electionMs: number;
+  readonly requestTimeoutMs: number;
+  /** Problems that are reported as `fault` events instead of throwing. */
+  readonly faults: readonly string[];
+}
+
+/**
+ * Throws a `TypeError` if an option is invalid. A machine that `machine` returns is checked by `checkMachine` later.
+ */
+export function checkOptions(options: unknown): CheckedOptions {
+  if (typeof options !== "object" || options === null) {
+    throw new TypeError("createReplica needs an object with the options id, members, dataDir and machine");
+  }
+  const given = options as Given;
+  const unknown = Object.keys(given).filter((name) => !OPTIONS.includes(name));
+  const names = unknown.map((name) => JSON.stringify(name)).join(", ");
+  // A missing option may just be misspelled.
+  const hint = unknown.length === 0 ? "" : `; createReplica has no option ${names}`;
+  const { dataDir, machine, logger } = given;
+  const token = given.token ?? "synod";
+  const join = (given.join ?? null) === null ? null : joinOf(given);
+  const id = join === null ? given.id : 0;
+  const members = join === null ? membersOf(given.members, hint) : new Map<number, string>();
+  const own = join === null ? ownAddress(id, members) : join.address;
+  const storage = given.storage ?? null;
+  const network = given.network ?? null;
+  if (storage !== null) {
+    checkStorage(storage);
+    if (dataDir !== undefined) throw new TypeError("give either dataDir or storage, not both");
+  } else if (typeof dataDir !== "string" || dataDir === "") {
+    throw new TypeError(
+      `dataDir must be the path of a directory for this replica, not ${shown(dataDir)}${hint}`,
+    );
+  }
+  if (typeof machine !== "function") checkMachine(machine, hint);
+  const restore = given.restore ?? null;
+  if (restore !== null && (typeof restore !== "string" || restore === "")) {
+    throw new TypeError(`restore must be the path of a backup, not ${shown(restore)}`);
+  }
+  if (typeof token !== "string") throw new TypeError(`token must be a string, not ${shown(token)}`);
+  if (logger !== undefined && logger !== null) checkLogger(logger);
+  if (given.tls !== undefined && given.tls !== null) checkPeerTls(given.tls);
+  if (network !== null) {
+    checkNetwork(network);
+    if (join !== null && typeof network.ask !== "function") {
+      throw new TypeError(
+        "with join, your network needs the method ask, to ask the other replicas: see ReplicaNetwork",
+      );
+    }
+    const unused = ["listen", "tls"].find((name) => (given[name] ?? null) !== null);
+    if (unused !== undefined)
+      throw new TypeError(`${unused} has no effect with a network of your own: remove it`);
+  }
+  return {
+    id: id as number,
+    join,
+    dataDir: typeof dataDir === "string" ? dataDir : "",
+    storage,
+    network,
+    members: join === null ? named(members, given.names) : [{ id: 0, address: join.address }],
+    tcp: network === null ? tcpOf(members, given.listen ?? own) : null,
+    token,
+    witness: witnessOf(given.witness, members),
+    quorum: join === null ? quorumOf(given.quorums, members.size) : "majority",
+    restore,
+    about: { ...urlsIn("clientUrls", given), ...urlsIn("peerUrls", given) },
+    ...timesOf(given),
+    faults: [
+      ...(unknown.length === 0
+        ? []
+        : [`createReplica ignores ${names}: its options are ${OPTIONS.join(", ")}`]),
+      ...(network === null ? unreachable(members) : []),
+    ],
+  };
+}
+
+function witnessOf(witness: unknown, members: ReadonlyMap<number, string>): number | undefined {
+  if (witness === undefined || witness === null) return undefined;
+  if (!members.has(witness as number)) {
+    throw new TypeError(
+      `witness must be a key of members (${[...members.keys()].join(", ")}), not ${shown(witness)}`,
+    );
+  }
+  if (members.size < 3) throw new TypeError("a witness needs at least two other members");
+  return witness as number;
+}
+
+function quorumOf(quorums: unknown, members: number): QuorumRule {
+  const given = (quorums ?? {}) as GivenQuorums;
+  if (
+    typeof given !== "object" ||
+    Object.keys(given).some((name) => name !== "accept" && name !== "prepare")
+  ) {
+    throw new TypeError(`quorums must be an object such as { accept: 2, prepare: 4 }, not ${shown(quorums)}`);
+  }
+  return quorumRuleOf(given, members);
+}
+
+function tcpOf(members: ReadonlyMap<number, string>, listen: unknown): CheckedOptions["tcp"] {
+  const addresses = [...members].map(([id, text]) => [id, parseAddress(text, `member ${id}`)] as const);
+  return { members: new Map(addresses), listen: parseAddress(listen, "listen") };
+}
+
+/** Throws a `TypeError` if `machine` is not a state machine. */
+export function checkMachine(machine: unknown, hint = ""): void {
+  const methods = (machine ?? {}) as Given;
+  const missing = METHODS.filter((name) => typeof methods[name] !== "function");
+  if (missing.length === 0) {
+    checkSynchronous("apply", methods.apply);
+    checkSynchronous("encode", methods.encode);
+    checkSynchronous("decode", methods.decode);
+    return;
+  }
+  const what =
+    missing.length === METHODS.length
+      ? `not ${shown(machine)}${hint}`
+      : `but it has no method ${missing.join(", ")}`;
+  throw new TypeError(
+    `machine must be a state machine, such as jsonMachine returns, or a function that returns one, ${what}`,
+  );
+}
+
+export function parseAddress(text: unknown, what: string): HostPort {
+  const address = typeof text === "string" ? parseHostPort(text) : null;
+  if (address !== null) return address;
+  const isUrl = typeof text === "string" && text.includes("://");
+  throw new TypeError(
+    `${what} must be "host:port", with a port up to 65535, not ${JSON.stringify(text)}` +
+      (isUrl ? ": write it without the scheme and without a path" : ""),
+  );
+}
+
+function membersOf(members: unknown, hint: string): ReadonlyMap<number, string> {
+  const example = '{ 1: "127.0.0.1:7001" }';
+  const entries = typeof members === "object" && members !== null ? Object.entries(members) : [];
+  if (entries.length === 0) {
+    throw new TypeError(
+      `members must be an object that maps each replica's id to its address, such as ${example}, ` +
+        `not ${shown(members)}${hint}`,
+    );
+  }
+  const all = new Map<number, string>();
+  for (const [key, address] of entries) {
+    const id = Number(key);
+    if (!Number.isInteger(id) || id < 1 || id > 65535) {
+      throw new TypeError(
+        `the keys of members must be replica ids, integers from 1 to 65535, as in ${example}, not ${JSON.stringify(key)}`,
+      );
+    }
+    for (const [other, taken] of all) {
+      if (taken === address)
+        throw new TypeError(`members ${other} and ${id} have the same address, ${address}`);
+    }
+    all.set(id, address as string);
+  }
+  return all;
+}
+
+function joinOf(given: Given): JoinOptions {
+  const needless = ["id", "members", "names", "restore"].find((name) => (given[name] ?? null) !== null);
+  if (needless !== undefined) {
+    const known = needless === "restore" ? "the state" : "who this one is";
+    throw new TypeError(`with join, the other replicas know ${known}: remove ${needless}`);
+  }
+  const { join, address, name } = given;
+  if (!Array.isArray(join) || join.length === 0) {
+    throw new TypeError(
+      `join must be an array with the addresses of some members of the cluster, such as ["10.0.0.1:7001"], not ${shown(join)}`,
+    );
+  }
+  const textOf = (given.network ?? null) === null ? hostPortOf : nameOf;
+  const own = textOf(address, "address, at which the other replicas reach this one,");
+  if (name !== undefined && typeof name !== "string") {
+    throw new TypeError(`name must be a string, not ${shown(name)}`);
+  }
+  const others = join.map((member) => textOf(member, "each address in join")).filter((text) => text !== own);
+  if (others.length === 0)
+    throw new TypeError(`join must name other members of the cluster, not only ${own}`);
+  return { members: others, address: own, name };
+}
+
+function hostPortOf(address: unknown, what: string): string {
+  return hostPortText(parseAddress(address, what));
+}
+
+/** An address that only a network of the program understands. */
+function nameOf(address: unknown, what: string): string {
+  if (typeof address === "string" && address !== "") return address;
+  throw new TypeError(`${what} must be text that your network understands, not ${shown(address)}`);
+}
+
+/** These only cause a warning, because they work if all replicas are on one machine. */
+function unreachable(members: ReadonlyMap<number, string>): string[] {
+  if (members.size === 1) return [];
+  return [...members]
+    .filter(([, address]) => /^(?:0\.0\.0\.0|\[::\]):/.test(address))
+    .map(
+      ([id, address]) =>
+        `replicas on other machines cannot reach replica ${id} at ${address}: in members, use an address that they can ` +
+        `reach, and start replica ${id} with listen: "${address}"`,
+    );
+}
+
+function named(members: ReadonlyMap<number, string>, names: unknown): ClusterMember[] {
+  const given = (names ?? {}) as Given;
+  if (typeof given !== "object" || Object.values(given).some((name) => typeof name !== "string")) {
+    throw new TypeError(
+      `names must be an object that maps replica ids to names, such as { 1: "a" }, not ${shown(names)}`,
+    );
+  }
+  return [...members].map(([id, address]) => {
+    const name = given[id] as string | undefined;
+    return name === undefined ? { id, address } : { id, address, name };
+  });
+}
+
+function urlsIn(name: "clientUrls" | "peerUrls", given: Given): About {
+  const urls = given[name] ?? null;
+  if (urls === null) return {};
+  const isUrl = (url: unknown) => typeof url === "string" && URL.canParse(url);
+  if (Array.isArray(urls) && urls.every(isUrl)) return { [name]: [...urls] };
+  throw new TypeError(
+    `${name} must be an array of URLs, such as ["http://10.0.0.1:8080"], not ${shown(urls)}`,
+  );
+}
+
+function ownAddress(id: unknown, members: ReadonlyMap<number, string>): string {
+  const own = members.get(id as number);
+  if (own !== undefined) return own;
+  const ids = [...members.keys()].join(", ");
+  if (typeof id === "number") {
+    throw new TypeError(`id must be a key of members (${ids}), not ${id}`);
+  }
+  throw new TypeError(`id must be a number and a key of members (${ids}), not ${shown(id)}`);
+}
+
+function checkLogger(logger: unknown): void {
+  const methods = (logger ?? {}) as Given;
+  const missing = LOG_METHODS.filter((name) => typeof methods[name] !== "function");
+  if (missing.length === 0) return;
+  throw new TypeError(
+    `logger must have the methods info, warn and error, like console or a pino logger; it has no ${missing.join(", ")}`,
+  );
+}
+
+function timesOf(given: Given): Pick<CheckedOptions, "heartbeatMs" | "electionMs" | "requestTimeoutMs"> {
+  const millisecondsOf = (name: string, byDefault: number): number => {
+    const value = given[name] ?? byDefault;
+    if (typeof value === "number" && value >= 1 && Number.isFinite(value)) return value;
+    throw new TypeError(`${name} must be a number of milliseconds, at least 1, not ${shown(value)}`);
+  };
+  const heartbeatMs = millisecondsOf("heartbeatMs", 50);
+  const electionMs = millisecondsOf("electionMs", 500);
+  if (electionMs < 5 * heartbeatMs) {
+    throw new TypeError(
+      `electionMs must be at least 5 * heartbeatMs, which is ${5 * heartbeatMs}, not ${electionMs}`,
+    );
+  }
+  return {
+    heartbeatMs,
+    electionMs,
+    requestTimeoutMs: millisecondsOf("requestTimeoutMs", 5000 + 2 * electionMs),
+  };
+}
+
+/** Describes a value for an error message, shortened if it is long. */
+function shown(value: unknown): string {
+  if (typeof value === "string") return `the string ${JSON.stringify(value.slice(0, 80))}`;
+  if (typeof value === "function") return "a function";
+  if (Array.isArray(value)) return "an array";
+  if (typeof value !== "object" || value === null) return String(value);
+  if (!isPlain(value)) return describeKind(value);
+  return Object.keys(value).length > 0 ? "an object" : "{}";
+}

@@ -1,0 +1,142 @@
+// Questions to the program beside the leader, which may be this one. Rule: a question ends when the leader changes, so
+// that it can be asked again at the new one. An answer says nothing about who leads by the time it arrives.
+import type { CancelSignal } from "../../../base/cancel.js";
+import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { ProgramMessage } from "../../wire/question-messages.js";
+import { Overloaded, Unavailable } from "./errors.js";
+
+/** Questions without an answer. */
+const WINDOW = 65_536;
+
+/** Which part of a program asks, and answers. */
+export const Topic = {
+  /** What the embedding program asks. */
+  program: 0,
+  /** The version of the state machine in this program. */
+  version: 1,
+  /** The members of the cluster: see `members/requests.ts`. */
+  members: 2,
+  /** What a witness may drop: see `engine/witness-keeper.ts`. */
+  witness: 3,
+} as const;
+
+/** Answers questions of other replicas' programs. If it rejects, they are told that there is no answer. */
+export type AnswerQuestion = (question: Uint8Array) => Promise<Uint8Array>;
+
+interface PendingQuestion {
+  readonly deadline: number;
+  settle(error: unknown, answer?: Uint8Array): void;
+}
+
+export interface QuestionsOptions {
+  readonly self: () => ReplicaId;
+  readonly timeoutMs: number;
+  /** Chooses one at random, so that an answer to an earlier run of this replica is not taken for one to this run. */
+  readonly firstId: () => number;
+  send(to: ReplicaId, message: ProgramMessage): void;
+  /** Called when `deadline` may have come closer. */
+  onDeadline(): void;
+}
+
+export class Questions {
+  readonly #options: QuestionsOptions;
+  /** By id, oldest first. */
+  readonly #pending: Map<number, PendingQuestion>;
+  /** 0: none has been asked. */
+  #lastId: number;
+  #leader: ReplicaId;
+  /** By topic. */
+  readonly #answers: Map<number, AnswerQuestion>;
+
+  constructor(options: QuestionsOptions) {
+    this.#options = options;
+    this.#pending = new Map();
+    this.#lastId = 0;
+    this.#leader = 0;
+    this.#answers = new Map();
+  }
+
+  answerWith(topic: number, answer: AnswerQuestion): void {
+    this.#answers.set(topic, answer);
+  }
+
+  async #answer(topic: number, question: Uint8Array): Promise<Uint8Array> {
+    const answer = this.#answers.get(topic);
+    if (answer === undefined) throw new Unavailable("this program has no answer to such questions");
+    return answer(question);
+  }
+
+  get deadline(): number {
+    for (const { deadline } of this.#pending.values()) return deadline;
+    return Number.POSITIVE_INFINITY;
+  }
+
+  elapse(now: number): void {
+    for (const [id, question] of this.#pending) {
+      if (question.deadline > now) return;
+      this.#settle(id, new Unavailable(`the leader has not answered within ${this.#options.timeoutMs} ms`));
+    }
+  }
+
+  /** Rejects with `Unavailable` if there is no leader, or if it changes or has no answer, and with `Overloaded`. */
+  ask(topic: number, question: Uint8Array, now: number, signal?: CancelSignal): Promise<Uint8Array> {
+    const { self, timeoutMs, send, onDeadline } = this.#options;
+    if (signal?.aborted) return Promise.reject(signal.reason);
+    if (this.#leader === 0) return Promise.reject(new Unavailable("there is no leader to ask"));
+    if (this.#leader === self()) return this.#answer(topic, question).catch(() => Promise.reject(noAnswer()));
+    if (this.#pending.size >= WINDOW) {
+      return Promise.reject(new Overloaded(`${WINDOW} questions wait already: try again later`));
+    }
+    this.#lastId = this.#lastId === 0 ? this.#options.firstId() : this.#lastId + 1;
+    const id = this.#lastId;
+    return new Promise((resolve, reject) => {
+      const onAbort = () => this.#settle(id, signal?.reason);
+      signal?.addEventListener("abort", onAbort);
+      this.#pending.set(id, {
+        deadline: now + timeoutMs,
+        settle: (error, answer) => {
+          signal?.removeEventListener("abort", onAbort);
+          if (answer === undefined) reject(error);
+          else resolve(answer);
+        },
+      });
+      send(this.#leader, { kind: "question", id, topic, bytes: question });
+      onDeadline();
+    });
+  }
+
+  onMessage(from: ReplicaId, message: ProgramMessage): void {
+    const { kind, id, bytes } = message;
+    if (kind === "answer") {
+      if (message.isGiven) this.#settle(id, null, bytes.slice());
+      else this.#settle(id, noAnswer());
+      return;
+    }
+    const tell = (isGiven: boolean, answer: Uint8Array) =>
+      this.#options.send(from, { kind: "answer", id, isGiven, bytes: answer });
+    this.#answer(message.topic, bytes.slice()).then(
+      (answer) => tell(true, answer),
+      () => tell(false, new Uint8Array(0)),
+    );
+  }
+
+  onLeader(leader: ReplicaId): void {
+    this.#leader = leader;
+    this.failAll(new Unavailable("the leader has changed"));
+  }
+
+  failAll(error: Error): void {
+    for (const id of this.#pending.keys()) this.#settle(id, error);
+  }
+
+  #settle(id: number, error: unknown, answer?: Uint8Array): void {
+    const question = this.#pending.get(id);
+    this.#pending.delete(id);
+    question?.settle(error, answer);
+  }
+}
+
+/** The reason stays with the leader's program: the caller can only ask again. */
+function noAnswer(): Unavailable {
+  return new Unavailable("the leader has no answer");
+}

@@ -1,0 +1,81 @@
+// Tells the operator which members a new cluster waits for: all must connect once before it can start (G1). Nothing is
+// reported if they do so within a few seconds.
+
+import type { ClusterConfig } from "../../../paxos/cluster/genesis.js";
+import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { Clock } from "../ports.js";
+import type { EngineEvents } from "./options.js";
+
+const PATIENCE_MS = 3000;
+
+export interface FormingPorts {
+  readonly members: ClusterConfig["members"];
+  readonly clock: Clock;
+  readonly events: Pick<EngineEvents, "onFault" | "onWell">;
+  /** The missing members. When there are none, the cluster is formed as soon as all have saved the genesis. */
+  awaited(): readonly ReplicaId[];
+  isFormed(): boolean;
+}
+
+/** Returns `replica 3 (host:port)` or `replicas 2 (...), 3 (...)`. */
+export function named(members: ClusterConfig["members"], ids: readonly ReplicaId[]): string {
+  const names = ids.map((id) => {
+    const member = members.find((other) => other.id === id);
+    return member === undefined ? `${id}` : `${id} (${member.address})`;
+  });
+  return `${names.length === 1 ? "replica" : "replicas"} ${names.join(", ")}`;
+}
+
+export class Forming {
+  readonly #ports: FormingPorts;
+  #timer: unknown;
+  #isLate: boolean;
+  #told: string | null;
+
+  constructor(ports: FormingPorts) {
+    this.#ports = ports;
+    this.#timer = null;
+    this.#isLate = false;
+    this.#told = null;
+  }
+
+  /** Which members are missing, as a sentence; null if none are. */
+  get reason(): string | null {
+    const { members, awaited } = this.#ports;
+    const ids = awaited();
+    if (ids.length === 0) return null;
+    return `waiting for ${named(members, ids)}: all members must be running when a cluster starts for the first time`;
+  }
+
+  /** The same, but only once it takes too long. */
+  get alarms(): readonly string[] {
+    const reason = this.#isLate ? this.reason : null;
+    return reason === null ? [] : [reason];
+  }
+
+  begin(): void {
+    const { clock, isFormed } = this.#ports;
+    if (isFormed()) return;
+    this.#timer = clock.at(clock.now() + PATIENCE_MS, () => {
+      this.#timer = null;
+      this.#isLate = true;
+      this.changed();
+    });
+  }
+
+  /** Call this when a connection was opened or lost. */
+  changed(): void {
+    const { reason } = this;
+    const isFormed = this.#ports.isFormed();
+    if (isFormed) this.stop();
+    if (!this.#isLate || reason === this.#told || (reason === null && !isFormed)) return;
+    this.#told = reason;
+    if (reason === null) this.#ports.events.onWell("all members are connected: the cluster is formed");
+    else this.#ports.events.onFault(reason);
+  }
+
+  stop(): void {
+    if (this.#timer !== null) this.#ports.clock.cancel(this.#timer);
+    this.#timer = null;
+  }
+}

@@ -1,0 +1,178 @@
+// The second phase of a replica: it meets the other members of its cluster. The first start of a cluster ends when all
+// have met (G1); after that it is over as soon as it has begun. A replica whose disk the others do not know stays here.
+
+import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
+import type { StateMachine } from "../../machine/machine.js";
+import type { DiskSpace } from "../../wal/disk-space.js";
+import { Overloaded } from "../calls/errors.js";
+import { LostData } from "../health/lost-data.js";
+import { newDiskText } from "./alarms.js";
+import type { ClosingStep } from "./closing.js";
+import { refusalOf } from "./growth.js";
+import type { Opened } from "./open-directory.js";
+import type { OpenDisk, Opening } from "./opening.js";
+import { Peers } from "./peers.js";
+import type { Phase, PhaseStatus, Surroundings } from "./phase.js";
+
+export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
+  readonly surroundings: Surroundings<C, R, Q, A>;
+  readonly #opening: Opening<C, R, Q, A>;
+  readonly machine: StateMachine<C, R, Q, A>;
+  readonly leader = 0;
+  /** A replica that was fenced has taken part before, so it is in the next phase at once. */
+  readonly fenceReason = null;
+  readonly space: DiskSpace;
+  readonly opened: Opened<C, R, Q, A>;
+  readonly lostData: LostData;
+  readonly peers: Peers;
+  #isStopped: boolean;
+  #onFormed: () => void;
+  /** The version of the data directory is being raised. */
+  #isRaising: boolean;
+
+  constructor(opening: Opening<C, R, Q, A>, { machine, opened }: OpenDisk<C, R, Q, A>) {
+    const { surroundings, space } = opening;
+    const { options, timer, events } = surroundings;
+    const { clock, network } = options;
+    const { committer } = opened;
+    this.surroundings = surroundings;
+    this.#opening = opening;
+    this.machine = machine;
+    this.space = space;
+    this.opened = opened;
+    this.lostData = new LostData(opened, events);
+    this.#isStopped = false;
+    this.#onFormed = () => {};
+    this.#isRaising = false;
+    this.peers = new Peers({
+      self: options.id,
+      members: options.cluster.members,
+      clusterId: opened.identity.clusterId,
+      bootstrap: opened.bootstrap,
+      roster: () => this.roster,
+      network,
+      clock,
+      saveGenesis: opened.saveGenesis,
+      onComplete: () => this.#complete(),
+      events,
+    });
+    opened.listen({
+      onSynced: () => this.commit(),
+      onCommitted: () => this.commit(),
+      onCopied: () => {},
+      onLogDamaged: () => {},
+    });
+    timer.add({
+      get deadline() {
+        return committer.deadline;
+      },
+      elapse: (now) => {
+        if (committer.deadline <= now) committer.poke(now);
+      },
+    });
+  }
+
+  /** Joins the network. Rejects if the address cannot be used. Calls `onFormed` when the cluster is formed. */
+  async join(onFormed: () => void): Promise<void> {
+    this.#onFormed = onFormed;
+    this.peers.begin();
+    await this.surroundings.options.network.start(this.opened.identity, this.peers);
+  }
+
+  /**
+   * Version 0.1.0 can use its data directory again until this replica has met another one. So if an upgrade fails at
+   * the first member, that member can go back.
+   */
+  #complete(): void {
+    const { opened, peers, surroundings } = this;
+    if (opened.version() > 0) {
+      this.#onFormed();
+      return;
+    }
+    const isAlone = surroundings.options.cluster.members.length === 1;
+    if (this.#isRaising || !(isAlone || peers.linked.length > 0)) return;
+    this.#isRaising = true;
+    opened.raiseVersion(versionInForce(null)).then(
+      () => {
+        if (!this.#isStopped) this.#onFormed();
+      },
+      (error: Error) => {
+        if (!this.#isStopped) surroundings.events.onBroken(error);
+      },
+    );
+  }
+
+  /** Call this when there may be something to commit. */
+  commit(): void {
+    if (!this.#isStopped) this.opened.committer.poke(this.surroundings.options.clock.now());
+  }
+
+  /** The roster after the commands executed here; null before the cluster is formed. */
+  get roster(): Roster | null {
+    const { executor, bootstrap } = this.opened;
+    if (executor.roster !== null) return executor.roster.roster;
+    return bootstrap.genesis === null ? null : firstRoster(bootstrap.genesis);
+  }
+
+  /** Why this replica never votes: the cluster knows it by another data directory. Null if that is not so. */
+  get newDiskReason(): string | null {
+    const { id, cluster } = this.surroundings.options;
+    return this.opened.bootstrap.isDiskUnknown ? newDiskText(id, cluster.members) : null;
+  }
+
+  get unsoundReason(): string | null {
+    return this.lostData.reason;
+  }
+
+  refusal(command: C): Error | null {
+    if (this.opened.committer.isOverlayFull) return new Overloaded("the store is behind: try again later");
+    return refusalOf(command, this.machine, this.space);
+  }
+
+  explain(): string {
+    return this.peers.explain(0);
+  }
+
+  status(): PhaseStatus {
+    const { opened, lostData, space, peers, newDiskReason } = this;
+    const { alarm } = opened.committer;
+    const own = [...lostData.alarms, ...(alarm === null ? [] : [alarm])];
+    const { appliedUpTo, executed } = opened.executor;
+    return {
+      ...this.#opening.status(),
+      appliedUpTo,
+      clusterId: opened.identity.clusterId,
+      logBytes: opened.wal.size,
+      rebuildingUpTo: lostData.rebuildingUpTo,
+      alarms: [...(newDiskReason === null ? [] : [newDiskReason]), ...peers.alarms, ...own, ...space.alarms],
+      counters: {
+        turns: 0,
+        executedCommands: executed,
+        ignoredMessages: peers.ignored,
+        fences: 0,
+        ...space.counters,
+      },
+    };
+  }
+
+  wake(): void {
+    this.surroundings.timer.rearm();
+  }
+
+  endWaiting(): void {
+    this.#opening.endWaiting();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#opening.stop();
+    this.peers.stop();
+  }
+
+  /** `beforeLog`: see `Opening`. */
+  async close(failure: Error | null, beforeLog: readonly ClosingStep[] = []): Promise<void> {
+    const { committer } = this.opened;
+    const commit = () => committer.finish(failure === null);
+    await this.#opening.close(failure, [...beforeLog, () => this.peers.close()], [commit]);
+  }
+}

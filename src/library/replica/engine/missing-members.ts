@@ -1,0 +1,66 @@
+// Tells the operator that this replica has no connection to some of the others, and what that means for the cluster.
+// Short interruptions are not reported.
+
+import type { ClusterConfig } from "../../../paxos/cluster/genesis.js";
+import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { Clock } from "../ports.js";
+import { named } from "./forming.js";
+import type { EngineEvents } from "./options.js";
+
+export interface MissingMembersPorts {
+  readonly members: ClusterConfig["members"];
+  readonly clock: Clock;
+  readonly events: Pick<EngineEvents, "onFault" | "onWell">;
+  /** How long they may be missing before that is reported. */
+  readonly patienceMs: number;
+  /** The replicas without a connection; empty if that does not matter. */
+  missing(): readonly ReplicaId[];
+  /** The report, for example about "replica 3 (host:port)". */
+  reason(names: string): string;
+  /** What to log when that is over; null: nothing. */
+  relief(): string | null;
+}
+
+export class MissingMembers {
+  readonly #ports: MissingMembersPorts;
+  /** Runs while some are missing, until that is reported. */
+  #timer: unknown;
+  #isTold: boolean;
+
+  constructor(ports: MissingMembersPorts) {
+    this.#ports = ports;
+    this.#timer = null;
+    this.#isTold = false;
+  }
+
+  get alarms(): readonly string[] {
+    return this.#isTold && this.#ports.missing().length > 0 ? [this.#reason] : [];
+  }
+
+  /** Call this at the start, and when a connection was opened or lost. */
+  changed(): void {
+    const { clock, events, missing, patienceMs, relief } = this.#ports;
+    if (missing().length === 0) {
+      this.stop();
+      const text = this.#isTold ? relief() : null;
+      this.#isTold = false;
+      if (text !== null) events.onWell(text);
+    } else if (!this.#isTold && this.#timer === null) {
+      this.#timer = clock.at(clock.now() + patienceMs, () => {
+        this.#timer = null;
+        this.#isTold = true;
+        events.onFault(this.#reason);
+      });
+    }
+  }
+
+  stop(): void {
+    if (this.#timer !== null) this.#ports.clock.cancel(this.#timer);
+    this.#timer = null;
+  }
+
+  get #reason(): string {
+    const { members, missing, reason } = this.#ports;
+    return reason(named(members, missing()));
+  }
+}

@@ -1,0 +1,388 @@
+// Opens a data directory: identity, log, machine, and the genesis if there is one. Everything on disk is checked here,
+// before the replica sends its first message (G2, D2).
+import { isNoSpace } from "../../../base/no-space.js";
+import {
+  type ClusterConfig,
+  clusterIdOf,
+  decodeGenesis,
+  GENESIS_FORMAT,
+  genesisFormatOf,
+  membershipsOf,
+  restoredConfig,
+} from "../../../paxos/cluster/genesis.js";
+import { versionInForce } from "../../../paxos/cluster/roster.js";
+import { Sessions } from "../../../paxos/cluster/sessions.js";
+import type { RecoveredState } from "../../../paxos/roles/state.js";
+import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
+import type { Synced } from "../../../paxos/terms/outbox.js";
+import type { StateMachine } from "../../machine/machine.js";
+import { DataDirectoryError, IF_LOST, noSpaceToCreate } from "../../wal/data-directory-error.js";
+import type { Disk } from "../../wal/disk.js";
+import type { DiskSpace } from "../../wal/disk-space.js";
+import {
+  DataDirectory,
+  type DataDirectoryOptions,
+  GENESIS_NAME,
+  identityMissing,
+  readIdentity,
+} from "../../wal/identity.js";
+import { compactedUpToOf, IDENTITY_NAME, lookAtLog, type RecoveredLog } from "../../wal/open-log.js";
+import { Wal } from "../../wal/wal.js";
+import type { WalOptions } from "../../wal/wal-options.js";
+import { PROTOCOL_VERSION } from "../../wire/handshake.js";
+import { type Fence, readFence } from "../health/fence-file.js";
+import type { OwnPlace } from "../own-place.js";
+import type { Clock, Identity } from "../ports.js";
+import { SnapshotFiles } from "../snapshots/files.js";
+import { checkFormats } from "../snapshots/heads.js";
+import { Committer } from "../state/committer.js";
+import { type Execution, Executor, type Replies } from "../state/executor.js";
+import { decodeMeta, membershipsWith, type StateMeta } from "../state/meta.js";
+import { Bootstrap } from "./bootstrap.js";
+import type { ClosingStep } from "./closing.js";
+import { type HeldMachine, hold } from "./held-machine.js";
+import { recoveredState, replay } from "./replay.js";
+import { assertRestored } from "./restoring.js";
+
+/**
+ * The log marks the end of a batch this many heartbeat intervals later. By then the next heartbeat has brought a new
+ * watermark, which is written with the mark. This saves one of three syncs for a single write.
+ */
+const MARK_AFTER_HEARTBEATS = 1.5;
+
+export interface Storage<C, R, Q, A> {
+  readonly disk: Disk;
+  readonly machine: StateMachine<C, R, Q, A>;
+  /** Problems found while opening them, for the operator. */
+  readonly faults?: readonly string[];
+  /** Called when the replica no longer uses them. */
+  release(): Promise<void>;
+}
+
+/**
+ * Locks the data directory and opens the log's disk and the machine. If opening the machine changes files, `prepare`
+ * must be called before: it rejects if the directory does not belong to this replica.
+ */
+export type OpenStorage<C, R, Q, A> = (
+  prepare: (disk: Disk) => Promise<Role>,
+) => Promise<Storage<C, R, Q, A>>;
+
+/** What the replica of a directory is. A witness needs no machine, but a `WitnessMachine` in its place (W1). */
+export interface Role {
+  readonly isWitness: boolean;
+}
+
+export interface DiskListener {
+  onSynced(proof: Synced): void;
+  /** The record of a chosen slot is damaged. */
+  onLogDamaged(slot: Slot): void;
+  /** The state has been saved, so commands may be executed again. */
+  onCommitted(): void;
+  /** The state has been copied and will be saved, so commands may be executed again. */
+  onCopied(): void;
+}
+
+const NOBODY: DiskListener = {
+  onSynced: () => {},
+  onLogDamaged: () => {},
+  onCommitted: () => {},
+  onCopied: () => {},
+};
+
+export interface OpeningOptions<R> extends OwnPlace {
+  readonly clock: Clock;
+  /** Returns two hex digits for each byte. */
+  readonly randomHex: (bytes: number) => string;
+  /** Size of a log file. Default: 16 MiB. */
+  readonly segmentBytes?: number | undefined;
+  readonly snapshotBytes?: number | undefined;
+  readonly heartbeatMs: number;
+  readonly knownVersion?: number | undefined;
+  readonly timeSync?: WalOptions["timeSync"];
+  readonly replies: Replies<R>;
+  readonly space: DiskSpace;
+  /** What must be closed is added here, even if the rest of the start fails. */
+  readonly toClose: ClosingStep[];
+  /** Called before the first command is executed. */
+  onExecution?(execution: Execution<R>): void;
+  /** Reports a problem to the operator. */
+  onFault(text: string): void;
+  onFailed(error: Error): void;
+}
+
+/** An open data directory. The machine has executed everything that the log shows as chosen. */
+export interface Opened<C, R, Q, A> {
+  readonly disk: Disk;
+  readonly held: HeldMachine<C, R, Q, A>;
+  /** Not null if the state already differed from the majority's when this replica last ran. */
+  readonly fence: Fence | null;
+  readonly identity: Identity;
+  readonly wal: Wal;
+  readonly executor: Executor<C, R, Q, A>;
+  readonly committer: Committer;
+  readonly recovered: RecoveredState;
+  readonly bootstrap: Bootstrap;
+  /** Everything up to this slot is chosen. If the machine could not reach it, its state or the log is damaged. */
+  readonly rebuildUpTo: Slot;
+  /** What was found damaged, for the operator. */
+  readonly faults: readonly string[];
+  readonly space: DiskSpace;
+  /** Replaces the listener. */
+  listen(listener: DiskListener): void;
+  saveGenesis(bytes: Uint8Array): Promise<void>;
+  /** The data directory is refused by releases that do not know this protocol version. 0: by none. */
+  readonly version: () => number;
+  /** Raises that version. Resolves when this is durable. */
+  raiseVersion(to: number): Promise<void>;
+  /** Saves who belongs to the cluster, for the next start. */
+  saveMembers(members: ClusterConfig["members"]): Promise<void>;
+  /** Rewrites damaged files of the directory itself, and returns their names. */
+  repairFiles(): Promise<string[]>;
+}
+
+/** To whom the directory must belong. */
+export type Owner = OwnPlace & Pick<OpeningOptions<unknown>, "randomHex" | "knownVersion">;
+
+/**
+ * Opens the storage. If that needed `prepare`, `recoveredLog` is the log as it was read then. Pass it to `open`,
+ * because reading the log takes much of a start. `settle` may still change the owner, until it resolves.
+ */
+export async function openPrepared<C, R, Q, A>(
+  options: Owner & { readonly openStorage: OpenStorage<C, R, Q, A> },
+  settle: (disk: Disk) => Promise<void> = async () => {},
+): Promise<{ storage: Storage<C, R, Q, A>; recoveredLog: RecoveredLog | undefined }> {
+  let found: RecoveredLog | undefined;
+  const storage = await options.openStorage(async (disk) => {
+    found = await prepare(disk, options, settle);
+    return roleIn(disk, options);
+  });
+  const recoveredLog = found;
+  // It holds whole log files, and `openStorage` may keep the function that refers to it.
+  found = undefined;
+  return { storage, recoveredLog };
+}
+
+/** Rejects a directory of another replica or of a newer version before anything in it has been changed. */
+async function prepare(
+  disk: Disk,
+  owner: Owner,
+  settle: (disk: Disk) => Promise<void>,
+): Promise<RecoveredLog> {
+  await assertRestored(disk);
+  await settle(disk);
+  await DataDirectory.prepare(disk, await ownedBy(owner, disk));
+  await checkFormats(disk);
+  return lookAtLog(disk);
+}
+
+async function roleIn(disk: Disk, { id, cluster, knownVersion }: Owner): Promise<Role> {
+  const identity = await readIdentity(disk, knownVersion);
+  // Until the cluster has formed, the settings say it.
+  const isFormed = identity !== null && (await disk.list()).includes(GENESIS_NAME);
+  return { isWitness: isFormed ? identity.isWitness === true : id === cluster.witness };
+}
+
+/** The configuration of a restored cluster includes the backup that it was made from. */
+async function clusterIn(
+  disk: Disk,
+  { cluster, knownVersion }: Pick<Owner, "cluster" | "knownVersion">,
+): Promise<ClusterConfig> {
+  const restored = (await readIdentity(disk, knownVersion))?.restored;
+  return restored === undefined ? cluster : restoredConfig(cluster, restored.sum);
+}
+
+async function ownedBy(owner: Owner, disk: Disk): Promise<DataDirectoryOptions> {
+  const { id, cluster, clusterId, randomHex, knownVersion } = owner;
+  return {
+    clusterId: clusterId ?? clusterIdOf(await clusterIn(disk, owner)),
+    replica: id,
+    cluster,
+    knownVersion,
+    randomHex: () => randomHex(16),
+    checkGenesis,
+  };
+}
+
+/** Rejects with a sentence that says what is wrong. `recoveredLog`: from `openPrepared`. */
+export async function open<C, R, Q, A>(
+  { disk, machine, faults = [] }: Storage<C, R, Q, A>,
+  options: OpeningOptions<R>,
+  recoveredLog?: RecoveredLog,
+): Promise<Opened<C, R, Q, A>> {
+  const { id, clock, randomHex, segmentBytes, space, knownVersion = PROTOCOL_VERSION } = options;
+  let listener = NOBODY;
+  await assertOwned(disk, machine.durable?.held().slot ?? 0, knownVersion);
+  const cluster = await clusterIn(disk, options);
+  const members = (await readIdentity(disk, knownVersion))?.cluster?.members ?? cluster.members;
+  // If possible, a hopeless start is refused before it is counted on disk.
+  if (machine.durable !== undefined) await assertReachesBack(disk, id, members, machine.durable.held());
+  const directory = await openDirectory(disk, space, await ownedBy(options, disk), options.genesis);
+  const { clusterId, diskId, incarnation, restored } = directory.identity;
+  const raiseVersion = (to: number) => space.allocate("the identity", () => directory.raise(to));
+  const heldMachine = await hold(machine, await SnapshotFiles.open(disk), {
+    ...options,
+    disk,
+    onCopied: () => listener.onCopied(),
+    // Version 0.1.0 cannot read the snapshots of this release.
+    beforeWriting: () => raiseVersion(versionInForce(null)),
+  });
+  const held = heldMachine.durable.held();
+  if (machine.durable === undefined) await assertReachesBack(disk, id, members, held);
+  const { wal, recovered } = await Wal.open(
+    disk,
+    {
+      ...(segmentBytes === undefined ? {} : { segmentBytes }),
+      appliedUpTo: held.slot,
+      markAfterMs: MARK_AFTER_HEARTBEATS * options.heartbeatMs,
+      clock,
+      space,
+      timeSync: options.timeSync,
+      onSynced: (proof) => listener.onSynced(proof),
+      onDamaged: (slot) => listener.onLogDamaged(slot),
+      onFailed: (error) => options.onFailed(error),
+    },
+    recoveredLog,
+  );
+  options.toClose.push(
+    () => wal.close(),
+    () => directory.idle(),
+  );
+  const { executor, committer } = machineSide(heldMachine, wal, held, directory, {
+    ...options,
+    onCommitted: () => listener.onCommitted(),
+  });
+  await replay(executor, recovered.chosenUpTo, () => {
+    committer.poke(clock.now());
+    return new Promise((resolve) => clock.soon(resolve));
+  });
+  void space.fillReserve();
+  const snapshotFaults = heldMachine.snapshots.damaged.map(
+    (name) => `a damaged snapshot has been set aside as ${name}`,
+  );
+  // Slots that come from a backup do not show that this cluster was formed.
+  const isPast = recovered.chosenUpTo > (restored?.slot ?? 0);
+  const hasVoted = recovered.promised > 0 || isPast || recovered.accepted.length > 0;
+  return {
+    identity: {
+      ...{ clusterId, replica: id, diskId, incarnation },
+      run: Number.parseInt(randomHex(6), 16),
+      knownVersion,
+    },
+    disk,
+    held: heldMachine,
+    fence: await readFence(disk),
+    wal,
+    executor,
+    committer,
+    recovered: recoveredState(recovered, executor.appliedUpTo, restored?.above),
+    rebuildUpTo: wal.syncedChosenUpTo,
+    faults: [...faults, ...snapshotFaults],
+    bootstrap: new Bootstrap(id, diskId, cluster, directory.genesis, hasVoted),
+    space,
+    listen: (told) => {
+      listener = told;
+    },
+    version: () => directory.version,
+    raiseVersion,
+    saveMembers: (members) => space.allocate("the identity", () => directory.saveMembers(members)),
+    saveGenesis: (bytes) => space.allocate("the genesis", () => directory.saveGenesis(bytes)),
+    repairFiles: () => directory.repair(),
+  };
+}
+
+/** A state without an identity is refused, because nobody knows how its replica has voted. */
+async function assertOwned(disk: Disk, heldUpTo: Slot, knownVersion: number): Promise<void> {
+  if (heldUpTo === 0 || (await readIdentity(disk, knownVersion)) !== null) return;
+  throw identityMissing([`the state after slot ${heldUpTo}`]);
+}
+
+/** For a cluster of one: slots that are neither in the state nor in the log are lost. */
+async function assertReachesBack(
+  disk: Disk,
+  id: ReplicaId,
+  members: ClusterConfig["members"],
+  { slot: heldUpTo, meta }: { readonly slot: Slot; readonly meta: Uint8Array },
+): Promise<void> {
+  const isAlone = members.length === 1 && members[0]!.id === id;
+  // Others may have joined since.
+  if (!isAlone || (heldUpTo > 0 && decodeMeta(meta)?.periods !== undefined)) return;
+  const compactedUpTo = await compactedUpToOf(disk);
+  if (compactedUpTo <= heldUpTo) return;
+  throw new DataDirectoryError(
+    `slots ${heldUpTo + 1}-${compactedUpTo} are missing from both the state and the log, and this replica has no peers to ` +
+      "copy them from: restore the whole data directory from a backup",
+  );
+}
+
+/** Throws `DataDirectoryError` if an intact genesis cannot be used. */
+export function checkGenesis(bytes: Uint8Array): void {
+  if (decodeGenesis(bytes) !== null) return;
+  const format = genesisFormatOf(bytes);
+  if (format !== null && format > GENESIS_FORMAT) {
+    throw new DataDirectoryError(
+      `the file "${GENESIS_NAME}" has format ${format}, but this version supports ${GENESIS_FORMAT}: start a version that supports it`,
+    );
+  }
+  throw new DataDirectoryError(`the file "${GENESIS_NAME}" is not valid: restore it (${IF_LOST})`);
+}
+
+/** Waits for disk space, except at a first start. */
+async function openDirectory(
+  disk: Disk,
+  space: DiskSpace,
+  options: DataDirectoryOptions,
+  genesis: Uint8Array | undefined,
+): Promise<DataDirectory> {
+  const opened = async () => {
+    const directory = await DataDirectory.open(disk, options);
+    if (genesis !== undefined && directory.genesis === null) await directory.saveGenesis(genesis);
+    return directory;
+  };
+  if ((await disk.list()).includes(IDENTITY_NAME)) return space.allocate("the identity", opened);
+  return opened().catch((error) => {
+    throw isNoSpace(error) ? noSpaceToCreate(error) : error;
+  });
+}
+
+function machineSide<C, R, Q, A>(
+  { machine, durable, pace, isCopying, witness }: HeldMachine<C, R, Q, A>,
+  wal: Wal,
+  held: { readonly slot: number; readonly meta: Uint8Array },
+  { identity, genesis }: DataDirectory,
+  options: OpeningOptions<R> & Pick<DiskListener, "onCommitted">,
+): { executor: Executor<C, R, Q, A>; committer: Committer } {
+  const { id, cluster, clock, replies } = options;
+  const meta: StateMeta | null =
+    held.slot === 0 ? { sessions: new Sessions(), noted: null } : decodeMeta(held.meta);
+  if (meta === null) throw new Error("the session table in the state machine cannot be read");
+  const initial = genesis === null ? null : membershipsOf(decodeGenesis(genesis)!);
+  const executor = new Executor<C, R, Q, A>({
+    machine,
+    sessions: meta.sessions,
+    self: id,
+    incarnation: identity.incarnation,
+    memberships: initial === null ? null : membershipsWith(meta.periods, initial),
+    roster: meta.roster ?? null,
+    knownVersion: options.knownVersion ?? PROTOCOL_VERSION,
+    appliedUpTo: held.slot,
+    noted: meta.noted,
+    // A witness has no state to compare.
+    digestInterval: witness === undefined ? cluster.digestInterval : 0,
+    isCopying,
+    replies,
+    readChosen: (fromSlot, maxBytes) => wal.readChosen(fromSlot, maxBytes),
+    now: () => clock.now(),
+  });
+  options.onExecution?.(executor);
+  const committer = new Committer(durable, held.slot, {
+    log: wal,
+    executor,
+    pace,
+    space: options.space,
+    meta: () => executor.meta(),
+    onCommitted: () => options.onCommitted(),
+    onFault: (text) => options.onFault(text),
+    onFailed: (error) => options.onFailed(error),
+  });
+  return { executor, committer };
+}

@@ -1,0 +1,47 @@
+// What the engine of a replica is made of, and what it tells its owner.
+
+import type { PaxosOptions } from "../../../paxos/roles/state.js";
+import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { WalOptions } from "../../wal/wal-options.js";
+import type { CheckAddress } from "../members/check-requests.js";
+import type { About } from "../members/requests.js";
+import type { OwnPlace, PlaceFinder } from "../own-place.js";
+import type { Clock, FaultEvents, Network } from "../ports.js";
+import type { Core } from "./command-path.js";
+import type { OpenStorage } from "./open-directory.js";
+
+export interface EngineOptions<C, R, Q, A> extends OwnPlace {
+  /** What the other members are to know about this one, besides what `cluster` says. */
+  readonly about?: About | undefined;
+  /** For addresses of new members. Default: any will do. */
+  readonly checkAddress?: CheckAddress | undefined;
+  /** If this is given, the place is unknown until it was found. Until then, `id` is 0. */
+  readonly placeFinder?: PlaceFinder | undefined;
+  /** Called at the start. */
+  readonly openStorage: OpenStorage<C, R, Q, A>;
+  readonly network: Network;
+  readonly clock: Clock;
+  /** Random bytes as hex digits, two for each. */
+  readonly randomHex: (bytes: number) => string;
+  readonly makeCore: (options: PaxosOptions) => Core;
+  readonly heartbeatMs: number;
+  readonly electionMs: number;
+  /** Measures the syncs of the log, as `WalOptions` has it. */
+  readonly timeSync?: WalOptions["timeSync"];
+  /** Size of a file of the log; 16 MiB. */
+  readonly segmentBytes?: number;
+  /** Bytes of log that stay when it is compacted, for replicas that were away for a while; four of its files. */
+  readonly tailBytes?: number;
+  /** A volatile machine is written to a snapshot after so many bytes of commands, or as many as it has; 32 MiB. */
+  readonly snapshotBytes?: number;
+  /** For tests: the newest protocol version that this program claims to know. Default: `PROTOCOL_VERSION`. */
+  readonly knownVersion?: number | undefined;
+}
+
+export interface EngineEvents extends FaultEvents {
+  onLeader(leader: ReplicaId, ballot: Ballot): void;
+  /** A replica is linked, or is no more. */
+  onLinks(): void;
+  /** A failed write, read or assertion: the replica must stop. */
+  onBroken(error: Error): void;
+}

@@ -1,0 +1,316 @@
+// Keeps track of the connections to the other replicas, forms the cluster, and then passes on their messages. Rule: a
+// replica with another disk than in the genesis is sent the genesis, but its messages are ignored (G2).
+
+import type { ClusterConfig } from "../../../paxos/cluster/genesis.js";
+import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
+import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { Event } from "../../../paxos/terms/event.js";
+import {
+  type Membership,
+  type Memberships,
+  majorityOf,
+  quorumName,
+  spareVoters,
+} from "../../../paxos/terms/membership.js";
+import { tooOldText } from "../../wire/handshake.js";
+import type { Answer, Inquiry } from "../../wire/newcomer.js";
+import type { PeerMessage } from "../../wire/peer-message.js";
+import { isProgramMessage, type ProgramMessage } from "../../wire/question-messages.js";
+import { isSnapshotMessage, type SnapshotMessage } from "../../wire/snapshot-messages.js";
+import { MemberRemoved } from "../members/member-removed.js";
+import type { Clock, Identity, Network, NetworkHandlers } from "../ports.js";
+import { newDiskText } from "./alarms.js";
+import type { Bootstrap, BootstrapStep } from "./bootstrap.js";
+import { Forming, named } from "./forming.js";
+import { MissingMembers } from "./missing-members.js";
+import { answerTo } from "./newcomers.js";
+import type { EngineEvents } from "./options.js";
+
+/** Longer than the restart of a replica with little data. */
+const RESTART_MS = 3000;
+/** The cluster still works, so this can wait for a replica with much data, or for a reboot. */
+const LONG_RESTART_MS = 30_000;
+
+export interface PeersOptions {
+  readonly self: ReplicaId;
+  readonly members: ClusterConfig["members"];
+  readonly clusterId: string;
+  readonly bootstrap: Bootstrap;
+  /** Who belongs to the cluster; null if it is not formed yet. */
+  readonly roster: () => Roster | null;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly saveGenesis: (bytes: Uint8Array) => Promise<void>;
+  /**
+   * All members have saved the genesis, so this replica may vote. Called again with every connection until `attach` is
+   * called.
+   */
+  onComplete(): void;
+  readonly events: EngineEvents;
+}
+
+/** Gets the messages once the cluster is formed. */
+export interface Participant {
+  post(event: Event): void;
+  onSnapshot(from: ReplicaId, message: SnapshotMessage): void;
+  onProgram(from: ReplicaId, message: ProgramMessage): void;
+}
+
+export class Peers implements NetworkHandlers {
+  readonly #options: PeersOptions;
+  readonly #forming: Forming;
+  readonly #majority: MissingMembers;
+  readonly #reserve: MissingMembers;
+  readonly #linked: Set<ReplicaId>;
+  /** The newest protocol version that each replica knows which has ever been connected, or tried to. */
+  readonly #versions: Map<ReplicaId, number>;
+  /** Replicas whose connection was lost. */
+  readonly #down: Set<ReplicaId>;
+  /** Null until the cluster is formed. */
+  #participant: Participant | null;
+  #membership: Membership;
+  /** Settles when the genesis has been saved. */
+  #saving: Promise<unknown>;
+  #isStopped: boolean;
+  /** Number of messages that were ignored. */
+  ignored: number;
+
+  constructor(options: PeersOptions) {
+    this.#options = options;
+    const { members, clock, events, bootstrap } = options;
+    const awaited = () => bootstrap.awaited;
+    this.#forming = new Forming({ members, clock, events, awaited, isFormed: () => bootstrap.isComplete });
+    this.#majority = new MissingMembers({
+      ...{ members, clock, events, patienceMs: RESTART_MS },
+      missing: () => (this.#isFormed && this.toleratedFailures < 0 ? this.#unlinked : []),
+      reason: (names) =>
+        `this replica cannot reach a ${quorumName(this.#membership)} of its cluster: it has no connection to ${names}; ` +
+        "start those that are down, or check the network",
+      relief: () => `this replica can reach a ${quorumName(this.#membership)} of its cluster again`,
+    });
+    this.#reserve = new MissingMembers({
+      ...{ members, clock, events, patienceMs: LONG_RESTART_MS },
+      missing: () => (this.#isFormed && this.toleratedFailures === 0 ? this.#unlinked : []),
+      reason: (names) =>
+        `one more failure would stop the cluster: this replica has no connection to ${names}; ` +
+        "start or replace those that are down, or check the network",
+      relief: () => (this.toleratedFailures > 0 ? "the cluster can survive a failure again" : null),
+    });
+    this.#linked = new Set();
+    this.#versions = new Map();
+    this.#down = new Set();
+    this.#participant = null;
+    this.#membership = majorityOf(members.map(({ id }) => id));
+    this.#saving = Promise.resolve();
+    this.#isStopped = false;
+    this.ignored = 0;
+  }
+
+  /** Connected replicas whose messages are not ignored. */
+  get linked(): ReplicaId[] {
+    return [...this.#linked].filter((peer) => this.#options.bootstrap.listensTo(peer));
+  }
+
+  get alarms(): readonly string[] {
+    return [...this.#forming.alarms, ...this.#majority.alarms, ...this.#reserve.alarms];
+  }
+
+  /** Why callers may have to wait, as the end of a sentence. `leader`: the known leader, or 0. */
+  explain(leader: ReplicaId): string {
+    if (this.#forming.reason !== null) return `: ${this.#forming.reason}`;
+    if (leader !== 0) return "";
+    const { members } = this.#options;
+    const missing = this.#unlinked;
+    const links =
+      missing.length === 0 ? "" : `, and this replica has no connection to ${named(members, missing)}`;
+    return `: the cluster has no known leader${links}`;
+  }
+
+  get #unlinked(): ReplicaId[] {
+    const { self } = this.#options;
+    return this.#membership.voters.filter((id) => id !== self && !this.#linked.has(id));
+  }
+
+  get #isFormed(): boolean {
+    return this.#options.bootstrap.isComplete;
+  }
+
+  /**
+   * How many more replicas the cluster can lose, as far as this one knows: those without a connection to it count as
+   * lost. Negative if the others are no quorum.
+   */
+  get toleratedFailures(): number {
+    return spareVoters(this.#membership, [this.#options.self, ...this.linked]);
+  }
+
+  /** Who votes has changed: a replica with another disk than its vote needs is no longer listened to (G2). */
+  know(memberships: Memberships): void {
+    this.#membership = memberships.newest.membership;
+    this.#recheck(() => this.#options.bootstrap.know(memberships));
+  }
+
+  /** The same for members that do not vote. */
+  knowMembers(members: Roster["members"]): void {
+    this.#recheck(() => this.#options.bootstrap.knowMembers(members));
+  }
+
+  #recheck(know: () => readonly BootstrapStep[]): void {
+    const before = this.linked;
+    const { self, members, bootstrap, events } = this.#options;
+    for (const step of know()) this.#do(step);
+    // It joined as if it were new, and has now learned that there was another one with its id.
+    if (bootstrap.isDiskUnknown) events.onBroken(new Error(newDiskText(self, members)));
+    const after = this.linked;
+    for (const peer of before) {
+      if (!after.includes(peer)) this.#participant?.post({ kind: "linkDown", peer });
+    }
+    this.#linksChanged();
+  }
+
+  #linksChanged(): void {
+    this.#majority.changed();
+    this.#reserve.changed();
+  }
+
+  /** Passes everything on to `participant`, beginning with the current connections. */
+  attach(participant: Participant): void {
+    this.#participant = participant;
+    for (const peer of this.linked) participant.post({ kind: "linkUp", peer });
+    for (const peer of this.#linked) {
+      if (!this.linked.includes(peer)) participant.post({ kind: "linkDown", peer });
+    }
+    for (const peer of this.#down) participant.post({ kind: "linkDown", peer });
+    this.#linksChanged();
+  }
+
+  begin(): void {
+    this.#do(this.#options.bootstrap.form());
+    this.#forming.begin();
+  }
+
+  /** Whether another replica could lead: those connected are a quorum, together with this one. */
+  get canLead(): boolean {
+    return this.linked.length > 0 && this.toleratedFailures >= 0;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#forming.stop();
+    this.#majority.stop();
+    this.#reserve.stop();
+  }
+
+  /** Call `stop` first. Resolves when nothing is being written any more. */
+  async close(): Promise<void> {
+    await this.#saving;
+  }
+
+  /** 0 if that is unknown. */
+  knownVersion(replica: ReplicaId): number {
+    return this.#versions.get(replica) ?? 0;
+  }
+
+  refusal({ replica, knownVersion }: Identity): string | null {
+    this.#versions.set(replica, knownVersion);
+    const version = this.#options.roster()?.version ?? 0;
+    return knownVersion < version ? tooOldText(version) : null;
+  }
+
+  /**
+   * Anyone, once the cluster is formed. This replica may have been away when new members came, and those that were
+   * removed meanwhile are told so.
+   */
+  admits(): boolean {
+    return this.#options.roster() !== null;
+  }
+
+  onLinkUp(peer: Identity): boolean {
+    if (this.#isStopped) return false;
+    const { bootstrap, clock, network } = this.#options;
+    const { replica } = peer;
+    const roster = this.#options.roster();
+    if (roster !== null && wasRemoved(roster, replica)) {
+      const bytes = bootstrap.dismiss(replica);
+      if (bytes !== null) clock.soon(() => network.send([replica], { kind: "genesis", bytes }));
+      return true;
+    }
+    this.#linked.add(replica);
+    this.#down.delete(replica);
+    this.#do(bootstrap.linkUp(replica, peer.diskId));
+    clock.soon(() => this.#tell([replica]));
+    if (bootstrap.listensTo(replica)) this.#participant?.post({ kind: "linkUp", peer: replica });
+    else this.#participant?.post({ kind: "linkDown", peer: replica });
+    this.#linksChanged();
+    this.#options.events.onLinks();
+    return true;
+  }
+
+  onLinkDown(peer: ReplicaId): void {
+    if (this.#isStopped) return;
+    this.#linked.delete(peer);
+    this.#down.add(peer);
+    this.#options.bootstrap.linkDown(peer);
+    this.#participant?.post({ kind: "linkDown", peer });
+    this.#forming.changed();
+    this.#linksChanged();
+    this.#options.events.onLinks();
+  }
+
+  onCarrying(peer: ReplicaId): void {
+    if (this.#isStopped || !this.#options.bootstrap.listensTo(peer)) return;
+    this.#participant?.post({ kind: "carrying", peer });
+  }
+
+  onMessage(from: ReplicaId, message: PeerMessage): void {
+    const { self, bootstrap, events } = this.#options;
+    if (this.#isStopped || !bootstrap.listensTo(from)) {
+      this.ignored += 1;
+    } else if (message.kind === "genesis" && bootstrap.isDismissal(message.bytes)) {
+      events.onBroken(new MemberRemoved(self));
+    } else if (message.kind === "genesis") {
+      this.#do(bootstrap.hear(from, message.bytes));
+    } else if (this.#participant === null) {
+      this.ignored += 1;
+    } else if (isSnapshotMessage(message)) {
+      this.#participant.onSnapshot(from, message);
+    } else if (isProgramMessage(message)) {
+      this.#participant.onProgram(from, message);
+    } else {
+      this.#participant.post({ kind: "message", from, message });
+    }
+  }
+
+  onFault(fault: { readonly peer: ReplicaId; readonly text: string }): void {
+    this.#options.events.onFault(fault.text);
+  }
+
+  onInquiry(inquiry: Inquiry): Answer {
+    const { bootstrap, clusterId, members, roster } = this.#options;
+    const genesis = bootstrap.isComplete ? bootstrap.genesis : null;
+    return answerTo(inquiry, { clusterId, genesis, roster: roster(), settings: members });
+  }
+
+  #do(step: BootstrapStep): void {
+    const { bootstrap, saveGenesis } = this.#options;
+    if (step.fault !== null) this.#options.events.onFault(step.fault);
+    if (step.tell) this.#tell([...this.#linked]);
+    if (step.save !== null) {
+      this.#saving = saveGenesis(step.save).then(
+        () => {
+          if (!this.#isStopped) this.#do(bootstrap.saved());
+        },
+        (error: Error) => {
+          if (!this.#isStopped) this.#options.events.onBroken(error);
+        },
+      );
+    }
+    this.#forming.changed();
+    if (bootstrap.isComplete && this.#participant === null) this.#options.onComplete();
+  }
+
+  #tell(to: readonly ReplicaId[]): void {
+    const bytes = this.#options.bootstrap.message();
+    if (bytes !== null && to.length > 0 && !this.#isStopped)
+      this.#options.network.send(to, { kind: "genesis", bytes });
+  }
+}

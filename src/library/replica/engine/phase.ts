@@ -1,0 +1,56 @@
+// A replica goes through three phases, each an object that has all its parts from the constructor on:
+//   `Opening`  reads the data directory, and executes what the log shows as chosen
+//   `Joining`  connects to the other members, until the cluster is formed
+//   `Running`  takes part in the protocol
+// This file has what they have in common.
+
+import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { StateMachine } from "../../machine/machine.js";
+import type { Disk } from "../../wal/disk.js";
+import type { Proposals } from "../calls/proposals.js";
+import type { Questions } from "../calls/questions.js";
+import type { Reads } from "../calls/reads.js";
+import type { Execution } from "../state/executor.js";
+import type { ReplicaStatus } from "../status.js";
+import type { DueTimer } from "./due-timer.js";
+import type { EngineEvents, EngineOptions } from "./options.js";
+
+export interface Surroundings<C, R, Q, A> {
+  readonly options: EngineOptions<C, R, Q, A>;
+  readonly proposals: Proposals<R>;
+  readonly reads: Reads<Q, A>;
+  readonly questions: Questions;
+  readonly timer: DueTimer;
+  readonly events: EngineEvents;
+  /** Finds the place of this replica, if it is not in `options` yet. */
+  settle(disk: Disk): Promise<void>;
+  /** Called before the first command is executed. */
+  onExecution(execution: Execution<R>): void;
+}
+
+/** The part of the status that depends on the phase. */
+export type PhaseStatus = Omit<ReplicaStatus, "id" | "members" | "round">;
+
+export interface Phase<C, R, Q, A> {
+  /** Null until the storage is open. */
+  readonly machine: StateMachine<C, R, Q, A> | null;
+  /** 0 if none is known. */
+  readonly leader: ReplicaId;
+  /** Why this replica rejects all requests; null if it does not. */
+  readonly fenceReason: string | null;
+  /** Why the current state must not be read; null if it may be. */
+  readonly unsoundReason: string | null;
+  /** The error for a command that cannot be accepted now; null if it can. */
+  refusal(command: C): Error | null;
+  /** Why callers may have to wait, as the end of a sentence. */
+  explain(): string;
+  status(): PhaseStatus;
+  /** Call this when there are new requests. */
+  wake(): void;
+  /** Fail instead of waiting for disk space, even at startup. */
+  endWaiting(): void;
+  /** Nothing is sent or executed after this. */
+  stop(): void;
+  /** Call `stop` first. Syncs the log and, unless there was a failure, saves the machine's state. */
+  close(failure: Error | null): Promise<void>;
+}

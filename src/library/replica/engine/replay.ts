@@ -1,0 +1,43 @@
+// What a replica does with its log at startup: the machine executes what its saved state does not include, and the core
+// gets the votes. A slot whose record cannot be read counts as faulty, never as "not accepted" (A4, L5).
+
+import type { RecoveredState } from "../../../paxos/roles/state.js";
+import type { Ballot, Slot } from "../../../paxos/terms/ballot.js";
+import type { Recovered } from "../../wal/recovered-state.js";
+import type { Executor } from "../state/executor.js";
+
+/** Executes everything that the log shows as chosen. `pause` lets other work continue in between. */
+export async function replay<C, R, Q, A>(
+  executor: Executor<C, R, Q, A>,
+  chosenUpTo: Slot,
+  pause: () => Promise<void>,
+): Promise<void> {
+  executor.chosenUpTo = Math.max(executor.appliedUpTo, chosenUpTo);
+  while (executor.appliedUpTo < executor.chosenUpTo || executor.isDigesting) {
+    if (executor.needsLog && !(await executor.refill())) break;
+    executor.run();
+    await pause();
+  }
+  executor.chosenUpTo = executor.appliedUpTo;
+}
+
+/**
+ * What the core starts from. It needs no votes for slots up to `appliedUpTo`, because they are executed. It uses no
+ * ballot up to `above`.
+ */
+export function recoveredState(recovered: Recovered, appliedUpTo: Slot, above: Ballot = 0): RecoveredState {
+  const faulty = recovered.faulty
+    .filter(({ to }) => to > appliedUpTo)
+    .map(({ from, to, ballot }) => ({ from: Math.max(from, appliedUpTo + 1), to, ballot }));
+  if (recovered.chosenUpTo > appliedUpTo) {
+    faulty.push({ from: appliedUpTo + 1, to: recovered.chosenUpTo, ballot: 0 });
+  }
+  return {
+    promised: Math.max(recovered.promised, above),
+    chosenUpTo: appliedUpTo,
+    compactedUpTo: Math.min(recovered.compactedUpTo, appliedUpTo),
+    accepted: recovered.accepted.filter(({ slot }) => slot > appliedUpTo),
+    learned: recovered.learned.filter(({ slot }) => slot > appliedUpTo),
+    faulty,
+  };
+}

@@ -1,0 +1,166 @@
+// Sets up an empty data directory with the state from a backup. Rules: replicas that restored different backups never
+// form a cluster, because the cluster id depends on the backup. And while a restore is unfinished, nothing else starts
+// with the directory.
+
+import { type ClusterConfig, clusterIdOf, restoredConfig } from "../../../paxos/cluster/genesis.js";
+import { Sessions } from "../../../paxos/cluster/sessions.js";
+import { type Ballot, ballotOf, type ReplicaId } from "../../../paxos/terms/ballot.js";
+import { MachineMismatch, type StateMachine } from "../../machine/machine.js";
+import { isPlain } from "../../machine/plain.js";
+import { DataDirectoryError } from "../../wal/data-directory-error.js";
+import type { Disk } from "../../wal/disk.js";
+import { makeRestored, readIdentity } from "../../wal/identity.js";
+import { isMemberFile } from "../../wal/member-files.js";
+import type { Backup } from "../snapshots/backup.js";
+import { BadBackup } from "../snapshots/bad-backup.js";
+import { SnapshotFiles } from "../snapshots/files.js";
+import { encodeMeta } from "../state/meta.js";
+import { WitnessMachine } from "../state/witness-machine.js";
+import { WitnessState } from "../state/witness-state.js";
+
+/** This file exists while a restore is unfinished. */
+const MARK = "restoring";
+
+export interface RestoreOptions<C, R, Q, A> {
+  readonly id: ReplicaId;
+  readonly cluster: ClusterConfig;
+  /** The time of day, in milliseconds since 1970. */
+  readonly now: number;
+  /** Returns two hex digits for each byte. */
+  readonly randomHex: (bytes: number) => string;
+  readonly openMachine: () => Promise<StateMachine<C, R, Q, A>>;
+}
+
+/**
+ * Returns the machine with the restored state. Returns null if `disk` has been restored from this backup before, so
+ * that a program can be started again with the same options. Rejects with `BadBackup` or `DataDirectoryError`.
+ */
+export async function restore<C, R, Q, A>(
+  disk: Disk,
+  backup: Backup,
+  options: RestoreOptions<C, R, Q, A>,
+): Promise<StateMachine<C, R, Q, A> | null> {
+  const names = await disk.list();
+  const isUnfinished = names.includes(MARK);
+  const identity = await readIdentity(disk);
+  if (identity?.restored?.sum === backup.sum) {
+    if (isUnfinished) await removeMark(disk);
+    return null;
+  }
+  const found = names.filter(isMemberFile);
+  if (found.length > 0 && !isUnfinished) throw isUsed(found, backup);
+  await backup.check();
+  const machine = await options.openMachine();
+  try {
+    if (!isUnfinished) await begin(disk, machine, backup);
+    // Everything here is from the unfinished restore.
+    for (const name of found) await disk.remove(name);
+    await fill(disk, machine, backup);
+    await identify(disk, backup, options);
+    await removeMark(disk);
+  } catch (error) {
+    await machine.durable?.close();
+    throw error;
+  }
+  return machine;
+}
+
+/** From now on, what is in the directory and in the machine's store may be replaced. */
+async function begin<C, R, Q, A>(
+  disk: Disk,
+  machine: StateMachine<C, R, Q, A>,
+  { path }: Backup,
+): Promise<void> {
+  if (machine.durable !== undefined && machine.durable.held().slot > 0) {
+    throw new DataDirectoryError(
+      `the state machine already has a state on disk: to restore ${path}, start with an empty one`,
+    );
+  }
+  await (await disk.open(MARK, true)).close();
+  await disk.syncDirectory();
+}
+
+function isUsed(found: readonly string[], { path }: Backup): DataDirectoryError {
+  return new DataDirectoryError(
+    `this data directory already has data of a replica (${found.slice(0, 3).join(", ")}): to restore ${path}, use an empty one; to continue with the data that is there, remove the option restore`,
+  );
+}
+
+async function removeMark(disk: Disk): Promise<void> {
+  await disk.remove(MARK);
+  await disk.syncDirectory();
+}
+
+/** Saves the state, in the machine's own store if it has one. A witness only needs to know its slot. */
+async function fill<C, R, Q, A>(
+  disk: Disk,
+  machine: StateMachine<C, R, Q, A>,
+  backup: Backup,
+): Promise<void> {
+  const { slot, path } = backup;
+  const { durable } = machine;
+  // Commands of the old cluster cannot arrive here, so its sessions are not needed.
+  const meta = encodeMeta({ sessions: new Sessions(), noted: null });
+  if (machine instanceof WitnessMachine) {
+    await (await WitnessState.open(disk)).commit(slot, meta);
+    return;
+  }
+  const initial = fieldsOf(machine);
+  try {
+    await machine.restore(backup.state());
+  } catch (error) {
+    if (error instanceof BadBackup || error instanceof MachineMismatch) throw error;
+    const { message } = error as Error;
+    throw new BadBackup(`${path} does not contain a state of this state machine: ${message}`, {
+      cause: error,
+    });
+  }
+  const restored = fieldsOf(machine);
+  if (initial.length > 0 && restored.length > 0 && !initial.some((name) => restored.includes(name))) {
+    throw new BadBackup(
+      `${path} is of another state machine: its state has ${listed(restored)}, and the initial state here ${listed(initial)}`,
+    );
+  }
+  if (durable === undefined) await (await SnapshotFiles.open(disk)).write(slot, meta, backup.state());
+  else await durable.commit(slot, meta);
+}
+
+/** The names in the state of a `jsonMachine`. Only they tell such machines apart, because each accepts any state. */
+function fieldsOf(machine: object): string[] {
+  const { state } = machine as { readonly state?: unknown };
+  return typeof state === "object" && state !== null && isPlain(state) ? Object.keys(state) : [];
+}
+
+function listed(names: readonly string[]): string {
+  return names.length > 3 ? `${names.slice(0, 3).join(", ")}, ...` : names.join(", ");
+}
+
+async function identify<C, R, Q, A>(
+  disk: Disk,
+  { slot, sum }: Backup,
+  { id, cluster, now, randomHex }: RestoreOptions<C, R, Q, A>,
+): Promise<void> {
+  await makeRestored(disk, {
+    clusterId: clusterIdOf(restoredConfig(cluster, sum)),
+    replica: id,
+    diskId: randomHex(16),
+    cluster: { token: cluster.token, members: cluster.members },
+    restored: { slot, sum, above: aboveOldBallots(id, now) },
+  });
+}
+
+/**
+ * A ballot that is higher than all of the old cluster, so that fencing tokens and terms continue to grow. No cluster
+ * has elected ten leaders per second since 1970. `now` is the time of day in milliseconds.
+ */
+export function aboveOldBallots(id: ReplicaId, now: number): Ballot {
+  return ballotOf(Math.floor(now / 100), id);
+}
+
+/** Throws if a restore into `disk` was interrupted, or has failed. */
+export async function assertRestored(disk: Disk): Promise<void> {
+  if (!(await disk.list()).includes(MARK)) return;
+  throw new DataDirectoryError(
+    `a restore into this data directory is unfinished (it contains "${MARK}"): start with the option restore again, or with an empty directory`,
+  );
+}

@@ -1,0 +1,473 @@
+// The third phase of a replica: it takes part in the protocol. `command-path.ts` shows what happens to a command. This
+// file connects the parts around it, and passes on what the core reports.
+
+import { type ClusterMember, membershipsOf } from "../../../paxos/cluster/genesis.js";
+import { firstRoster, type Roster, versionInForce, witnessAmong } from "../../../paxos/cluster/roster.js";
+import type { Ballot, ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
+import type { Event } from "../../../paxos/terms/event.js";
+import type { Membership } from "../../../paxos/terms/membership.js";
+import type { Notice } from "../../../paxos/terms/outbox.js";
+import type { QuorumSizes } from "../../../paxos/terms/quorum-sizes.js";
+import { SEGMENT_BYTES } from "../../wal/wal.js";
+import { Unavailable } from "../calls/errors.js";
+import { Topic } from "../calls/questions.js";
+import { completed } from "../members/member-status.js";
+import type { StateSnapshot } from "../status.js";
+import { type AppliedListener, CommandPath, type Core } from "./command-path.js";
+import { Divergence } from "./divergence.js";
+import { admitted } from "./growth.js";
+import type { Joining } from "./joining.js";
+import { LogServer } from "./log-server.js";
+import { MemberChange } from "./member-change.js";
+import type { Phase, PhaseStatus } from "./phase.js";
+import { quorumsOf } from "./quorum-status.js";
+import { RosterChange } from "./roster-change.js";
+import { StateTransfer } from "./state-transfer.js";
+import { heldByAll, WitnessKeeper } from "./witness-keeper.js";
+
+const TAIL_SEGMENTS = 4;
+const NOTHING: readonly Event[] = [];
+/** How long to wait for the new voters to have everything. They are connected, and have caught up before. */
+const CHANGE_MS = 10_000;
+
+export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
+  readonly #joined: Joining<C, R, Q, A>;
+  readonly #core: Core;
+  readonly #path: CommandPath;
+  readonly #transfer: StateTransfer<C, R, Q, A>;
+  readonly #divergence: Divergence<C, R, Q, A>;
+  readonly #logServer: LogServer;
+  /** Null unless this replica is a witness. */
+  readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
+  readonly #change: MemberChange;
+  readonly #rosterChange: RosterChange;
+  /** The roster until one is saved. */
+  readonly #firstRoster: Roster;
+  /** The first slot of the newest voters that are known to have everything. */
+  #settledFrom: Slot;
+  /** Whether the cluster knows the disk of this replica. */
+  #isBound: boolean;
+  /** The protocol version that the data directory has been raised to, or soon will be. */
+  #version: number;
+
+  constructor(joined: Joining<C, R, Q, A>) {
+    const { surroundings, machine, opened, lostData, space, peers } = joined;
+    const { options, proposals, reads, timer, events } = surroundings;
+    const { clock, network } = options;
+    const { wal, executor } = opened;
+    this.#joined = joined;
+    this.#firstRoster = firstRoster(opened.bootstrap.genesis!);
+    this.#settledFrom = 0;
+    this.#isBound = false;
+    this.#core = makeCore(joined);
+    const core = this.#core;
+    const path = new CommandPath({
+      core,
+      requests: [{ take: () => (this.#mayPropose ? proposals.take() : NOTHING) }, reads, executor],
+      log: wal,
+      network: {
+        send: (to, message) => {
+          if (message.kind === "learn" && this.#keeper?.isLearning === false) return;
+          this.#transfer.send(to, message);
+        },
+      },
+      executor,
+      clock,
+      onNotice: (notice) => this.#onNotice(notice),
+      onStep: () => timer.rearm(),
+      onBroken: (error) => events.onBroken(error),
+    });
+    this.#path = path;
+    path.subscribe(() => lostData.applied());
+    path.subscribe((appliedUpTo) => reads.applied(appliedUpTo));
+    path.subscribe(() => joined.commit());
+    this.#divergence = new Divergence(opened, {
+      clock,
+      network,
+      members: () => this.voters,
+      events,
+      linked: () => peers.linked,
+      idle: () => this.#transfer.idle(),
+      isFetching: () => this.#transfer.isFetching,
+      post: (event) => path.post(event),
+      refuseAll: (reason) => this.#refuseAll(reason),
+    });
+    const tailBytes = options.tailBytes ?? TAIL_SEGMENTS * (options.segmentBytes ?? SEGMENT_BYTES);
+    const { witness } = opened.held;
+    this.#keeper =
+      witness === undefined
+        ? null
+        : new WitnessKeeper(opened, witness, {
+            core,
+            clock,
+            mostBytes: tailBytes,
+            askLeader: (question) => surroundings.questions.ask(Topic.witness, question, clock.now()),
+            send: (to, message) => network.send(to, message),
+            post: (event) => path.post(event),
+            onDroppable: () => this.#transfer.committed(),
+            onDeadline: () => timer.rearm(),
+            onBroken: (error) => events.onBroken(error),
+          });
+    surroundings.questions.answerWith(Topic.witness, async () => heldByAll(core, opened, this.isSettled));
+    this.#transfer = new StateTransfer(opened, {
+      clock,
+      network,
+      tailBytes: witness === undefined ? tailBytes : 0,
+      keep: (info) => this.#keeper!.keep(info),
+      post: (event) => path.post(event),
+      isWanted: (from, slot) => this.#keeper?.isWanted(slot) ?? this.#divergence.isWanted(from, slot),
+      isTrusted: () => this.#divergence.isTrusted,
+      linked: () => peers.linked,
+      onHealed: () => this.#divergence.healed(),
+      onInstalled: (hasExecuted) => proposals.superseded(hasExecuted),
+      onEnded: () => path.execute(),
+      onDeadline: () => timer.rearm(),
+      onFault: (text) => events.onFault(text),
+      onBroken: (error) => events.onBroken(error),
+    });
+    this.#logServer = new LogServer({
+      network,
+      readChosen: (fromSlot, maxBytes) => wal.readChosen(fromSlot, maxBytes),
+      onFault: (text) => events.onFault(text),
+    });
+    this.#change = new MemberChange({
+      clock,
+      timeoutMs: CHANGE_MS,
+      isLeading: () => core.isLeading,
+      state: () => core,
+      diskOf: (replica) => opened.bootstrap.diskOf(replica),
+      post: (event) => path.post(event),
+    });
+    this.#rosterChange = new RosterChange({
+      clock,
+      timeoutMs: CHANGE_MS,
+      isLeading: () => core.isLeading,
+      saved: () => executor.roster,
+      post: (event) => path.post(event),
+    });
+    this.#version = opened.version();
+    path.subscribe(() => this.#rosterChange.applied());
+    path.subscribe(() => this.#noteVersion());
+    opened.listen({
+      onSynced: (proof) => {
+        path.onSynced(proof);
+        joined.commit();
+      },
+      onLogDamaged: (slot) => this.#transfer.lost(slot),
+      onCommitted: () => {
+        this.#transfer.committed();
+        path.execute();
+      },
+      onCopied: () => path.execute(),
+    });
+    for (const part of [path, this.#transfer]) timer.add(part);
+    if (this.#keeper !== null) timer.add(this.#keeper);
+    space.watch((isFull) => path.post({ kind: "room", isFull }));
+    this.#divergence.start();
+    peers.know(core.memberships);
+    peers.attach({
+      post: (event) => {
+        const left = admitted(event, { machine, space, wal, core });
+        if (left !== null) path.post(left);
+      },
+      onSnapshot: (from, message) => {
+        this.#transfer.onMessage(from, message);
+        timer.rearm();
+      },
+      onProgram: (from, message) => surroundings.questions.onMessage(from, message),
+    });
+    path.wake();
+    this.#checkQuorums();
+  }
+
+  /** The settings name the quorums of a new cluster. After that, they are in the log. */
+  #checkQuorums(): void {
+    const { options, events } = this.#joined.surroundings;
+    const { quorum } = options.cluster;
+    const { accept, prepare } = quorumsOf(this.#core.memberships.newest.membership);
+    if (quorum === "majority" || (quorum.accept === accept.size && quorum.prepare === prepare.size)) return;
+    events.onFault(
+      `the settings for quorums (${quorum.accept} to accept, ${quorum.prepare} to prepare) are ignored: they are for a new ` +
+        `cluster, and this one has quorums of ${accept.size} and ${prepare.size}`,
+    );
+  }
+
+  /** Older releases must refuse the data directory once the cluster uses what they do not know. */
+  #noteVersion(): void {
+    const { surroundings, opened } = this.#joined;
+    const version = versionInForce(opened.executor.roster);
+    if (version <= this.#version) return;
+    this.#version = version;
+    opened.raiseVersion(version).catch((error: Error) => surroundings.events.onBroken(error));
+  }
+
+  get machine(): Joining<C, R, Q, A>["machine"] {
+    return this.#joined.machine;
+  }
+
+  get leader(): ReplicaId {
+    return this.#core.leader;
+  }
+
+  get membership(): Membership {
+    return this.#core.memberships.newest.membership;
+  }
+
+  /** The newest voters. */
+  get voters(): readonly ReplicaId[] {
+    return this.membership.voters;
+  }
+
+  /** The ballot with which this replica leads; 0: it does not. */
+  get leadingBallot(): Ballot {
+    return this.#core.isLeading ? this.#core.ballot : 0;
+  }
+
+  get isLeading(): boolean {
+    return this.#core.isLeading;
+  }
+
+  /** Whether the voters before the newest ones are not needed any more, as far as this leader knows. */
+  get isSettled(): boolean {
+    const { next } = this.#core.memberships;
+    return next === null || next.from === this.#settledFrom;
+  }
+
+  get chosenUpTo(): Slot {
+    return this.#core.chosenUpTo;
+  }
+
+  /** The replicas that are connected to this one. */
+  get linked(): readonly ReplicaId[] {
+    return this.#joined.peers.linked;
+  }
+
+  /** At the leader: what `replica` has on its disk. */
+  syncedUpTo(replica: ReplicaId): Slot {
+    return this.#core.syncedUpTo(replica);
+  }
+
+  get diskId(): string {
+    return this.#joined.opened.identity.diskId;
+  }
+
+  get isWitness(): boolean {
+    return this.#keeper !== null;
+  }
+
+  /** Whether another replica could lead. */
+  get canBeReplaced(): boolean {
+    return this.#joined.peers.canLead;
+  }
+
+  get fenceReason(): string | null {
+    return this.#divergence.reason;
+  }
+
+  get unsoundReason(): string | null {
+    return this.#divergence.reason ?? this.#joined.unsoundReason;
+  }
+
+  refusal(command: C): Error | null {
+    return this.#joined.refusal(command);
+  }
+
+  explain(): string {
+    return this.#joined.peers.explain(this.leader);
+  }
+
+  wake(): void {
+    this.#path.wake();
+  }
+
+  /** Calls `listener` when the state may have changed. Returns a function that ends this. */
+  subscribe(listener: AppliedListener): () => void {
+    return this.#path.subscribe(listener);
+  }
+
+  /** Hands leadership over to `to`, or to the most suitable replica if that is 0. */
+  transfer(to: ReplicaId): void {
+    this.#path.post({ kind: "transfer", to });
+  }
+
+  /** Makes `voters` the voters. Resolves when they have everything, so that the former ones are no longer needed. */
+  changeMembers(voters: readonly ReplicaId[], quorums?: QuorumSizes): Promise<void> {
+    return this.#change.begin(voters, witnessAmong(this.roster, voters), quorums);
+  }
+
+  /** The roster after the commands executed here. */
+  get roster(): Roster {
+    return this.#joined.opened.executor.roster?.roster ?? this.#firstRoster;
+  }
+
+  /**
+   * The same command number of the same replica must not come from two disks (X1). So a new member proposes nothing
+   * until no other disk can take its id.
+   */
+  get #mayPropose(): boolean {
+    if (this.#isBound) return true;
+    const { id } = this.#joined.surroundings.options;
+    const { diskId } = this;
+    this.#isBound =
+      this.voters.includes(id) ||
+      this.roster.members.some((member) => member.id === id && member.diskId === diskId);
+    return this.#isBound;
+  }
+
+  /** The members, or what is known of them, have changed. */
+  knowMembers(members: Roster["members"]): void {
+    const { peers, opened, surroundings } = this.#joined;
+    peers.knowMembers(members);
+    const known = members.flatMap((member): ClusterMember[] => {
+      const { id, address, name } = completed(member, surroundings.options.cluster.members);
+      if (address === undefined) return [];
+      return [name === undefined ? { id, address } : { id, address, name }];
+    });
+    opened.saveMembers(known).catch((error: Error) => surroundings.events.onBroken(error));
+  }
+
+  /** The newest protocol version that `replica` knows; 0 if that is unknown. */
+  knownVersion(replica: ReplicaId): number {
+    const { identity } = this.#joined.opened;
+    return replica === identity.replica ? identity.knownVersion : this.#joined.peers.knownVersion(replica);
+  }
+
+  get isRosterSaved(): boolean {
+    return this.#joined.opened.executor.roster !== null;
+  }
+
+  /** Replaces the roster. Only the leader can. Resolves once that was executed here. */
+  saveRoster(roster: Roster): Promise<void> {
+    return this.#rosterChange.save(roster);
+  }
+
+  /** Hands leadership over, and does not run for it again. */
+  leave(): void {
+    this.#path.post({ kind: "leave" });
+  }
+
+  /** The current state, or a later one. */
+  snapshot(): Promise<StateSnapshot> {
+    return this.#transfer.snapshot();
+  }
+
+  status(): PhaseStatus {
+    const core = this.#core;
+    const divergence = this.#divergence;
+    const joined = this.#joined.status();
+    return {
+      ...joined,
+      role: core.isLeading ? "leader" : "follower",
+      leader: core.leader,
+      ballot: core.ballot,
+      promised: core.promised,
+      // The core learns of an installed snapshot a moment later.
+      chosenUpTo: Math.max(core.chosenUpTo, joined.appliedUpTo),
+      quorums: quorumsOf(core.memberships.newest.membership),
+      isServing: this.unsoundReason === null && !this.isWitness,
+      isFenced: divergence.isFenced,
+      copyProgress: this.#transfer.copyProgress,
+      toleratedFailures: Math.max(0, this.#joined.peers.toleratedFailures),
+      alarms: [...divergence.alarms, ...joined.alarms],
+      counters: {
+        ...joined.counters,
+        ...this.#transfer.counters,
+        turns: this.#path.turns,
+        fences: divergence.fences,
+      },
+    };
+  }
+
+  #refuseAll(reason: string): void {
+    const { proposals, reads } = this.#joined.surroundings;
+    this.#transfer.giveUp();
+    proposals.giveUpAll(reason);
+    reads.failAll(new Unavailable(reason));
+  }
+
+  #onNotice(notice: Notice): void {
+    const { surroundings, opened, lostData, space } = this.#joined;
+    const { reads, events } = surroundings;
+    switch (notice.kind) {
+      case "memberships":
+        this.#joined.peers.know(notice.memberships);
+        this.#change.changed(notice.memberships);
+        return;
+      case "settled":
+        this.#settledFrom = notice.from;
+        this.#change.settled(notice.from);
+        return;
+      case "leader":
+        if (!this.#core.isLeading) this.#giveUpChanges();
+        events.onLeader(notice.leader, notice.ballot);
+        return;
+      case "readReady":
+        reads.ready(notice.id, notice.slot, opened.executor.appliedUpTo);
+        return;
+      case "serveLog":
+        this.#logServer.serve(notice.to, notice.fromSlot);
+        return;
+      case "serveSnapshot":
+        this.#transfer.serve(notice.to);
+        return;
+      case "compact":
+        this.#transfer.compactLog(notice.upTo);
+        return;
+      case "lost":
+        lostData.onNotice(notice);
+        return;
+      case "diverged":
+      case "divided":
+        this.#divergence.onNotice(notice);
+        return;
+      case "full":
+        space.setQuorumFull(notice.isFull);
+        return;
+      case "alarm":
+        events.onFault(notice.text);
+    }
+  }
+
+  endWaiting(): void {
+    this.#joined.endWaiting();
+  }
+
+  #giveUpChanges(): void {
+    this.#change.lost();
+    this.#rosterChange.lost();
+  }
+
+  stop(): void {
+    this.#giveUpChanges();
+    this.#path.stop();
+    this.#divergence.stop();
+    this.#joined.stop();
+    this.#logServer.stop();
+    this.#keeper?.stop();
+    this.#transfer.stop();
+  }
+
+  async close(failure: Error | null): Promise<void> {
+    await this.#joined.close(failure, [
+      () => this.#divergence.close(),
+      () => this.#keeper?.close(),
+      () => this.#transfer.close(),
+    ]);
+  }
+}
+
+function makeCore<C, R, Q, A>({ surroundings, opened }: Joining<C, R, Q, A>): Core {
+  const { id, clock, heartbeatMs, electionMs, randomHex, makeCore: make } = surroundings.options;
+  const { identity, bootstrap, recovered, executor } = opened;
+  executor.memberships ??= membershipsOf(bootstrap.genesis!);
+  return make({
+    self: id,
+    incarnation: identity.incarnation,
+    memberships: executor.memberships,
+    recovered,
+    seed: Number.parseInt(randomHex(4), 16),
+    now: clock.now(),
+    heartbeatMs,
+    electionMs,
+  });
+}

@@ -1,0 +1,186 @@
+// What a request changes in the roster: only goals and data. The steps towards them are in `steps.ts`. A request that
+// cannot work, or would harm the cluster, is refused with its reason.
+import { unreachable } from "../../../base/assert.js";
+import { type Member, type Roster, witnessAmong } from "../../../paxos/cluster/roster.js";
+import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { holdersOf, membershipAfter, spareVoters, withWitness } from "../../../paxos/terms/membership.js";
+import { MemberError } from "./member-error.js";
+import type { ClusterView } from "./ports.js";
+import type { MemberRequest, NewMember } from "./requests.js";
+
+export interface Outcome {
+  /** The same object if nothing changes. */
+  readonly roster: Roster;
+  readonly id: ReplicaId;
+}
+
+export interface GoalsView extends ClusterView {
+  readonly self: ReplicaId;
+  hasCaughtUp(replica: ReplicaId): boolean;
+}
+
+export type GoalRequest = Exclude<MemberRequest, { readonly kind: "introduce" | "quorums" }>;
+
+/** The roster with what `request` asks for. Throws a `MemberError` if it is refused. */
+export function afterRequest(view: GoalsView, request: GoalRequest): Outcome {
+  const { roster } = view;
+  switch (request.kind) {
+    case "add":
+      return added(view, request.member, request.again);
+    case "promote":
+      return promoted(view, request.id, request.again !== undefined);
+    case "remove":
+      return removed(view, request.id, request.again !== undefined);
+    case "update": {
+      const { id, to } = request;
+      const member = memberOf(roster, id);
+      checkAddress(roster, to.address, [id]);
+      const { peerUrls: _, ...rest } = member;
+      const urls = to.peerUrls === undefined ? {} : { peerUrls: to.peerUrls };
+      return { roster: withMember(roster, { ...rest, address: to.address, ...urls }), id };
+    }
+    default:
+      return unreachable(request);
+  }
+}
+
+function added(view: GoalsView, asked: NewMember, again: ReplicaId | undefined): Outcome {
+  const { roster } = view;
+  const { address, name, learner = false, replaces, peerUrls } = asked;
+  const earlier = roster.members.find(
+    (member) => member.address === address && member.id >= (again ?? NEVER),
+  );
+  if (earlier !== undefined) return { roster, id: earlier.id };
+  const replaced = replaces === undefined ? undefined : replaceable(roster, replaces);
+  checkAddress(roster, address, replaces === undefined ? [] : [replaces]);
+  const id = roster.nextId;
+  const member: Member = {
+    ...{ id, address, goal: learner ? "learner" : "voter" },
+    ...(name === undefined ? {} : { name }),
+    ...(replaces === undefined ? {} : { replaces }),
+    ...(replaced?.isWitness === true ? { isWitness: true } : {}),
+    ...(peerUrls === undefined ? {} : { peerUrls }),
+  };
+  return { roster: { ...roster, nextId: id + 1, members: [...roster.members, member] }, id };
+}
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** The member with this id. Throws if it cannot be replaced now. */
+function replaceable(roster: Roster, id: ReplicaId): Member {
+  const member = memberOf(roster, id);
+  const successor = roster.members.find(({ replaces, goal }) => replaces === id && goal !== "gone");
+  if (successor !== undefined) {
+    throw new MemberError(
+      "MEMBER_EXISTS",
+      `member ${id} is already being replaced, by member ${successor.id}: remove that one first if it is not to come`,
+    );
+  }
+  // There is only one witness at a time.
+  const other = roster.members.find((one) => one.isWitness === true && one.id !== id);
+  if (member.isWitness === true && other !== undefined) {
+    throw new MemberError(
+      "MEMBER_EXISTS",
+      `member ${id} has not taken over from witness ${other.id} yet: wait for it, or remove it and replace member ${other.id}`,
+    );
+  }
+  return member;
+}
+
+function promoted(view: GoalsView, id: ReplicaId, again: boolean): Outcome {
+  const { roster, voters, linked } = view;
+  const member = memberOf(roster, id);
+  if (voters.includes(id)) {
+    if (again) return { roster, id };
+    throw new MemberError("MEMBER_NOT_LEARNER", `member ${id} votes already`);
+  }
+  const version = view.knownVersion(id);
+  if (version > 0 && version < roster.version) {
+    throw new MemberError(
+      "MEMBER_TOO_OLD",
+      `member ${id} cannot vote: its release of Synod is too old for this cluster; install the release of the others`,
+    );
+  }
+  if (!linked.includes(id) || member.diskId === undefined) {
+    throw new MemberError("MEMBER_BEHIND", `member ${id} cannot vote yet: it is not connected to the leader`);
+  }
+  if (!isReady(view, member)) {
+    const left = view.chosenUpTo - view.syncedUpTo(id);
+    throw new MemberError(
+      "MEMBER_BEHIND",
+      `member ${id} cannot vote yet: it is ${left} log entries behind; try again later`,
+    );
+  }
+  return { roster: withMember(roster, { ...member, goal: "voter" }), id };
+}
+
+function removed(view: GoalsView, id: ReplicaId, again: boolean): Outcome {
+  const { roster, voters } = view;
+  const member = roster.members.find((other) => other.id === id);
+  if (again && member === undefined) return { roster, id };
+  if (member?.goal === "gone") return { roster, id };
+  memberOf(roster, id);
+  if (voters.includes(id)) {
+    const goneOnes = roster.members.filter(({ goal }) => goal === "gone").map((other) => other.id);
+    checkNeeded(
+      view,
+      id,
+      voters.filter((voter) => voter !== id && !goneOnes.includes(voter)),
+    );
+  }
+  return { roster: withMember(roster, { ...member!, goal: "gone" }), id };
+}
+
+function checkNeeded(view: GoalsView, id: ReplicaId, left: readonly ReplicaId[]): void {
+  if (left.every((voter) => voter === view.membership.witness)) {
+    throw new MemberError("MEMBER_NEEDED", `member ${id} cannot be removed: no other member has a vote`);
+  }
+  if (canCommit(view, left)) return;
+  const missing = left.filter((voter) => !isConnected(view, voter));
+  throw new MemberError(
+    "MEMBER_NEEDED",
+    `member ${id} cannot be removed now: without it the cluster would stop, because the leader has no connection to ` +
+      `member ${missing.join(" and ")}; start those first, or remove them`,
+  );
+}
+
+/** Whether the members that are connected now are enough if `voters` vote. */
+export function canCommit(view: GoalsView, voters: readonly ReplicaId[]): boolean {
+  const after = withWitness(membershipAfter(view.membership, voters), witnessAmong(view.roster, voters));
+  // A witness cannot lead.
+  const canLead = holdersOf(after).some((voter) => isConnected(view, voter));
+  return canLead && spareVoters(after, [view.self, ...view.linked]) >= 0;
+}
+
+/**
+ * Whether a connected member has what it needs to vote. A witness needs nothing: the replicas with a state have
+ * everything from before its time (V3).
+ */
+export function isReady(view: GoalsView, { id, isWitness }: Member): boolean {
+  return isWitness === true || view.hasCaughtUp(id);
+}
+
+export function isConnected({ self, linked }: Pick<GoalsView, "self" | "linked">, id: ReplicaId): boolean {
+  return id === self || linked.includes(id);
+}
+
+function memberOf(roster: Roster, id: ReplicaId): Member {
+  const member = roster.members.find((other) => other.id === id);
+  if (member !== undefined && member.goal !== "gone") return member;
+  const ids = roster.members.filter(({ goal }) => goal !== "gone").map((other) => other.id);
+  throw new MemberError(
+    "MEMBER_NOT_FOUND",
+    `the cluster has no member ${id}: its members are ${ids.join(", ")}`,
+  );
+}
+
+/** `except`: members that may have it. */
+function checkAddress(roster: Roster, address: string, except: readonly ReplicaId[]): void {
+  const other = roster.members.find((member) => member.address === address && !except.includes(member.id));
+  if (other === undefined) return;
+  throw new MemberError("MEMBER_EXISTS", `member ${other.id} has the address ${address} already`);
+}
+
+function withMember(roster: Roster, member: Member): Roster {
+  return { ...roster, members: roster.members.map((other) => (other.id === member.id ? member : other)) };
+}

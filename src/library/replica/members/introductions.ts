@@ -1,0 +1,65 @@
+// What members have said about themselves to this leader, until it is in the roster. At the first start of a cluster
+// all of them introduce themselves at once, and one value for all is enough.
+
+import type { Member, Roster } from "../../../paxos/cluster/roster.js";
+import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { completed } from "./member-status.js";
+import type { Settings } from "./ports.js";
+import type { Introduction } from "./requests.js";
+
+/** How long to wait for the others. */
+const TOGETHER_MS = 200;
+
+export class Introductions {
+  readonly #settings: () => Settings;
+  readonly #pending: Map<ReplicaId, Introduction>;
+  /** When to save them. */
+  dueAt: number;
+
+  constructor(settings: () => Settings) {
+    this.#settings = settings;
+    this.#pending = new Map();
+    this.dueAt = Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether everybody knows this already, or can never be told. */
+  hear(roster: Roster, introduction: Introduction, now: number): boolean {
+    const member = roster.members.find(({ id }) => id === introduction.id);
+    if (member === undefined) return false;
+    if (!this.#isNews(member, introduction)) return true;
+    if (this.#pending.size === 0) this.dueAt = now + TOGETHER_MS;
+    this.#pending.set(introduction.id, introduction);
+    return false;
+  }
+
+  /** The roster with everything that is new; the same object if nothing is. */
+  after(roster: Roster): Roster {
+    const isNew = (member: Member) => {
+      const introduction = this.#pending.get(member.id);
+      return introduction !== undefined && this.#isNews(member, introduction);
+    };
+    if (!roster.members.some(isNew)) return roster;
+    const members = roster.members.map((member) => {
+      const known = this.#known(member);
+      return isNew(member) ? { ...known, ...this.#pending.get(member.id) } : known;
+    });
+    return { ...roster, members };
+  }
+
+  forget(): void {
+    this.#pending.clear();
+    this.dueAt = Number.POSITIVE_INFINITY;
+  }
+
+  #known(member: Member): Member {
+    return completed(member, this.#settings().cluster.members);
+  }
+
+  #isNews(member: Member, introduction: Introduction): boolean {
+    const known = this.#known(member);
+    // The id belongs to the first disk.
+    if (known.diskId !== undefined && known.diskId !== introduction.diskId) return false;
+    const told = Object.entries(introduction) as [keyof Introduction, unknown][];
+    return told.some(([key, value]) => value !== undefined && String(known[key]) !== String(value));
+  }
+}

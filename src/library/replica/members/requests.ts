@@ -1,0 +1,67 @@
+// What members ask the leader about the membership, and its answers, as JSON: they are rare, and later releases can add
+// fields.
+import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
+import type { Member } from "../../../paxos/cluster/roster.js";
+import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { QuorumSizes } from "../../../paxos/terms/quorum-sizes.js";
+import { Unavailable } from "../calls/errors.js";
+import { MemberError, type MemberErrorCode } from "./member-error.js";
+
+export interface NewMember {
+  /** At which the other members reach it. */
+  readonly address: string;
+  readonly name?: string | undefined;
+  /** It gets no vote until `promoteMember` is called. */
+  readonly learner?: boolean | undefined;
+  /** The id of the member whose vote it takes over. That member is then removed. */
+  readonly replaces?: number | undefined;
+  readonly peerUrls?: readonly string[] | undefined;
+}
+
+export interface NewAddress {
+  readonly address: string;
+  readonly peerUrls?: readonly string[] | undefined;
+}
+
+/** What a member says about itself. */
+export type Introduction = Pick<Member, "id" | "diskId" | "name" | "address" | "peerUrls" | "clientUrls">;
+
+export type About = Omit<Introduction, "id" | "diskId">;
+
+/**
+ * `again`: an earlier attempt may have had its effect, so that the request is not refused because of it. A member that
+ * was added by it has an id from `again` on.
+ */
+export type MemberRequest =
+  | { readonly kind: "introduce"; readonly member: Introduction }
+  | { readonly kind: "add"; readonly member: NewMember; readonly again?: ReplicaId }
+  | { readonly kind: "promote"; readonly id: ReplicaId; readonly again?: ReplicaId }
+  | { readonly kind: "remove"; readonly id: ReplicaId; readonly again?: ReplicaId }
+  | { readonly kind: "update"; readonly id: ReplicaId; readonly to: NewAddress }
+  | { readonly kind: "quorums"; readonly sizes: QuorumSizes };
+
+/** `id`: the member that the request was about. For an introduction, it is 0 if the member has to repeat it. */
+export type MemberAnswer =
+  | { readonly id: ReplicaId }
+  | { readonly refusal: MemberErrorCode | "UNAVAILABLE"; readonly message: string };
+
+export function encodeRequest(request: MemberRequest): Uint8Array {
+  return encodeUtf8(JSON.stringify(request));
+}
+
+/** From another member of the cluster, so it has the right form. */
+export function decodeRequest(bytes: Uint8Array): MemberRequest {
+  return JSON.parse(decodeUtf8(bytes) ?? "");
+}
+
+export function encodeAnswer(answer: MemberAnswer): Uint8Array {
+  return encodeUtf8(JSON.stringify(answer));
+}
+
+/** Throws the `MemberError` or `Unavailable` if the request was refused. */
+export function decodeAnswer(bytes: Uint8Array): ReplicaId {
+  const answer: MemberAnswer = JSON.parse(decodeUtf8(bytes) ?? "");
+  if (!("refusal" in answer)) return answer.id;
+  const { refusal, message } = answer;
+  throw refusal === "UNAVAILABLE" ? new Unavailable(message) : new MemberError(refusal, message);
+}

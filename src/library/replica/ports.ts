@@ -1,0 +1,76 @@
+// The driver's ports to the world: time, and the other replicas. `node/` has them for Node.js.
+import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import type { Answer, Inquiry } from "../wire/newcomer.js";
+import type { PeerMessage } from "../wire/peer-message.js";
+
+export interface Clock {
+  /** Monotonic, in milliseconds. */
+  now(): number;
+  /** The time of day, in milliseconds since 1970. It may jump, and differ between replicas. */
+  wallNow(): number;
+  /** Runs `task` once, at `at` or soon after; returns a handle for `cancel`. */
+  at(at: number, task: () => void): unknown;
+  cancel(handle: unknown): void;
+  /** Runs `task` after everything that already waits: the end of a turn. */
+  soon(task: () => void): void;
+}
+
+/** Who a replica is, told in every handshake. */
+export interface Identity {
+  /** Hash of token, members and the settings that must agree: 16 hex digits. */
+  readonly clusterId: string;
+  readonly replica: ReplicaId;
+  /** Random, made with the data directory: 32 hex digits. */
+  readonly diskId: string;
+  /** Counts the starts of this directory, durable before the first frame. */
+  readonly incarnation: number;
+  /** Random number of this run: tells two runs with one counter (a copied directory) apart. */
+  readonly run: number;
+  /** The newest protocol version that the replica's program knows. */
+  readonly knownVersion: number;
+}
+
+/** Why a link was refused or closed for good, for logs and the `fault` event. */
+export interface LinkFault {
+  readonly peer: ReplicaId;
+  readonly text: string;
+}
+
+export interface NetworkHandlers {
+  /** Why `peer` must not connect, for the logs of both sides; null if it may. */
+  refusal(peer: Identity): string | null;
+  /**
+   * Whether a replica of this cluster may connect although it is not among the peers. Nobody connects to such a guest.
+   */
+  admits(replica: ReplicaId): boolean;
+  /** A peer has shaken hands; its identity was checked for cluster and replica id. False: refuse it. */
+  onLinkUp(peer: Identity): boolean;
+  /** The connection closed, and one reconnect at once was refused or took over 30 ms; or the first attempt failed. */
+  onLinkDown(peer: ReplicaId): void;
+  /** Called again and again while a long message moves to or from `peer`, on whatever waits behind it. */
+  onCarrying(peer: ReplicaId): void;
+  onMessage(from: ReplicaId, message: PeerMessage): void;
+  onFault(fault: LinkFault): void;
+  /** A new member asks for its place in the cluster. */
+  onInquiry(inquiry: Inquiry): Answer;
+}
+
+export interface Network {
+  /** Listens and dials; resolves when listening, rejects when the address cannot be used. */
+  start(identity: Identity, handlers: NetworkHandlers): Promise<void>;
+  /** Sends to each of `to` that has a link; never blocks. What does not fit the bounded queue of a peer is dropped. */
+  send(to: readonly ReplicaId[], message: PeerMessage): void;
+  /**
+   * Replaces the other replicas that may connect, with their addresses (`host:port`). One that is not listed any more
+   * is disconnected, and refused unless it is admitted as a guest. Before `start`, it replaces those that were given to
+   * the constructor.
+   */
+  setPeers(peers: ReadonlyMap<ReplicaId, string>): void;
+  close(): Promise<void>;
+}
+
+export interface FaultEvents {
+  onFault(text: string): void;
+  /** A fault that was reported is over, as `text` says. */
+  onWell(text: string): void;
+}

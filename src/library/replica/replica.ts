@@ -1,0 +1,695 @@
+// One replica as its embedder sees it: propose, read, status, transfer, close. Rule: after a failed write or a
+// failed assertion nothing is acknowledged any more; and "failed" is said only of what never has an effect (F17).
+
+import { assert } from "../../base/assert.js";
+import { type CancelSignal, checkSignal } from "../../base/cancel.js";
+import { checkKnown } from "../../base/known-options.js";
+import { isNoSpace } from "../../base/no-space.js";
+import type { Roster } from "../../paxos/cluster/roster.js";
+import { type Ballot, type ReplicaId, roundOf } from "../../paxos/terms/ballot.js";
+import type { GivenQuorums } from "../../paxos/terms/quorum-sizes.js";
+import { copyOf } from "../machine/copy.js";
+import { type MachineControl, StateClosed, StateCorrupt, type StateMachine } from "../machine/machine.js";
+import type { Disk } from "../wal/disk.js";
+import { checkCommandSize } from "./calls/command-limit.js";
+import { Closed, Unavailable } from "./calls/errors.js";
+import { answerOf, bytesOf, checkBallot } from "./calls/handing-out.js";
+import { Proposals } from "./calls/proposals.js";
+import { type AnswerQuestion, Questions, Topic } from "./calls/questions.js";
+import { Reads } from "./calls/reads.js";
+import { Stamps } from "./calls/stamps.js";
+import { Waiters } from "./calls/waiters.js";
+import { DueTimer } from "./engine/due-timer.js";
+import { Joining } from "./engine/joining.js";
+import { Opening } from "./engine/opening.js";
+import type { EngineOptions } from "./engine/options.js";
+import type { Phase } from "./engine/phase.js";
+import { Running } from "./engine/running.js";
+import { othersThan } from "./members/known-peers.js";
+import type { MemberStatus } from "./members/member-status.js";
+import { Members } from "./members/members.js";
+import type { NewAddress, NewMember } from "./members/requests.js";
+import type { Clock } from "./ports.js";
+import type { Execution, ExecutionListener } from "./state/executor.js";
+import { WitnessMachine } from "./state/witness-machine.js";
+import {
+  Listeners,
+  type Logger,
+  type ReplicaEvents,
+  type ReplicaStatus,
+  type StateSnapshot,
+} from "./status.js";
+
+export interface ReplicaOptions<C, R, Q, A> extends EngineOptions<C, R, Q, A> {
+  /** After it the outcome of a command is unknown, and a read is given up. */
+  readonly requestTimeoutMs: number;
+  readonly logger?: Logger | undefined;
+  /** Gets the faults that neither a logger nor a listener gets. */
+  readonly onUnheard?: ((fault: string) => void) | undefined;
+  /** Added to the counters of the status. */
+  readonly counters?: () => Readonly<Record<string, number>>;
+}
+
+export interface ReadyOptions {
+  /** Stops waiting. The error then says what the replica is waiting for, such as members that are not running. */
+  readonly signal?: CancelSignal | undefined;
+}
+
+export interface ProposeOptions {
+  /** Stops waiting for the result. A command that was already sent may still be executed. */
+  readonly signal?: CancelSignal | undefined;
+  /**
+   * The ballot with which this replica leads, or led. Once a later leader has begun, the command has no effect and is
+   * rejected with `NotLeading`.
+   */
+  readonly ballot?: number | undefined;
+}
+
+export interface ReadOptions {
+  /** Cancels the read. */
+  readonly signal?: CancelSignal | undefined;
+  /** Answers from this replica's state without asking a majority: faster, but the state may be behind. */
+  readonly local?: boolean | undefined;
+}
+
+export interface AskOptions {
+  readonly signal?: CancelSignal | undefined;
+  /** Which part of the program answers. Default: the one that embeds the replica. */
+  readonly topic?: number | undefined;
+}
+
+/** How long an orderly stop waits for another leader, and then again for the own commands. */
+const CLOSE_MS = 1000;
+
+type Stage = "starting" | "running" | "closing" | "closed" | "crashed";
+
+export class Replica<C, R, Q, A> {
+  readonly #options: ReplicaOptions<C, R, Q, A>;
+  readonly #proposals: Proposals<R>;
+  readonly #reads: Reads<Q, A>;
+  readonly #questions: Questions;
+  readonly #stamps: Stamps;
+  readonly #members: Members;
+  readonly #timer: DueTimer;
+  readonly #opening: Opening<C, R, Q, A>;
+  /** What the replica is doing, and can do: see `phase.ts`. */
+  #phase: Phase<C, R, Q, A>;
+  readonly #listeners: Listeners;
+  /** Woken when the leader, the stage or the state changes. */
+  readonly #waiters: Waiters;
+  /** Null until the data directory is open. */
+  #execution: Execution<R> | null;
+  #executionListener: ExecutionListener<R> | null;
+  #stage: Stage;
+  /** Settles when `start` is done, well or not. */
+  #started: Promise<void>;
+  #closing: Promise<void> | null;
+  #failure: Error | null;
+  #faults: number;
+  #tellCrashed: (error: Error) => void;
+  /** Resolves when the replica had to stop by itself, with the reason; a program then ends with status 1. */
+  readonly crashed: Promise<Error>;
+
+  constructor(options: ReplicaOptions<C, R, Q, A>) {
+    const { requestTimeoutMs } = options;
+    // Changed by `#settle`.
+    this.#options = { ...options };
+    const wake = () => this.#phase.wake();
+    const explain = () => this.#phase.explain();
+    this.#proposals = new Proposals(requestTimeoutMs, wake, options.clock, explain);
+    this.#reads = new Reads((query, signal) => this.#query(query, signal), requestTimeoutMs, wake, explain);
+    this.#questions = new Questions({
+      self: () => this.#options.id,
+      timeoutMs: requestTimeoutMs,
+      firstId: () => Number.parseInt(options.randomHex(6), 16),
+      send: (to, message) => options.network.send([to], message),
+      onDeadline: () => this.#timer.rearm(),
+    });
+    this.#stamps = new Stamps(options.clock, options.randomHex);
+    this.#timer = new DueTimer(options.clock, [this.#proposals, this.#reads, this.#questions]);
+    this.#opening = new Opening({
+      options: this.#options,
+      proposals: this.#proposals,
+      reads: this.#reads,
+      questions: this.#questions,
+      timer: this.#timer,
+      events: {
+        onLeader: (leader, ballot) => this.#onLeader(leader, ballot),
+        onLinks: () => this.#onLinks(),
+        onFault: (text) => this.#onFault(text),
+        onWell: (text) => this.#onWell(text),
+        onBroken: (error) => this.#crash(error),
+      },
+      settle: (disk) => this.#settle(disk),
+      onExecution: (execution) => {
+        this.#execution = execution;
+        this.#listenToExecution();
+      },
+    });
+    this.#phase = this.#opening;
+    this.#listeners = new Listeners(options.clock);
+    this.#waiters = new Waiters(options.clock);
+    this.#members = new Members({
+      settings: () => this.#options,
+      clock: options.clock,
+      timeoutMs: requestTimeoutMs,
+      waiters: this.#waiters,
+      isOpen: () => this.isOpen,
+      leader: () => this.#phase.leader,
+      takingPart: () => (this.#phase instanceof Running ? this.#phase : null),
+      askLeader: (question, topic) => this.askLeader(question, { topic }),
+      answerQuestions: (answer, topic) => this.answerQuestions(answer, topic),
+      catchUp: () => this.#reads.catchUp(options.clock.now()),
+      setPeers: (peers) => this.setPeers(peers),
+      onFault: (text, error) => this.#onFault(text, error),
+      onRemoved: (error) => this.#crash(error),
+    });
+    this.#waiters.observe(() => this.#members.changed());
+    this.#execution = null;
+    this.#executionListener = null;
+    this.#stage = "starting";
+    this.#started = Promise.resolve();
+    this.#closing = null;
+    this.#failure = null;
+    this.#faults = 0;
+    this.#tellCrashed = () => {};
+    this.crashed = new Promise((resolve) => {
+      this.#tellCrashed = resolve;
+    });
+  }
+
+  get clock(): Clock {
+    return this.#options.clock;
+  }
+
+  /** Begins, once. What goes wrong is told by `started`, `ready` and `crashed`. */
+  start(): void {
+    this.#started = this.#start();
+  }
+
+  /** Resolves when the disk is read and the replica listens; rejects with what is wrong with either. */
+  async started(): Promise<void> {
+    await this.#started;
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  async #start(): Promise<void> {
+    try {
+      const joining = new Joining(this.#opening, await this.#opening.open());
+      this.#phase = joining;
+      if (this.#stage === "starting") {
+        await joining.join(() => {
+          const running = new Running(joining);
+          this.#phase = running;
+          running.subscribe(() => this.#waiters.wake());
+        });
+      }
+      if (this.#stage === "starting") this.#stage = "running";
+    } catch (error) {
+      // It was closed as it waited for room, or for other members.
+      if (this.#closing === null || !(isNoSpace(error) || error instanceof Closed))
+        this.#crash(error instanceof Error ? error : new Error(String(error)));
+    }
+    this.#waiters.wake();
+  }
+
+  /** A replica that joins a cluster finds out who it is. */
+  async #settle(disk: Disk): Promise<void> {
+    const { placeFinder, network } = this.#options;
+    if (placeFinder === undefined) return;
+    const place = await placeFinder.find(disk);
+    Object.assign(this.#options, place);
+    network.setPeers(othersThan(place.id, place.cluster.members));
+  }
+
+  /** Resolves when a leader is known and this replica serves; rejects when it stops, cannot start, or on an abort. */
+  async ready(options: ReadyOptions = {}): Promise<void> {
+    checkKnown("ready", options, ["signal"]);
+    const { signal } = options;
+    checkSignal(signal);
+    const wake = () => this.#waiters.wake();
+    signal?.addEventListener("abort", wake);
+    try {
+      await this.#ready(signal);
+    } finally {
+      signal?.removeEventListener("abort", wake);
+    }
+  }
+
+  #ready(signal: CancelSignal | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#waiters.wait(() => {
+        const phase = this.#phase;
+        const isServing = phase.leader !== 0 && phase.unsoundReason === null;
+        if (this.#stage === "running" && isServing) resolve();
+        else if (this.#failure !== null) reject(this.#failure);
+        else if (this.#stage === "closing" || this.#stage === "closed") reject(this.#closed());
+        else if (phase instanceof Joining && phase.newDiskReason !== null)
+          reject(new Unavailable(phase.newDiskReason));
+        else if (signal?.aborted === true) reject(this.#notReady(signal.reason));
+        else return false;
+        return true;
+      });
+    });
+  }
+
+  #notReady(cause: unknown): Unavailable {
+    const { unsoundReason } = this.#phase;
+    const why = unsoundReason === null ? this.#phase.explain() : `: ${unsoundReason}`;
+    return new Unavailable(`replica ${this.#options.id} is not ready yet${why}`, { cause });
+  }
+
+  /** As `EmbeddedReplica` says. */
+  propose(command: C, options: ProposeOptions = {}): Promise<R> {
+    try {
+      checkSignal(options.signal);
+      this.#checkOpen();
+      // The caller may change the command while it waits.
+      if (this.#phase.machine === null) return this.#proposeLater(copyOf(command), options);
+      return this.#proposeNow(command, options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  async #proposeLater(command: C, options: ProposeOptions): Promise<R> {
+    await this.#started;
+    this.#checkOpen();
+    return this.#proposeNow(command, options);
+  }
+
+  #proposeNow(command: C, { ballot, signal }: ProposeOptions): Promise<R> {
+    const refusal = this.#phase.refusal(command);
+    if (refusal !== null) throw refusal;
+    const machine = this.#machine;
+    if (ballot !== undefined) checkBallot(ballot, machine);
+    return this.#send(bytesOf(machine, command, this.#stamps.next(ballot)), signal);
+  }
+
+  /** Proposes a command that the machine has encoded, such as those of its `control`. */
+  async proposeEncoded(payload: Uint8Array, options: Pick<ProposeOptions, "signal"> = {}): Promise<R> {
+    checkSignal(options.signal);
+    this.#checkOpen();
+    if (this.#phase.machine === null) await this.#started;
+    this.#checkOpen();
+    const refusal = this.#phase.refusal(this.#machine.decode(payload));
+    if (refusal !== null) throw refusal;
+    return this.#send(payload, options.signal);
+  }
+
+  #send(payload: Uint8Array, signal: CancelSignal | undefined): Promise<R> {
+    // Others may have joined since the settings were written.
+    const members = this.roster?.members ?? [];
+    checkCommandSize(payload.length, Math.max(members.length, this.#options.cluster.members.length));
+    return this.#proposals.propose(payload, this.#options.clock.now(), signal);
+  }
+
+  /** Linearizable, unless `local`. Rejects with `Unavailable`, `Overloaded`, `Closed`, or what the query throws. */
+  read(query: Q, options: ReadOptions = {}): Promise<A> {
+    try {
+      checkSignal(options.signal);
+      this.#checkOpen();
+      // A witness never has the state that a linearizable read waits for.
+      if (this.#phase.machine instanceof WitnessMachine) throw this.#phase.machine.refusal;
+      // The caller may change it before it is answered.
+      const asked = this.#phase.machine?.sharesNothing === true ? query : copyOf(query);
+      if (options.local === true) return this.#readHere(asked, options.signal);
+      return this.#reads.read(asked, this.#options.clock.now(), options.signal);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  async #readHere(query: Q, signal: CancelSignal | undefined): Promise<A> {
+    if (this.#stage === "starting") await this.#started;
+    this.#checkOpen();
+    this.#checkSound();
+    return this.#query(query, signal);
+  }
+
+  /**
+   * The state here as a snapshot file: of this moment, or a later one. Rejects with `Unavailable` when there is none to
+   * be had now.
+   */
+  async snapshot(): Promise<StateSnapshot> {
+    this.#checkOpen();
+    await this.#started;
+    this.#checkOpen();
+    const phase = this.#phase;
+    if (!(phase instanceof Running))
+      throw new Unavailable(`replica ${this.#options.id} has not joined its cluster yet`);
+    this.#checkSound();
+    const snapshot = await phase.snapshot();
+    // What was found out meanwhile is true of what was written, too.
+    this.#checkOpen();
+    this.#checkSound();
+    return snapshot;
+  }
+
+  status(): ReplicaStatus {
+    const { id, counters } = this.#options;
+    const status = this.#phase.status();
+    const isOver = this.#stage === "closed" || this.#stage === "crashed";
+    return {
+      id,
+      ...status,
+      ...(isOver && status.role === "leader" ? { role: "follower" } : {}),
+      ...(isOver ? { leader: 0, isServing: false } : {}),
+      round: roundOf(status.ballot),
+      members: this.#members.list().map(({ id, address, name }) => ({ id, address, ...(name && { name }) })),
+      counters: { ...status.counters, faults: this.#faults, ...counters?.() },
+    };
+  }
+
+  /** The members of the cluster, as far as this replica knows. */
+  members(): readonly MemberStatus[] {
+    return this.#members.list();
+  }
+
+  /** Whether it takes part without a vote. Cheaper than `members`. */
+  get isLearner(): boolean {
+    return this.#phase instanceof Running && !this.#phase.voters.includes(this.#options.id);
+  }
+
+  /** As `EmbeddedReplica` says, like the following ones. */
+  async addMember(member: NewMember): Promise<MemberStatus> {
+    this.#checkOpen();
+    return this.#members.calls.add(member);
+  }
+
+  async promoteMember(id: number): Promise<void> {
+    this.#checkOpen();
+    await this.#members.calls.promote(id);
+  }
+
+  async removeMember(id: number): Promise<void> {
+    this.#checkOpen();
+    await this.#members.calls.remove(id);
+  }
+
+  async updateMember(id: number, to: NewAddress): Promise<void> {
+    this.#checkOpen();
+    await this.#members.calls.update(id, to);
+  }
+
+  async changeQuorums(quorums: GivenQuorums): Promise<void> {
+    this.#checkOpen();
+    await this.#members.calls.changeQuorums(quorums);
+  }
+
+  /** The leader, as far as this replica knows; 0: none. */
+  get leader(): ReplicaId {
+    return this.#phase.leader;
+  }
+
+  /** The ballot with which this replica leads; 0: it does not. */
+  get leadingBallot(): Ballot {
+    const isOver = this.#stage === "closed" || this.#stage === "crashed";
+    return !isOver && this.#phase instanceof Running ? this.#phase.leadingBallot : 0;
+  }
+
+  /** Asks the program beside the leader, outside the protocol. Rejects with `Unavailable`, `Overloaded` or `Closed`. */
+  async askLeader(question: Uint8Array, options: AskOptions = {}): Promise<Uint8Array> {
+    this.#checkOpen();
+    return this.#questions.ask(
+      options.topic ?? Topic.program,
+      question,
+      this.#options.clock.now(),
+      options.signal,
+    );
+  }
+
+  /** How this program answers questions while its replica leads. */
+  answerQuestions(answer: AnswerQuestion, topic: number = Topic.program): void {
+    this.#questions.answerWith(topic, answer);
+  }
+
+  /** To `to`, or to whom it suits best; rejects with `Unavailable` when it does not lead, or nobody takes over. */
+  async transferLeadership(to = 0): Promise<void> {
+    this.#checkOpen();
+    const { id, cluster, requestTimeoutMs } = this.#options;
+    const phase = this.#phase;
+    const voters = phase instanceof Running ? phase.voters : cluster.members.map((member) => member.id);
+    if (to !== 0 && !voters.includes(to)) {
+      throw new TypeError(
+        `the cluster has no replica ${JSON.stringify(to)}: its members are ${voters.join(", ")}`,
+      );
+    }
+    if (!(phase instanceof Running) || !phase.isLeading) {
+      throw new Unavailable(`replica ${id} does not lead; replica ${phase.leader} does (0: nobody)`);
+    }
+    if (to === id) return;
+    if (!(await this.#isTakenOver(phase, requestTimeoutMs, () => phase.transfer(to)))) {
+      throw new Unavailable("no other replica has taken the leadership over: is a majority running?");
+    }
+  }
+
+  /** False once it is closing or has stopped. */
+  get isOpen(): boolean {
+    return this.#stage === "starting" || this.#stage === "running";
+  }
+
+  /** Why it had to stop; null if it did not. */
+  get failure(): Error | null {
+    return this.#failure;
+  }
+
+  /** Whether `read` with `local` would be answered now. */
+  get isReadable(): boolean {
+    return this.#stage === "running" && this.#phase.unsoundReason === null;
+  }
+
+  /** Grows whenever the state here may have changed. */
+  get revision(): number {
+    return this.#execution?.revision ?? 0;
+  }
+
+  /** Calls `listener` whenever something that `status` tells may have changed. Returns a function that ends this. */
+  observe(listener: () => void): () => void {
+    return this.#waiters.observe(listener);
+  }
+
+  /** There can be one listener. Without it, the execution of commands costs nothing extra. */
+  listenToExecution(listener: ExecutionListener<R>): void {
+    this.#executionListener = listener;
+    this.#listenToExecution();
+  }
+
+  #listenToExecution(): void {
+    if (this.#execution === null || this.#executionListener === null) return;
+    this.#execution.listener = this.#executionListener;
+    this.#executionListener.replaced(this.#execution.appliedUpTo);
+  }
+
+  /** The command that `ExecutionListener` got the bytes of; null if the library proposed it, and not a caller. */
+  proposed(payload: Uint8Array): { readonly command: C } | null {
+    const machine = this.#machine;
+    if (machine.proposed === undefined) return { command: machine.decode(payload) };
+    const command = machine.proposed(payload);
+    return command === null ? null : { command };
+  }
+
+  /** What the machine adds to the log for the library's own purposes; undefined if it cannot, or is not open yet. */
+  get control(): MachineControl | undefined {
+    return this.#phase.machine?.control;
+  }
+
+  /** Whether the machine is open and has no commands and queries with names. */
+  get isNameless(): boolean {
+    const { machine } = this.#phase;
+    return machine !== null && machine.control === undefined && !(machine instanceof WitnessMachine);
+  }
+
+  /** Tells the operator of a problem. `error` is what was thrown, if anything was. */
+  report(fault: string, error?: unknown): void {
+    this.#onFault(fault, error);
+  }
+
+  /**
+   * Makes `voters`, all of them connected to this replica, the voters. Only the leader can. Resolves when the replicas
+   * that are no longer voters are not needed any more. Rejects with `Unavailable` if nothing was changed.
+   */
+  async changeMembers(voters: readonly ReplicaId[]): Promise<void> {
+    await this.#running.changeMembers(voters);
+  }
+
+  /** Who belongs to the cluster, as far as this replica knows; null until it takes part. */
+  get roster(): Roster | null {
+    return this.#phase instanceof Running ? this.#phase.roster : null;
+  }
+
+  /**
+   * Replaces the roster. Only the leader can. Rejects with `Unavailable` if it was not replaced, as when another change
+   * came first.
+   */
+  async saveRoster(roster: Roster): Promise<void> {
+    await this.#running.saveRoster(roster);
+  }
+
+  get #running(): Running<C, R, Q, A> {
+    this.#checkOpen();
+    const phase = this.#phase;
+    if (phase instanceof Running) return phase;
+    throw new Unavailable(`replica ${this.#options.id} has not joined yet`);
+  }
+
+  /** Replaces the other replicas that may connect, with their addresses. */
+  setPeers(peers: ReadonlyMap<ReplicaId, string>): void {
+    this.#options.network.setPeers(peers);
+  }
+
+  on<Name extends keyof ReplicaEvents>(name: Name, listener: (event: ReplicaEvents[Name]) => void): this {
+    this.#listeners.add(name, listener);
+    return this;
+  }
+
+  once<Name extends keyof ReplicaEvents>(name: Name, listener: (event: ReplicaEvents[Name]) => void): this {
+    this.#listeners.add(name, listener, true);
+    return this;
+  }
+
+  off<Name extends keyof ReplicaEvents>(name: Name, listener: (event: ReplicaEvents[Name]) => void): this {
+    this.#listeners.remove(name, listener);
+    return this;
+  }
+
+  /** Hands leadership over, lets the own commands finish, commits, stops; what is pending then is unknown. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  get #machine(): StateMachine<C, R, Q, A> {
+    const { machine } = this.#phase;
+    assert(machine !== null, "the machine is used when it is open");
+    return machine;
+  }
+
+  /** Returns a promise only if the machine does: most reads are answered at once, and there are many. */
+  #query(query: Q, signal: CancelSignal | undefined): A | Promise<A> {
+    try {
+      const answer = answerOf(this.#machine, query, signal, this.#options.clock.wallNow());
+      return answer instanceof Promise ? answer.catch((error) => this.#failRead(error)) : answer;
+    } catch (error) {
+      return this.#failRead(error);
+    }
+  }
+
+  /** Other replicas do not have this damage, so this one stops, and the caller can ask another one. */
+  #failRead(error: unknown): never {
+    if (error instanceof StateClosed) throw this.#closed();
+    if (!(error instanceof StateCorrupt)) throw error;
+    this.#crash(error);
+    throw new Unavailable(`replica ${this.#options.id} has stopped, for its state is damaged`);
+  }
+
+  #closed(): Closed {
+    const what = this.#failure === null ? "is closed" : `has stopped: ${this.#failure.message}`;
+    return new Closed(`replica ${this.#options.id} ${what}`);
+  }
+
+  #checkOpen(): void {
+    if (!this.isOpen) throw this.#closed();
+    const { fenceReason } = this.#phase;
+    if (fenceReason !== null) throw new Unavailable(fenceReason);
+  }
+
+  #checkSound(): void {
+    const { unsoundReason } = this.#phase;
+    if (unsoundReason !== null) throw new Unavailable(unsoundReason);
+  }
+
+  async #close(): Promise<void> {
+    const { id } = this.#options;
+    this.#phase.endWaiting();
+    await this.#started;
+    const isOrderly = this.#stage === "running";
+    if (this.#stage !== "crashed") {
+      this.#stage = "closing";
+      this.#waiters.wake();
+    }
+    if (isOrderly) {
+      await this.#leave();
+      await this.#waiters.within(CLOSE_MS, this.#proposals.idle());
+      // Another that stops may have handed leadership to this one.
+      await this.#leave();
+    }
+    this.#stop();
+    this.#failAll(`replica ${id} was closed`);
+    await this.#phase.close(this.#failure);
+    if (this.#stage === "closing") this.#stage = "closed";
+  }
+
+  #stop(): void {
+    this.#members.stop();
+    this.#phase.stop();
+    this.#timer.stop();
+  }
+
+  /** Leads no more, where others can; waits until one of them does. */
+  async #leave(): Promise<void> {
+    const phase = this.#phase;
+    if (!(phase instanceof Running)) return;
+    const leave = () => phase.leave();
+    if (phase.isLeading && phase.canBeReplaced) await this.#isTakenOver(phase, CLOSE_MS, leave);
+    else leave();
+  }
+
+  /** Waits up to `ms` after `handOver`, unless those who are left can elect nobody; whether another leads then. */
+  async #isTakenOver(phase: Running<C, R, Q, A>, ms: number, handOver: () => void): Promise<boolean> {
+    const isTaken = () => phase.leader !== 0 && phase.leader !== this.#options.id;
+    const end = this.#waiters.until(() => isTaken() || this.#stage === "crashed" || !phase.canBeReplaced);
+    handOver();
+    await this.#waiters.within(ms, end);
+    return isTaken();
+  }
+
+  #failAll(reason: string): void {
+    this.#proposals.failAll(reason);
+    this.#reads.failAll(new Unavailable(`${reason} before the read was answered`));
+    this.#questions.failAll(new Unavailable(`${reason} before the question was answered`));
+  }
+
+  #onLeader(leader: ReplicaId, ballot: number): void {
+    const { id, logger } = this.#options;
+    logger?.info({ replica: id, leader, ballot }, leader === 0 ? "no leader" : `replica ${leader} leads`);
+    this.#questions.onLeader(leader);
+    this.#listeners.emit("leader", { leader, ballot });
+    this.#waiters.wake();
+  }
+
+  #onLinks(): void {
+    this.#members.linksChanged();
+    this.#waiters.wake();
+  }
+
+  #onWell(text: string): void {
+    const { id, logger } = this.#options;
+    logger?.info({ replica: id }, text);
+    this.#waiters.wake();
+  }
+
+  #onFault(text: string, error?: unknown): void {
+    this.#faults += 1;
+    const thrown = error === undefined ? {} : { error };
+    this.#options.logger?.warn({ replica: this.#options.id, ...thrown }, text);
+    if (this.#options.logger === undefined && !this.#listeners.has("fault")) this.#options.onUnheard?.(text);
+    this.#listeners.emit("fault", { text, ...thrown });
+    this.#waiters.wake();
+  }
+
+  #crash(error: Error): void {
+    if (this.#stage === "crashed" || this.#stage === "closed") return;
+    const { id, logger } = this.#options;
+    this.#stage = "crashed";
+    this.#failure = error;
+    this.#stop();
+    this.#failAll(`replica ${id} stopped (${error.message})`);
+    logger?.error({ replica: id, error }, "the replica has stopped");
+    this.#onFault(`replica ${id} has stopped: ${error.message}`);
+    this.#tellCrashed(error);
+    this.close().catch((failure: Error) =>
+      this.#onFault(`replica ${id} did not stop cleanly: ${failure.message}`),
+    );
+  }
+}

@@ -1,0 +1,303 @@
+// Executes chosen commands in slot order, each once (L3, X1), for a few milliseconds at a time so that heartbeats are
+// not delayed. If the machine throws, the command is rejected, as on every other replica (trap F32). Only
+// `StateCorrupt` and `MachineMismatch` stop the replica, because the others do not have the same problem.
+import { assert } from "../../../base/assert.js";
+import { empty } from "../../../base/empty.js";
+import { messageOf } from "../../../base/thrown.js";
+import { rosterAfter, type SavedRoster, versionInForce } from "../../../paxos/cluster/roster.js";
+import type { Sessions } from "../../../paxos/cluster/sessions.js";
+import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
+import type { Event } from "../../../paxos/terms/event.js";
+import type { Memberships } from "../../../paxos/terms/membership.js";
+import { membershipsAfter } from "../../../paxos/terms/membership-change.js";
+import type { ChosenEntry } from "../../../paxos/terms/message.js";
+import { type Command, commandsOf } from "../../../paxos/terms/value.js";
+import { copyOf, copyOfThrown } from "../../machine/copy.js";
+import { MachineMismatch, NotLeading, StateCorrupt, type StateMachine } from "../../machine/machine.js";
+import { APPLY_IS_ASYNC, handleRejectionsIn, isPromise } from "../../machine/synchronous.js";
+import { releaseTooOld } from "../../wal/data-directory-error.js";
+import { releaseOf } from "../../wire/handshake.js";
+import { CommandRefused } from "../calls/errors.js";
+import { Digesting } from "./digesting.js";
+import { encodeMeta, membershipsWith, type NotedDigest, periodsOf, type StateMeta } from "./meta.js";
+
+/** How long `run` may take; it always finishes the slot. */
+const SLICE_MS = 5;
+/** Chosen values that wait in memory. The rest is read back from the log. */
+const QUEUE_BYTES = 64 << 20;
+const READ_BYTES = 1 << 20;
+/** Digests kept until the core takes them, as while the log is replayed. */
+const UNTOLD = 16;
+const NOTHING: readonly Event[] = [];
+
+/** Gets the results of commands that were proposed on this replica. */
+export interface Replies<Result> {
+  resolve(number: number, result: Result): void;
+  reject(number: number, error: Error): void;
+}
+
+/** Gets everything that the machine here executes, whoever proposed it. */
+export interface ExecutionListener<Result> {
+  /** Commands that the machine refused are left out. `payload` and `result` belong to the listener. */
+  executed(slot: Slot, payload: Uint8Array, result: Result): void;
+  /** The state here is the one after `slot`: first of all, and whenever a snapshot has replaced it. */
+  replaced(slot: Slot): void;
+}
+
+/** What can be learned about the execution of commands here. */
+export interface Execution<Result> {
+  readonly appliedUpTo: Slot;
+  /** Grows whenever the machine's state may have changed. */
+  readonly revision: number;
+  listener: ExecutionListener<Result> | null;
+}
+
+export interface ExecutorOptions<C, R, Q, A> {
+  readonly machine: StateMachine<C, R, Q, A>;
+  /** Which commands have been executed; part of the state. */
+  readonly sessions: Sessions;
+  readonly self: ReplicaId;
+  readonly incarnation: number;
+  readonly appliedUpTo: Slot;
+  /** Who votes on the slots after `appliedUpTo`; null before the cluster is formed. */
+  readonly memberships: Memberships | null;
+  /** Null if none has been saved yet. */
+  readonly roster: SavedRoster | null;
+  /** The newest protocol version that this program knows. */
+  readonly knownVersion: number;
+  /** The last digest that was saved with the state. */
+  readonly noted: NotedDigest | null;
+  /** Slots between two digests; 0 for none. */
+  readonly digestInterval: number;
+  /** While the state is being copied, nothing may be executed. */
+  readonly isCopying: () => boolean;
+  readonly replies: Replies<R>;
+  /** Reads chosen entries from the log. Returns none if they are not there yet. */
+  readonly readChosen: (fromSlot: Slot, maxBytes: number) => Promise<ChosenEntry[]>;
+  readonly now: () => number;
+}
+
+export class Executor<C, R, Q, A> implements Execution<R> {
+  readonly #options: ExecutorOptions<C, R, Q, A>;
+  /** From `#next` on, the slots after `appliedUpTo`, without gaps. It may end before `chosenUpTo`. */
+  #queue: ChosenEntry[];
+  #next: number;
+  #queuedBytes: number;
+  #isReading: boolean;
+  /** Nothing is executed until a commit has begun. */
+  isPaused: boolean;
+  /** Nothing is executed while a snapshot replaces the state. */
+  isReplacing: boolean;
+  /** Nothing is executed while the state differs from the majority's. */
+  isFenced: boolean;
+  readonly #digesting: Digesting;
+  /** Computes a digest; nothing is executed until it is done. */
+  #steps: Iterator<unknown, NotedDigest | null> | null;
+  sessions: Sessions;
+  /** Part of the state, like `sessions`. Null before the cluster is formed. */
+  memberships: Memberships | null;
+  /** Part of the state, too. Null if none has been saved yet. */
+  roster: SavedRoster | null;
+  /** The last digest; saved with the state. */
+  #noted: NotedDigest | null;
+  /** Digests that the core has not taken yet. */
+  #untold: NotedDigest[];
+  chosenUpTo: Slot;
+  appliedUpTo: Slot;
+  /** Commands executed since the start, without duplicates. */
+  executed: number;
+  revision: number;
+  listener: ExecutionListener<R> | null;
+
+  constructor(options: ExecutorOptions<C, R, Q, A>) {
+    this.#options = options;
+    this.#queue = [];
+    this.#next = 0;
+    this.#queuedBytes = 0;
+    this.#isReading = false;
+    this.isPaused = false;
+    this.isReplacing = false;
+    this.isFenced = false;
+    const { machine, digestInterval: interval, now } = options;
+    this.#digesting = new Digesting({ machine, interval, now });
+    this.#steps = null;
+    this.sessions = options.sessions;
+    this.memberships = options.memberships;
+    this.checkVersion(options.roster);
+    this.roster = options.roster;
+    this.#noted = this.#digesting.comparable(options.noted);
+    this.#untold = this.#noted === null ? [] : [this.#noted];
+    this.chosenUpTo = options.appliedUpTo;
+    this.appliedUpTo = options.appliedUpTo;
+    this.executed = 0;
+    this.revision = 0;
+    this.listener = null;
+  }
+
+  /** Whether `run` would do something now. */
+  get canRun(): boolean {
+    if (this.isPaused || this.isReplacing || this.isFenced || this.#options.isCopying()) return false;
+    return this.isDigesting || this.#next < this.#queue.length;
+  }
+
+  get isDigesting(): boolean {
+    return this.#steps !== null;
+  }
+
+  /** Throws if the cluster uses a newer protocol version than this program knows, so this program must stop. */
+  checkVersion(roster: SavedRoster | null): void {
+    const version = versionInForce(roster);
+    if (version > this.#options.knownVersion) throw releaseTooOld(releaseOf(version));
+  }
+
+  enqueue(entries: readonly ChosenEntry[]): void {
+    for (const entry of entries) {
+      // A snapshot may have been installed of which the core does not know yet.
+      if (entry.slot <= this.appliedUpTo) continue;
+      assert(entry.slot === this.chosenUpTo + 1, "chosen values come in slot order, without gaps (L3)");
+      const follows = entry.slot === this.appliedUpTo + 1 + this.#queue.length - this.#next;
+      this.chosenUpTo = entry.slot;
+      if (follows && this.#queuedBytes < QUEUE_BYTES) this.#push(entry);
+    }
+  }
+
+  /** Executes what it can in a few milliseconds. */
+  run(): void {
+    const until = this.#options.now() + SLICE_MS;
+    while (this.canRun) {
+      if (this.#steps !== null) this.#digest(this.#steps);
+      else {
+        const entry = this.#queue[this.#next]!;
+        this.#next += 1;
+        this.#queuedBytes -= entry.value.length;
+        this.#apply(entry);
+      }
+      if (this.#options.now() >= until) break;
+    }
+    if (this.#next === this.#queue.length) empty(this.#queue);
+    else if (this.#next > 4096) this.#queue.splice(0, this.#next);
+    else return;
+    this.#next = 0;
+  }
+
+  /** The machine has got the state after `slot` from a snapshot. */
+  jump(slot: Slot, { sessions, noted, periods, roster }: StateMeta): void {
+    const isNewer = slot > this.appliedUpTo || (this.isFenced && slot === this.appliedUpTo);
+    assert(isNewer, "a snapshot is void at or below what is executed (A5)");
+    while (this.#next < this.#queue.length && this.#queue[this.#next]!.slot <= slot) {
+      this.#queuedBytes -= this.#queue[this.#next]!.value.length;
+      this.#next += 1;
+    }
+    this.appliedUpTo = slot;
+    this.chosenUpTo = Math.max(this.chosenUpTo, slot);
+    this.sessions = sessions;
+    if (this.memberships !== null) this.memberships = membershipsWith(periods, this.memberships);
+    this.roster = roster ?? null;
+    this.#noted = this.#digesting.comparable(noted);
+    this.#untold = this.#noted === null ? [] : [this.#noted];
+    this.#steps = null;
+    this.revision += 1;
+    this.listener?.replaced(slot);
+  }
+
+  /** Saved together with the machine's state. */
+  meta(): Uint8Array {
+    const periods = this.memberships === null ? undefined : periodsOf(this.memberships);
+    const roster = this.roster ?? undefined;
+    return encodeMeta({ sessions: this.sessions, noted: this.#noted, periods, roster });
+  }
+
+  /** New digests, for the core. */
+  take(): readonly Event[] {
+    if (this.#untold.length === 0) return NOTHING;
+    const events = this.#untold.map(({ slot, digest }) => ({ kind: "digest", slot, digest }) as const);
+    this.#untold = [];
+    return events;
+  }
+
+  /** Whether the queue is empty, but the log has more chosen values. */
+  get needsLog(): boolean {
+    return (
+      !this.#isReading &&
+      !this.isReplacing &&
+      !this.isFenced &&
+      this.#next === this.#queue.length &&
+      this.appliedUpTo < this.chosenUpTo
+    );
+  }
+
+  /** Fills the queue from the log. Resolves with false if nothing was found. */
+  async refill(): Promise<boolean> {
+    this.#isReading = true;
+    const entries = await this.#options.readChosen(this.appliedUpTo + 1, READ_BYTES);
+    this.#isReading = false;
+    let slot = this.appliedUpTo;
+    for (const entry of entries) {
+      if (entry.slot !== slot + 1 || entry.slot > this.chosenUpTo) break;
+      slot = entry.slot;
+      this.#push(entry);
+    }
+    return slot > this.appliedUpTo;
+  }
+
+  #push(entry: ChosenEntry): void {
+    this.#queue.push(entry);
+    this.#queuedBytes += entry.value.length;
+  }
+
+  #apply(entry: ChosenEntry): void {
+    assert(entry.slot === this.appliedUpTo + 1, "values are executed in slot order (L3)");
+    for (const command of commandsOf(entry.value)) {
+      if (this.sessions.execute(command)) this.#execute(command, entry.slot);
+    }
+    if (this.memberships !== null) {
+      this.memberships = membershipsAfter(this.memberships, entry.slot, entry.value);
+    }
+    const roster = rosterAfter(this.roster, entry.slot, entry.value);
+    if (roster !== this.roster) this.checkVersion(roster);
+    this.roster = roster;
+    this.appliedUpTo = entry.slot;
+    if (this.#digesting.isDue(entry.slot)) {
+      this.#steps = this.#digesting.compute(entry.slot, this.sessions);
+      this.#digest(this.#steps);
+    }
+  }
+
+  #digest(steps: Iterator<unknown, NotedDigest | null>): void {
+    const { done, value } = steps.next();
+    if (done !== true) return;
+    this.#steps = null;
+    if (value === null) return;
+    this.#noted = value;
+    this.#untold.push(value);
+    if (this.#untold.length > UNTOLD) this.#untold.shift();
+  }
+
+  #execute(command: Command, slot: Slot): void {
+    const { machine, self, incarnation, replies } = this.#options;
+    const isOwn = command.origin === self && command.incarnation === incarnation;
+    this.executed += 1;
+    this.revision += 1;
+    const owns = machine.sharesNothing === true;
+    let result: R;
+    try {
+      const payload = owns ? command.payload : command.payload.slice();
+      result = machine.apply(machine.decode(payload), slot);
+      if (isPromise(result)) throw new TypeError(APPLY_IS_ASYNC);
+      if (!owns) handleRejectionsIn(result);
+    } catch (thrown) {
+      if (thrown instanceof StateCorrupt || thrown instanceof MachineMismatch) throw thrown;
+      isPromise(thrown);
+      if (!isOwn) return;
+      if (thrown instanceof NotLeading) {
+        replies.reject(command.number, thrown);
+        return;
+      }
+      const cause = owns ? thrown : copyOfThrown(thrown);
+      replies.reject(command.number, new CommandRefused(messageOf(thrown), { cause }));
+      return;
+    }
+    if (isOwn) replies.resolve(command.number, owns ? result : copyOf(result));
+    this.listener?.executed(slot, command.payload.slice(), copyOf(result));
+  }
+}

@@ -1,0 +1,406 @@
+// The identity of a data directory: which replica it belongs to, and the genesis of its cluster (G2). Both files are
+// replaced atomically: temporary file, sync, rename, directory sync. If the directory is refused, nothing on disk
+// changes.
+import { assert } from "../../base/assert.js";
+import { bytesEqual } from "../../base/bytes.js";
+import { crc32 } from "../../base/crc32.js";
+import { decodeUtf8 } from "../../base/utf8.js";
+import { versionInForce } from "../../paxos/cluster/roster.js";
+import type { Ballot, ReplicaId, Slot } from "../../paxos/terms/ballot.js";
+import { PROTOCOL_VERSION, releaseOf } from "../wire/handshake.js";
+import { DataDirectoryError, IF_LOST, releaseTooOld } from "./data-directory-error.js";
+import type { Disk } from "./disk.js";
+import { RESERVE_NAMES } from "./disk-space.js";
+import { isMemberFile } from "./member-files.js";
+import { checkLog, createLog, IDENTITY_NAME, isLogBlank } from "./open-log.js";
+import { type KnownCluster, type Owner, ownershipRefusal } from "./ownership.js";
+import { PROMISE_NAMES, settled, writeSynced } from "./promise-file.js";
+import { readIntact } from "./unreadable.js";
+
+export { DataDirectoryError } from "./data-directory-error.js";
+
+/** With `version`. Version 0.1.0 refuses it. */
+const FORMAT = 2;
+/** As version 0.1.0 wrote it. It stays so until the directory may contain something that 0.1.0 would misread. */
+const FIRST_FORMAT = 1;
+export const GENESIS_NAME = "genesis";
+const NEW_SUFFIX = ".new";
+/** Written by `io/directory/directory-lock.ts`. */
+export const LOCK_NAME = "lock";
+
+export interface DirectoryIdentity {
+  readonly format: number;
+  /** 16 hex digits. */
+  readonly clusterId: string;
+  readonly replica: ReplicaId;
+  /** 32 random hex digits, chosen when the directory is created. */
+  readonly diskId: string;
+  /** How often this directory has been started. */
+  readonly incarnation: number;
+  /** The backup with whose state the directory was created; missing if it was created empty. */
+  readonly restored?: RestoredFrom;
+  /** The directory may contain what came with this protocol version. Missing: version 0.1.0 can read all of it. */
+  readonly version?: number;
+  /** The first release that supports `version`. Older releases name it when they refuse the directory. */
+  readonly release?: string;
+  /** The replica has no state (W1). */
+  readonly isWitness?: boolean;
+  /** The token of the last start, and the members as last known. Version 0.1.0 did not write it. */
+  readonly cluster?: KnownCluster;
+}
+
+export interface RestoredFrom {
+  readonly slot: Slot;
+  /** Identifies the content of the backup: 64 hex digits. */
+  readonly sum: string;
+  /** Ballots of the new cluster are higher than this one. Missing: any may be used. */
+  readonly above?: Ballot;
+}
+
+/** `genesisCrc` 0: no genesis had been saved when this was written. */
+export interface IdentityFile extends DirectoryIdentity {
+  readonly genesisCrc: number;
+}
+
+export interface DataDirectoryOptions extends Owner {
+  /** Returns 32 random hex digits. Called once, when the directory is new. */
+  randomHex(): string;
+  /** Throws if an intact genesis is not acceptable. Nothing has been changed at that point. */
+  checkGenesis?(bytes: Uint8Array): void;
+  /** The newest protocol version that this program knows. Default: `PROTOCOL_VERSION`. */
+  readonly knownVersion?: number | undefined;
+}
+
+export class DataDirectory {
+  readonly #disk: Disk;
+  #identity: DirectoryIdentity;
+  #genesis: Uint8Array | null;
+  /** The files are replaced one after the other. */
+  #last: Promise<unknown>;
+
+  private constructor(disk: Disk, identity: DirectoryIdentity, genesis: Uint8Array | null) {
+    this.#disk = disk;
+    this.#identity = identity;
+    this.#genesis = genesis;
+    this.#last = Promise.resolve();
+  }
+
+  get identity(): DirectoryIdentity {
+    return this.#identity;
+  }
+
+  /** Releases that do not know this protocol version refuse the directory. 0: none does. */
+  get version(): number {
+    return this.#identity.version ?? 0;
+  }
+
+  /** The genesis given to `saveGenesis`; null if there is none yet. */
+  get genesis(): Uint8Array | null {
+    return this.#genesis;
+  }
+
+  /**
+   * Refuses the same directories as `open`, before anything else in them is used, and without changes. In an empty
+   * directory it creates the log. If the start fails after that, the next one still counts as the first.
+   */
+  static async prepare(disk: Disk, options: DataDirectoryOptions): Promise<void> {
+    const found = await findOurs(disk, options);
+    if (found.old === null) await createLog(disk);
+  }
+
+  /**
+   * Opens the directory, or sets up an empty one. This start is counted durably before the promise resolves. Rejects
+   * with `DataDirectoryError` for another cluster, another replica, a newer format, or missing files.
+   */
+  static async open(disk: Disk, options: DataDirectoryOptions): Promise<DataDirectory> {
+    const { old, genesis } = await findOurs(disk, options);
+    // The genesis may have been renamed by a process that died before that was durable, and the identity is about to
+    // say that it exists.
+    if (genesis !== null && old?.genesisCrc === 0) await disk.syncDirectory();
+    // The log comes first, because a directory that has an identity but no log has lost its log.
+    if (old === null) await createLog(disk);
+    const { cluster } = options;
+    // Like the id, this can be corrected until the cluster has formed.
+    const isWitness =
+      old !== null && genesis !== null ? old.isWitness === true : cluster?.witness === options.replica;
+    const file: IdentityFile = {
+      ...markOf(old === null ? versionInForce(null) : (old.version ?? 0)),
+      // Once a cluster has formed, its id stays the same even if members move. Before that, wrong addresses can be
+      // corrected.
+      clusterId: old !== null && genesis !== null ? old.clusterId : options.clusterId,
+      replica: options.replica,
+      diskId: old?.diskId ?? options.randomHex(),
+      incarnation: (old?.incarnation ?? 0) + 1,
+      ...(old?.restored === undefined ? {} : { restored: old.restored }),
+      ...(isWitness ? { isWitness } : {}),
+      ...(cluster === undefined ? {} : { cluster: { token: cluster.token, members: cluster.members } }),
+      genesisCrc: genesis === null ? 0 : crc32(genesis),
+    };
+    await replaceFile(disk, IDENTITY_NAME, encodeIdentity(file));
+    const { genesisCrc: _, ...identity } = file;
+    return new DataDirectory(disk, identity, genesis);
+  }
+
+  /** Saves the genesis durably. A directory never gets another one. */
+  saveGenesis(bytes: Uint8Array): Promise<void> {
+    return this.#inTurn(() => this.#saveGenesis(bytes));
+  }
+
+  async #saveGenesis(bytes: Uint8Array): Promise<void> {
+    if (this.#genesis !== null) {
+      if (bytesEqual(this.#genesis, bytes)) return;
+      throw new DataDirectoryError(
+        "this data directory belongs to another cluster: start this member with its own",
+      );
+    }
+    const kept = bytes.slice();
+    await replaceFile(this.#disk, GENESIS_NAME, sealed(kept));
+    await replaceFile(
+      this.#disk,
+      IDENTITY_NAME,
+      encodeIdentity({ ...this.#identity, genesisCrc: crc32(kept) }),
+    );
+    this.#genesis = kept;
+  }
+
+  /**
+   * From now on, releases that do not know `version` refuse the directory. Wait for this before writing something that
+   * they would misread.
+   */
+  raise(version: number): Promise<void> {
+    return this.#inTurn(async () => {
+      if (version > this.version) await this.#replaceIdentity({ ...this.#identity, ...markOf(version) });
+    });
+  }
+
+  /** Saves who belongs to the cluster, because the settings of the next start may not know. */
+  saveMembers(members: KnownCluster["members"]): Promise<void> {
+    return this.#inTurn(async () => {
+      const { cluster } = this.#identity;
+      if (cluster === undefined || JSON.stringify(cluster.members) === JSON.stringify(members)) return;
+      await this.#replaceIdentity({ ...this.#identity, cluster: { ...cluster, members } });
+    });
+  }
+
+  async #replaceIdentity(identity: DirectoryIdentity): Promise<void> {
+    const genesisCrc = this.#genesis === null ? 0 : crc32(this.#genesis);
+    await replaceFile(this.#disk, IDENTITY_NAME, encodeIdentity({ ...identity, genesisCrc }));
+    this.#identity = identity;
+  }
+
+  /** Rewrites either file if it is damaged or missing, and returns the names of those rewritten. */
+  repair(): Promise<string[]> {
+    return this.#inTurn(() => this.#repair());
+  }
+
+  /** Resolves when nothing is being written. */
+  async idle(): Promise<void> {
+    await this.#last;
+  }
+
+  #inTurn<T>(replace: () => Promise<T>): Promise<T> {
+    const done = this.#last.then(replace);
+    this.#last = done.catch(() => {});
+    return done;
+  }
+
+  async #repair(): Promise<string[]> {
+    const repaired: string[] = [];
+    const genesis = this.#genesis;
+    // While the cluster is forming, the files may contain more than this object knows.
+    if (genesis === null) return repaired;
+    const files: readonly (readonly [string, Uint8Array])[] = [
+      [GENESIS_NAME, sealed(genesis)],
+      [IDENTITY_NAME, encodeIdentity({ ...this.#identity, genesisCrc: crc32(genesis) })],
+    ];
+    for (const [name, bytes] of files) {
+      const isThere = (await this.#disk.list()).includes(name);
+      const found = isThere ? await readIntact(this.#disk, name) : null;
+      if (found !== null && bytesEqual(found, bytes)) continue;
+      await replaceFile(this.#disk, name, bytes);
+      repaired.push(name);
+    }
+    return repaired;
+  }
+}
+
+/**
+ * Sets up an empty disk that starts with the state after `restored.slot`. All of it is durable when the promise
+ * resolves; the identity is written last. The directory counts as never started, and it has never voted.
+ */
+export async function makeRestored(
+  disk: Disk,
+  options: Pick<DirectoryIdentity, "clusterId" | "replica" | "diskId" | "cluster"> & {
+    readonly restored: RestoredFrom;
+  },
+): Promise<void> {
+  await createLog(disk, options.restored.slot);
+  // The state may contain whatever this release knows.
+  const identity = { ...markOf(PROTOCOL_VERSION), ...options, incarnation: 0, genesisCrc: 0 };
+  await replaceFile(disk, IDENTITY_NAME, encodeIdentity(identity));
+}
+
+/** Who a directory belongs to from now on. */
+export interface NewOwner extends Pick<DirectoryIdentity, "clusterId" | "replica"> {
+  readonly cluster: KnownCluster;
+  readonly genesis: Uint8Array;
+  readonly isWitness?: boolean;
+}
+
+/**
+ * Gives the directory to another replica. Only for the directory `old` of a replica that has never taken part. If the
+ * process dies meanwhile, the directory still belongs to the old one, or to the new one with everything it needs.
+ */
+export async function handOver(disk: Disk, old: IdentityFile, to: NewOwner): Promise<void> {
+  const { clusterId, replica, genesis, isWitness = false } = to;
+  const cluster = { token: to.cluster.token, members: to.cluster.members };
+  // An identity that names a genesis is refused with another one.
+  await replaceFile(disk, IDENTITY_NAME, encodeIdentity({ ...old, genesisCrc: 0 }));
+  await replaceFile(disk, GENESIS_NAME, sealed(genesis));
+  const { isWitness: _, ...kept } = old;
+  const role = isWitness ? { isWitness } : {};
+  const file = { ...kept, ...role, clusterId, replica, cluster, genesisCrc: crc32(genesis) };
+  await replaceFile(disk, IDENTITY_NAME, encodeIdentity(file));
+}
+
+/** Reads the identity file; null if there is none. Throws `DataDirectoryError`, also if this release is too old. */
+export async function readIdentity(
+  disk: Disk,
+  knownVersion: number = PROTOCOL_VERSION,
+): Promise<IdentityFile | null> {
+  const files = await disk.list();
+  if (!files.includes(IDENTITY_NAME)) return null;
+  const file = decodeIdentity(await readIntact(disk, IDENTITY_NAME));
+  if ((file.version ?? 0) > knownVersion) throw releaseTooOld(file.release ?? releaseOf(file.version!));
+  return file;
+}
+
+function markOf(version: number): Pick<DirectoryIdentity, "format" | "version" | "release"> {
+  return version === 0 ? { format: FIRST_FORMAT } : { format: FORMAT, version, release: releaseOf(version) };
+}
+
+interface Ours {
+  /** Null if the directory is new. */
+  readonly old: IdentityFile | null;
+  readonly genesis: Uint8Array | null;
+}
+
+/** Changes nothing. Throws `DataDirectoryError` if the directory belongs to another replica or is incomplete. */
+async function findOurs(disk: Disk, options: DataDirectoryOptions): Promise<Ours> {
+  const files = await disk.list();
+  const old = await readIdentity(disk, options.knownVersion);
+  if (old === null) await checkNew(disk, files);
+  const genesis = await readGenesis(disk, files, old?.genesisCrc ?? 0);
+  if (genesis !== null) options.checkGenesis?.(genesis);
+  const refusal = old === null ? null : ownershipRefusal(old, genesis, options);
+  if (refusal !== null) throw new DataDirectoryError(refusal);
+  if (old !== null) await checkLog(disk);
+  return { old, genesis };
+}
+
+/**
+ * A directory without an identity must not contain any files of a member, except those left by a first start that was
+ * interrupted.
+ */
+export async function checkNew(disk: Disk, files: readonly string[]): Promise<void> {
+  const leftovers: readonly string[] = [
+    ...PROMISE_NAMES,
+    ...RESERVE_NAMES,
+    LOCK_NAME,
+    IDENTITY_NAME + NEW_SUFFIX,
+  ];
+  const others = files.filter((name) => isMemberFile(name) && !leftovers.includes(name));
+  if (others.length === 0 && (await isLogBlank(disk))) return;
+  throw identityMissing(others.length > 0 ? others : PROMISE_NAMES);
+}
+
+/** The error for a directory that contains files of a member, `found`, but does not say which member. */
+export function identityMissing(found: readonly string[]): DataDirectoryError {
+  return new DataDirectoryError(
+    `this data directory contains ${found.slice(0, 3).join(", ")}, but the file "${IDENTITY_NAME}" is missing: restore it ` +
+      `(${IF_LOST}); to start a new cluster, use empty data directories`,
+  );
+}
+
+/** `crc` is the checksum from the identity. Throws `DataDirectoryError`. */
+export async function readGenesis(
+  disk: Disk,
+  files: readonly string[],
+  crc: number,
+): Promise<Uint8Array | null> {
+  const advice = `restore it (${IF_LOST})`;
+  if (!files.includes(GENESIS_NAME)) {
+    if (crc === 0) return null;
+    throw new DataDirectoryError(`the file "${GENESIS_NAME}" of this data directory is missing: ${advice}`);
+  }
+  const all = await readIntact(disk, GENESIS_NAME);
+  const bytes = all === null ? null : unsealed(all);
+  if (bytes !== null && (crc === 0 || crc === crc32(bytes))) return bytes;
+  throw new DataDirectoryError(`the file "${GENESIS_NAME}" of this data directory is damaged: ${advice}`);
+}
+
+/** The file has either its old content or `bytes`, whenever the process dies. */
+export async function replaceFile(disk: Disk, name: string, bytes: Uint8Array): Promise<void> {
+  const temporary = name + NEW_SUFFIX;
+  if ((await disk.list()).includes(temporary)) await disk.remove(temporary);
+  const file = await disk.open(temporary, true);
+  try {
+    await settled((done) => writeSynced(file, 0, bytes, done));
+  } finally {
+    await file.close();
+  }
+  await disk.rename(temporary, name);
+  await disk.syncDirectory();
+}
+
+/** The bytes followed by their checksum. */
+function sealed(bytes: Uint8Array): Uint8Array {
+  const all = new Uint8Array(bytes.length + 4);
+  all.set(bytes);
+  new DataView(all.buffer).setUint32(bytes.length, crc32(bytes), true);
+  return all;
+}
+
+function unsealed(all: Uint8Array): Uint8Array | null {
+  if (all.length < 4) return null;
+  const bytes = all.slice(0, -4);
+  return new DataView(all.buffer, all.byteOffset).getUint32(bytes.length, true) === crc32(bytes)
+    ? bytes
+    : null;
+}
+
+/** A line of JSON and a line with its checksum in hex. It is ASCII, so people can read it too. */
+function encodeIdentity(file: IdentityFile): Uint8Array {
+  const line = JSON.stringify(file).replace(/[^ -~]/g, escaped);
+  return asciiBytes(`${line}\n${crc32(asciiBytes(line)).toString(16)}\n`);
+}
+
+function escaped(unit: string): string {
+  return `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+}
+
+function asciiBytes(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at += 1) {
+    assert(text.charCodeAt(at) < 128, "an identity is ASCII");
+    bytes[at] = text.charCodeAt(at);
+  }
+  return bytes;
+}
+
+/** `bytes` is null if the file is unreadable. */
+function decodeIdentity(bytes: Uint8Array | null): IdentityFile {
+  const [line = "", crc = ""] = (bytes === null ? "" : (decodeUtf8(bytes) ?? "")).split("\n");
+  if (bytes === null || crc32(bytes, 0, 0, line.length).toString(16) !== crc) {
+    throw new DataDirectoryError(
+      `the file "${IDENTITY_NAME}" of this data directory is damaged: restore it (${IF_LOST})`,
+    );
+  }
+  const file = JSON.parse(line) as IdentityFile;
+  if (file.format !== FORMAT && file.format !== FIRST_FORMAT) {
+    throw new DataDirectoryError(
+      `the file "${IDENTITY_NAME}" has format ${file.format}, but this version supports ${FORMAT}: start a version that supports it`,
+    );
+  }
+  return file;
+}

@@ -1,0 +1,143 @@
+// Decides whether a data directory belongs to the member described by the settings. Replica id and token never change,
+// but a member may come back with another address or another name, and others may have been added or removed. If both
+// name and address have changed, it looks like someone else's directory, as when two volumes were swapped.
+
+import {
+  type ClusterConfig,
+  type ClusterMember,
+  decodeGenesis,
+  restoredToken,
+} from "../../paxos/cluster/genesis.js";
+import type { ReplicaId } from "../../paxos/terms/ballot.js";
+
+/** A cluster as described by the settings. */
+export type KnownCluster = Pick<ClusterConfig, "token" | "members">;
+
+/** What a directory says about itself. */
+export interface Claim {
+  readonly clusterId: string;
+  readonly replica: ReplicaId;
+  readonly restored?: { readonly sum: string };
+  /** From the last start. Version 0.1.0 did not save it. */
+  readonly cluster?: KnownCluster;
+}
+
+export interface Owner {
+  /** The cluster id that a new directory would get with these settings. It depends on the addresses. */
+  readonly clusterId: string;
+  readonly replica: ReplicaId;
+  /** If this is missing, the cluster ids must be equal. */
+  readonly cluster?: ClusterConfig;
+}
+
+/**
+ * Why the directory does not belong to `owner`, as a sentence; null if it does. `genesis` is null if there is none yet.
+ */
+export function ownershipRefusal(claim: Claim, genesis: Uint8Array | null, owner: Owner): string | null {
+  if (claim.clusterId !== owner.clusterId) {
+    const difference = differenceOf(claim, genesis, owner);
+    if (difference !== null)
+      return `this data directory belongs to cluster ${claim.clusterId}, ${difference}`;
+  }
+  if (claim.replica === owner.replica) return null;
+  const [theirs, given] = [whoIs(claim), whoIs(owner)];
+  return `this data directory belongs to ${theirs}, not to ${given}: give each replica its own`;
+}
+
+function whoIs({ replica, cluster }: Claim | Owner): string {
+  const name = cluster?.members.find(({ id }) => id === replica)?.name;
+  return `replica ${replica}${name === undefined ? "" : ` (${name})`}`;
+}
+
+/** A member as the server's settings describe it. */
+export interface NamedMember {
+  readonly name: string;
+  readonly address: string;
+}
+
+/**
+ * The ids of members that the settings only name: as the directory knows them, or else their places among the sorted
+ * names. `own`: the name of this member. `known`: from the directory, once its cluster is formed. Members that only the
+ * settings know are left out, because the others will tell their ids. If the directory is another member's, `replica`
+ * is not its replica.
+ */
+export function numbered(
+  given: readonly NamedMember[],
+  own: string,
+  known: Pick<Claim, "replica" | "cluster"> | null,
+): { readonly replica: ReplicaId; readonly members: readonly ClusterMember[] } {
+  const all = known?.cluster?.members;
+  if (known === null || all === undefined) {
+    const members = given.map((member, i) => ({ id: i + 1, ...member }));
+    return { replica: members.find(({ name }) => name === own)!.id, members };
+  }
+  const named = (name: string | undefined) => given.find((member) => member.name === name);
+  const self = all.find(({ id }) => id === known.replica);
+  const isOurs = self?.name === own || named(self?.name) === undefined;
+  const replica = isOurs
+    ? known.replica
+    : (all.find(({ name }) => name === own)?.id ?? Math.max(...all.map(({ id }) => id)) + 1);
+  const here = { id: replica, ...named(own)! };
+  const others = all
+    .filter(({ id, name }) => id !== replica && name !== own)
+    .map((member) => ({ ...member, ...(named(member.name) ?? {}) }))
+    // This member has taken the place of another one, which is not there any more.
+    .filter(({ address }) => address !== here.address)
+    // So has a later one at the address of another.
+    .filter(({ id, address }, _, list) => !list.some((one) => one.address === address && one.id > id));
+  return { replica, members: [...others, here].sort((a, b) => a.id - b.id) };
+}
+
+const WAY_OUT = "or start with an empty directory";
+
+/** Describes what differs apart from addresses, and what to do; null if nothing does. */
+function differenceOf(claim: Claim, genesis: Uint8Array | null, owner: Owner): string | null {
+  const { cluster: given } = owner;
+  const known = given === undefined ? null : boundTo(claim, genesis, given);
+  if (given === undefined || known === null) {
+    return `but the configured members and token are those of cluster ${owner.clusterId}: correct them, ${WAY_OUT}`;
+  }
+  // A member that joined may have been started with any token.
+  if (known.token !== given.token && claim.cluster?.token !== given.token) {
+    const [theirs, ours] = [known.token, given.token].map((token) => JSON.stringify(token));
+    return `whose token is ${theirs}, not ${ours}: correct it, ${WAY_OUT}`;
+  }
+  const ours = idsOf(given.members);
+  const mayHaveChanged = genesis !== null && claim.cluster !== undefined;
+  if (known.ids !== ours && !mayHaveChanged)
+    return `which consists of ${known.ids}, not of ${ours}: correct the members, ${WAY_OUT}`;
+  for (const now of given.members) {
+    const then = claim.cluster?.members.find(({ id }) => id === now.id);
+    if (then === undefined || !isAnother(then, now)) continue;
+    return (
+      `whose replica ${now.id} was ${then.name} at ${then.address}, not ${now.name} at ${now.address}: correct the members ` +
+      "or the directory; to change both name and address, change one, start, and then change the other"
+    );
+  }
+  return null;
+}
+
+function isAnother(then: ClusterMember, now: ClusterMember): boolean {
+  if (then.name === undefined || now.name === undefined) return false;
+  return then.name !== now.name && then.address !== now.address;
+}
+
+/** The token and replica ids of the directory's cluster; null if they are unknown or other settings differ. */
+function boundTo(
+  { restored, cluster }: Claim,
+  genesis: Uint8Array | null,
+  given: ClusterConfig,
+): { readonly token: string; readonly ids: string } | null {
+  const formed = genesis === null ? null : decodeGenesis(genesis);
+  if (formed === null)
+    return cluster === undefined ? null : { token: cluster.token, ids: idsOf(cluster.members) };
+  // Once the cluster is formed, the quorum sizes are in its log, and the settings have no effect.
+  const { alpha, digestInterval } = formed;
+  if (alpha !== given.alpha || digestInterval !== given.digestInterval) return null;
+  const origin = restored === undefined ? "" : restoredToken("", restored.sum);
+  return { token: formed.token.slice(0, formed.token.length - origin.length), ids: idsOf(formed.members) };
+}
+
+function idsOf(members: readonly { readonly id: ReplicaId }[]): string {
+  return `${members.length === 1 ? "replica" : "replicas"} ${members.map(({ id }) => id).join(", ")}`;
+}

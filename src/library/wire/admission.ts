@@ -1,0 +1,137 @@
+// Decides which replicas may connect. It checks their hello, and remembers their previous starts to notice a data
+// directory that was restored from an older copy, or copied and started twice. This is best effort; disk ids protect
+// the votes.
+import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import type { Hello, Sighting } from "./handshake.js";
+
+/** How many disks are remembered for each replica. There are more only if someone wipes it repeatedly. */
+const MAX_DISKS = 8;
+
+interface SeenRun {
+  incarnation: number;
+  run: number;
+  /** Whether two processes were seen with this incarnation. Then both are refused until one of them restarts. */
+  twice: boolean;
+}
+
+type Applicant = Omit<Hello, "to">;
+
+interface AdmissionOptions {
+  isMember(replica: ReplicaId): boolean;
+  /** What else is wrong with a replica of this cluster, as the end of a sentence; null: nothing. */
+  refusal(peer: Applicant): string | null;
+}
+
+export class Admission {
+  readonly #self: Sighting & { readonly clusterId: string };
+  readonly #options: AdmissionOptions;
+  readonly #seen: Map<ReplicaId, Map<string, SeenRun>>;
+
+  constructor(self: Sighting & { readonly clusterId: string }, options: AdmissionOptions) {
+    this.#self = self;
+    this.#options = options;
+    this.#seen = new Map();
+  }
+
+  /**
+   * Why `hello` is refused, as text for the logs of both sides; null if it is accepted. `dialled` is the replica that
+   * we tried to reach, or 0 if the other side connected to us.
+   */
+  refusal(hello: Hello, dialled: ReplicaId, address: string): string | null {
+    const { clusterId, replica, run } = this.#self;
+    const who = `replica ${replica} refuses replica ${hello.replica} (${address})`;
+    if (hello.replica === replica) {
+      return hello.run === run
+        ? `replica ${replica} connected to itself at ${address}: give every member its own peer address`
+        : `replica ${replica} found another replica ${replica} (${address}): stop one of them, because every replica needs its own id`;
+    }
+    if (hello.clusterId !== clusterId) {
+      return (
+        `${who}: its cluster id is ${hello.clusterId}, not ${clusterId}: to create a cluster, start all replicas with the ` +
+        "same members, token and quorum sizes, and if you restore a snapshot, with the same one; to join this cluster, " +
+        "add the replica first, or replace it if its disk is lost, and start it with --initial-cluster-state existing"
+      );
+    }
+    const reason = this.#options.refusal(hello);
+    if (reason !== null) return `${who}: ${reason}`;
+    if (!this.#options.isMember(hello.replica)) {
+      return `${who}: it is not a member of this cluster: list it in the members of every replica, or stop it`;
+    }
+    if (dialled !== 0 && hello.replica !== dialled) {
+      return `${who}: replica ${dialled} was expected at that address: unless one replaces the other, correct the peer addresses`;
+    }
+    if (hello.to !== 0 && hello.to !== replica) {
+      return `${who}: it was looking for replica ${hello.to}: unless one replaces the other, correct its peer addresses`;
+    }
+    return this.#runRefusal(hello, who);
+  }
+
+  #runRefusal(hello: Sighting, who: string): string | null {
+    const seen = this.#seen.get(hello.replica)?.get(hello.diskId);
+    if (seen === undefined || hello.incarnation > seen.incarnation) return null;
+    if (hello.incarnation < seen.incarnation) {
+      return `${who}: it runs with incarnation ${hello.incarnation}, but ${seen.incarnation} was seen: its data directory is an older copy: restore nothing, replace the replica by one with a new id`;
+    }
+    if (hello.run !== seen.run || seen.twice) {
+      return `${who}: two processes run with incarnation ${hello.incarnation} from copies of one data directory: stop both, delete the copy, start the other again`;
+    }
+    return null;
+  }
+
+  /** Remembers the run of a replica that was accepted. */
+  admit(hello: Sighting): void {
+    this.#note(hello);
+  }
+
+  /**
+   * Notes a run that another replica has seen. If this shows that a data directory runs twice, returns the error text.
+   */
+  told(sighting: Sighting): string | null {
+    if (!this.#options.isMember(sighting.replica)) return null;
+    if (sighting.replica === this.#self.replica) return this.#toldOfSelf(sighting);
+    const seen = this.#seen.get(sighting.replica)?.get(sighting.diskId);
+    if (seen === undefined || sighting.incarnation > seen.incarnation) {
+      this.#note(sighting);
+      return null;
+    }
+    if (sighting.incarnation < seen.incarnation || sighting.run === seen.run) return null;
+    const first = !seen.twice;
+    seen.twice = true;
+    return first ? twiceText(sighting) : null;
+  }
+
+  #toldOfSelf(sighting: Sighting): string | null {
+    const { diskId, incarnation, run } = this.#self;
+    if (sighting.diskId !== diskId || sighting.run === run || sighting.incarnation < incarnation) return null;
+    return twiceText(sighting);
+  }
+
+  /** All runs seen so far, to send to a replica that has just connected. */
+  sightings(): Sighting[] {
+    const all: Sighting[] = [];
+    for (const [replica, disks] of this.#seen) {
+      for (const [diskId, { incarnation, run }] of disks) all.push({ replica, diskId, incarnation, run });
+    }
+    return all;
+  }
+
+  #note({ replica, diskId, incarnation, run }: Sighting): void {
+    let disks = this.#seen.get(replica);
+    if (disks === undefined) {
+      disks = new Map();
+      this.#seen.set(replica, disks);
+    }
+    const seen = disks.get(diskId);
+    if (seen?.incarnation === incarnation) return;
+    disks.delete(diskId);
+    disks.set(diskId, { incarnation, run, twice: false });
+    for (const oldest of disks.keys()) {
+      if (disks.size <= MAX_DISKS) break;
+      disks.delete(oldest);
+    }
+  }
+}
+
+function twiceText({ replica, incarnation }: Sighting): string {
+  return `replica ${replica} runs twice, from copies of one data directory (incarnation ${incarnation}): stop both processes, delete the copy, start the other again`;
+}

@@ -1,0 +1,96 @@
+// Catching up on chosen values (L4): whom to ask, when, and what to answer. Answers contain only values known to be
+// chosen, a chunk at a time. Values that are no longer in memory are read from the log on disk.
+import type { ReplicaId, Slot } from "../terms/ballot.js";
+import type { ChosenEntry } from "../terms/message.js";
+import type { Learner } from "./learner.js";
+
+const CHUNK_BYTES = 1 << 20;
+const CHUNK_ENTRIES = 4096;
+/** How often the wait for an answer may double. */
+const MOST_DOUBLINGS = 4;
+
+export class CatchUp {
+  /** According to `source`, all slots up to this one are chosen. */
+  heardUpTo: Slot;
+  source: ReplicaId;
+  /** Requests sent since we last made progress. Each one goes to another replica. */
+  unanswered: number;
+  /** When to ask, if this replica is still behind. Infinity: nothing is missing. */
+  askAt: number;
+  /** Requests sent since the last answer of any kind. A long answer may still be arriving, so each wait is longer. */
+  repeats: number;
+
+  constructor() {
+    this.heardUpTo = 0;
+    this.source = 0;
+    this.unanswered = 0;
+    this.askAt = Number.POSITIVE_INFINITY;
+    this.repeats = 0;
+  }
+
+  /** `source` knows that all slots up to `upTo` are chosen. If some are still missing here at `askAt`, ask for them. */
+  hear(source: ReplicaId, upTo: Slot, chosenUpTo: Slot, askAt: number): void {
+    if (upTo <= chosenUpTo) return;
+    if (upTo > this.heardUpTo || this.source === 0) {
+      this.heardUpTo = Math.max(upTo, this.heardUpTo);
+      this.source = source;
+    }
+    if (this.repeats === 0) this.askAt = Math.min(this.askAt, askAt);
+  }
+
+  /** A request was sent. Wait `ms` for the answer, and twice as long for each one in a row that is not answered. */
+  asked(now: number, ms: number): void {
+    this.askAt = now + ms * 2 ** Math.min(this.repeats, MOST_DOUBLINGS);
+    this.repeats += 1;
+  }
+
+  /**
+   * An answer came, or a connection was made, in which case the last request may have been lost with the old
+   * connection.
+   */
+  askSoon(askAt: number): void {
+    this.repeats = 0;
+    this.askAt = Math.min(this.askAt, askAt);
+  }
+
+  isBehind(chosenUpTo: Slot): boolean {
+    return chosenUpTo < this.heardUpTo;
+  }
+
+  /**
+   * Which replica to ask; 0 if none is connected. The source comes first. It may have crashed and forgotten what it
+   * knew, so each further request goes to another replica.
+   */
+  choose(linked: ReadonlySet<ReplicaId>): ReplicaId {
+    const peers = [...linked].sort((a, b) => a - b);
+    if (peers.length === 0) return 0;
+    const first = Math.max(0, peers.indexOf(this.source));
+    const chosen = peers[(first + this.unanswered) % peers.length]!;
+    this.unanswered += 1;
+    return chosen;
+  }
+
+  /** Called when `chosenUpTo` has grown. Perhaps nothing is missing any more. */
+  settle(chosenUpTo: Slot): void {
+    this.unanswered = 0;
+    this.repeats = 0;
+    if (!this.isBehind(chosenUpTo)) this.askAt = Number.POSITIVE_INFINITY;
+  }
+
+  copy(): CatchUp {
+    return Object.assign(new CatchUp(), this);
+  }
+}
+
+/** The chosen values from `fromSlot` on that are still in memory, at most one chunk. */
+export function recentEntries(learner: Learner, fromSlot: Slot): ChosenEntry[] {
+  const entries: ChosenEntry[] = [];
+  let bytes = 0;
+  for (let slot = fromSlot; slot <= learner.chosenUpTo && entries.length < CHUNK_ENTRIES; slot += 1) {
+    const value = learner.recent.get(slot);
+    if (value === undefined || (bytes > 0 && bytes + value.length > CHUNK_BYTES)) break;
+    entries.push({ slot, value });
+    bytes += value.length;
+  }
+  return entries;
+}

@@ -1,0 +1,176 @@
+// The leader's heartbeat rounds. They confirm reads, and show whether a quorum still hears the leader. An
+// acknowledgement counts from when its heartbeat was sent, not from when it came back (F35).
+import type { ReplicaId, Slot } from "../terms/ballot.js";
+import { type Membership, makesPhase2Quorum } from "../terms/membership.js";
+
+/** How many rounds for every replica are remembered. Acknowledgements of older ones are too old to be useful. */
+const ROUNDS = 256;
+
+export class Heartbeats {
+  /**
+   * The latest round. It is never reset while the process runs, not even at a new ballot, so each number is used once.
+   */
+  round: number;
+  /**
+   * When the latest rounds for every replica were sent, oldest first. Rounds for a quorum only, of which there can be
+   * thousands in a second, count as sent with the one before them.
+   */
+  sent: { readonly round: number; readonly at: number }[];
+  /** The latest round that each replica has acknowledged at the current ballot. */
+  acked: Map<ReplicaId, number>;
+  /**
+   * For each replica, when the latest heartbeat it acknowledged was sent, or when a long message last made progress.
+   */
+  ackedSentAt: Map<ReplicaId, number>;
+  /**
+   * The replicas whose last acknowledgement asked for a new ballot (A8), with the round in which they started to ask.
+   */
+  asking: Map<ReplicaId, number>;
+  /** The replicas whose last acknowledgement said that their disk is full. */
+  full: Set<ReplicaId>;
+  /** What each replica has synced, according to its acknowledgements at the current ballot. */
+  synced: Map<ReplicaId, Slot>;
+  /** The replicas that have acknowledged the latest round, in the order of their answers. */
+  answered: ReplicaId[];
+  /** Until then, a round for reads need not go to every replica. */
+  quorumOnlyUntil: number;
+  nextAt: number;
+
+  constructor() {
+    this.round = 0;
+    this.sent = [];
+    this.acked = new Map();
+    this.ackedSentAt = new Map();
+    this.asking = new Map();
+    this.full = new Set();
+    this.synced = new Map();
+    this.answered = [];
+    this.quorumOnlyUntil = 0;
+    this.nextAt = 0;
+  }
+
+  /** This replica starts to lead at a new ballot. The replicas that promised it count as heard from just now. */
+  start(promised: readonly ReplicaId[], now: number): void {
+    this.acked = new Map();
+    this.ackedSentAt = new Map();
+    this.asking = new Map();
+    this.full = new Set();
+    this.synced = new Map();
+    for (const replica of promised) this.ackedSentAt.set(replica, now);
+    this.answered = [];
+    this.nextAt = now;
+  }
+
+  /** This process was suspended for `ms` milliseconds. All times move forward, so the pause does not count. */
+  excuse(ms: number): void {
+    this.sent = this.sent.map(({ round, at }) => ({ round, at: at + ms }));
+    for (const [replica, at] of this.ackedSentAt) this.ackedSentAt.set(replica, at + ms);
+  }
+
+  /**
+   * A long message to or from `replica` is making progress, with acknowledgements waiting behind it. This shows that
+   * the replica is alive, but confirms no reads.
+   */
+  isThere(replica: ReplicaId, now: number): void {
+    if (this.ackedSentAt.has(replica)) this.#hear(replica, now);
+  }
+
+  /**
+   * An acknowledgement that waited behind a long message is older than the progress of that message, so the later time
+   * counts.
+   */
+  #hear(replica: ReplicaId, at: number): void {
+    this.ackedSentAt.set(replica, Math.max(at, this.ackedSentAt.get(replica) ?? at));
+  }
+
+  /** Starts a round for every replica, and returns its number. */
+  begin(now: number, interval: number): number {
+    if (this.sent.push({ round: this.round + 1, at: now }) > ROUNDS) this.sent.shift();
+    return this.beginForQuorum(now, interval);
+  }
+
+  /** The same for a round that goes only to `quickestQuorum`. */
+  beginForQuorum(now: number, interval: number): number {
+    this.round += 1;
+    this.answered = [];
+    this.nextAt = now + interval;
+    return this.round;
+  }
+
+  /**
+   * The voters that were the first to acknowledge the latest round, as many as form a phase-2 quorum with `self`. Null
+   * if the next round must go to every replica.
+   */
+  quickestQuorum(now: number, membership: Membership, self: ReplicaId): ReplicaId[] | null {
+    if (now >= this.quorumOnlyUntil) return null;
+    const own = membership.voters.includes(self) ? 1 : 0;
+    const quickest: ReplicaId[] = [];
+    for (const replica of this.answered) {
+      if (membership.voters.includes(replica)) quickest.push(replica);
+      if (makesPhase2Quorum(membership, own + quickest.length)) return quickest;
+    }
+    return null;
+  }
+
+  acknowledge(
+    from: ReplicaId,
+    round: number,
+    said: { readonly damaged: boolean; readonly full: boolean; readonly syncedUpTo: Slot },
+  ): void {
+    if (said.syncedUpTo > (this.synced.get(from) ?? 0)) this.synced.set(from, said.syncedUpTo);
+    const sent = this.sent.findLast((each) => each.round <= round);
+    if (round > this.round || sent === undefined) return;
+    if (round <= (this.acked.get(from) ?? 0)) return;
+    this.acked.set(from, round);
+    if (round === this.round) this.answered.push(from);
+    this.#hear(from, sent.at);
+    if (!said.damaged) this.asking.delete(from);
+    else if (!this.asking.has(from)) this.asking.set(from, round);
+    if (said.full) this.full.add(from);
+    else this.full.delete(from);
+  }
+
+  /** Whether a phase-2 quorum, including `self`, has acknowledged `round` or a later one. */
+  isConfirmed(round: number, membership: Membership, self: ReplicaId): boolean {
+    let confirming = 0;
+    for (const voter of membership.voters) {
+      if (voter === self || (this.acked.get(voter) ?? -1) >= round) confirming += 1;
+    }
+    return makesPhase2Quorum(membership, confirming);
+  }
+
+  /** Whether a quorum, including `self`, has acknowledged heartbeats sent after `since`. */
+  isQuorumConnected(since: number, membership: Membership, self: ReplicaId): boolean {
+    let connected = 0;
+    for (const voter of membership.voters) {
+      if (voter === self || (this.ackedSentAt.get(voter) ?? Number.NEGATIVE_INFINITY) > since) connected += 1;
+    }
+    return makesPhase2Quorum(membership, connected);
+  }
+
+  /**
+   * The other replicas that do not ask for a new ballot. Only those count that have acknowledged a heartbeat sent after
+   * `since`, and a round no older than the first request.
+   */
+  content(since: number): ReplicaId[] {
+    const first = Math.min(...this.asking.values());
+    const content: ReplicaId[] = [];
+    for (const [replica, round] of this.acked) {
+      const isThere = round >= first && this.ackedSentAt.get(replica)! > since;
+      if (isThere && !this.asking.has(replica)) content.push(replica);
+    }
+    return content;
+  }
+
+  copy(): Heartbeats {
+    const copy = Object.assign(new Heartbeats(), this);
+    copy.sent = [...this.sent];
+    copy.acked = new Map(this.acked);
+    copy.ackedSentAt = new Map(this.ackedSentAt);
+    copy.asking = new Map(this.asking);
+    copy.full = new Set(this.full);
+    copy.synced = new Map(this.synced);
+    copy.answered = [...this.answered];
+    return copy;
+  }
+}

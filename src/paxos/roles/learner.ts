@@ -1,0 +1,97 @@
+// The learner: it knows which values are chosen. It delivers them exactly once, in slot order without gaps (L3), and
+// keeps the latest ones in memory for replicas that are catching up. Source: Lamport, "Paxos Made Simple", sections 2.3
+// and 3.
+import { assert } from "../../base/assert.js";
+import type { Slot } from "../terms/ballot.js";
+import type { ChosenEntry } from "../terms/message.js";
+import { sameValue, type Value } from "../terms/value.js";
+
+/** Bytes of chosen values kept in memory for other replicas. Older values are read from the log on disk. */
+const RECENT_BYTES = 2 << 20;
+
+export class Learner {
+  /** All slots up to this one are known to be chosen, including their values. */
+  chosenUpTo: Slot;
+  /** The log no longer has the values of slots up to this one, so other replicas cannot get them here. */
+  compactedUpTo: Slot;
+  /** Values known to be chosen above the first gap. */
+  above: Map<Slot, Value>;
+  /** The chosen values from `recentFrom` to `chosenUpTo`. */
+  recent: Map<Slot, Value>;
+  recentFrom: Slot;
+  recentBytes: number;
+
+  constructor(chosenUpTo: Slot, compactedUpTo: Slot, above: readonly ChosenEntry[]) {
+    assert(compactedUpTo <= chosenUpTo, "compactedUpTo <= chosenUpTo");
+    this.chosenUpTo = chosenUpTo;
+    this.compactedUpTo = compactedUpTo;
+    this.above = new Map();
+    for (const entry of above) if (entry.slot > chosenUpTo) this.above.set(entry.slot, entry.value);
+    this.recent = new Map();
+    this.recentFrom = chosenUpTo + 1;
+    this.recentBytes = 0;
+  }
+
+  isChosen(slot: Slot): boolean {
+    return slot <= this.chosenUpTo || this.above.has(slot);
+  }
+
+  /** The chosen value of a slot, if it is known and still in memory. */
+  valueOf(slot: Slot): Value | undefined {
+    return slot > this.chosenUpTo ? this.above.get(slot) : this.recent.get(slot);
+  }
+
+  /** Records that `value` is chosen in `slot`. Returns true if that was not known. */
+  mark(slot: Slot, value: Value): boolean {
+    const known = this.valueOf(slot);
+    if (known !== undefined) assert(sameValue(known, value), `two values chosen in slot ${slot}`);
+    if (this.isChosen(slot)) return false;
+    this.above.set(slot, value);
+    return true;
+  }
+
+  /**
+   * Returns the next value to execute and advances `chosenUpTo`; undefined if the next slot is not known to be chosen.
+   */
+  next(): ChosenEntry | undefined {
+    const slot = this.chosenUpTo + 1;
+    const value = this.above.get(slot);
+    if (value === undefined) return undefined;
+    this.above.delete(slot);
+    this.chosenUpTo = slot;
+    this.recent.set(slot, value);
+    this.recentBytes += value.length;
+    while (this.recentBytes > RECENT_BYTES && this.recentFrom < slot) this.#dropOldest();
+    return { slot, value };
+  }
+
+  /** The log no longer contains the slots up to `upTo`. */
+  compact(upTo: Slot): void {
+    this.compactedUpTo = Math.max(this.compactedUpTo, Math.min(upTo, this.chosenUpTo));
+    while (this.recentFrom <= this.compactedUpTo) this.#dropOldest();
+  }
+
+  #dropOldest(): void {
+    this.recentBytes -= this.recent.get(this.recentFrom)?.length ?? 0;
+    this.recent.delete(this.recentFrom);
+    this.recentFrom += 1;
+  }
+
+  /** The state after `upTo` was installed, without the values that led to it. */
+  install(upTo: Slot): void {
+    assert(upTo > this.chosenUpTo, "a snapshot at or below chosenUpTo is ignored (A5)");
+    for (const slot of this.above.keys()) if (slot <= upTo) this.above.delete(slot);
+    this.chosenUpTo = upTo;
+    this.compactedUpTo = upTo;
+    this.recent = new Map();
+    this.recentFrom = upTo + 1;
+    this.recentBytes = 0;
+  }
+
+  copy(): Learner {
+    const copy = Object.assign(new Learner(this.chosenUpTo, this.compactedUpTo, []), this);
+    copy.above = new Map(this.above);
+    copy.recent = new Map(this.recent);
+    return copy;
+  }
+}

@@ -1,0 +1,163 @@
+// Linearizable reads without writing to the log (R1). The leader notes its `chosenUpTo` and starts a heartbeat round.
+// When a phase-2 quorum has acknowledged that round, the read may be answered from the state at that slot. Each id is
+// used only once, so a late answer to another request cannot be mistaken for this one. Source: Ongaro, "Consensus",
+// section 6.4 (read index), with Paxos quorums.
+import { assert } from "../../base/assert.js";
+import type { Ballot, ReplicaId, Slot } from "../terms/ballot.js";
+import type { Membership } from "../terms/membership.js";
+
+/**
+ * A request for reads of `origin` that arrived through `via`. For this replica's own clients, both are this replica.
+ */
+export interface ReadRequest {
+  readonly via: ReplicaId;
+  readonly origin: ReplicaId;
+  readonly id: number;
+}
+
+/** The number of the read that a replica itself makes if its log has lost its end (A8). Those of clients are from 1. */
+export const OWN_READ = 0;
+
+/** The requests that a heartbeat round will confirm; `slot` was `chosenUpTo` when the round started. */
+export interface ReadRound {
+  readonly round: number;
+  readonly slot: Slot;
+  /** Votes on the slot after `slot`, so its phase-2 quorums confirm the round. */
+  readonly membership: Membership;
+  readonly requests: readonly ReadRequest[];
+}
+
+interface Attempt {
+  readonly id: number;
+  readonly reads: readonly number[];
+  readonly at: number;
+  /** Its reads were requested again under another id. An answer to this attempt still counts. */
+  readonly isRepeated: boolean;
+}
+
+/**
+ * If there are more attempts, the oldest repeated one is dropped. One that was not repeated is kept, since it is the
+ * only request for its reads.
+ */
+const ATTEMPTS = 256;
+
+/** How many requests may wait at a leader. Further ones are dropped, and the replicas that sent them ask again. */
+const WAITING_READS = 65536;
+
+export class ReadIndexes {
+  /** The next id. It includes the incarnation, so ids stay unique across restarts. */
+  nextId: number;
+  /** Reads of this replica's clients that have not been requested yet. */
+  fresh: number[];
+  /** The ballot of the leader that was last asked, and the replica the request went through; 0 if none. */
+  askedOf: Ballot;
+  askedVia: ReplicaId;
+  /** Reads of this replica's clients that have not been answered yet. */
+  open: Set<number>;
+  /** Requests with at least one unanswered read, oldest first. */
+  attempts: Attempt[];
+  /** At the leader: requests waiting for the next heartbeat round. */
+  waiting: ReadRequest[];
+  /** At the leader: rounds in progress, oldest first. */
+  rounds: ReadRound[];
+
+  constructor(incarnation: number) {
+    assert(incarnation < 2 ** 20, "an incarnation fits 20 bits");
+    this.nextId = incarnation * 2 ** 32 + 1;
+    this.fresh = [];
+    this.askedOf = 0;
+    this.askedVia = 0;
+    this.open = new Set();
+    this.attempts = [];
+    this.waiting = [];
+    this.rounds = [];
+  }
+
+  add(read: number): void {
+    this.open.add(read);
+    this.fresh.push(read);
+  }
+
+  abandon(read: number): void {
+    this.open.delete(read);
+    this.#prune();
+  }
+
+  /** Drops reads that are no longer open, and attempts without open reads. */
+  #prune(): void {
+    this.fresh = this.fresh.filter((read) => this.open.has(read));
+    this.attempts = this.attempts.filter(({ reads }) => reads.some((read) => this.open.has(read)));
+  }
+
+  /**
+   * Starts an attempt for all new reads, at the leader of `ballot`, through `via`. Returns its id, or 0 if there are no
+   * reads. If the leader has changed, reads that the previous leader has not answered are included.
+   */
+  begin(ballot: Ballot, via: ReplicaId, now: number): number {
+    if (ballot !== this.askedOf || via !== this.askedVia) this.retry(Number.POSITIVE_INFINITY);
+    this.askedOf = ballot;
+    this.askedVia = via;
+    if (this.fresh.length === 0) return 0;
+    const id = this.nextId;
+    this.nextId += 1;
+    this.attempts.push({ id, reads: this.fresh, at: now, isRepeated: false });
+    if (this.attempts.length > ATTEMPTS) {
+      const oldest = this.attempts.findIndex(({ isRepeated }) => isRepeated);
+      if (oldest >= 0) this.attempts.splice(oldest, 1);
+    }
+    this.fresh = [];
+    return id;
+  }
+
+  /** The attempt `id` was answered. Returns its open reads; none if it was dropped or answered before. */
+  finish(id: number): readonly number[] {
+    const attempt = this.attempts.find((candidate) => candidate.id === id);
+    if (attempt === undefined) return [];
+    const answered = attempt.reads.filter((read) => this.open.delete(read));
+    this.#prune();
+    return answered;
+  }
+
+  /**
+   * The reads of attempts started before `before` will be requested again, with a new id. This happens once for each
+   * attempt.
+   */
+  retry(before: number): void {
+    if (!this.attempts.some(({ at, isRepeated }) => at < before && !isRepeated)) return;
+    const again = new Set(this.fresh);
+    this.attempts = this.attempts.map((attempt) => {
+      if (attempt.isRepeated || attempt.at >= before) return attempt;
+      for (const read of attempt.reads) if (this.open.has(read)) again.add(read);
+      return { ...attempt, isRepeated: true };
+    });
+    this.fresh = [...again];
+  }
+
+  /** At the leader: adds a request for the next heartbeat round. */
+  enqueue(request: ReadRequest): void {
+    if (this.waiting.length < WAITING_READS) this.waiting.push(request);
+  }
+
+  /** At the leader: the heartbeat round `round` starts now and will confirm all waiting requests. */
+  ride(round: number, chosenUpTo: Slot, membership: Membership): void {
+    this.rounds.push({ round, slot: chosenUpTo, membership, requests: this.waiting });
+    this.waiting = [];
+  }
+
+  /** This replica no longer leads, so requests waiting here are dropped. The replicas that sent them ask again. */
+  stop(): void {
+    this.waiting = [];
+    this.rounds = [];
+    this.retry(Number.POSITIVE_INFINITY);
+  }
+
+  copy(): ReadIndexes {
+    const copy = Object.assign(new ReadIndexes(0), this);
+    copy.fresh = [...this.fresh];
+    copy.open = new Set(this.open);
+    copy.attempts = [...this.attempts];
+    copy.waiting = [...this.waiting];
+    copy.rounds = [...this.rounds];
+    return copy;
+  }
+}

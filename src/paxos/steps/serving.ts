@@ -1,0 +1,192 @@
+// Requests of clients, here or at other replicas: commands forwarded to the leader, and linearizable reads (R1, X1).
+
+import { OWN_READ, type ReadRequest } from "../roles/read-indexes.js";
+import type { PaxosState } from "../roles/state.js";
+import type { ReplicaId, Slot } from "../terms/ballot.js";
+import type {
+  ForwardedMessage,
+  ForwardMessage,
+  HeartbeatAckMessage,
+  ReadIndexMessage,
+  ReadIndexReplyMessage,
+} from "../terms/message.js";
+import type { Outbox } from "../terms/outbox.js";
+import { onVoice } from "./diverging.js";
+import { sendReadRound } from "./leadership.js";
+import { onWatermark } from "./learning.js";
+import { renewBallot } from "./renewing.js";
+
+/** The most replicas that a request may pass through on its way to the leader. */
+const HOPS = 4;
+const ANNOUNCE_MS = 2;
+
+/** Passes the clients' commands and reads to the leader, which may be this replica. */
+export function handOver(p: PaxosState, now: number, out: Outbox): void {
+  const { forwarding, reads, proposer, election } = p;
+  if (reads.attempts.length > 0) reads.retry(now - p.electionMs / 4);
+  if (p.isLeading) {
+    for (const part of forwarding.take(proposer.ballot, p.self)) {
+      for (const command of part) proposer.enqueue(command, p.self, true);
+    }
+    const id = reads.begin(proposer.ballot, p.self, now);
+    if (id !== 0) reads.enqueue({ via: p.self, origin: p.self, id });
+    return;
+  }
+  const way = election.way;
+  if (way === 0 || proposer.phase !== "idle") return;
+  forwarding.repeatLate(now, p.electionMs);
+  for (const commands of forwarding.take(election.leaderBallot, way)) {
+    out.send([way], { kind: "forward", commands, hops: 1 });
+  }
+  const id = reads.begin(election.leaderBallot, way, now);
+  if (id !== 0) out.send([way], { kind: "readIndex", origin: p.self, id, hops: 1 });
+}
+
+export function onForward(p: PaxosState, from: ReplicaId, m: ForwardMessage, out: Outbox): void {
+  if (p.isLeading) {
+    for (const command of m.commands) p.proposer.enqueue(command, from, false);
+    return;
+  }
+  const way = p.election.way;
+  if (way === 0 || way === from || m.hops >= HOPS) return;
+  out.send([way], { kind: "forward", commands: m.commands, hops: m.hops + 1 });
+}
+
+export function onForwarded(
+  p: PaxosState,
+  from: ReplicaId,
+  m: ForwardedMessage,
+  now: number,
+  out: Outbox,
+): void {
+  // A replica that only passes it on learns from it, too: the origin will ask it for the values.
+  onWatermark(p, from, m.ballot, m.chosenUpTo, now + p.heartbeatMs, out);
+  if (m.origin !== p.self && p.election.linked.has(m.origin)) out.send([m.origin], m);
+}
+
+/** Sends the watermark to the replicas whose commands have been chosen. */
+export function tellCallers(p: PaxosState, out: Outbox): void {
+  if (p.told.length === 0) return;
+  const { ballot } = p.proposer;
+  const { chosenUpTo } = p.learner;
+  const told = new Set<string>();
+  const later: typeof p.told = [];
+  for (const proposal of p.told) {
+    if (proposal.slot > chosenUpTo) {
+      later.push(proposal);
+      continue;
+    }
+    for (const { via, origin } of proposal.callers) {
+      if (told.has(`${via} ${origin}`)) continue;
+      told.add(`${via} ${origin}`);
+      out.send([via], { kind: "forwarded", origin, ballot, chosenUpTo });
+    }
+  }
+  p.told = later;
+}
+
+/**
+ * L2: under load, the next `accept` brings the watermark. If there is none within two milliseconds, the leader sends it
+ * by itself, so that the others do not wait for the next heartbeat.
+ */
+export function announceChosen(p: PaxosState, now: number, out: Outbox): void {
+  const { chosenUpTo } = p.learner;
+  if (!p.isLeading || chosenUpTo <= p.announcedUpTo) {
+    p.announceAt = Number.POSITIVE_INFINITY;
+  } else if (p.announceAt === Number.POSITIVE_INFINITY) {
+    p.announceAt = now + ANNOUNCE_MS;
+  } else if (now >= p.announceAt) {
+    const { ballot } = p.proposer;
+    for (const origin of p.audience) out.send([origin], { kind: "forwarded", origin, ballot, chosenUpTo });
+    p.announcedUpTo = chosenUpTo;
+    p.announceAt = Number.POSITIVE_INFINITY;
+  }
+}
+
+export function onReadIndex(p: PaxosState, from: ReplicaId, m: ReadIndexMessage, out: Outbox): void {
+  if (p.isLeading) {
+    p.reads.enqueue({ via: from, origin: m.origin, id: m.id });
+    return;
+  }
+  const way = p.election.way;
+  if (way === 0 || way === from || m.hops >= HOPS) return;
+  out.send([way], { kind: "readIndex", origin: m.origin, id: m.id, hops: m.hops + 1 });
+}
+
+export function onReadIndexReply(
+  p: PaxosState,
+  from: ReplicaId,
+  m: ReadIndexReplyMessage,
+  now: number,
+  out: Outbox,
+): void {
+  onWatermark(p, from, m.ballot, m.chosenUpTo, now + p.heartbeatMs, out);
+  if (m.origin !== p.self) {
+    if (p.election.linked.has(m.origin)) out.send([m.origin], m);
+    return;
+  }
+  readReady(p, p.reads.finish(m.id), m.slot, out);
+}
+
+function readReady(p: PaxosState, reads: readonly number[], slot: Slot, out: Outbox): void {
+  for (const id of reads) {
+    if (id === OWN_READ) p.hiddenUpTo = slot;
+    else out.notices.push({ kind: "readReady", id, slot });
+  }
+}
+
+/**
+ * Starts a heartbeat round for the waiting reads. First the recovery must be complete: everything reported in the
+ * promises is chosen, and a phase-1 quorum covers the slot after `chosenUpTo`. Only one round is in progress at a time.
+ */
+export function startReadRound(p: PaxosState, now: number, out: Outbox): void {
+  const { reads, learner, proposer } = p;
+  if (!p.isLeading || reads.waiting.length === 0 || reads.rounds.length > 0) return;
+  const slot = learner.chosenUpTo;
+  if (proposer.phaseOne.recoverUpTo > slot) return;
+  if (!proposer.phaseOne.isCovered(slot + 1, p.membership)) return;
+  sendReadRound(p, now, out);
+  reads.ride(p.heartbeats.round, slot, p.membership);
+  confirmReads(p, out);
+}
+
+export function onHeartbeatAck(
+  p: PaxosState,
+  from: ReplicaId,
+  m: HeartbeatAckMessage,
+  now: number,
+  out: Outbox,
+): void {
+  if (!p.isLeading || m.ballot !== p.proposer.ballot) return;
+  // This comes first, because it may turn out that the state here is wrong and must not be read.
+  onVoice(p, { replica: from, slot: m.digestSlot, digest: m.digest }, now, out);
+  const isVoter = p.others.includes(from);
+  // A learner's damage must not make the leader take a new ballot.
+  p.heartbeats.acknowledge(from, m.round, isVoter ? m : { ...m, damaged: false });
+  confirmReads(p, out);
+  renewBallot(p, now, out);
+}
+
+/**
+ * Answers the reads whose heartbeat round has been acknowledged by a phase-2 quorum. The membership that counts is that
+ * of the slot after theirs.
+ */
+export function confirmReads(p: PaxosState, out: Outbox): void {
+  while (p.reads.rounds.length > 0) {
+    const { round, slot, membership, requests } = p.reads.rounds[0]!;
+    if (!p.heartbeats.isConfirmed(round, membership, p.self)) return;
+    p.reads.rounds.shift();
+    for (const request of requests) answerRead(p, request, slot, out);
+  }
+}
+
+function answerRead(p: PaxosState, request: ReadRequest, slot: number, out: Outbox): void {
+  const { via, origin, id } = request;
+  if (origin === p.self) {
+    readReady(p, p.reads.finish(id), slot, out);
+    return;
+  }
+  const { ballot } = p.proposer;
+  const { chosenUpTo } = p.learner;
+  out.send([via], { kind: "readIndexReply", origin, id, slot, ballot, chosenUpTo });
+}

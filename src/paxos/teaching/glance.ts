@@ -1,0 +1,41 @@
+// What can be seen of a replica's core, as plain data: for pictures of a cluster.
+
+import type { PaxosState } from "../roles/state.js";
+import type { Ballot, ReplicaId, Slot } from "../terms/ballot.js";
+import type { Accepted, ChosenEntry } from "../terms/message.js";
+
+export interface Glance {
+  readonly role: "follower" | "candidate" | "leader";
+  /** The ballot that it leads or prepares; 0 for a follower. */
+  readonly ballot: Ballot;
+  /** Whom it follows or is itself; 0 if it knows no leader. */
+  readonly leader: ReplicaId;
+  readonly promised: Ballot;
+  /** Who has promised its ballot to this candidate or leader. */
+  readonly promises: readonly ReplicaId[];
+  /** For a leader: who has voted, by slot. */
+  readonly votes: ReadonlyMap<Slot, readonly ReplicaId[]>;
+  /** Its own votes, and values known to be chosen above a gap. */
+  readonly accepted: readonly Accepted[];
+  readonly learned: readonly ChosenEntry[];
+}
+
+export const NO_VOTES: Glance["votes"] = new Map();
+
+export function glanceAt(state: PaxosState): Glance {
+  const { acceptor, learner, proposer, isLeading, noticedLeader } = state;
+  const isCandidate = proposer.phase === "preparing";
+  const isActive = isLeading || isCandidate;
+  return {
+    role: isLeading ? "leader" : isCandidate ? "candidate" : "follower",
+    ballot: isActive ? proposer.ballot : 0,
+    leader: noticedLeader,
+    promised: acceptor.promised,
+    promises: isActive ? proposer.phaseOne.reports.map(({ replica }) => replica) : [],
+    votes: isLeading
+      ? new Map([...proposer.inFlight.values()].map(({ slot, votes }) => [slot, [...votes]]))
+      : NO_VOTES,
+    accepted: [...acceptor.votes.values()],
+    learned: Array.from(learner.above, ([slot, value]) => ({ slot, value })),
+  };
+}

@@ -1,0 +1,173 @@
+// Reads backup files. Everything is checked before anything is used: the hash of the whole file, and every record.
+import { createHash } from "node:crypto";
+import { stat } from "node:fs/promises";
+import { basename, dirname, resolve } from "node:path";
+import { isIoError } from "../../base/io-error.js";
+import { NodeDisk } from "../../library/node/directory/node-disk.js";
+import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
+import {
+  decodeFirstSector,
+  FORMAT,
+  FrameWalk,
+  META,
+  payloadOf,
+  SECTOR,
+  type SnapshotInfo,
+} from "../../library/replica/snapshots/format.js";
+import type { DiskFile } from "../../library/wal/disk.js";
+import {
+  BACKUP_FORMAT,
+  type BackupTrailer,
+  backupBytes,
+  decodeTrailer,
+  HASH_BYTES,
+  TRAILER_BYTES,
+} from "../kv/persistence/backup-format.js";
+import { loadSnapshot } from "../kv/persistence/loader.js";
+import { BadSnapshot } from "../kv/persistence/snapshot.js";
+import { MemoryRecordStore } from "../kv/records/memory-record-store.js";
+
+const READ_BYTES = 1 << 20;
+/** etcd's own snapshots have this number here, in their first page. */
+const BOLT_MAGIC = 0xed0cdaed;
+const BOLT_MAGIC_AT = 16;
+
+export interface Backup {
+  readonly path: string;
+  readonly bytes: number;
+  /** SHA-256 of everything before it, as 64 hex digits. */
+  readonly sum: string;
+  /** The cluster that the backup was taken from. */
+  readonly clusterId: string;
+  readonly snapshot: SnapshotInfo;
+  readonly revision: number;
+  readonly keys: number;
+}
+
+/** Checks the whole file. Rejects with `BadBackup`, or with the system's error. */
+export async function checkBackup(path: string): Promise<Backup> {
+  try {
+    return await checkFile(path);
+  } catch (error) {
+    // The error must come from this file, because nothing else is read.
+    throw isIoError(error) ? bad(path, "the disk cannot read all of it (EIO)") : error;
+  }
+}
+
+async function checkFile(path: string): Promise<Backup> {
+  const kind = await stat(path);
+  if (kind.isDirectory()) {
+    throw new BadBackup(
+      `${path} is a directory: for the data directory of a stopped member, use synod status`,
+    );
+  }
+  if (!kind.isFile()) throw new BadBackup(`${path} is not a file`);
+  return withFile(path, async (file) => {
+    const { trailer, sum, bytes } = await checkWhole(path, file);
+    const first = decodeFirstSector(await file.read(0, SECTOR));
+    if (first === null || first.slot !== trailer.slot || first.bytes !== trailer.snapshotBytes) {
+      throw bad(path, "it does not contain the snapshot that its trailer describes");
+    }
+    if (first.format !== FORMAT) throw unknown(`the snapshot in ${path}`, first.format, FORMAT);
+    const snapshot = { slot: first.slot, bytes: first.bytes, sum: first.sum };
+    const { revision, keys } = await checkState(path, file, snapshot);
+    return { path, bytes, sum, clusterId: trailer.clusterId, snapshot, revision, keys };
+  });
+}
+
+async function withFile<T>(path: string, use: (file: DiskFile) => Promise<T>): Promise<T> {
+  const full = resolve(path);
+  const file = await NodeDisk.forReading(dirname(full)).open(basename(full), false);
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
+}
+
+/** Checks the length, the trailer and the hash of the whole file. */
+async function checkWhole(
+  path: string,
+  file: DiskFile,
+): Promise<{ readonly trailer: BackupTrailer; readonly sum: string; readonly bytes: number }> {
+  const bytes = await file.size();
+  const hashAt = bytes - HASH_BYTES;
+  if (hashAt % TRAILER_BYTES !== 0 || hashAt < SECTOR + TRAILER_BYTES) throw await noBackup(path, file);
+  const trailer = decodeTrailer(await file.read(hashAt - TRAILER_BYTES, TRAILER_BYTES));
+  if (trailer === null) throw await noBackup(path, file);
+  if (trailer.format !== BACKUP_FORMAT) throw unknown(path, trailer.format, BACKUP_FORMAT);
+  if (backupBytes(trailer.snapshotBytes) !== bytes)
+    throw bad(path, `its length, ${bytes} bytes, does not match its trailer`);
+  const hash = createHash("sha256");
+  for (let at = 0; at < hashAt; at += READ_BYTES)
+    hash.update(await file.read(at, Math.min(READ_BYTES, hashAt - at)));
+  const sum = hash.digest("hex");
+  const said = Buffer.from(await file.read(hashAt, HASH_BYTES)).toString("hex");
+  if (sum !== said) throw bad(path, "its SHA-256 checksum is wrong");
+  return { trailer, sum, bytes };
+}
+
+async function noBackup(path: string, file: DiskFile): Promise<BadBackup> {
+  const head = Buffer.from(await file.read(0, SECTOR));
+  if (head.length >= BOLT_MAGIC_AT + 4 && head.readUInt32LE(BOLT_MAGIC_AT) === BOLT_MAGIC) {
+    return new BadBackup(`${path} is a snapshot of etcd, which Synod cannot read`);
+  }
+  const first = decodeFirstSector(head);
+  if (first === null)
+    return new BadBackup(`${path} is not a snapshot of Synod: create one with synod snapshot save`);
+  const isFromDirectory = first.bytes === (await file.size());
+  return new BadBackup(
+    isFromDirectory
+      ? `${path} is a snapshot file from a data directory, which lacks the id of its cluster: create one with synod snapshot save`
+      : `${path} is truncated, or was changed: use another copy, or save it again`,
+  );
+}
+
+function bad(path: string, what: string): BadBackup {
+  return new BadBackup(`${path} is damaged: ${what}; use another copy, or save it again`);
+}
+
+function unknown(what: string, format: number, known: number): BadBackup {
+  return new BadBackup(
+    `${what} has format ${format}, but this version supports ${known}: use a version that supports it`,
+  );
+}
+
+/** Checks every frame, and every record in it. */
+async function checkState(
+  path: string,
+  file: DiskFile,
+  info: SnapshotInfo,
+): Promise<{ readonly revision: number; readonly keys: number }> {
+  const nowhere = { load: async () => {}, abandon: async () => {} };
+  try {
+    const { revision, index } = await loadSnapshot(
+      framesOf(path, file, info),
+      new MemoryRecordStore(),
+      nowhere,
+    );
+    return { revision, keys: index.live };
+  } catch (error) {
+    if (!(error instanceof BadSnapshot)) throw error;
+    throw bad(path, error.message);
+  }
+}
+
+async function* framesOf(path: string, file: DiskFile, info: SnapshotInfo): AsyncGenerator<Uint8Array> {
+  const walk = new FrameWalk(file, info.bytes);
+  while (walk.position < info.bytes) {
+    const { position } = walk;
+    const frame = await walk.next();
+    if (frame === null) throw bad(path, `the frame at byte ${position} is damaged`);
+    if (frame.kind !== META) yield payloadOf(frame);
+  }
+  if (!walk.isAt(info)) throw bad(path, "its frames belong to another snapshot");
+}
+
+/** Passes the state to `use`, and checks it again while it is read. */
+export function withState(
+  { path, snapshot }: Backup,
+  use: (chunks: AsyncIterable<Uint8Array>) => Promise<void>,
+): Promise<void> {
+  return withFile(path, (file) => use(framesOf(path, file, snapshot)));
+}

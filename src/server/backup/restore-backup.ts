@@ -1,0 +1,165 @@
+// Creates the data directory of a new cluster's member from a backup. Rules: members that restored different backups
+// never form a cluster, because the cluster id includes the backup's checksum. And if a restore is interrupted, no
+// replica starts with the directory (`assertWhole`), but the next restore can use it.
+import { mkdir, readdir, rename, rm, rmdir } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { lockDirectory } from "../../library/node/directory/directory-lock.js";
+import { NodeDisk } from "../../library/node/directory/node-disk.js";
+import { otherStoreIn } from "../../library/node/directory/other-stores.js";
+import {
+  isHalfRestored,
+  memberDataIn,
+  STORE_NAME,
+  WORKSHOP,
+} from "../../library/node/directory/whole-directory.js";
+import { randomHex } from "../../library/node/random-hex.js";
+import { aboveOldBallots } from "../../library/replica/engine/restoring.js";
+import { encodeMeta } from "../../library/replica/state/meta.js";
+import { WITNESS_NAME, WitnessState } from "../../library/replica/state/witness-state.js";
+import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { makeRestored } from "../../library/wal/identity.js";
+import { IDENTITY_NAME } from "../../library/wal/open-log.js";
+import type { Claim } from "../../library/wal/ownership.js";
+import { PROMISE_NAMES } from "../../library/wal/promise-file.js";
+import {
+  type ClusterMember,
+  clusterIdOf,
+  defaultConfig,
+  restoredConfig,
+} from "../../paxos/cluster/genesis.js";
+import { Sessions } from "../../paxos/cluster/sessions.js";
+import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import { KvMachine } from "../kv/machine.js";
+import { LmdbRecordStore } from "../lmdb/record-store.js";
+import { type Backup, checkBackup, withState } from "./backup-file.js";
+
+/**
+ * In the order in which they are moved. The identity says that no member has used the store yet; the promise comes
+ * last, and shows that everything is there.
+ */
+export const PLACES = [IDENTITY_NAME, STORE_NAME, ...PROMISE_NAMES];
+/** The same for a witness, which has no store (W1). */
+const WITNESS_PLACES = PLACES.map((name) => (name === STORE_NAME ? WITNESS_NAME : name));
+
+/** Everything that a restore creates. */
+const MADE = [...PLACES, WITNESS_NAME, `${IDENTITY_NAME}.new`, WORKSHOP];
+
+export interface RestoreOptions {
+  readonly file: string;
+  readonly dataDir: string;
+  readonly token: string;
+  readonly members: readonly ClusterMember[];
+  readonly replica: ReplicaId;
+  /** The member that gets no data, but only votes. */
+  readonly witness?: ReplicaId | undefined;
+}
+
+/** Rejects with `BadBackup` or `DataDirectoryError`. Then the directory contains nothing from the backup. */
+export async function restoreBackup(
+  options: RestoreOptions,
+): Promise<{ readonly backup: Backup; readonly clusterId: string }> {
+  const backup = await checkBackup(options.file);
+  const { witness, replica } = options;
+  const isWitness = witness === replica;
+  const cluster = defaultConfig(options.token, options.members, "majority", witness);
+  if (clusterIdOf(cluster) === backup.clusterId) {
+    throw new DataDirectoryError(
+      `the token and the members are the same as in cluster ${backup.clusterId}, from which the snapshot was taken: give the new ` +
+        "cluster another token (--initial-cluster-token)",
+    );
+  }
+  const clusterId = clusterIdOf(restoredConfig(cluster, backup.sum));
+  const path = resolve(options.dataDir);
+  await refuseUsed(path);
+  const lock = await lockDirectory(path);
+  try {
+    await refuseUsed(path);
+    await clearUnfinished(path);
+    const owner = { clusterId, replica, cluster: { token: options.token, members: cluster.members } };
+    await buildOrClear(join(path, WORKSHOP), backup, owner, isWitness);
+    await place(path, isWitness ? WITNESS_PLACES : PLACES);
+  } finally {
+    await lock.release();
+  }
+  return { backup, clusterId };
+}
+
+/** Files that do not belong to a member, such as `lost+found` on a new volume, are ignored. */
+async function refuseUsed(path: string): Promise<void> {
+  let names: string[];
+  try {
+    names = await memberDataIn(path);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === "ENOENT") return;
+    const what = code === "ENOTDIR" ? "is not a directory" : `cannot be read (${code})`;
+    throw new DataDirectoryError(`${path} ${what}: specify a directory that is empty or does not exist`);
+  }
+  if (names.length > 0 && !(await isUnfinished(path, names))) {
+    throw new DataDirectoryError(
+      `${path} already contains data of a member (${names.slice(0, 3).join(", ")}): specify another directory`,
+    );
+  }
+  const other = await otherStoreIn(path);
+  if (other !== null) throw new DataDirectoryError(`${path} ${other}`);
+}
+
+/** Whether everything in the directory comes from an interrupted restore. Only then may it be removed. */
+async function isUnfinished(path: string, names: readonly string[]): Promise<boolean> {
+  if (!(await isHalfRestored(path, NodeDisk.forReading(path)))) return false;
+  const made = await readdir(join(path, WORKSHOP));
+  return [...names, ...made].every((name) => MADE.includes(name));
+}
+
+/**
+ * The workshop is removed last, and the identity after the store, so that the directory stays recognizable until the
+ * end.
+ */
+async function clearUnfinished(path: string): Promise<void> {
+  const disk = NodeDisk.forReading(path);
+  for (const name of [STORE_NAME, WITNESS_NAME, IDENTITY_NAME, WORKSHOP]) {
+    await rm(join(path, name), { recursive: true, force: true });
+    await disk.syncDirectory();
+  }
+}
+
+async function buildOrClear(...work: Parameters<typeof build>): Promise<void> {
+  try {
+    await build(...work);
+  } catch (error) {
+    await rm(work[0], { recursive: true, force: true });
+    throw error;
+  }
+}
+
+async function build(path: string, backup: Backup, owner: Claim, isWitness: boolean): Promise<void> {
+  const { slot } = backup.snapshot;
+  await mkdir(path, { mode: 0o700 });
+  // The sessions are dropped, because the replicas that now have these ids are not those of the old cluster.
+  const meta = encodeMeta({ sessions: new Sessions(), noted: null });
+  const disk = await NodeDisk.open(path);
+  if (isWitness) await (await WitnessState.open(disk)).commit(slot, meta);
+  else await buildStore(path, backup, meta);
+  const restored = { slot, sum: backup.sum, above: aboveOldBallots(owner.replica, Date.now()) };
+  await makeRestored(disk, { ...owner, diskId: randomHex(16), restored });
+}
+
+async function buildStore(path: string, backup: Backup, meta: Uint8Array): Promise<void> {
+  const machine = await KvMachine.open(await LmdbRecordStore.open(join(path, STORE_NAME)));
+  await withState(backup, (chunks) => machine.restore(chunks));
+  machine.forgetLeaders();
+  await machine.commit(backup.snapshot.slot, meta);
+  await machine.close();
+  await NodeDisk.forReading(join(path, STORE_NAME)).syncDirectory();
+}
+
+async function place(path: string, places: readonly string[]): Promise<void> {
+  const disk = NodeDisk.forReading(path);
+  for (const name of places) {
+    await rename(join(path, WORKSHOP, name), join(path, name));
+    // The order must also hold on disk.
+    await disk.syncDirectory();
+  }
+  await rmdir(join(path, WORKSHOP));
+  await disk.syncDirectory();
+}

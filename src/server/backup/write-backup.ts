@@ -1,0 +1,28 @@
+// Writes a backup file. Rule: the file gets its name only when it is complete, synced to disk and verified.
+import { open, rename, rm } from "node:fs/promises";
+import { dirname } from "node:path";
+import { NodeDisk } from "../../library/node/directory/node-disk.js";
+import { checkBackup } from "./backup-file.js";
+
+/** `fill` passes the content to `write`, piece by piece. */
+export async function writeBackup(
+  path: string,
+  fill: (write: (piece: Uint8Array) => Promise<void>) => Promise<void>,
+): Promise<void> {
+  const part = `${path}.part`;
+  const file = await open(part, "w", 0o600);
+  try {
+    try {
+      await fill((piece) => file.writeFile(piece));
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await checkBackup(part);
+    await rename(part, path);
+  } catch (error) {
+    await rm(part, { force: true });
+    throw error;
+  }
+  await NodeDisk.forReading(dirname(path)).syncDirectory();
+}

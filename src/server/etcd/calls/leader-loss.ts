@@ -1,0 +1,59 @@
+// Decides when clients who need a leader (`hasleader`) should try another member. An election is no reason: on the
+// error `no leader`, etcd's Go client ends its watches for good. Source: etcd's api/v3rpc/interceptor.go, which waits
+// for three election timeouts.
+import type { GrpcError } from "../../../transport/grpc/codes.js";
+import { noLeader, notServing } from "./errors.js";
+import type { KvReplica } from "./kv-replica.js";
+
+const ELECTION_TIMEOUTS = 3;
+
+export class LeaderLoss {
+  readonly #replica: Pick<KvReplica, "on" | "status">;
+  readonly #waitMs: number;
+  readonly #onLost: () => void;
+  #timer: NodeJS.Timeout | undefined;
+  #isLost: boolean;
+  #isOver: boolean;
+
+  /** `onLost` is called when the member has known no leader for too long. */
+  constructor(replica: Pick<KvReplica, "on" | "status">, electionMs: number, onLost: () => void) {
+    this.#replica = replica;
+    this.#waitMs = ELECTION_TIMEOUTS * electionMs;
+    this.#onLost = onLost;
+    this.#isLost = false;
+    this.#isOver = false;
+    this.#follow(replica.status().leader);
+    replica.on("leader", ({ leader }) => this.#follow(leader));
+  }
+
+  /** Why a call that needs a leader is refused; null: it is not. */
+  refusal(): GrpcError | null {
+    if (this.#isStarting) return notServing();
+    return this.#isLost ? noLeader() : null;
+  }
+
+  stop(): void {
+    this.#isOver = true;
+    clearTimeout(this.#timer);
+  }
+
+  get #isStarting(): boolean {
+    return this.#replica.status().role === "starting";
+  }
+
+  #follow(leader: number): void {
+    clearTimeout(this.#timer);
+    if (leader !== 0) this.#isLost = false;
+    else if (!this.#isOver) this.#timer = setTimeout(() => this.#lose(), this.#waitMs).unref();
+  }
+
+  #lose(): void {
+    if (this.#isStarting) {
+      // It has not looked for a leader yet.
+      this.#follow(0);
+      return;
+    }
+    this.#isLost = true;
+    this.#onLost();
+  }
+}

@@ -1,0 +1,143 @@
+// Connects handlers with transports. A handler takes a decoded message and returns one, without knowing about gRPC's
+// frames; a transport has a path and bytes. `invoke` translates.
+import type { CancelSignal } from "../../../base/cancel.js";
+import { encodeMessage, type MessageEncoder } from "../../../transport/proto/encode.js";
+
+/** The parts of a generated codec that are used here. */
+export interface MessageCodec<T> extends MessageEncoder<T> {
+  decode(bytes: Uint8Array): T;
+}
+
+/** What a handler knows about a call besides its messages. */
+export interface CallContext {
+  /** Aborted when the client cancels, the deadline or the server's timeout passes, or the server closes. */
+  readonly signal: CancelSignal;
+  /** Returns the first value of a metadata key, which must be in lower case. */
+  metadata(key: string): string | undefined;
+}
+
+/** A call whose client sends one message. */
+export interface Call extends CallContext {
+  /** The encoded request. */
+  readonly request: Uint8Array;
+}
+
+/** The encoded messages of a call whose client and server may both send any number. */
+export interface RawExchange {
+  /** The next message of the client; null if it sends no more, or the call is over (see the signal). */
+  next(): Promise<Uint8Array | null>;
+  /**
+   * Sends messages, each in parts. Resolves once the connection has taken them, or the call is over; until then, bytes
+   * must not change. A handler that waits for this keeps little for a client that does not read.
+   */
+  sendAll(messages: readonly (readonly Uint8Array[])[]): Promise<void>;
+}
+
+/** The same, with one message at a time. */
+export interface Exchange<Request, Response> extends Pick<RawExchange, "sendAll"> {
+  next(): Promise<Request | null>;
+  send(response: Response): Promise<void>;
+}
+
+interface NamedMethod {
+  /** `/package.Service/Method`. */
+  readonly path: string;
+}
+
+/**
+ * Takes and returns encoded messages. Throws or rejects with `BadMessage` for a malformed request, and whatever the
+ * handler throws.
+ */
+export interface UnaryMethod extends NamedMethod {
+  readonly kind: "unary";
+  invoke(request: Uint8Array, call: Call): Promise<Uint8Array>;
+}
+
+export interface StreamMethod extends NamedMethod {
+  readonly kind: "serverStream";
+  /**
+   * Ends with the handler, which must end soon after the signal. Each message is valid until the next one is requested.
+   */
+  invoke(request: Uint8Array, call: Call): AsyncIterable<Uint8Array>;
+}
+
+export interface ExchangeMethod extends NamedMethod {
+  readonly kind: "exchange";
+  /** The call ends when the handler does, which it must soon after the signal. */
+  invoke(exchange: RawExchange, call: CallContext): Promise<void>;
+}
+
+export type Method = UnaryMethod | StreamMethod | ExchangeMethod;
+
+export class BadMessage extends Error {
+  override readonly name = "BadMessage";
+}
+
+function decode<T>(codec: MessageCodec<T>, bytes: Uint8Array): T {
+  try {
+    return codec.decode(bytes);
+  } catch (error) {
+    throw new BadMessage(error instanceof Error ? error.message : String(error));
+  }
+}
+
+export function unary<Request, Response>(
+  path: string,
+  request: MessageCodec<Request>,
+  response: MessageCodec<Response>,
+  handle: (message: Request, call: Call) => Promise<Response>,
+): UnaryMethod {
+  return {
+    kind: "unary",
+    path,
+    async invoke(bytes, call) {
+      return encodeMessage(response, await handle(decode(request, bytes), call));
+    },
+  };
+}
+
+/** For handlers that encode their response themselves. */
+export function unaryEncoded<Request>(
+  path: string,
+  request: MessageCodec<Request>,
+  handle: (message: Request, call: Call) => Promise<Uint8Array>,
+): UnaryMethod {
+  return { kind: "unary", path, invoke: (bytes, call) => handle(decode(request, bytes), call) };
+}
+
+export function serverStream<Request, Response>(
+  path: string,
+  request: MessageCodec<Request>,
+  response: MessageCodec<Response>,
+  handle: (message: Request, call: Call) => AsyncIterable<Response>,
+): StreamMethod {
+  return {
+    kind: "serverStream",
+    path,
+    async *invoke(bytes, call) {
+      for await (const message of handle(decode(request, bytes), call))
+        yield encodeMessage(response, message);
+    },
+  };
+}
+
+/** For methods whose requests are a stream, whether they answer with one message or with many. */
+export function exchange<Request, Response>(
+  path: string,
+  request: MessageCodec<Request>,
+  response: MessageCodec<Response>,
+  handle: (exchange: Exchange<Request, Response>, call: CallContext) => Promise<void>,
+): ExchangeMethod {
+  return {
+    kind: "exchange",
+    path,
+    invoke(raw, call) {
+      const next = async (): Promise<Request | null> => {
+        const message = await raw.next();
+        return message && decode(request, message);
+      };
+      const send = (message: Response): Promise<void> => raw.sendAll([[encodeMessage(response, message)]]);
+      return handle({ next, send, sendAll: (messages) => raw.sendAll(messages) }, call);
+    },
+  };
+}

@@ -1,0 +1,236 @@
+// etcd's HTTP gateway: the calls of the gRPC services as POST requests with JSON, for languages without gRPC.
+import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
+import type { JsonMethod } from "../../../transport/proto/json.js";
+import type { Dispatch, Origin } from "../calls/dispatch.js";
+import { requestTooLarge } from "../calls/errors.js";
+import type { Method } from "../calls/service.js";
+import type { SharedBudget } from "../calls/shared-budget.js";
+import { methodPathOf } from "./gateway-paths.js";
+import { jsonTexts } from "./json-texts.js";
+import { JSON_TYPE } from "./probes.js";
+import type { WebExchange } from "./web-exchange.js";
+
+export interface GatewayOptions {
+  readonly dispatch: Dispatch;
+  readonly budget: SharedBudget;
+  /** For a request as a gRPC message. */
+  readonly maxMessageBytes: number;
+  readonly arrivalTimeoutMs: number;
+  readonly requestTimeoutMs: number;
+}
+
+/** The HTTP statuses for gRPC's codes, as in etcd. */
+const STATUSES: Readonly<Record<number, number>> = {
+  [GrpcCode.canceled]: 499,
+  [GrpcCode.invalidArgument]: 400,
+  [GrpcCode.deadlineExceeded]: 504,
+  [GrpcCode.notFound]: 404,
+  [GrpcCode.alreadyExists]: 409,
+  [GrpcCode.permissionDenied]: 403,
+  [GrpcCode.resourceExhausted]: 429,
+  [GrpcCode.failedPrecondition]: 400,
+  [GrpcCode.aborted]: 409,
+  [GrpcCode.outOfRange]: 400,
+  [GrpcCode.unimplemented]: 501,
+  [GrpcCode.unavailable]: 503,
+  [GrpcCode.unauthenticated]: 401,
+};
+/** Memory for a message and its translation, for each byte of the message. */
+const TRANSLATION_COST = 4;
+/** In base64, and with white space. */
+const JSON_GROWTH = 2;
+
+const pause = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+export class Gateway {
+  readonly #options: GatewayOptions;
+
+  constructor(options: GatewayOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects only because of a bug. */
+  async serve(web: WebExchange): Promise<void> {
+    const answer = new Answer(web);
+    try {
+      await this.#call(web, answer);
+    } catch (error) {
+      if (!(error instanceof GrpcError)) throw error;
+      await answer.fail(error);
+    }
+    web.end();
+  }
+
+  async #call(web: WebExchange, answer: Answer): Promise<void> {
+    // Any page could otherwise change the data through the browser of someone who can reach this member.
+    if (web.field("origin") !== undefined) {
+      throw new GrpcError(GrpcCode.permissionDenied, "requests from web pages are not allowed");
+    }
+    const path = methodPathOf(web.path);
+    if (path === null) throw new GrpcError(GrpcCode.notFound, "Not Found");
+    if (web.method !== "POST") throw new GrpcError(GrpcCode.unimplemented, "Method Not Allowed");
+    const { dispatch, budget } = this.#options;
+    // Loaded when the first request comes, because most clients use gRPC.
+    const { jsonMethodOf } = await import("../../../transport/proto/json.js");
+    const json = jsonMethodOf(path);
+    const method = dispatch.methods.get(path);
+    if (json === null || method === undefined) {
+      throw new GrpcError(GrpcCode.unimplemented, `this server does not have ${path.slice(1)}`);
+    }
+    const refusal = budget.begin(json.takesStream);
+    if (refusal !== null) throw refusal;
+    try {
+      answer.isStream = json.givesStream;
+      await this.#invoke(web, answer, json, method);
+    } finally {
+      budget.end(json.takesStream);
+    }
+  }
+
+  async #invoke(web: WebExchange, answer: Answer, json: JsonMethod, method: Method): Promise<void> {
+    const { dispatch, budget, maxMessageBytes, arrivalTimeoutMs, requestTimeoutMs } = this.#options;
+    let held = 0;
+    const read = async (): Promise<Uint8Array | null> => {
+      const bytes = await web.read();
+      if (bytes === null) return null;
+      if (!budget.hold(bytes.length)) throw budget.tooMuch();
+      held += bytes.length;
+      return bytes;
+    };
+    const send = async (message: Uint8Array): Promise<void> => {
+      const bytes = message.length * TRANSLATION_COST;
+      budget.holdAnswer(bytes);
+      try {
+        await answer.send(await json.decodeResponse(message, pause));
+      } finally {
+        budget.holdAnswer(-bytes);
+      }
+    };
+    const texts = jsonTexts(read, maxMessageBytes * JSON_GROWTH);
+    const origin = new WebOrigin(web);
+    try {
+      if (method.kind === "exchange") {
+        const next = async (): Promise<Uint8Array | null> => {
+          const { value, done } = await texts.next();
+          return done ? null : this.#encode(json, value);
+        };
+        const sendAll = async (messages: readonly (readonly Uint8Array[])[]): Promise<void> => {
+          for (const parts of messages) await send(Buffer.concat(parts));
+        };
+        await dispatch.exchange(method, { next, sendAll }, origin);
+        return;
+      }
+      const request = this.#encode(json, await firstOf(texts, arrivalTimeoutMs));
+      if (method.kind === "unary") {
+        origin.limitTime(requestTimeoutMs);
+        const response = new Promise<Uint8Array>((reply, reject) => {
+          const fail = (code: number, message: string): void => reject(new GrpcError(code, message));
+          dispatch.unary(method, request, origin, { reply, fail });
+        });
+        await send(await response);
+      } else {
+        for await (const message of dispatch.stream(method, request, origin)) await send(message);
+      }
+    } finally {
+      origin.stopTimer();
+      budget.hold(-held);
+    }
+  }
+
+  #encode(json: JsonMethod, text: string): Uint8Array {
+    let message: Uint8Array;
+    try {
+      message = json.encodeRequest(text);
+    } catch (error) {
+      throw new GrpcError(GrpcCode.invalidArgument, (error as Error).message);
+    }
+    if (message.length > this.#options.maxMessageBytes) throw requestTooLarge();
+    return message;
+  }
+}
+
+/** The first object of a body, which is read to its end. An empty body stands for an empty object. */
+async function firstOf(texts: AsyncIterable<string>, withinMs: number): Promise<string> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_, reject) => {
+    const error = new GrpcError(GrpcCode.unavailable, "the request did not arrive in time");
+    timer = setTimeout(() => reject(error), withinMs);
+  });
+  const read = async (): Promise<string> => {
+    let first: string | null = null;
+    for await (const text of texts) first ??= text;
+    return first ?? "{}";
+  };
+  try {
+    return await Promise.race([read(), late]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+class WebOrigin implements Origin {
+  readonly #web: WebExchange;
+  #timer: NodeJS.Timeout | undefined;
+  #cancel: (isGone: boolean) => void;
+  dueAt: number;
+
+  constructor(web: WebExchange) {
+    this.#web = web;
+    this.#cancel = () => {};
+    this.dueAt = Number.POSITIVE_INFINITY;
+    web.onGone = () => this.#cancel(true);
+  }
+
+  limitTime(ms: number): void {
+    this.dueAt = performance.now() + ms;
+    this.#timer = setTimeout(() => this.#cancel(false), ms);
+  }
+
+  stopTimer(): void {
+    clearTimeout(this.#timer);
+  }
+
+  metadata(key: string): string | undefined {
+    return this.#web.field(`grpc-metadata-${key}`);
+  }
+
+  onCancel(cancel: (isGone: boolean) => void): void {
+    this.#cancel = cancel;
+    if (this.#web.isGone) cancel(true);
+  }
+}
+
+class Answer {
+  readonly #web: WebExchange;
+  #hasBegun: boolean;
+  /** Each message has its own line. */
+  isStream: boolean;
+
+  constructor(web: WebExchange) {
+    this.#web = web;
+    this.#hasBegun = false;
+    this.isStream = false;
+  }
+
+  send(json: string): Promise<void> {
+    return this.#write(200, this.isStream ? `{"result":${json}}\n` : json);
+  }
+
+  /** Has the fields of etcd 3.6 and those of earlier versions. */
+  fail({ code, message }: GrpcError): Promise<void> {
+    const status = STATUSES[code] ?? 500;
+    const error = this.isStream
+      ? { error: { grpc_code: code, http_code: status, code, message } }
+      : { error: message, code, message };
+    return this.#write(status, `${JSON.stringify(error)}${this.isStream ? "\n" : ""}`);
+  }
+
+  #write(status: number, text: string): Promise<void> {
+    if (!this.#hasBegun) {
+      this.#hasBegun = true;
+      const length = this.isStream ? {} : { "content-length": String(Buffer.byteLength(text)) };
+      this.#web.begin(status, { "content-type": JSON_TYPE, ...length });
+    }
+    return this.#web.write(text);
+  }
+}

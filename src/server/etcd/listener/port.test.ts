@@ -1,0 +1,138 @@
+// The client port under bad input: it closes and counts invalid, silent and too many connections, and keeps serving.
+import assert from "node:assert/strict";
+import { connect as connectHttp2 } from "node:http2";
+import { connect as connectTcp, type Socket } from "node:net";
+import test, { type TestContext } from "node:test";
+import { PutRequest, PutResponse } from "../../../transport/proto/gen/rpc.js";
+import { putRequest } from "../../kv/requests/requests-for-tests.js";
+import { call, LOOPBACK, type Running, run, until } from "../client-for-tests.js";
+import { DISK_FOR_TESTS } from "../replica-for-tests.js";
+import { startEtcdServer } from "../server.js";
+
+const PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+
+/** Sends `chunks`, and resolves with everything received when the server closes the connection. */
+function exchange({ port }: Running, ...chunks: readonly string[]): Promise<string> {
+  return new Promise((resolve) => {
+    const socket = connectTcp(port, "127.0.0.1");
+    let answer = "";
+    socket.on("data", (data) => {
+      answer += data.toString("latin1");
+    });
+    socket.on("error", () => {});
+    socket.on("close", () => resolve(answer));
+    const next = (at: number): void => {
+      if (at >= chunks.length || socket.destroyed) return;
+      socket.write(Buffer.from(chunks[at]!, "latin1"), () => setTimeout(() => next(at + 1), 5));
+    };
+    next(0);
+  });
+}
+
+const get = (path: string): string => `GET ${path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n`;
+
+async function metric(running: Running, name: string): Promise<number> {
+  const match = new RegExp(`^${name} (\\S+)$`, "m").exec(await exchange(running, get("/metrics")));
+  assert.ok(match, `no metric ${name}`);
+  return Number(match[1]);
+}
+
+const put = ({ client }: Running) =>
+  call(client, "/etcdserverpb.KV/Put", [PutRequest, PutResponse], putRequest("k", "v"));
+
+test("invalid bytes close and count the connection, and the server goes on", async (t) => {
+  const running = await run(t);
+  const garbage = ["\0\0\0\0\0\0", "hello\r\n", "\xff".repeat(100_000), "PRI /\r\n"];
+  for (const bytes of garbage) assert.equal(await exchange(running, bytes), "");
+  assert.equal(await metric(running, "synod_client_garbage_total"), garbage.length);
+  await put(running);
+});
+
+test("invalid bytes after HTTP/2's preface close only that connection", async (t) => {
+  const running = await run(t);
+  await exchange(running, `${PREFACE}${"\xff".repeat(1000)}`);
+  await exchange(running, PREFACE, "\0\0\x04\x01\x05\0\0\0\x01\xff\xff\xff\xff");
+  await put(running);
+  assert.equal(await metric(running, "synod_client_garbage_total"), 0);
+});
+
+test("the first bytes may arrive one by one", async (t) => {
+  const running = await run(t);
+  const answer = await exchange(running, ...get("/version"));
+  assert.match(answer, /^HTTP\/1\.1 200 OK/);
+});
+
+test("a connection that sends nothing times out", async (t) => {
+  const running = await run(t, { limits: { headerTimeoutMs: 300 } });
+  assert.equal(await exchange(running), "");
+  assert.equal(await exchange(running, "PRI"), "");
+  assert.equal(await metric(running, "synod_client_silent_total"), 2);
+  await exchange(running, "GET /health HTTP/1.1\r\n");
+  await put(running);
+});
+
+test("a header that arrives byte by byte times out too", async (t) => {
+  const running = await run(t, { limits: { headerTimeoutMs: 300 } });
+  const [start, end] = ["GET /health HTTP/1.1\r\nhost: ", "\r\nconnection: close\r\n\r\n"];
+  assert.equal(await exchange(running, start, ..."x".repeat(400), end), "");
+});
+
+test("connections above the limit are closed at once", async (t) => {
+  const running = await run(t, { limits: { maxConnections: 50 } });
+  await put(running);
+  const crowd = crowdOf(t, running, 80);
+  await until(() => crowd.filter((socket) => socket.closed).length === 31);
+  for (const socket of crowd) socket.destroy();
+  await until(() => crowd.every((socket) => socket.closed));
+  await put(running);
+  assert.equal(await metric(running, "synod_client_turned_away_total"), 31);
+});
+
+function crowdOf(t: TestContext, { port }: Running, size: number): Socket[] {
+  const crowd = Array.from({ length: size }, () =>
+    connectTcp(port, "127.0.0.1")
+      .on("error", () => {})
+      .resume(),
+  );
+  t.after(() => {
+    for (const socket of crowd) socket.destroy();
+  });
+  return crowd;
+}
+
+test("closing ends all idle connections", async (t) => {
+  const running = await run(t);
+  await put(running);
+  const crowd = crowdOf(t, running, 3);
+  crowd[0]!.write(PREFACE);
+  crowd[1]!.write("GET /version HTTP/1.1\r\nhost: x\r\n\r\n");
+  await new Promise((resolve) => crowd[1]!.once("data", resolve));
+  await running.server.close();
+  await until(() => crowd.every((socket) => socket.closed));
+});
+
+test("listens on several addresses, and reports a port that is in use", async (t) => {
+  const { server, port, replica } = await run(t, { listenClientUrls: [LOOPBACK, LOOPBACK] });
+  assert.equal(new Set(server.addresses).size, 2);
+  const own = { name: "b", clusterId: "00000000deadbeef", members: () => [], disk: DISK_FOR_TESTS };
+  const { watches, leaseTimes: leases } = replica;
+  const options = { replica, watches, leases, ...own };
+  await assert.rejects(
+    startEtcdServer({ ...options, listenClientUrls: [LOOPBACK, { ...LOOPBACK, port }] }),
+    ({ name, message }) =>
+      name === "ListenError" &&
+      message.startsWith(`cannot listen for clients at 127.0.0.1:${port} (EADDRINUSE)`),
+  );
+});
+
+test("silent clients are pinged, and disconnected if they do not answer", async (t) => {
+  const pings = { minPingIntervalMs: 5_000, pingIntervalMs: 100, pingTimeoutMs: 100 };
+  const { port } = await run(t, { pings });
+  const session = connectHttp2(`http://127.0.0.1:${port}`);
+  t.after(() => session.destroy());
+  await new Promise((resolve) => session.once("ping", resolve));
+  assert.equal(session.destroyed, false, "Node.js answers pings by itself");
+  const silent = connectTcp(port, "127.0.0.1");
+  silent.write(`${PREFACE}\0\0\0\u0004\0\0\0\0\0`);
+  await new Promise((resolve) => silent.resume().once("close", resolve));
+});

@@ -1,0 +1,152 @@
+// The client port: gRPC and HTTP/1.1 on one listener, with or without TLS. It detects the protocol by the first bytes,
+// which it leaves for whoever takes over the connection. Connections with another protocol, or none in time, are closed
+// and counted.
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import { assert } from "../../../base/assert.js";
+import type { HostPort } from "../../../base/host-port.js";
+import { ListenError } from "../../../library/node/network/listen-error.js";
+import type { TlsListener } from "../../../transport/tls/tls-listener.js";
+import type { Limits } from "../calls/limits.js";
+import { type ClientTls, listenerFor, turnAway } from "./client-tls.js";
+import { protocolOf } from "./first-bytes.js";
+
+export interface ListenAddress extends HostPort {
+  readonly isSecure: boolean;
+}
+
+export interface PortCounts {
+  open: number;
+  accepted: number;
+  /** Closed because of an unknown protocol. */
+  garbage: number;
+  /** Closed because the first bytes did not come in time. */
+  silent: number;
+  /** Closed at once because there were too many connections. */
+  turnedAway: number;
+}
+
+export interface PortHandlers {
+  /** The first bytes have not been read from the socket yet. */
+  onHttp2(socket: Socket): void;
+  onHttp1(socket: Socket): void;
+  /** A client was refused because of its certificate, or because only one side uses TLS. */
+  onRefused(text: string): void;
+}
+
+export class ClientPort {
+  readonly #handlers: PortHandlers;
+  readonly #limits: Pick<Limits, "maxConnections" | "headerTimeoutMs">;
+  readonly #listeners: Server[];
+  /** Accepts the connections of https URLs. */
+  readonly #secure: TlsListener | null;
+  readonly #sockets: Set<Socket>;
+  /** Connections whose protocol is not known yet. */
+  readonly #undecided: Set<Socket>;
+  readonly counts: PortCounts;
+
+  constructor(
+    handlers: PortHandlers,
+    limits: Pick<Limits, "maxConnections" | "headerTimeoutMs">,
+    tls: ClientTls | null = null,
+  ) {
+    this.#handlers = handlers;
+    this.#limits = limits;
+    this.#listeners = [];
+    const onRefused = (text: string | null): void => {
+      this.counts.garbage += 1;
+      if (text !== null) handlers.onRefused(text);
+    };
+    this.#secure =
+      tls && listenerFor(tls, limits.headerTimeoutMs, (socket) => this.#decide(socket, null), onRefused);
+    this.#sockets = new Set();
+    this.#undecided = new Set();
+    this.counts = { open: 0, accepted: 0, garbage: 0, silent: 0, turnedAway: 0 };
+  }
+
+  /** Resolves with the actual address, which matters for port 0. Rejects with `ListenError`. */
+  listen({ host, port, isSecure }: ListenAddress): Promise<HostPort> {
+    const secure = isSecure ? this.#secure : null;
+    assert(!isSecure || secure !== null, "a port with TLS needs a certificate");
+    const server = createServer({ noDelay: true }, (socket) => this.#accept(socket, secure));
+    return new Promise((resolve, reject) => {
+      server.once("error", (error) => reject(new ListenError("clients", host, port, error)));
+      server.listen(port, host, () => {
+        this.#listeners.push(server);
+        resolve({ host, port: (server.address() as AddressInfo).port });
+      });
+    });
+  }
+
+  #accept(socket: Socket, secure: TlsListener | null): void {
+    const { counts } = this;
+    if (this.#sockets.size >= this.#limits.maxConnections) {
+      counts.turnedAway += 1;
+      socket.destroy();
+      return;
+    }
+    counts.accepted += 1;
+    counts.open += 1;
+    this.#sockets.add(socket);
+    socket.on("close", () => {
+      counts.open -= 1;
+      this.#sockets.delete(socket);
+    });
+    // Connection errors need no handling beyond closing.
+    socket.on("error", () => socket.destroy());
+    this.#decide(socket, secure);
+  }
+
+  /** `secure` takes the connection if it must begin with TLS. */
+  #decide(socket: Socket, secure: TlsListener | null): void {
+    this.#undecided.add(socket);
+    const timer = setTimeout(() => {
+      this.counts.silent += 1;
+      socket.destroy();
+    }, this.#limits.headerTimeoutMs);
+    let bytes: Buffer = Buffer.alloc(0);
+    const look = (chunk: Buffer): void => {
+      bytes = bytes.length === 0 ? chunk : Buffer.concat([bytes, chunk]);
+      const protocol = protocolOf(bytes);
+      if (protocol === "undecided") return;
+      clearTimeout(timer);
+      this.#undecided.delete(socket);
+      socket.removeListener("data", look);
+      const usesTls = protocol === "tls";
+      if (protocol === "unknown" || usesTls !== (secure !== null)) {
+        this.counts.garbage += 1;
+        if (protocol === "unknown") socket.destroy();
+        else this.#handlers.onRefused(turnAway(socket, usesTls));
+        return;
+      }
+      socket.pause();
+      socket.unshift(bytes);
+      if (secure !== null) secure.accept(socket);
+      else if (protocol === "http2") this.#handlers.onHttp2(socket);
+      else this.#handlers.onHttp1(socket);
+    };
+    socket.on("data", look);
+    socket.once("close", () => {
+      clearTimeout(timer);
+      this.#undecided.delete(socket);
+    });
+  }
+
+  /** Accepts no more connections, and closes those whose protocol is not known yet. */
+  stopAccepting(): void {
+    for (const listener of this.#listeners) listener.close();
+    for (const socket of this.#undecided) socket.destroy();
+    this.#secure?.close();
+  }
+
+  /** Resolves when every connection is closed. Those that are still open after `ms` are destroyed. */
+  async closed(ms: number): Promise<void> {
+    const open = [...this.#sockets].map(
+      (socket) => new Promise<void>((resolve) => socket.once("close", () => resolve())),
+    );
+    const timer = setTimeout(() => {
+      for (const socket of this.#sockets) socket.destroy();
+    }, ms);
+    await Promise.all(open);
+    clearTimeout(timer);
+  }
+}

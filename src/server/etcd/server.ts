@@ -1,0 +1,197 @@
+// Serves etcd's API for one replica: the services, and the client port for gRPC and HTTP/1.1.
+import { hostPortText } from "../../base/host-port.js";
+import type { LeaseTimes } from "../kv/expiry/lease-times.js";
+import type { Watches } from "../kv/watch/watches.js";
+import { Dispatch } from "./calls/dispatch.js";
+import { Headers } from "./calls/header.js";
+import type { KvReplica } from "./calls/kv-replica.js";
+import { LeaderLoss } from "./calls/leader-loss.js";
+import { DEFAULT_LIMITS, type Limits, MESSAGE_OVERHEAD_BYTES } from "./calls/limits.js";
+import { SharedBudget } from "./calls/shared-budget.js";
+import type { StoreDisk } from "./calls/store-status.js";
+import type { ClientTls } from "./listener/client-tls.js";
+import { Gateway } from "./listener/gateway.js";
+import { GrpcTransport } from "./listener/grpc-transport.js";
+import { HttpFace } from "./listener/http.js";
+import { ClientPort, type ListenAddress } from "./listener/port.js";
+import { Routes } from "./listener/routes.js";
+import { Metrics } from "./metrics/metrics.js";
+import { ClusterService, type MemberInfo } from "./services/cluster-service.js";
+import { ElectionService } from "./services/election-service.js";
+import { healthMethods } from "./services/health-service.js";
+import { KeyQueue } from "./services/key-queue.js";
+import { KvService } from "./services/kv-service.js";
+import { LeaseService } from "./services/lease-service.js";
+import { lockMethods } from "./services/lock-service.js";
+import { maintenanceMethods } from "./services/maintenance-service.js";
+import { quorumsMethods } from "./services/quorums-service.js";
+import { SessionKeeper } from "./services/session-keeper.js";
+import { sessionMethods } from "./services/session-service.js";
+import { StoreCalls } from "./services/store-calls.js";
+import { WatchService } from "./services/watch-service.js";
+
+export type { KvReplica } from "./calls/kv-replica.js";
+export type { ListenAddress } from "./listener/port.js";
+export type { MemberInfo } from "./services/cluster-service.js";
+
+/** etcd's default. */
+const WATCH_PROGRESS_MS = 600_000;
+
+export interface EtcdServerOptions {
+  readonly replica: KvReplica;
+  /** The watches on the replica's state. */
+  readonly watches: Watches;
+  readonly leases: LeaseTimes;
+  readonly name: string;
+  /** Has 16 hex digits. */
+  readonly clusterId: string;
+  readonly disk: StoreDisk;
+  /** Returns what the settings say about the members, for those that have not told it themselves. */
+  readonly members: () => readonly MemberInfo[];
+  /** Port 0 stands for any free port. */
+  readonly listenClientUrls: readonly ListenAddress[];
+  /** Additional addresses that serve only health checks, version and metrics. */
+  readonly listenMetricsUrls?: readonly ListenAddress[];
+  /** Calls that take longer end with "request timed out". etcd's limit is 5 s plus twice the election timeout. */
+  readonly requestTimeoutMs?: number;
+  /** Whether the API can also be called with JSON over plain HTTP, which is the default. */
+  readonly hasGateway?: boolean;
+  /** Required for https URLs. */
+  readonly tls?: ClientTls | undefined;
+  readonly electionMs?: number;
+  /** How often a watch without events reports its progress, if its client asks for that. */
+  readonly watchProgressMs?: number;
+  readonly limits?: Partial<Limits>;
+  /** The part of `limits.http2` for which etcd has flags. */
+  readonly pings?: Pick<Limits["http2"], "minPingIntervalMs" | "pingIntervalMs" | "pingTimeoutMs">;
+  /** An unexpected error has ended a call. The server goes on. */
+  readonly onBug?: (error: unknown, path: string) => void;
+  /** A client was refused for the given reason. This may happen again and again. */
+  readonly onRefused?: (text: string) => void;
+}
+
+export interface EtcdServer {
+  /** `HOST:PORT` for each URL. */
+  readonly addresses: readonly string[];
+  /** Refuses new calls, lets the others finish within the drain time, and closes every connection. */
+  close(): Promise<void>;
+}
+
+/** Rejects with `ListenError`, and listens nowhere, if one of the addresses cannot be used. */
+export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdServer> {
+  const { replica, electionMs = 500 } = options;
+  const { requestTimeoutMs = 5_000 + 2 * electionMs } = options;
+  const limits = limitsOf(options);
+  const headers = new Headers(replica, options.clusterId);
+  const store = new StoreCalls(replica, headers, limits.maxRequestBytes);
+  const budget = new SharedBudget(limits);
+  const watch = new WatchService({
+    replica,
+    watches: options.watches,
+    headers,
+    maxResponseBytes: limits.maxRequestBytes + MESSAGE_OVERHEAD_BYTES,
+    progressIntervalMs: options.watchProgressMs ?? WATCH_PROGRESS_MS,
+  });
+  const { watches, leases: times } = options;
+  const leases = new LeaseService(store, times, electionMs);
+  const queue = new KeyQueue({ store, watches, leases, times });
+  const methods = [
+    ...new KvService(store).methods(),
+    ...watch.methods(),
+    ...sessionMethods(replica),
+    ...quorumsMethods(replica),
+    ...leases.methods(),
+    ...lockMethods(store, queue),
+    ...new ElectionService(store, queue, watches).methods(),
+    ...maintenanceMethods(replica, store, options.disk, headers, options.clusterId),
+    ...new ClusterService(replica, headers, options.members).methods(),
+  ];
+  const services = new Set(methods.map(({ path }) => path.split("/")[1]!));
+  const dispatch = new Dispatch([...methods, ...healthMethods(replica, services)], {
+    refusalWithoutLeader: () => leaderLoss.refusal(),
+    isLearner: () => replica.isLearner,
+    onBug: options.onBug ?? (() => {}),
+  });
+  const sessions = new SessionKeeper(replica, (error) => options.onBug?.(error, "closing sessions"));
+  const leaderLoss = new LeaderLoss(replica, electionMs, () => dispatch.leaderLost());
+  const routes = new Routes({ replica, requestTimeoutMs, metrics: () => metrics.text() });
+  const shared = { dispatch, budget, routes, limits, requestTimeoutMs };
+  const gateway =
+    options.hasGateway === false
+      ? null
+      : new Gateway({
+          ...{ dispatch, budget, requestTimeoutMs, arrivalTimeoutMs: limits.arrivalTimeoutMs },
+          maxMessageBytes: limits.maxRequestBytes + MESSAGE_OVERHEAD_BYTES,
+        });
+  const grpc = new GrpcTransport({ ...shared, served: dispatch.methods, gateway });
+  const metricsOnly = new GrpcTransport({ ...shared, served: new Map(), gateway: null });
+  const http = new HttpFace(routes, gateway, limits);
+  const metricsHttp = new HttpFace(routes, null, limits);
+  const { onRefused = () => {} } = options;
+  const port = new ClientPort(
+    {
+      onHttp2: (socket) => grpc.accept(socket),
+      onHttp1: (socket) => http.accept(socket),
+      onRefused,
+    },
+    limits,
+    options.tls,
+  );
+  const metricsPort = new ClientPort(
+    {
+      onHttp2: (socket) => metricsOnly.accept(socket),
+      onHttp1: (socket) => metricsHttp.accept(socket),
+      onRefused,
+    },
+    limits,
+    options.tls && { ...options.tls, asksForCertificate: false },
+  );
+  const { name } = options;
+  const sources = {
+    name,
+    headers,
+    replica,
+    dispatch,
+    budget,
+    proposals: store.proposals,
+    watch,
+    port: port.counts,
+    disk: options.disk,
+    leases: times,
+  };
+  const metrics = new Metrics(sources);
+  const close = async (): Promise<void> => {
+    port.stopAccepting();
+    metricsPort.stopAccepting();
+    sessions.stop();
+    leaderLoss.stop();
+    dispatch.close();
+    grpc.close();
+    metricsOnly.close();
+    http.close();
+    metricsHttp.close();
+    metrics.close();
+    await Promise.all([port.closed(limits.drainMs), metricsPort.closed(limits.drainMs)]);
+  };
+  const addresses: string[] = [];
+  try {
+    for (const url of options.listenClientUrls) addresses.push(hostPortText(await port.listen(url)));
+    for (const url of options.listenMetricsUrls ?? []) await metricsPort.listen(url);
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  let closing: Promise<void> | undefined;
+  return {
+    addresses,
+    close: () => {
+      closing ??= close();
+      return closing;
+    },
+  };
+}
+
+function limitsOf(options: EtcdServerOptions): Limits {
+  const limits = { ...DEFAULT_LIMITS, ...options.limits };
+  return { ...limits, http2: { ...limits.http2, ...options.pings } };
+}

@@ -1,0 +1,159 @@
+// The Cluster service: lists and changes the members, with etcd's ids. Its headers have no revision.
+import type { CancelSignal } from "../../../base/cancel.js";
+import { hostPortText } from "../../../base/host-port.js";
+import { OutcomeUnknown } from "../../../library/replica/calls/errors.js";
+import type { MemberStatus } from "../../../library/replica/members/member-status.js";
+import {
+  type Member,
+  MemberAddRequest,
+  MemberAddResponse,
+  MemberListRequest,
+  MemberListResponse,
+  MemberPromoteRequest,
+  MemberPromoteResponse,
+  MemberRemoveRequest,
+  MemberRemoveResponse,
+  MemberUpdateRequest,
+  MemberUpdateResponse,
+} from "../../../transport/proto/gen/rpc.js";
+import { badMemberUrls, memberNotFound, notEnoughStarted } from "../calls/errors.js";
+import type { Headers } from "../calls/header.js";
+import type { KvReplica } from "../calls/kv-replica.js";
+import { type Call, type Method, unary } from "../calls/service.js";
+import { parsePeerUrl } from "./peer-url.js";
+
+/** What the settings of this server say about a member. */
+export interface MemberInfo {
+  /** Replica id. */
+  readonly id: number;
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  /** Empty if they are not in the settings. */
+  readonly clientUrls: readonly string[];
+}
+
+export class ClusterService {
+  readonly #replica: KvReplica;
+  readonly #headers: Headers;
+  readonly #settings: () => readonly MemberInfo[];
+
+  /** `settings` is used for what the members have not said about themselves. */
+  constructor(replica: KvReplica, headers: Headers, settings: () => readonly MemberInfo[]) {
+    this.#replica = replica;
+    this.#headers = headers;
+    this.#settings = settings;
+  }
+
+  methods(): Method[] {
+    const path = (name: string): string => `/etcdserverpb.Cluster/${name}`;
+    return [
+      unary(path("MemberAdd"), MemberAddRequest, MemberAddResponse, (request, call) =>
+        this.#add(request, call),
+      ),
+      unary(path("MemberRemove"), MemberRemoveRequest, MemberRemoveResponse, (request, call) =>
+        this.#remove(request, call),
+      ),
+      unary(path("MemberUpdate"), MemberUpdateRequest, MemberUpdateResponse, (request, call) =>
+        this.#update(request, call),
+      ),
+      unary(path("MemberList"), MemberListRequest, MemberListResponse, (request, call) =>
+        this.#list(request, call),
+      ),
+      unary(path("MemberPromote"), MemberPromoteRequest, MemberPromoteResponse, (request, call) =>
+        this.#promote(request, call),
+      ),
+    ];
+  }
+
+  async #list({ linearizable }: MemberListRequest, call: Call): Promise<MemberListResponse> {
+    if (linearizable) await this.#catchUp(call);
+    return this.#members();
+  }
+
+  async #add(request: MemberAddRequest, { signal }: Call): Promise<MemberAddResponse> {
+    const { isLearner } = request;
+    const added = await unlessEnded(
+      this.#replica.addMember({
+        ...placeOf(request.peerURLs),
+        learner: isLearner,
+        replaces: request.replaces === 0n ? undefined : this.#find(request.replaces),
+      }),
+      signal,
+    );
+    // Until it has caught up, the list has it as a learner in any case. Here, clients want to know what they asked for.
+    return { ...this.#members(), member: { ...this.#memberOf(added), isLearner } };
+  }
+
+  async #remove({ ID }: MemberRemoveRequest, { signal }: Call): Promise<MemberRemoveResponse> {
+    const id = this.#find(ID);
+    const voters = this.#replica.members().filter(({ isVoter }) => isVoter);
+    if (voters.length === 1 && voters[0]!.id === id) throw notEnoughStarted();
+    await unlessEnded(this.#replica.removeMember(id), signal);
+    return this.#members();
+  }
+
+  async #update({ ID, peerURLs }: MemberUpdateRequest, call: Call): Promise<MemberUpdateResponse> {
+    await unlessEnded(this.#replica.updateMember(this.#find(ID), placeOf(peerURLs)), call.signal);
+    await this.#catchUp(call);
+    return this.#members();
+  }
+
+  async #promote({ ID }: MemberPromoteRequest, { signal }: Call): Promise<MemberPromoteResponse> {
+    await unlessEnded(this.#replica.promoteMember(this.#find(ID)), signal);
+    return this.#members();
+  }
+
+  /** Any quorum read proves that this member is up to date. */
+  async #catchUp({ signal }: Call): Promise<void> {
+    await this.#replica.read({ kind: "status" }, { signal });
+  }
+
+  #members(): MemberListResponse {
+    const members = this.#replica
+      .members()
+      // etcd drops a member from its list as soon as it no longer votes.
+      .filter(({ isVoter, goal }) => isVoter || goal !== "gone")
+      .map((member) => this.#memberOf(member));
+    return { header: this.#headers.at(0), members: members.sort((a, b) => (a.ID < b.ID ? -1 : 1)) };
+  }
+
+  #memberOf(member: MemberStatus): Member {
+    const known = this.#settings().find(({ id }) => id === member.id);
+    const either = (own: readonly string[], given: readonly string[] = []): string[] => [
+      ...(own.length > 0 ? own : given),
+    ];
+    return {
+      ID: this.#headers.memberId(member.id),
+      // Clients of etcd take a member without a name for one that has never been started.
+      name: member.hasStarted ? member.name || known?.name || member.address : "",
+      peerURLs: either(member.peerUrls, known?.peerUrls),
+      clientURLs: either(member.clientUrls, known?.clientUrls),
+      isLearner: !member.isVoter,
+      replaces: member.replaces === undefined ? 0n : this.#headers.memberId(member.replaces),
+    };
+  }
+
+  #find(memberId: bigint): number {
+    const member = this.#replica.members().find(({ id }) => this.#headers.memberId(id) === memberId);
+    if (member === undefined) throw memberNotFound();
+    return member.id;
+  }
+}
+
+/** A Synod member has one URL for the others. */
+function placeOf(peerUrls: readonly string[]): { address: string; peerUrls: readonly string[] } {
+  const [url = "", ...more] = peerUrls;
+  const parsed = parsePeerUrl(url);
+  if (more.length > 0 || typeof parsed === "string") throw badMemberUrls();
+  return { address: hostPortText(parsed), peerUrls: [url.trim()] };
+}
+
+/** If the call ends early, the members go on changing. */
+function unlessEnded<T>(change: Promise<T>, signal: CancelSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(new OutcomeUnknown("the call ended before the members had changed"));
+    if (signal.aborted) onAbort();
+    signal.addEventListener("abort", onAbort);
+    change.then(resolve, reject).finally(() => signal.removeEventListener("abort", onAbort));
+  });
+}

@@ -1,0 +1,53 @@
+// gRPC's health checks, for the whole server (as in etcd) and for each service. `Watch` reports the current status and
+// every change until the client or the server ends it.
+import type { CancelSignal } from "../../../base/cancel.js";
+import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
+import {
+  HealthCheckRequest,
+  HealthCheckResponse,
+  HealthCheckResponse_ServingStatus as ServingStatus,
+} from "../../../transport/proto/gen/health.js";
+import type { KvReplica } from "../calls/kv-replica.js";
+import { type Call, type Method, serverStream, unary } from "../calls/service.js";
+
+export const HEALTH_WATCH_MS = 500;
+
+export function healthMethods(replica: KvReplica, services: ReadonlySet<string>): Method[] {
+  const statusOf = (service: string): ServingStatus => {
+    if (service !== "" && !services.has(service)) return ServingStatus.SERVICE_UNKNOWN;
+    return replica.status().isServing ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
+  };
+  const check = async ({ service }: HealthCheckRequest): Promise<HealthCheckResponse> => {
+    const status = statusOf(service);
+    if (status === ServingStatus.SERVICE_UNKNOWN) throw new GrpcError(GrpcCode.notFound, "unknown service");
+    return { status };
+  };
+  async function* watch({ service }: HealthCheckRequest, { signal }: Call) {
+    let told: ServingStatus | undefined;
+    while (!signal.aborted) {
+      const status = statusOf(service);
+      if (status !== told) yield { status };
+      told = status;
+      await pause(HEALTH_WATCH_MS, signal);
+    }
+  }
+  const path = (name: string): string => `/grpc.health.v1.Health/${name}`;
+  return [
+    unary(path("Check"), HealthCheckRequest, HealthCheckResponse, check),
+    serverStream(path("Watch"), HealthCheckRequest, HealthCheckResponse, watch),
+  ];
+}
+
+/** Resolves after `ms`, or as soon as the signal is aborted. */
+function pause(ms: number, signal: CancelSignal): Promise<void> {
+  if (signal.aborted) return Promise.resolve();
+  return new Promise((resolve) => {
+    const done = (): void => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", done);
+      resolve();
+    };
+    const timer = setTimeout(done, ms);
+    signal.addEventListener("abort", done);
+  });
+}

@@ -1,0 +1,193 @@
+// The queue behind a lock or an election, with etcd's keys: everyone who waits has a key under the name, which exists
+// no longer than a lease, and the oldest key is at the front. Source: etcd's client/v3/concurrency.
+import { concatBytes } from "../../../base/bytes.js";
+import type { CancelSignal } from "../../../base/cancel.js";
+import { bytesOfLatin1 } from "../../../base/latin1.js";
+import { Event_EventType as EventType, type KeyValue } from "../../../transport/proto/gen/kv.js";
+import {
+  Compare,
+  Compare_CompareTarget as CompareTarget,
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  type RequestOp,
+  type ResponseHeader,
+  RangeRequest_SortOrder as SortOrder,
+  RangeRequest_SortTarget as SortTarget,
+  type TxnResponse,
+} from "../../../transport/proto/gen/rpc.js";
+import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
+import { boundsOf } from "../../kv/state/bounds.js";
+import type { Watches } from "../../kv/watch/watches.js";
+import { CallSignal } from "../calls/call-signal.js";
+import { eventsOf } from "./key-events.js";
+import type { LeaseService } from "./lease-service.js";
+import type { StoreCalls } from "./store-calls.js";
+
+/** Of a lease that the server grants for a client. */
+const OWN_TTL = 60;
+const SLASH = Uint8Array.of(0x2f);
+const AFTER_SLASH = Uint8Array.of(0x30);
+
+export interface Place {
+  readonly name: Uint8Array;
+  readonly key: Uint8Array;
+  /** The key's create revision, which orders the queue. */
+  readonly revision: number;
+  readonly lease: bigint;
+}
+
+export interface KeyQueueOptions {
+  readonly store: StoreCalls;
+  readonly watches: Watches;
+  readonly leases: LeaseService;
+  readonly times: LeaseTimes;
+}
+
+interface Waiting {
+  readonly signal: CancelSignal;
+}
+
+export class KeyQueue {
+  readonly #options: KeyQueueOptions;
+
+  constructor(options: KeyQueueOptions) {
+    this.#options = options;
+  }
+
+  /** Takes a place at the end, or finds the one that the lease has already. Lease 0: a new one is granted. */
+  async enter(
+    name: Uint8Array,
+    lease: bigint,
+    value: Uint8Array,
+    call: Waiting,
+  ): Promise<{ readonly place: Place; readonly value: Uint8Array }> {
+    const id = lease === 0n ? (await this.#options.leases.grant({ ID: 0n, TTL: OWN_TTL }, call)).ID : lease;
+    const key = concatBytes([name, SLASH, bytesOfLatin1(id.toString(16))]);
+    const put = { requestPut: PutRequest.fromPartial({ key, value, lease: id }) };
+    const look = { requestRange: RangeRequest.fromPartial({ key }) };
+    const { succeeded, header, responses } = await this.#ifCreated(key, 0, [put], [look], call);
+    const found = responses[0]?.responseRange?.kvs[0];
+    const revision = succeeded || found === undefined ? header!.revision : found.createRevision;
+    return { place: { name, key, revision, lease: id }, value: found?.value ?? value };
+  }
+
+  /**
+   * Resolves when the place is at the front, and renews its lease until then. Returns null if the place has been lost.
+   */
+  async reachFront(place: Place, call: Waiting): Promise<ResponseHeader | null> {
+    const signal = new CallSignal();
+    const onAbort = () => signal.abort();
+    call.signal.addEventListener("abort", onAbort);
+    if (call.signal.aborted) signal.abort();
+    let hasEnded = false;
+    void this.#renew(place.lease, signal).then(() => {
+      hasEnded = !signal.aborted;
+      signal.abort();
+    });
+    try {
+      await this.#waitForOlder(place, signal);
+    } catch (error) {
+      if (hasEnded) return null;
+      throw error;
+    } finally {
+      signal.abort();
+      call.signal.removeEventListener("abort", onAbort);
+    }
+    const request = RangeRequest.fromPartial({ key: place.key });
+    const { response, revision } = await this.#options.store.read({ kind: "range", request }, call);
+    return response.kvs[0]?.createRevision === place.revision ? this.#options.store.header(revision) : null;
+  }
+
+  /** Each place waits only for the one before it, so that a change does not wake everyone. */
+  async #waitForOlder({ name, revision }: Place, signal: CancelSignal): Promise<void> {
+    const { watches } = this.#options;
+    for (;;) {
+      const [last, at] = await this.#find(name, SortOrder.DESCEND, { signal }, revision - 1);
+      if (last === undefined) return;
+      for await (const { type } of eventsOf(watches, boundsOf(last.key, new Uint8Array(0)), at + 1, signal)) {
+        if (type === EventType.DELETE) break;
+      }
+    }
+  }
+
+  /** Resolves when the lease has ended, or the signal is aborted. */
+  async #renew(lease: bigint, signal: CancelSignal): Promise<void> {
+    while (!signal.aborted) {
+      // While no leader answers, the lease does not end either.
+      const ttl = await this.#options.times.renew(lease, signal).catch(() => 1);
+      if (ttl === 0) return;
+      await sleep((1000 * ttl) / 3, signal);
+    }
+  }
+
+  /** The place at the front, and the revision of the state that shows it. */
+  first(name: Uint8Array, call: Waiting): Promise<[KeyValue | undefined, number]> {
+    return this.#find(name, SortOrder.ASCEND, call);
+  }
+
+  async #find(
+    name: Uint8Array,
+    sortOrder: 1 | 2,
+    call: Waiting,
+    maxCreateRevision = 0,
+  ): Promise<[KeyValue | undefined, number]> {
+    const [key, rangeEnd] = rangeOf(name);
+    const order = { sortOrder, sortTarget: SortTarget.CREATE, limit: 1, maxCreateRevision };
+    const request = RangeRequest.fromPartial({ key, rangeEnd, ...order });
+    const { response, revision } = await this.#options.store.read({ kind: "range", request }, call);
+    return [response.kvs[0], revision];
+  }
+
+  /** Sets the value of a place. Returns null if the place has been lost. */
+  async update(
+    { key, revision }: Pick<Place, "key" | "revision">,
+    value: Uint8Array,
+    call: Waiting,
+  ): Promise<ResponseHeader | null> {
+    const put = { requestPut: PutRequest.fromPartial({ key, value, ignoreLease: true }) };
+    const { succeeded, header } = await this.#ifCreated(key, revision, [put], [], call);
+    return succeeded ? header! : null;
+  }
+
+  /** Does nothing if the place has been lost already. */
+  async leave({ key, revision }: Pick<Place, "key" | "revision">, call: Waiting): Promise<ResponseHeader> {
+    const remove = { requestDeleteRange: DeleteRangeRequest.fromPartial({ key }) };
+    return (await this.#ifCreated(key, revision, [remove], [], call)).header!;
+  }
+
+  /** For a call that has failed, and may have been cancelled. If this fails too, the place ends with its lease. */
+  async abandon(place: Place): Promise<void> {
+    await this.leave(place, { signal: new CallSignal() }).catch(() => {});
+  }
+
+  /** Does `success` if the key's create revision is this one; 0: if there is no such key. */
+  #ifCreated(
+    key: Uint8Array,
+    createRevision: number,
+    success: RequestOp[],
+    failure: RequestOp[],
+    call: Waiting,
+  ): Promise<TxnResponse> {
+    const compare = [Compare.fromPartial({ key, target: CompareTarget.CREATE, createRevision })];
+    return this.#options.store.change({ kind: "txn", request: { compare, success, failure } }, call);
+  }
+}
+
+/** The keys of a name's queue, as the first one and the end. */
+export function rangeOf(name: Uint8Array): [Uint8Array, Uint8Array] {
+  return [concatBytes([name, SLASH]), concatBytes([name, AFTER_SLASH])];
+}
+
+function sleep(ms: number, signal: CancelSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = () => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = setTimeout(end, ms);
+    signal.addEventListener("abort", end);
+    if (signal.aborted) end();
+  });
+}

@@ -1,0 +1,63 @@
+// The KV service: writes are proposed, reads are not. Every replica accepts every request.
+import { concatBytes } from "../../../base/bytes.js";
+import { encodeMessage } from "../../../transport/proto/encode.js";
+import {
+  CompactionRequest,
+  CompactionResponse,
+  DeleteRangeRequest,
+  DeleteRangeResponse,
+  PutRequest,
+  RangeRequest,
+  RangeResponse,
+  TxnRequest,
+  TxnResponse,
+} from "../../../transport/proto/gen/rpc.js";
+import { isReadOnly } from "../../kv/requests/check.js";
+import { type Call, type Method, unary, unaryEncoded } from "../calls/service.js";
+import type { StoreCalls } from "./store-calls.js";
+
+export class KvService {
+  readonly #store: StoreCalls;
+
+  constructor(store: StoreCalls) {
+    this.#store = store;
+  }
+
+  methods(): Method[] {
+    const path = (name: string): string => `/etcdserverpb.KV/${name}`;
+    return [
+      unaryEncoded(path("Range"), RangeRequest, (request, call) =>
+        request.rangeEnd.length === 0 ? this.#store.get(request, call) : this.#range(request, call),
+      ),
+      unaryEncoded(path("Put"), PutRequest, (request, call) => this.#store.put(request, call)),
+      unary(path("DeleteRange"), DeleteRangeRequest, DeleteRangeResponse, (request, call) =>
+        this.#store.forward({ kind: "deleteRange", request }, call),
+      ),
+      unary(path("Txn"), TxnRequest, TxnResponse, (request, call) => this.#txn(request, call)),
+      unary(path("Compact"), CompactionRequest, CompactionResponse, (request, call) =>
+        this.#store.forward({ kind: "compact", request }, call),
+      ),
+    ];
+  }
+
+  async #range(request: RangeRequest, call: Call): Promise<Uint8Array> {
+    const local = request.serializable;
+    const { parts, revision } = await this.#store.read({ kind: "encodedRange", request }, call, local);
+    const header = this.#store.header(revision);
+    const start = encodeMessage(RangeResponse, { header, kvs: [], more: false, count: 0 });
+    return concatBytes([start, ...parts]);
+  }
+
+  async #txn(request: TxnRequest, call: Call): Promise<TxnResponse> {
+    if (!isReadOnly(request)) return this.#store.forward({ kind: "txn", request }, call);
+    const local = isSerializable(request);
+    const { response, revision } = await this.#store.read({ kind: "txn", request }, call, local);
+    return { ...response, header: this.#store.header(revision) };
+  }
+}
+
+/** True if every operation is a serializable range. A transaction without operations only compares, so it is not. */
+function isSerializable(txn: TxnRequest): boolean {
+  const ops = [...txn.success, ...txn.failure];
+  return ops.length > 0 && ops.every((op) => op.requestRange?.serializable === true);
+}

@@ -1,0 +1,118 @@
+// The Lease service. Grants and revocations are proposed; for what depends on time, the leader is asked.
+import { randomBytes } from "node:crypto";
+import {
+  LeaseGrantRequest,
+  LeaseGrantResponse,
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+  LeaseLeasesRequest,
+  LeaseLeasesResponse,
+  LeaseRevokeRequest,
+  LeaseRevokeResponse,
+  LeaseTimeToLiveRequest,
+  LeaseTimeToLiveResponse,
+} from "../../../transport/proto/gen/rpc.js";
+import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
+import {
+  type Call,
+  type CallContext,
+  type Exchange,
+  exchange,
+  type Method,
+  unary,
+} from "../calls/service.js";
+import type { StoreCalls } from "./store-calls.js";
+
+/** In seconds, as with etcd's default settings. */
+const LEAST_TTL = 2;
+/** Renewals of one stream that are under way at a time. Go's client sends those of all its leases on one stream. */
+const RENEWALS_AT_ONCE = 64;
+
+export class LeaseService {
+  readonly #store: StoreCalls;
+  readonly #times: LeaseTimes;
+  /** In seconds. A lease must outlive an election. */
+  readonly #leastTtl: number;
+
+  constructor(store: StoreCalls, times: LeaseTimes, electionMs: number) {
+    this.#store = store;
+    this.#times = times;
+    this.#leastTtl = Math.max(LEAST_TTL, Math.ceil((1.5 * electionMs) / 1000));
+  }
+
+  methods(): Method[] {
+    const path = (name: string): string => `/etcdserverpb.Lease/Lease${name}`;
+    return [
+      unary(path("Grant"), LeaseGrantRequest, LeaseGrantResponse, (request, call) =>
+        this.grant(request, call),
+      ),
+      unary(path("Revoke"), LeaseRevokeRequest, LeaseRevokeResponse, (request, call) =>
+        this.#store.forward({ kind: "leaseRevoke", request }, call),
+      ),
+      exchange(path("KeepAlive"), LeaseKeepAliveRequest, LeaseKeepAliveResponse, (messages, call) =>
+        this.#keepAlive(messages, call),
+      ),
+      unary(path("TimeToLive"), LeaseTimeToLiveRequest, LeaseTimeToLiveResponse, (request, call) =>
+        this.#timeToLive(request, call),
+      ),
+      unary(path("Leases"), LeaseLeasesRequest, LeaseLeasesResponse, async (_request, call) => {
+        const { revision, ids } = await this.#store.read({ kind: "leases" }, call);
+        return { header: this.#store.header(revision), leases: ids.map((ID) => ({ ID })) };
+      }),
+    ];
+  }
+
+  /** Chooses an id if the request has none, and raises a TTL that is too short. */
+  grant({ ID, TTL }: LeaseGrantRequest, call: Pick<Call, "signal">): Promise<LeaseGrantResponse> {
+    const request = { ID: ID === 0n ? randomId() : ID, TTL: Math.max(TTL, this.#leastTtl) };
+    return this.#store.change({ kind: "leaseGrant", request }, call);
+  }
+
+  async #timeToLive({ ID, keys }: LeaseTimeToLiveRequest, call: Call): Promise<LeaseTimeToLiveResponse> {
+    const left = await this.#times.remaining(ID, call.signal);
+    const { revision, lease } = await this.#store.read({ kind: "lease", id: ID, keys }, call);
+    const header = this.#store.header(revision);
+    if (left === null || lease === null) return { header, ID, TTL: -1, grantedTTL: 0, keys: [] };
+    return { header, ID, TTL: left, grantedTTL: lease.ttl, keys: [...lease.keys] };
+  }
+
+  /** Answers in the order of the requests. */
+  async #keepAlive(
+    { next, send }: Exchange<LeaseKeepAliveRequest, LeaseKeepAliveResponse>,
+    call: CallContext,
+  ): Promise<void> {
+    let sent: Promise<void> = Promise.resolve();
+    let underWay = 0;
+    let fail: (error: unknown) => void = () => {};
+    for (;;) {
+      // A renewal that fails ends the call, although the client may send nothing more.
+      const request = await new Promise<LeaseKeepAliveRequest | null>((resolve, reject) => {
+        fail = reject;
+        next().then(resolve, reject);
+      });
+      if (request === null) break;
+      const answer = this.#renew(request.ID, call);
+      const before = sent;
+      underWay += 1;
+      sent = Promise.all([answer, before]).then(async ([response]) => {
+        await send(response);
+        underWay -= 1;
+      });
+      sent.catch((error: unknown) => fail(error));
+      if (underWay >= RENEWALS_AT_ONCE) await sent;
+    }
+    await sent;
+  }
+
+  async #renew(ID: bigint, call: CallContext): Promise<LeaseKeepAliveResponse> {
+    // As in etcd, the revision is one from before the renewal.
+    const { revision } = await this.#store.read({ kind: "lease", id: ID, keys: false }, call, true);
+    const TTL = await this.#times.renew(ID, call.signal);
+    return { header: this.#store.header(revision), ID, TTL };
+  }
+}
+
+/** A positive int64. */
+function randomId(): bigint {
+  return BigInt.asUintN(63, randomBytes(8).readBigUInt64BE()) || 1n;
+}

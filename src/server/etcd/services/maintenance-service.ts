@@ -1,0 +1,156 @@
+// The Maintenance service: status, alarms and snapshots of the member that is asked.
+
+import { createHash } from "node:crypto";
+import { Unavailable } from "../../../library/replica/calls/errors.js";
+import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
+import {
+  AlarmRequest_AlarmAction as AlarmAction,
+  AlarmRequest,
+  AlarmResponse,
+  AlarmType,
+  DefragmentRequest,
+  DefragmentResponse,
+  HashKVRequest,
+  HashKVResponse,
+  HashRequest,
+  HashResponse,
+  MoveLeaderRequest,
+  MoveLeaderResponse,
+  SnapshotRequest,
+  StatusRequest,
+  StatusResponse,
+} from "../../../transport/proto/gen/rpc.js";
+import { backupBytes, backupPieces } from "../../kv/persistence/backup-format.js";
+import { activeAlarms, alarmName } from "../calls/alarms.js";
+import { badTransferee, notLeader } from "../calls/errors.js";
+import type { Headers } from "../calls/header.js";
+import type { KvReplica } from "../calls/kv-replica.js";
+import { type Call, type Method, serverStream, unary } from "../calls/service.js";
+import { NO_STORE_STATUS, type StoreDisk, storeSizeOf, storeStatusOf } from "../calls/store-status.js";
+import { API_CLUSTER_VERSION, API_VERSION } from "../calls/version.js";
+import { ENCODED, SnapshotResponses } from "./snapshot-responses.js";
+import type { StoreCalls } from "./store-calls.js";
+
+export function maintenanceMethods(
+  replica: KvReplica,
+  store: StoreCalls,
+  disk: StoreDisk,
+  headers: Headers,
+  clusterId: string,
+): Method[] {
+  const status = async (): Promise<StatusResponse> => {
+    const { store: size, limit } = await storeSizeOf(replica, disk);
+    const known = replica.status();
+    const { id, leader, round, chosenUpTo, appliedUpTo, alarms } = known;
+    // In etcd's format, including the space at the end.
+    const etcdAlarms = activeAlarms(known).map(
+      (alarm) => `memberID:${headers.memberId(id)} alarm:${alarmName(alarm)} `,
+    );
+    return {
+      header: headers.at(size.revision),
+      version: API_VERSION,
+      dbSize: size.size,
+      leader: headers.memberId(leader),
+      raftIndex: chosenUpTo,
+      raftTerm: round,
+      raftAppliedIndex: appliedUpTo,
+      errors: [...(leader === 0 ? ["etcdserver: no leader"] : []), ...etcdAlarms, ...alarms],
+      dbSizeInUse: size.sizeInUse,
+      isLearner: replica.isLearner,
+      storageVersion: API_CLUSTER_VERSION,
+      dbSizeQuota: limit,
+      downgradeInfo: undefined,
+      toleratedFailures: known.toleratedFailures,
+      copiedPercent: known.copyProgress === null ? undefined : Math.floor(100 * known.copyProgress),
+    };
+  };
+  const alarm = async (request: AlarmRequest): Promise<AlarmResponse> => {
+    const known = replica.status();
+    const active = activeAlarms(known).filter(
+      (type) => request.alarm === AlarmType.NONE || request.alarm === type,
+    );
+    if (request.action !== AlarmAction.GET) refuseChange(request, active);
+    const memberID = headers.memberId(known.id);
+    const alarms =
+      request.action === AlarmAction.GET ? active.map((type) => ({ memberID, alarm: type })) : [];
+    const { revision } = (await storeStatusOf(replica)) ?? NO_STORE_STATUS;
+    return { header: headers.at(revision), alarms };
+  };
+  const hash = async (call: Call): Promise<HashResponse> => {
+    const answer = await store.read({ kind: "hash" }, call, true);
+    // The last 8 of 16 hex digits.
+    return { header: headers.at(answer.revision), hash: Number.parseInt(answer.hash.slice(8), 16) };
+  };
+  const hashKv = async ({ revision }: HashKVRequest, call: Call): Promise<HashKVResponse> => {
+    const answer = await store.read({ kind: "historyHash", upTo: revision }, call, true);
+    const { compactRevision, hashRevision } = answer;
+    return { header: headers.at(answer.revision), hash: answer.hash, compactRevision, hashRevision };
+  };
+  const moveLeader = async ({ targetID }: MoveLeaderRequest): Promise<MoveLeaderResponse> => {
+    if (replica.status().role !== "leader") throw notLeader();
+    const target = replica.members().find(({ id }) => headers.memberId(id) === targetID);
+    if (target?.isVoter !== true) throw badTransferee();
+    await replica.transferLeadership(target.id);
+    return { header: undefined };
+  };
+  const snapshot = (_: SnapshotRequest, { signal }: Call) => backupOf(replica, clusterId, signal);
+  return [
+    unary("/etcdserverpb.Maintenance/Alarm", AlarmRequest, AlarmResponse, alarm),
+    unary("/etcdserverpb.Maintenance/Status", StatusRequest, StatusResponse, status),
+    // Nothing to do: the store always reuses the space of deleted keys. Scripts for etcd call this regularly.
+    unary("/etcdserverpb.Maintenance/Defragment", DefragmentRequest, DefragmentResponse, async () => ({
+      header: undefined,
+    })),
+    // Streams, because they have no time limit: a large store takes a while to read.
+    serverStream("/etcdserverpb.Maintenance/Hash", HashRequest, HashResponse, async function* (_, call) {
+      yield await hash(call);
+    }),
+    serverStream(
+      "/etcdserverpb.Maintenance/HashKV",
+      HashKVRequest,
+      HashKVResponse,
+      async function* (request, call) {
+        yield await hashKv(request, call);
+      },
+    ),
+    unary("/etcdserverpb.Maintenance/MoveLeader", MoveLeaderRequest, MoveLeaderResponse, moveLeader),
+    serverStream("/etcdserverpb.Maintenance/Snapshot", SnapshotRequest, ENCODED, snapshot),
+  ];
+}
+
+/**
+ * Alarms end by themselves. Disarming one that has ended succeeds, because scripts for etcd do that after freeing
+ * space. Any other change is refused, because it would have no effect.
+ */
+function refuseChange({ action, alarm }: AlarmRequest, active: readonly AlarmType[]): void {
+  if (action === AlarmAction.ACTIVATE && alarm !== AlarmType.NONE) {
+    throw new GrpcError(
+      GrpcCode.failedPrecondition,
+      "etcdserver: clients cannot activate alarms; members do so themselves",
+    );
+  }
+  if (action !== AlarmAction.DEACTIVATE || active.length === 0) return;
+  throw new GrpcError(
+    GrpcCode.failedPrecondition,
+    `etcdserver: alarm ${active.map(alarmName).join(", ")} clears automatically once its cause is fixed; endpoint status says what to do`,
+  );
+}
+
+/** Yields the snapshot in encoded responses. Ends early if the call does. */
+async function* backupOf(
+  replica: KvReplica,
+  clusterId: string,
+  signal: Call["signal"],
+): AsyncGenerator<Uint8Array> {
+  const { slot, bytes, lentPieces } = await replica.snapshot().catch((error: unknown) => {
+    // `Unavailable` arrives at once and names a cause that an operator can fix, so it must not become a timeout.
+    if (!(error instanceof Unavailable)) throw error;
+    throw new GrpcError(GrpcCode.unavailable, `etcdserver: cannot create a snapshot: ${error.message}`);
+  });
+  const responses = new SnapshotResponses(backupBytes(bytes));
+  const trailer = { clusterId, slot, snapshotBytes: bytes };
+  for await (const piece of backupPieces(trailer, lentPieces, createHash("sha256"))) {
+    if (signal.aborted) return;
+    yield responses.next(piece);
+  }
+}

@@ -1,0 +1,153 @@
+// How services change and read the store: refusals become etcd's errors, and responses get their header.
+import type { CancelSignal } from "../../../base/cancel.js";
+import { Closed, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
+import type { PutRequest, RangeRequest, ResponseHeader } from "../../../transport/proto/gen/rpc.js";
+import { checkCommand, checkQuery } from "../../kv/requests/check.js";
+import type { ClientCommand, KvAnswer, KvCommand, KvQuery, KvResult } from "../../kv/state/commands.js";
+import { notForLearners, refused, requestTooLarge } from "../calls/errors.js";
+import type { Headers } from "../calls/header.js";
+import type { KvReplica } from "../calls/kv-replica.js";
+import type { Call } from "../calls/service.js";
+import { sessionWriteOf } from "./session-service.js";
+
+/** Counts commands for the metrics. */
+export interface ProposalCounts {
+  pending: number;
+  failed: number;
+}
+
+type ClientResult = Extract<KvResult, { readonly response: unknown }>;
+type ResultOf<Kind extends ClientCommand["kind"]> = Extract<ClientResult, { kind: Kind }>;
+type ResponseTo<Kind extends ClientCommand["kind"]> = ResultOf<Kind>["response"];
+
+type AnswerTo<Kind extends KvQuery["kind"]> = Extract<KvAnswer, { kind: Kind }>;
+
+export class StoreCalls {
+  readonly #replica: KvReplica;
+  readonly #headers: Headers;
+  readonly #maxRequestBytes: number;
+  readonly proposals: ProposalCounts;
+
+  constructor(replica: KvReplica, headers: Headers, maxRequestBytes: number) {
+    this.#replica = replica;
+    this.#headers = headers;
+    this.#maxRequestBytes = maxRequestBytes;
+    this.proposals = { pending: 0, failed: 0 };
+  }
+
+  header(revision: number): ResponseHeader {
+    return this.#headers.at(revision);
+  }
+
+  async read<Kind extends KvQuery["kind"]>(
+    query: KvQuery & { readonly kind: Kind },
+    call: Pick<Call, "signal">,
+    local = false,
+  ): Promise<AnswerTo<Kind>> {
+    return answerTo(query.kind, await this.#ask(query, call, local));
+  }
+
+  /**
+   * Reads a single key, and returns the encoded response. Like `put`, it may throw instead of rejecting, and needs no
+   * closure or async function for each call: with many calls in progress, those keep the garbage collector busy.
+   */
+  get(request: RangeRequest, call: Call): Promise<Uint8Array> {
+    return this.#ask({ kind: "range", request }, call, request.serializable).then(this.#encodeGet);
+  }
+
+  readonly #encodeGet = (answer: KvAnswer): Uint8Array => {
+    const { revision, response } = answerTo("range", answer);
+    return this.#headers.withKey(revision, response.kvs[0], response.count);
+  };
+
+  #ask(query: KvQuery, { signal }: Pick<Call, "signal">, local: boolean): Promise<KvAnswer> {
+    const refusal = checkQuery(query);
+    if (refusal !== null) throw refused(refusal);
+    if (!local && this.#replica.isLearner) throw notForLearners();
+    return this.#replica.read(query, { signal, local });
+  }
+
+  /**
+   * For a command that is the request of the call itself, which is then not encoded again. The client may repeat it in
+   * its session.
+   */
+  async forward<Kind extends ClientCommand["kind"]>(
+    command: ClientCommand & { readonly kind: Kind },
+    call: Call,
+  ): Promise<ResponseTo<Kind>> {
+    const proposed = this.#proposalFor({ ...command, encoded: call.request }, call);
+    return this.#propose(proposed, call.signal, (result) => this.#responseTo<Kind>(command.kind, result));
+  }
+
+  /** Like `forward`, but returns the encoded response. */
+  put(request: PutRequest, call: Call): Promise<Uint8Array> {
+    const proposed = this.#proposalFor({ kind: "put", request, encoded: call.request }, call);
+    return this.#propose(proposed, call.signal, this.#encodePut);
+  }
+
+  readonly #encodePut = (result: KvResult): Uint8Array => {
+    const { revision, response } = this.#settle("put", result);
+    return this.#headers.withKey(revision, response.prevKv);
+  };
+
+  async change<Kind extends ClientCommand["kind"]>(
+    command: ClientCommand & { readonly kind: Kind },
+    { signal }: Pick<Call, "signal">,
+  ): Promise<ResponseTo<Kind>> {
+    check(command);
+    return this.#propose(command, signal, (result) => this.#responseTo<Kind>(command.kind, result));
+  }
+
+  #proposalFor(command: ClientCommand & KvCommand, call: Call): KvCommand {
+    check(command);
+    if (call.request.length > this.#maxRequestBytes) throw requestTooLarge();
+    const write = sessionWriteOf(call);
+    return write === null ? command : { kind: "sessionWrite", write, command };
+  }
+
+  /** The command counts as pending until it fails, or `respond` passes its result to `#settle`. */
+  #propose<T>(command: KvCommand, signal: CancelSignal, respond: (result: KvResult) => T): Promise<T> {
+    const result = this.#replica.propose(command, { signal });
+    this.proposals.pending += 1;
+    return result.then(respond, this.#fail);
+  }
+
+  #settle<Kind extends ClientCommand["kind"]>(kind: Kind, result: KvResult): ResultOf<Kind> {
+    this.proposals.pending -= 1;
+    if (result.kind === "refused") throw refused(result.refusal);
+    if (result.kind !== kind) throw mismatch(kind, result.kind);
+    return result as ResultOf<Kind>;
+  }
+
+  readonly #fail = (error: unknown): never => {
+    this.proposals.pending -= 1;
+    if (hasNoOutcome(error)) this.proposals.failed += 1;
+    throw error;
+  };
+
+  #responseTo<Kind extends ClientCommand["kind"]>(kind: Kind, result: KvResult): ResponseTo<Kind> {
+    const { response, revision }: ClientResult = this.#settle(kind, result);
+    // Copied, because the replica's session table may keep the result.
+    return { ...response, header: this.#headers.at(revision) } as ResponseTo<Kind>;
+  }
+}
+
+function answerTo<Kind extends KvQuery["kind"]>(kind: Kind, answer: KvAnswer): AnswerTo<Kind> {
+  if (answer.kind === "refused") throw refused(answer.refusal);
+  if (answer.kind !== kind) throw mismatch(kind, answer.kind);
+  return answer as AnswerTo<Kind>;
+}
+
+function check(command: ClientCommand): void {
+  const refusal = checkCommand(command);
+  if (refusal !== null) throw refused(refusal);
+}
+
+/** Commands that were rejected, before or after they were proposed, do not count as failed. */
+function hasNoOutcome(error: unknown): boolean {
+  return error instanceof OutcomeUnknown || error instanceof Unavailable || error instanceof Closed;
+}
+
+function mismatch(asked: string, got: string): TypeError {
+  return new TypeError(`the machine answered ${asked} with ${got}`);
+}

@@ -1,0 +1,227 @@
+// Watches as clients see them on the wire: ids, refusals, progress, fragments and ends.
+import assert from "node:assert/strict";
+import { connect } from "node:net";
+import test, { type TestContext } from "node:test";
+import type { ClientCall } from "../../../transport/grpc/client-call.js";
+import type { GrpcError } from "../../../transport/grpc/codes.js";
+import { WatchCreateRequest, WatchRequest, WatchResponse } from "../../../transport/proto/gen/rpc.js";
+import { connectGrpc } from "../../../transport/sockets/grpc-channel.js";
+import {
+  bytes,
+  compact,
+  del,
+  deleteRequest,
+  put,
+  putRequest,
+  text,
+  txn,
+} from "../../kv/requests/requests-for-tests.js";
+import { type Running, run, until } from "../client-for-tests.js";
+import type { EtcdServerOptions } from "../server.js";
+
+class Watcher {
+  readonly #call: ClientCall;
+
+  constructor(call: ClientCall) {
+    this.#call = call;
+  }
+
+  send(request: Partial<WatchRequest>): Promise<void> {
+    return this.#call.send(WatchRequest.encode(WatchRequest.fromPartial(request)).finish());
+  }
+
+  create(key: string, more: Partial<WatchCreateRequest> = {}): Promise<void> {
+    return this.send({ createRequest: WatchCreateRequest.fromPartial({ key: bytes(key), ...more }) });
+  }
+
+  async next(): Promise<WatchResponse> {
+    const message = await this.#call.next();
+    assert.ok(message !== null, "the stream has ended");
+    return WatchResponse.decode(message);
+  }
+
+  /** Revision, id, and what is set besides. */
+  async told(): Promise<Partial<WatchResponse> & { revision: number; changes: string[] }> {
+    const { header, events, ...rest } = await this.next();
+    const isSet = ([, value]: [string, unknown]) => value !== false && value !== "" && value !== 0;
+    const changes = events.map(({ type, kv }) =>
+      type === 1 ? `-${text(kv!.key)}` : `${text(kv!.key)}=${text(kv!.value)}`,
+    );
+    return { revision: header!.revision, changes, ...Object.fromEntries(Object.entries(rest).filter(isSet)) };
+  }
+
+  end(): Promise<string> {
+    return this.#call.next().then(
+      () => "a message",
+      ({ code, message }: GrpcError) => `${code} ${message}`,
+    );
+  }
+
+  cancel(): void {
+    this.#call.cancel();
+  }
+}
+
+async function open(
+  t: TestContext,
+  options: Partial<EtcdServerOptions> = {},
+): Promise<Running & { watcher: Watcher; another: (metadata?: Record<string, string>) => Watcher }> {
+  const running = await run(t, options);
+  const { client, close } = await connectGrpc(connect(running.port, "127.0.0.1"), {
+    authority: "a",
+    userAgent: "test",
+    timeoutMs: 10_000,
+  });
+  t.after(close);
+  const another = (metadata: Record<string, string> = {}) =>
+    new Watcher(client.open("/etcdserverpb.Watch/Watch", { metadata }));
+  return { ...running, watcher: another(), another };
+}
+
+test("a watch is created, gets what follows, and is canceled", async (t) => {
+  const { watcher, replica } = await open(t);
+  await replica.propose(put("a", "before"));
+  await watcher.create("a", { rangeEnd: bytes("c") });
+  assert.deepEqual(await watcher.told(), { revision: 2, created: true, changes: [] });
+  assert.equal(replica.quorumReads, 1);
+  await replica.propose(put("b", "1"));
+  assert.deepEqual(await watcher.told(), { revision: 3, changes: ["b=1"] });
+  await replica.propose(put("c", "1"));
+  await replica.propose(del("a", "z"));
+  assert.deepEqual(await watcher.told(), { revision: 5, changes: ["-a", "-b"] });
+  await watcher.send({ cancelRequest: { watchId: 7 } });
+  await watcher.send({ cancelRequest: { watchId: 0 } });
+  assert.deepEqual(await watcher.told(), { revision: 5, canceled: true, changes: [] });
+  assert.deepEqual(replica.watches.counts, { open: 0, behind: 0 });
+});
+
+test("ids are the client's or the next free ones, and the answers come in the order of the requests", async (t) => {
+  const { watcher, replica } = await open(t);
+  const nothing = { revision: 1, changes: [] };
+  await watcher.create("a", { watchId: 1 });
+  // This one waits for a quorum, the next one does not.
+  await watcher.create("a");
+  await watcher.create("a", { startRevision: 1 });
+  await watcher.create("a", { watchId: 2 });
+  assert.deepEqual(await watcher.told(), { ...nothing, watchId: 1, created: true });
+  assert.deepEqual(await watcher.told(), { ...nothing, created: true });
+  assert.deepEqual(await watcher.told(), { ...nothing, watchId: 2, created: true });
+  const refused = { ...nothing, watchId: -1, created: true, canceled: true };
+  const cancelReason = "mvcc: duplicate watch ID provided on the WatchStream";
+  assert.deepEqual(await watcher.told(), { ...refused, cancelReason });
+  await watcher.create("b", { rangeEnd: bytes("b") });
+  assert.deepEqual(await watcher.told(), { ...refused, cancelReason: "mvcc: watcher range is empty" });
+  await watcher.create("b", { startRevision: -1 });
+  const compacted = "etcdserver: mvcc: required revision has been compacted";
+  assert.deepEqual(await watcher.told(), { ...refused, cancelReason: compacted });
+  assert.equal(replica.watches.counts.open, 3);
+});
+
+test("a watch starts in the past, at a revision to come, or ends because the past is compacted", async (t) => {
+  const { watcher, replica } = await open(t);
+  for (const value of ["1", "2", "3"]) await replica.propose(put("a", value));
+  await replica.propose(compact(3));
+  await watcher.create("a", { startRevision: 3, watchId: 3, prevKv: true });
+  await watcher.create("a", { startRevision: 2, watchId: 2 });
+  await watcher.create("a", { startRevision: 6, watchId: 6 });
+  const answers = [];
+  for (let i = 0; i < 5; i += 1) answers.push(await watcher.told());
+  assert.deepEqual(
+    answers.filter(({ created }) => created).map(({ watchId, revision }) => [watchId, revision]),
+    [
+      [3, 4],
+      [2, 4],
+      [6, 4],
+    ],
+  );
+  const others = answers.filter(({ created }) => !created).sort((a, b) => a.watchId! - b.watchId!);
+  assert.deepEqual(others, [
+    { revision: 0, watchId: 2, canceled: true, compactRevision: 3, changes: [] },
+    { revision: 4, watchId: 3, changes: ["a=2", "a=3"] },
+  ]);
+  await watcher.send({ cancelRequest: { watchId: 3 } });
+  await watcher.told();
+  await replica.propose(put("a", "5"));
+  await replica.propose(put("a", "6"));
+  assert.deepEqual(await watcher.told(), { revision: 6, watchId: 6, changes: ["a=6"] });
+});
+
+test("progress is reported when asked for, and from time to time", async (t) => {
+  const { watcher, replica } = await open(t, { watchProgressMs: 100 });
+  // Without a watch there is no progress.
+  await watcher.send({ progressRequest: {} });
+  await watcher.create("a", { progressNotify: true, watchId: 5 });
+  await watcher.told();
+  await replica.propose(put("b", "1"));
+  await watcher.send({ progressRequest: {} });
+  const reports = [await watcher.told(), await watcher.told()].map(({ watchId, revision }) => [
+    watchId,
+    revision,
+  ]);
+  assert.deepEqual(reports.sort(), [
+    [-1, 2],
+    [5, 2],
+  ]);
+});
+
+test("a response is split only if the client allows it", async (t) => {
+  const { watcher, replica } = await open(t, { limits: { maxRequestBytes: 1_000 } });
+  const value = "v".repeat(400_000);
+  await watcher.create("a", { rangeEnd: bytes("z"), watchId: 1 });
+  await watcher.create("a", { rangeEnd: bytes("z"), watchId: 2, fragment: true });
+  await watcher.told();
+  await watcher.told();
+  const puts = ["a", "b", "c"].map((key) => ({ requestPut: putRequest(key, value) }));
+  await replica.propose(txn([], [...puts, { requestDeleteRange: deleteRequest("x") }]));
+  const answers = [];
+  for (let i = 0; i < 4; i += 1) answers.push(await watcher.told());
+  const shown = answers.map(({ watchId, fragment = false, changes }) => [watchId, fragment, changes.length]);
+  assert.deepEqual(shown.sort(), [
+    [1, false, 3],
+    [2, false, 1],
+    [2, true, 1],
+    [2, true, 1],
+  ]);
+});
+
+test("a client that does not read holds nobody up, costs little memory, and misses nothing", async (t) => {
+  const { watcher, another, replica } = await open(t);
+  const quick = another();
+  for (const one of [watcher, quick]) {
+    await one.create("a");
+    await one.told();
+  }
+  const value = "v".repeat(10_000);
+  let before = 0;
+  for (let i = 0; i < 500; i += 1) {
+    await replica.propose(put("a", `${i}${value}`));
+    while (before <= i) before += (await quick.told()).changes.length;
+  }
+  const { behind } = replica.watches.counts;
+  assert.equal(behind, 1);
+  const seen: number[] = [];
+  while (seen.length < 500) {
+    for (const change of (await watcher.told()).changes) seen.push(Number.parseInt(change.slice(2), 10));
+  }
+  assert.deepEqual(
+    seen,
+    Array.from({ length: 500 }, (_, i) => i),
+  );
+});
+
+test("without a quorum the stream ends, so that the client tries another member", async (t) => {
+  const { watcher, replica } = await open(t);
+  await watcher.create("a", { startRevision: 1 });
+  await watcher.told();
+  replica.diverge();
+  assert.equal(await watcher.end(), "14 etcdserver: this member cannot serve its state now");
+  await until(() => replica.watches.counts.open === 0);
+});
+
+test("a client that goes away ends its watches", async (t) => {
+  const { watcher, replica } = await open(t);
+  await watcher.create("a");
+  await watcher.told();
+  watcher.cancel();
+  await until(() => replica.watches.counts.open === 0);
+});

@@ -1,0 +1,282 @@
+// The watches of one client on one stream: what it asks for, and the responses in etcd's form and order. Source: etcd's
+// api/v3rpc/watch.go.
+import { concatBytes } from "../../../base/bytes.js";
+import { encodeMessage } from "../../../transport/proto/encode.js";
+import {
+  WatchCreateRequest_FilterType as FilterType,
+  type WatchCreateRequest,
+  type WatchRequest,
+  WatchResponse,
+} from "../../../transport/proto/gen/rpc.js";
+import { type Bounds, boundsOf } from "../../kv/state/bounds.js";
+import type { EventBatch } from "../../kv/watch/event-batch.js";
+import type { Watch, Watcher } from "../../kv/watch/watch.js";
+import type { Watches } from "../../kv/watch/watches.js";
+import { notServing, REFUSALS } from "../calls/errors.js";
+import type { Headers } from "../calls/header.js";
+import type { KvReplica } from "../calls/kv-replica.js";
+import type { CallContext, Exchange } from "../calls/service.js";
+import { WatchOutbox } from "./watch-outbox.js";
+
+/** What the streams of a server share. */
+export interface WatchHost {
+  readonly replica: KvReplica;
+  readonly watches: Watches;
+  readonly headers: Headers;
+  /** Larger responses are split, if the client allows that. */
+  readonly maxResponseBytes: number;
+  readonly progressIntervalMs: number;
+}
+
+const NO_WATCH = -1;
+const KEY_ZERO = Uint8Array.of(0);
+const EMPTY = WatchResponse.create();
+const FRAGMENT = encodeMessage(WatchResponse, { ...EMPTY, fragment: true });
+/** Requests that a client may send before the first of them is answered. */
+const MAX_UNANSWERED = 1000;
+
+class OpenWatch implements Watcher {
+  readonly #stream: WatchStream;
+  readonly id: number;
+  /** The field `watch_id` of its responses. */
+  readonly encodedId: Uint8Array;
+  readonly isFragmented: boolean;
+  readonly wantsProgress: boolean;
+  readonly watch: Watch;
+  /** It has sent nothing since the last progress interval began. */
+  isQuiet: boolean;
+
+  constructor(
+    stream: WatchStream,
+    watches: Watches,
+    id: number,
+    bounds: Bounds,
+    request: WatchCreateRequest,
+  ) {
+    const { filters, prevKv: withPrevious, startRevision, fragment, progressNotify } = request;
+    this.#stream = stream;
+    this.id = id;
+    this.encodedId = encodeMessage(WatchResponse, { ...EMPTY, watchId: id });
+    this.isFragmented = fragment;
+    this.wantsProgress = progressNotify;
+    this.isQuiet = true;
+    const hidesPuts = filters.includes(FilterType.NOPUT);
+    const hidesDeletes = filters.includes(FilterType.NODELETE);
+    this.watch = watches.open({ bounds, hidesPuts, hidesDeletes, withPrevious }, startRevision, this);
+  }
+
+  take(batch: EventBatch, upTo: number): boolean {
+    return this.#stream.take(this, batch, upTo);
+  }
+
+  compacted(revision: number): void {
+    this.#stream.compacted(this, revision);
+  }
+
+  failed(): void {
+    this.#stream.fail(notServing());
+  }
+}
+
+export class WatchStream {
+  readonly #host: WatchHost;
+  readonly #exchange: Exchange<WatchRequest, WatchResponse>;
+  readonly #call: CallContext;
+  readonly #watches: Map<number, OpenWatch>;
+  /** Watches that a compaction has ended. As in etcd, their ids are taken until the client cancels them. */
+  readonly #compacted: Set<number>;
+  readonly #outbox: WatchOutbox;
+  /** They get events again once there is room in the outbox. */
+  #blocked: OpenWatch[];
+  #nextId: number;
+  #progressTimer: NodeJS.Timeout | undefined;
+  /** Ends the search for a moment at which all watches are up to date. */
+  #stopWaiting: (() => void) | null;
+  /** Ends the call with an error. */
+  fail: (error: Error) => void;
+
+  constructor(host: WatchHost, exchange: Exchange<WatchRequest, WatchResponse>, call: CallContext) {
+    this.#host = host;
+    this.#exchange = exchange;
+    this.#call = call;
+    this.#watches = new Map();
+    this.#compacted = new Set();
+    this.#outbox = new WatchOutbox(exchange, () => this.#resume());
+    this.#blocked = [];
+    this.#nextId = 0;
+    this.#stopWaiting = null;
+    this.fail = () => {};
+  }
+
+  get pendingEvents(): number {
+    return this.#outbox.events;
+  }
+
+  /** Ends with the call: a client that sends no more may still want events. */
+  async run(): Promise<void> {
+    try {
+      await new Promise<void>((resolve, reject) => {
+        this.fail = reject;
+        this.#call.signal.addEventListener("abort", resolve);
+        this.#receive().catch(reject);
+      });
+    } finally {
+      clearTimeout(this.#progressTimer);
+      this.#stopWaiting?.();
+      for (const { watch } of this.#watches.values()) this.#host.watches.close(watch);
+      this.#watches.clear();
+    }
+  }
+
+  /** Requests are answered in their order, although some have to wait for the state. */
+  async #receive(): Promise<void> {
+    let answered: Promise<unknown> = Promise.resolve();
+    for (let unanswered = 1; ; unanswered += 1) {
+      const request = await this.#exchange.next();
+      if (request === null) return;
+      const { createRequest } = request;
+      const ready = createRequest && this.#isReady(createRequest.startRevision);
+      answered = Promise.all([answered, ready]).then(() => this.#answer(request));
+      answered.catch((error) => this.fail(error));
+      if (unanswered % MAX_UNANSWERED === 0) await answered;
+    }
+  }
+
+  /** A watch from now on must not repeat what happened before the call, so the state has to be up to date. */
+  #isReady(startRevision: number): Promise<unknown> {
+    const { signal } = this.#call;
+    return this.#host.replica.read({ kind: "revision" }, { signal, local: startRevision !== 0 });
+  }
+
+  #answer({ createRequest, cancelRequest, progressRequest }: WatchRequest): void {
+    if (this.#call.signal.aborted) return;
+    if (createRequest !== undefined) this.#create(createRequest);
+    else if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
+    else if (progressRequest !== undefined) this.#reportProgress();
+  }
+
+  #create(request: WatchCreateRequest): void {
+    const { watches } = this.#host;
+    const key = request.key.length === 0 ? KEY_ZERO : request.key;
+    const bounds = boundsOf(key, request.rangeEnd);
+    const refusal = this.#refusalOf(request, bounds);
+    if (refusal !== null) {
+      const answer = { watchId: NO_WATCH, created: true, canceled: true, cancelReason: refusal };
+      this.#send(answer, watches.revision);
+      return;
+    }
+    const id = this.#idFor(request.watchId);
+    this.#send({ watchId: id, created: true }, watches.revision);
+    this.#watches.set(id, new OpenWatch(this, watches, id, bounds, request));
+    if (request.progressNotify) this.#startTimer();
+  }
+
+  #refusalOf({ watchId, startRevision }: WatchCreateRequest, { start, end }: Bounds): string | null {
+    if (end !== null && end <= start) return "mvcc: watcher range is empty";
+    if (this.#isTaken(watchId) && watchId !== 0)
+      return "mvcc: duplicate watch ID provided on the WatchStream";
+    return startRevision < 0 ? REFUSALS.compacted.text : null;
+  }
+
+  /** 0: the client leaves the choice to the server. */
+  #idFor(asked: number): number {
+    if (asked !== 0) return asked;
+    while (this.#isTaken(this.#nextId)) this.#nextId += 1;
+    this.#nextId += 1;
+    return this.#nextId - 1;
+  }
+
+  #isTaken(id: number): boolean {
+    return this.#watches.has(id) || this.#compacted.has(id);
+  }
+
+  #cancel(id: number): void {
+    const open = this.#watches.get(id);
+    if (open !== undefined) {
+      this.#host.watches.close(open.watch);
+      this.#watches.delete(id);
+    } else if (!this.#compacted.delete(id)) return;
+    this.#send({ watchId: id, canceled: true }, this.#host.watches.revision);
+  }
+
+  /** Answers once all watches are up to date. */
+  #reportProgress(): void {
+    if (this.#stopWaiting !== null || this.#watches.size === 0) return;
+    const tell = (): boolean => {
+      const revision = this.#progressOf(this.#watches.values());
+      if (revision === null) return false;
+      this.#stopWaiting = null;
+      this.#send({ watchId: NO_WATCH }, revision);
+      return true;
+    };
+    if (!tell()) this.#stopWaiting = this.#host.watches.whenSettled(tell);
+  }
+
+  #progressOf(opens: Iterable<OpenWatch>): number | null {
+    return this.#host.watches.progressOf(Array.from(opens, ({ watch }) => watch));
+  }
+
+  /** Not for all streams at the same time. */
+  #startTimer(): void {
+    if (this.#progressTimer !== undefined) return;
+    const tick = (): void => {
+      for (const open of this.#watches.values()) {
+        if (open.wantsProgress && open.isQuiet) {
+          const revision = this.#progressOf([open]);
+          if (revision !== null) this.#send({ watchId: open.id }, revision);
+        }
+        open.isQuiet = true;
+      }
+      this.#progressTimer?.refresh();
+    };
+    const ms = this.#host.progressIntervalMs * (1 + Math.random() / 10);
+    this.#progressTimer = setTimeout(tick, ms).unref();
+  }
+
+  #resume(): void {
+    const blocked = this.#blocked;
+    this.#blocked = [];
+    for (const { watch } of blocked) this.#host.watches.resume(watch);
+  }
+
+  take(open: OpenWatch, batch: EventBatch, upTo: number): boolean {
+    if (!this.#outbox.hasRoom(this.#watches.size)) {
+      this.#blocked.push(open);
+      return false;
+    }
+    open.isQuiet = false;
+    const head = [this.#host.headers.encodedAt(upTo), open.encodedId];
+    const { events, bytes } = batch;
+    if (open.isFragmented && events.length > 1 && bytes > this.#host.maxResponseBytes) {
+      this.#sendFragments(head, events);
+    } else this.#outbox.add(head, batch.body, events.length);
+    return true;
+  }
+
+  /** Every response but the last says that more follows. */
+  #sendFragments(head: readonly Uint8Array[], events: readonly Uint8Array[]): void {
+    let some: Uint8Array[] = [];
+    let bytes = 0;
+    for (const event of events) {
+      if (some.length > 0 && bytes + event.length > this.#host.maxResponseBytes) {
+        this.#outbox.add([...head, FRAGMENT], concatBytes(some), some.length);
+        some = [];
+        bytes = 0;
+      }
+      some.push(event);
+      bytes += event.length;
+    }
+    this.#outbox.add(head, concatBytes(some), some.length);
+  }
+
+  compacted({ id }: OpenWatch, compactRevision: number): void {
+    this.#watches.delete(id);
+    this.#compacted.add(id);
+    this.#send({ watchId: id, canceled: true, compactRevision }, 0);
+  }
+
+  #send(answer: Partial<WatchResponse>, revision: number): void {
+    const header = this.#host.headers.at(revision);
+    this.#outbox.add([encodeMessage(WatchResponse, { ...EMPTY, ...answer, header })]);
+  }
+}

@@ -1,0 +1,218 @@
+// The time of leases, with a clock and an elected leader under the test's control. Two members share one state, as if
+// every command arrived at once.
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { VirtualClock } from "../../../../test/support/virtual-clock.js";
+import { KvMachine } from "../machine.js";
+import { MemoryRecordStore } from "../records/memory-record-store.js";
+import { put } from "../requests/requests-for-tests.js";
+import type { KvCommand, KvQuery } from "../state/commands.js";
+import { LeaseTimes } from "./lease-times.js";
+
+class World {
+  readonly clock = new VirtualClock();
+  readonly members: Member[] = [];
+  leader: Member | null = null;
+  ballot = 0;
+  /** Commands wait in here while it is not null. */
+  held: (() => void)[] | null = null;
+  commands: KvCommand[] = [];
+
+  readonly state: KvMachine;
+
+  constructor(state: KvMachine) {
+    this.state = state;
+  }
+
+  static async of(count: number): Promise<World> {
+    const world = new World(await KvMachine.open(new MemoryRecordStore()));
+    for (let i = 0; i < count; i += 1) world.members.push(new Member(world));
+    world.elect(0);
+    return world;
+  }
+
+  elect(index: number): void {
+    this.leader = this.members[index]!;
+    this.ballot += 1;
+    for (const { onLeader } of this.members) onLeader();
+  }
+
+  async apply(command: KvCommand) {
+    this.commands.push(command);
+    if (this.held !== null) await new Promise<void>((resolve) => this.held!.push(resolve));
+    return this.state.apply(command);
+  }
+
+  grant(id: bigint, ttl: number) {
+    return this.apply({ kind: "leaseGrant", request: { ID: id, TTL: ttl } });
+  }
+
+  has(id: bigint): boolean {
+    return this.state.leases.get(id) !== undefined;
+  }
+
+  release(): void {
+    const held = this.held!;
+    this.held = null;
+    for (const go of held) go();
+  }
+}
+
+class Member {
+  onLeader = () => {};
+  answer: (question: Uint8Array) => Promise<Uint8Array> = () => Promise.reject(new Error("nobody answers"));
+  readonly times: LeaseTimes;
+
+  readonly world: World;
+
+  constructor(world: World) {
+    this.world = world;
+    const { clock, state } = world;
+    // The members have one state here, but each has its own view of what was replaced.
+    const own = {
+      get leases() {
+        return state.leases;
+      },
+      onLeasesReplaced: () => {},
+    };
+    this.times = new LeaseTimes({ replica: this, clock, state: own, timeoutMs: 1_000 });
+  }
+
+  get leadingBallot(): number {
+    return this.world.leader === this ? this.world.ballot : 0;
+  }
+
+  propose(command: KvCommand) {
+    return this.world.apply(command);
+  }
+
+  async read(query: KvQuery) {
+    return this.world.state.query(query);
+  }
+
+  async askLeader(question: Uint8Array): Promise<Uint8Array> {
+    const { leader } = this.world;
+    if (leader === null) throw new Error("no leader");
+    return leader.answer(question);
+  }
+
+  answerQuestions(answer: (question: Uint8Array) => Promise<Uint8Array>): void {
+    this.answer = answer;
+  }
+
+  on(_event: "leader", listener: () => void): void {
+    this.onLeader = listener;
+  }
+}
+
+describe("leases in time", () => {
+  test("a lease ends after its TTL, never earlier, and its keys with it", async () => {
+    const world = await World.of(1);
+    await world.grant(1n, 10);
+    world.state.apply(put("a", "1", { lease: 1n }));
+    await world.clock.pass(9_999);
+    assert.ok(world.has(1n));
+    await world.clock.pass(300);
+    assert.ok(!world.has(1n));
+    const status = await world.state.query({ kind: "status" });
+    assert.equal(status.kind === "status" && status.keys, 0);
+  });
+
+  test("a renewal through any member starts the time again", async () => {
+    const world = await World.of(2);
+    await world.grant(1n, 10);
+    for (let i = 0; i < 5; i += 1) {
+      await world.clock.pass(8_000);
+      assert.equal(await world.members[i % 2]!.times.renew(1n), 10);
+    }
+    await world.clock.pass(4_500);
+    assert.equal(await world.members[1]!.times.remaining(1n), 5);
+    assert.equal(await world.members[1]!.times.renew(2n), 0);
+    assert.equal(await world.members[1]!.times.remaining(2n), null);
+    assert.equal(world.commands.filter(({ kind }) => kind === "leaseTimes").length, 1);
+  });
+
+  test("a new leader gives every lease its full time again", async () => {
+    const world = await World.of(2);
+    await world.grant(1n, 10);
+    await world.clock.pass(9_000);
+    world.elect(1);
+    await world.clock.pass(9_900);
+    assert.ok(world.has(1n));
+    await world.clock.pass(400);
+    assert.ok(!world.has(1n));
+  });
+
+  test("what an earlier leader found to be expired stays, for the next one may have renewed it", async () => {
+    const world = await World.of(2);
+    await world.grant(1n, 10);
+    await world.clock.pass(9_000);
+    world.held = [];
+    await world.clock.pass(2_000);
+    const expiry = world.commands.at(-1)!;
+    assert.equal(expiry.kind, "leaseExpiry");
+    const [late] = world.held;
+    world.held = null;
+    world.elect(1);
+    assert.equal(await world.members[0]!.times.renew(1n), 10);
+    late!();
+    await world.clock.pass(100);
+    assert.ok(world.has(1n));
+  });
+
+  test("a renewal waits for an expiry that is under way", async () => {
+    const world = await World.of(1);
+    await world.grant(1n, 10);
+    await world.clock.pass(9_000);
+    world.held = [];
+    await world.clock.pass(1_500);
+    let answer: number | null = null;
+    void world.members[0]!.times.renew(1n).then((ttl) => {
+      answer = ttl;
+    });
+    await world.clock.pass(500);
+    assert.equal(answer, null);
+    world.release();
+    await world.clock.pass(100);
+    assert.equal(answer, 0);
+  });
+
+  test("a call waits for a leader, but not for ever", async () => {
+    const world = await World.of(2);
+    await world.grant(1n, 10);
+    world.leader = null;
+    const renewal = world.members[1]!.times.renew(1n);
+    await world.clock.pass(500);
+    world.elect(0);
+    await world.clock.pass(100);
+    assert.equal(await renewal, 10);
+    world.leader = null;
+    const vain = assert.rejects(world.members[1]!.times.renew(1n), /no leader/);
+    await world.clock.pass(2_000);
+    await vain;
+  });
+
+  test("many leases end at a steady pace", async () => {
+    const world = await World.of(1);
+    for (let id = 1n; id <= 1_000n; id += 1n) await world.grant(id, 10);
+    await world.clock.pass(11_000);
+    assert.equal(world.state.leases.size, 0);
+    const sizes = world.commands.flatMap((command) =>
+      command.kind === "leaseExpiry" ? command.leases.length : [],
+    );
+    assert.deepEqual(sizes, [270, 270, 270, 190]);
+  });
+
+  test("a lease can be renewed until it is its turn to end", async () => {
+    const world = await World.of(1);
+    for (let id = 1n; id <= 1_000n; id += 1n) await world.grant(id, 10);
+    await world.clock.pass(10_060);
+    assert.ok(!world.has(1n));
+    assert.equal(await world.members[0]!.times.renew(1_000n), 10);
+    await world.clock.pass(9_000);
+    assert.deepEqual(
+      Array.from(world.state.leases.all(), ({ id }) => id),
+      [1_000n],
+    );
+  });
+});

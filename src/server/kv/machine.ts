@@ -1,0 +1,284 @@
+// The KV store as a replicated state machine that keeps its own state on disk. Commands change only memory: the index
+// and the overlay. A commit writes the records that are in the overlay at that moment to the record store, with the
+// slot.
+import { unreachable } from "../../base/assert.js";
+import type { CancelSignal } from "../../base/cancel.js";
+import { bytesOfLatin1 } from "../../base/latin1.js";
+import {
+  type DurableState,
+  type ScrubStep,
+  StateClosed,
+  type StateMachine,
+} from "../../library/machine/machine.js";
+import { loadSnapshot, loadStore } from "./persistence/loader.js";
+import { type CheckpointPace, RecordCommitter } from "./persistence/record-committer.js";
+import { Scrub } from "./persistence/scrub.js";
+import {
+  BadSnapshot,
+  encodeEndFrame,
+  encodeHeaderFrame,
+  encodeLeasesFrame,
+  encodeSessionsFrames,
+  RecordsFrames,
+} from "./persistence/snapshot.js";
+import { SnapshotFrames } from "./persistence/snapshot-frames.js";
+import { frozenRecords, type SlicedRecords } from "./reads/frozen.js";
+import { hashHistory, hashState } from "./reads/hashes.js";
+import { ReadTurns } from "./reads/read-turns.js";
+import type { RecordStore } from "./records/record-store.js";
+import { applyCommand } from "./requests/apply.js";
+import { checkQuery, growsState } from "./requests/check.js";
+import { decodeCommand, encodeCommand } from "./requests/codec.js";
+import { type PresentState, readAtOnce, readInSteps } from "./requests/reading.js";
+import type { StoredSession } from "./state/client-sessions.js";
+import type { KvAnswer, KvCommand, KvQuery, KvResult } from "./state/commands.js";
+import type { Lease } from "./state/lease.js";
+import type { Leases } from "./state/leases.js";
+import type { MvccStore } from "./state/mvcc-store.js";
+import { Watches } from "./watch/watches.js";
+
+/** Leases encoded between two pauses: about 1 ms. */
+const LEASES_AT_ONCE = 4_000;
+
+/** A snapshot has replaced the state that was being read. */
+class StateReplaced extends BadSnapshot {}
+
+export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvAnswer>, DurableState {
+  readonly durable: DurableState = this;
+  readonly sharesNothing = true;
+  readonly #records: RecordStore;
+  #store: MvccStore;
+  #committer: RecordCommitter;
+  #scrub: Scrub;
+  readonly #readTurns: ReadTurns;
+  readonly watches: Watches;
+  readonly #now: () => PresentState;
+  #isClosed = false;
+  onLeasesReplaced: () => void = () => {};
+
+  private constructor(records: RecordStore, store: MvccStore, committer: RecordCommitter) {
+    this.#records = records;
+    this.#store = store;
+    this.#committer = committer;
+    this.#scrub = new Scrub(records, store);
+    this.#readTurns = new ReadTurns(() => records.turn());
+    this.#now = () => ({ store: this.#store, compactor: this.#committer.compactor });
+    this.watches = new Watches(records, this.#now);
+  }
+
+  /** Loads the state from `records`, which the machine closes when it is closed itself. Throws `StoreCorrupt`. */
+  static async open(records: RecordStore, pace?: CheckpointPace): Promise<KvMachine> {
+    const { head, store } = await loadStore(records);
+    return new KvMachine(records, store, new RecordCommitter(records, store, head, pace));
+  }
+
+  get leases(): Leases {
+    return this.#store.leases;
+  }
+
+  encode(command: KvCommand): Uint8Array {
+    return encodeCommand(command);
+  }
+
+  decode(bytes: Uint8Array): KvCommand {
+    return decodeCommand(bytes);
+  }
+
+  /** Throws `StoreCorrupt` if a record that the command needs is damaged. This replica must then stop. */
+  apply(command: KvCommand): KvResult {
+    this.watches.wake();
+    return applyCommand(this.#store, command);
+  }
+
+  grows(command: KvCommand): boolean {
+    return growsState(command);
+  }
+
+  query(query: KvQuery, signal?: CancelSignal): KvAnswer | Promise<KvAnswer> {
+    if (this.watches.failure !== null) throw this.watches.failure;
+    const refusal = checkQuery(query);
+    if (refusal !== null) return { kind: "refused", revision: this.#store.revision, refusal };
+    const store = this.#store;
+    switch (query.kind) {
+      case "range":
+      case "encodedRange":
+        if (query.request.rangeEnd.length === 0) return readAtOnce(store, query);
+        return this.#readTurns.run((budget) => readInSteps(this.#now, query, budget), signal);
+      case "txn":
+        return this.#readTurns.run((budget) => readInSteps(this.#now, query, budget), signal);
+      case "revision":
+        return { kind: "revision", revision: store.revision };
+      case "status": {
+        const { revision } = store;
+        const { total, inUse } = this.#records.size();
+        const compactRevision = Math.max(0, store.compactRevision);
+        const keys = store.index.live;
+        return { kind: "status", revision, compactRevision, keys, size: total, sizeInUse: inUse };
+      }
+      case "lease": {
+        const lease = store.leases.get(query.id);
+        const { revision } = store;
+        if (lease === undefined) return { kind: "lease", revision, lease: null };
+        const keys: Uint8Array[] = [];
+        if (query.keys) lease.forEachKey((key) => keys.push(bytesOfLatin1(key)));
+        return { kind: "lease", revision, lease: { ttl: lease.ttl, keys } };
+      }
+      case "leases":
+        return {
+          kind: "leases",
+          revision: store.revision,
+          ids: Array.from(store.leases.all(), ({ id }) => id),
+        };
+      case "sessions":
+        return { kind: "sessions", revision: store.revision, sessions: [...store.sessions.inUse()] };
+      case "hash":
+        return this.#readAll(hashState, signal);
+      case "historyHash":
+        return this.#readAll((state, records) => hashHistory(state, records, query.upTo), signal);
+      default:
+        return unreachable(query);
+    }
+  }
+
+  /** Runs a read of the whole state, and starts it again if a snapshot replaces the state meanwhile. */
+  async #readAll(
+    read: (store: MvccStore, records: SlicedRecords) => Promise<KvAnswer>,
+    signal: CancelSignal | undefined,
+  ): Promise<KvAnswer> {
+    const store = this.#store;
+    const { compactRevision } = store;
+    const { compactor } = this.#committer;
+    compactor.pin(compactRevision);
+    try {
+      return await read(store, this.#recordsOf(store, signal));
+    } catch (error) {
+      if (!(error instanceof StateReplaced)) throw error;
+      return this.#readAll(read, signal);
+    } finally {
+      compactor.unpin(compactRevision);
+    }
+  }
+
+  /** The records of `store`, whose `turn` rejects once they must not be read any more. */
+  #recordsOf(store: MvccStore, signal?: CancelSignal): SlicedRecords {
+    return {
+      visit: (main, sub, take) => this.#records.visit(main, sub, take),
+      turn: async () => {
+        await this.#records.turn();
+        if (signal?.aborted) throw signal.reason;
+        if (this.#isClosed) throw new StateClosed("the state was closed before the read was complete");
+        if (store !== this.#store) throw new StateReplaced("the state was replaced while it was being read");
+      },
+    };
+  }
+
+  snapshot(): AsyncIterableIterator<Uint8Array> {
+    const store = this.#store;
+    const { revision, compactRevision } = store;
+    const { compactor } = this.#committer;
+    compactor.pin(compactRevision);
+    const header = encodeHeaderFrame(revision, compactRevision, store.digest.lanes, {
+      lastGrant: store.leases.lastGrant,
+      begun: store.leases.begun,
+      sessionUses: store.sessions.uses,
+    });
+    const leases = [...store.leases.all()];
+    const sessions = [...store.sessions.all()];
+    const frames = this.#frames(store, revision, compactRevision, header, leases, sessions);
+    return new SnapshotFrames(frames, () => compactor.unpin(compactRevision));
+  }
+
+  async *#frames(
+    store: MvccStore,
+    revision: number,
+    compactRevision: number,
+    header: Uint8Array,
+    leases: readonly Lease[],
+    sessions: readonly StoredSession[],
+  ): AsyncGenerator<Uint8Array> {
+    const records = this.#recordsOf(store);
+    yield header;
+    await records.turn();
+    for (let at = 0; at < leases.length; at += LEASES_AT_ONCE) {
+      yield encodeLeasesFrame(leases.slice(at, at + LEASES_AT_ONCE));
+      await records.turn();
+    }
+    for (const frame of encodeSessionsFrames(sessions)) {
+      yield frame;
+      await records.turn();
+    }
+    const frames = new RecordsFrames();
+    const take = (main: number, sub: number, body: Uint8Array) => frames.add(main, sub, body);
+    let count = 0;
+    for await (const taken of frozenRecords(store, records, revision, compactRevision, take)) {
+      count += taken;
+      yield frames.end();
+    }
+    yield encodeEndFrame(count);
+  }
+
+  /** To be called after `restore` if the state becomes that of a new cluster. */
+  forgetLeaders(): void {
+    this.#store.forgetLeaseTimes();
+  }
+
+  /** Throws `BadSnapshot`, and then nothing has changed. The restored state is durable after the next `commit`. */
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const replacement = await this.#records.replacement();
+    let store: MvccStore;
+    try {
+      store = await loadSnapshot(chunks, this.#records, replacement);
+    } catch (error) {
+      await replacement.abandon();
+      throw error;
+    }
+    await this.#committer.stop();
+    this.#records.adopt(replacement);
+    this.#store = store;
+    this.#committer = this.#committer.replacedBy(store);
+    this.#scrub = new Scrub(this.#records, store);
+    this.watches.replaced();
+    this.onLeasesReplaced();
+  }
+
+  digest(): number {
+    return this.#store.digest.value;
+  }
+
+  held(): { slot: number; meta: Uint8Array } {
+    return this.#committer.held();
+  }
+
+  commit(slot: number, meta: Uint8Array): Promise<void> {
+    return this.#committer.commit(slot, meta);
+  }
+
+  get commitAfter(): DurableState["commitAfter"] {
+    return this.#records.commitAfter;
+  }
+
+  uncommittedBytes(): number {
+    return this.#committer.uncommittedBytes();
+  }
+
+  condemn(reason: string): Promise<void> {
+    return this.#records.condemn(reason);
+  }
+
+  scrub(isOver: () => boolean): ScrubStep {
+    return this.#records.risk(() => this.#scrub.step(this.#committer.head, isOver));
+  }
+
+  /** Resolves when everything that compactions released has been freed. For tests and reproducible measurements. */
+  async settled(): Promise<void> {
+    await this.#committer.compactor.settled();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.watches.stop();
+    this.#readTurns.stop(new StateClosed("the state was closed before the read was complete"));
+    await this.#committer.stop();
+    await this.#records.close();
+  }
+}

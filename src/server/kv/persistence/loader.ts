@@ -1,0 +1,219 @@
+// Builds the index, the leases and the sessions, either from a checkpoint and the records after it, or from a
+// snapshot. Rule: missing records are detected. Reading a damaged store may skip intact records, so every change must
+// continue the previous one of its key, and the final keys must match the number and checksum in the head.
+
+import { loadJournal } from "../records/journal.js";
+import {
+  type RecordStore,
+  type Replacement,
+  recordName,
+  SEAL_BYTES,
+  StoreCorrupt,
+  type StoredRecord,
+  seal,
+} from "../records/record-store.js";
+import { FRESH_DIGEST } from "../records/running-digest.js";
+import { ClientSessions } from "../state/client-sessions.js";
+import { KeyIndex, NO_KEY } from "../state/key-index.js";
+import { readLeaseChange } from "../state/lease-codec.js";
+import { Leases } from "../state/leases.js";
+import { MvccStore, NEVER_COMPACTED } from "../state/mvcc-store.js";
+import { outlinesOf } from "../state/record.js";
+import { readSessionChange } from "../state/session-codec.js";
+import { decodeHead, FRESH_HEAD, type Head } from "./head.js";
+import { IndexDecoder } from "./index-decoder.js";
+import { BadSnapshot, framesOf } from "./snapshot.js";
+
+/** Records read between two pauses: about 4 ms. */
+const SLICE_RECORDS = 500;
+
+/** Keys or bytes of a snapshot's records read between two pauses. */
+const SLICE_TAKEN = 1_000;
+const SLICE_BYTES = 1 << 20;
+
+/**
+ * Bytes of a snapshot's records passed to the store at once: a load takes about as long for a few records as for many.
+ */
+const LOAD_BYTES = 4 << 20;
+
+/**
+ * Loads the state from the store. This reads the whole index, but only the records that its checkpoint does not cover.
+ */
+export async function loadStore(records: RecordStore): Promise<{ head: Head; store: MvccStore }> {
+  const bytes = records.head();
+  const head = bytes === undefined ? FRESH_HEAD : decodeHead(bytes);
+  const leases = new Leases(head.leases.lastGrant, head.leases.begun);
+  await loadJournal(records, head.leases.journal, readLeaseChange, leases);
+  const sessions = new ClientSessions(head.sessions.uses);
+  await loadJournal(records, head.sessions.journal, readSessionChange, sessions);
+  const index = new KeyIndex();
+  const leaseOfKey = new Map<string, bigint>();
+  const { checkpoint } = head;
+  const decoder = new IndexDecoder(index, leaseOfKey);
+  for (let number = 0; number < checkpoint.chunks; number += 1) {
+    const chunk = records.chunk(checkpoint.generation, number);
+    if (chunk === undefined) throw new StoreCorrupt(`chunk ${number} of the index checkpoint is missing`);
+    decoder.add(chunk);
+    await records.turn();
+  }
+  decoder.end();
+  let main = checkpoint.base + 1;
+  let sub = 0;
+  let indexed = 0;
+  while (main <= head.revision) {
+    const slice = records.scan(main, sub, SLICE_RECORDS);
+    for (const record of slice) {
+      // Reading a damaged store may return the same records again and again.
+      if (record.main < main || (record.main === main && record.sub < sub))
+        throw new StoreCorrupt(`${recordName(record.main, record.sub)} is out of order`);
+      main = record.main;
+      sub = record.sub + 1;
+      if (record.main > head.revision)
+        throw new StoreCorrupt(`${recordName(record.main, record.sub)} is newer than the head of the store`);
+      const { main: at, sub: part, body } = record;
+      if (addToIndex(index, leaseOfKey, at, part, body, 0, head.compactRevision) === 0) {
+        throw new StoreCorrupt(`the record before revision ${record.main}.${record.sub} is missing`);
+      }
+    }
+    indexed += slice.length;
+    if (slice.length === 0) break;
+    await records.turn();
+  }
+  const { keys } = head;
+  if (index.live !== keys.live || index.sum !== keys.sum) {
+    throw new StoreCorrupt(
+      `the store has ${index.live} of its ${keys.live} keys, or outdated values of some`,
+    );
+  }
+  if (!leases.restoreKeys(leaseOfKey, index))
+    throw new StoreCorrupt("a key is attached to a lease that is missing");
+  const { revision, compactRevision, digest } = head;
+  const store = new MvccStore(records, index, revision, compactRevision, digest, indexed, leases, sessions);
+  return { head, store };
+}
+
+/**
+ * Returns the number of keys in the record, or 0 if the previous change of one of them is missing. Up to
+ * `compactRevision` it may have been compacted, so this is not checked there.
+ */
+function addToIndex(
+  index: KeyIndex,
+  leaseOfKey: Map<string, bigint>,
+  main: number,
+  sub: number,
+  bytes: Uint8Array,
+  from: number,
+  compactRevision: number,
+): number {
+  const outlines = outlinesOf(bytes, main, sub, from);
+  for (const { key, createRevision, version, lease } of outlines) {
+    const id = index.find(key);
+    if (main > compactRevision) {
+      const isLive = id !== NO_KEY && index.isLive(id);
+      const continues = isLive && index.version(id) === version - 1 && index.created(id) === createRevision;
+      if (version === 0 ? !isLive : version === 1 ? isLive : !continues) return 0;
+    }
+    if (version === 0) index.restoreDelete(key, main, sub);
+    else index.restorePut(key, main, sub, createRevision, version, id);
+    if (lease !== 0n) leaseOfKey.set(key, lease);
+    else if (leaseOfKey.size > 0) leaseOfKey.delete(key);
+  }
+  return outlines.length;
+}
+
+/** Reads a whole snapshot into `replacement`. Throws `BadSnapshot`; the caller must then abandon the replacement. */
+export async function loadSnapshot(
+  chunks: AsyncIterable<Uint8Array>,
+  records: RecordStore,
+  replacement: Replacement,
+): Promise<MvccStore> {
+  const index = new KeyIndex();
+  const leaseOfKey = new Map<string, bigint>();
+  let leases = new Leases();
+  let sessions = new ClientSessions();
+  let revision = 0;
+  let compactRevision = NEVER_COMPACTED;
+  let digest = FRESH_DIGEST;
+  let count = 0;
+  let isComplete = false;
+  let waiting: StoredRecord[] = [];
+  let waitingBytes = 0;
+  let sliceTaken = 0;
+  let sliceBytes = 0;
+  // One batch is written while the next one is read.
+  let loading: Promise<void> = Promise.resolve();
+  const load = async (): Promise<void> => {
+    await loading;
+    loading = replacement.load(waiting);
+    // The error is reported where `loading` is awaited.
+    loading.catch(() => {});
+    waiting = [];
+    waitingBytes = 0;
+  };
+  try {
+    for await (const frame of framesOf(chunks)) {
+      if (isComplete) throw new BadSnapshot("the snapshot continues after its end");
+      if ((frame.kind === "header") !== (revision === 0))
+        throw new BadSnapshot("the frames of the snapshot are out of order");
+      if (frame.kind === "header") {
+        revision = frame.revision;
+        compactRevision = frame.compactRevision;
+        digest = frame.digest;
+        leases = new Leases(frame.lastGrant, frame.begun);
+        sessions = new ClientSessions(frame.sessionUses);
+      } else if (frame.kind === "leases") {
+        for (const lease of frame.leases) leases.restore(lease);
+      } else if (frame.kind === "sessions") {
+        for (const session of frame.sessions) sessions.restore(session);
+      } else if (frame.kind === "records") {
+        for (const record of frame.records) {
+          const { main, sub, sealed } = record;
+          sliceTaken += addRecord(index, leaseOfKey, main, sub, sealed, compactRevision);
+          seal(sealed, main, sub);
+          waiting.push(record);
+          waitingBytes += sealed.length;
+          sliceBytes += sealed.length;
+        }
+        if (waitingBytes >= LOAD_BYTES) await load();
+        count += frame.records.length;
+        if (sliceTaken >= SLICE_TAKEN || sliceBytes >= SLICE_BYTES) {
+          await records.turn();
+          sliceTaken = 0;
+          sliceBytes = 0;
+        }
+      } else {
+        if (frame.count !== count)
+          throw new BadSnapshot(`the snapshot has ${count} of its ${frame.count} records`);
+        isComplete = true;
+      }
+    }
+    if (!isComplete || revision === 0) throw new BadSnapshot("the snapshot is truncated");
+    if (waiting.length > 0) await load();
+    await loading;
+  } catch (error) {
+    // The caller removes what was loaded, so no load may still be running.
+    await Promise.allSettled([loading]);
+    throw error;
+  }
+  if (!leases.restoreKeys(leaseOfKey, index))
+    throw new BadSnapshot("a key is attached to a lease that is missing in the snapshot");
+  return new MvccStore(records, index, revision, compactRevision, digest, count, leases, sessions);
+}
+
+function addRecord(
+  index: KeyIndex,
+  leaseOfKey: Map<string, bigint>,
+  main: number,
+  sub: number,
+  sealed: Uint8Array,
+  compactRevision: number,
+): number {
+  let keys: number;
+  try {
+    keys = addToIndex(index, leaseOfKey, main, sub, sealed, SEAL_BYTES, compactRevision);
+  } catch (error) {
+    throw new BadSnapshot("the snapshot contains an invalid record", { cause: error });
+  }
+  if (keys === 0) throw new BadSnapshot(`the snapshot lacks the record before revision ${main}.${sub}`);
+  return keys;
+}

@@ -1,0 +1,228 @@
+// Commits the state: the records in the overlay at that moment, the slot and, now and then, part of an index
+// checkpoint. A restart finds exactly what the last flushed commit wrote.
+import { assert } from "../../../base/assert.js";
+import { JournalCommit } from "../records/journal.js";
+import { type CheckpointChunk, type RecordStore, type RevisionKey, seal } from "../records/record-store.js";
+import { writeLeaseChange } from "../state/lease-codec.js";
+import type { MvccStore } from "../state/mvcc-store.js";
+import { writeSessionChange } from "../state/session-codec.js";
+import { Compactor } from "./compactor.js";
+import { type Checkpoint, encodeHead, FRESH_HEAD, type Head } from "./head.js";
+import { ChunkEncoder } from "./index-checkpoint.js";
+
+/** When index checkpoints are made, and how fast. Results do not depend on it. */
+export interface CheckpointPace {
+  /**
+   * A checkpoint is due when a restart would read this many records, and at least a quarter as many as there are keys.
+   */
+  readonly records: number;
+  /**
+   * Keys that a commit adds to a checkpoint in progress: `keysPerRecord` for each record of the commit, but at least
+   * `keys`.
+   */
+  readonly keys: number;
+  readonly keysPerRecord: number;
+  /** Maximum number of keys in a chunk: about 2 ms of work. */
+  readonly chunkKeys: number;
+}
+
+const PACE: CheckpointPace = { records: 200_000, keys: 4_000, keysPerRecord: 8, chunkKeys: 1_000 };
+
+/** A checkpoint is also due when about this many tombstones wait for one. */
+const CHECKPOINT_TOMBSTONES = 50_000;
+/** What an uncommitted compaction counts as in `uncommittedBytes`, so that it gets committed. */
+const COMPACTION_BYTES = 64;
+/** The same for a change of a lease or of a client's session. */
+const CHANGE_BYTES = 64;
+
+interface CheckpointUnderWay {
+  readonly generation: number;
+  readonly base: number;
+  /** `MvccStore.indexed` when the state was at `base`. */
+  readonly indexed: number;
+  chunks: number;
+  /** Where the next chunk starts; null if every key has been written. */
+  next: string | null;
+}
+
+/** A complete checkpoint; `indexed` as in `CheckpointUnderWay`. */
+interface Finished {
+  readonly checkpoint: Checkpoint;
+  readonly indexed: number;
+}
+
+export class RecordCommitter {
+  readonly #records: RecordStore;
+  readonly #store: MvccStore;
+  compactor: Compactor;
+  #head: Head;
+  readonly #pace: CheckpointPace;
+  #underWay: CheckpointUnderWay | null = null;
+  /** `MvccStore.indexed` at the base of the last checkpoint. A restart reads the records added after it. */
+  #covered = 0;
+  #isCommitting = false;
+  /** The state came from a snapshot, and no commit has made it durable yet. */
+  #isReplaced = false;
+
+  constructor(records: RecordStore, store: MvccStore, head: Head, pace = PACE) {
+    this.#records = records;
+    this.#pace = pace;
+    this.#store = store;
+    this.#head = head;
+    this.compactor = new Compactor(store, records, head.compactRevision, head.checkpoint.base);
+    this.compactor.committed(head.compactRevision);
+  }
+
+  /** Creates the committer for a state that replaces this one. The old head stays until the new state is committed. */
+  replacedBy(store: MvccStore): RecordCommitter {
+    const head = {
+      ...this.#head,
+      checkpoint: { ...FRESH_HEAD.checkpoint, generation: this.#nextGeneration() },
+    };
+    const ofRestored = { ...head, compactRevision: FRESH_HEAD.compactRevision };
+    const next = new RecordCommitter(this.#records, store, ofRestored, this.#pace);
+    next.#isReplaced = true;
+    return next;
+  }
+
+  #nextGeneration(): number {
+    return (this.#underWay?.generation ?? this.#head.checkpoint.generation) + 1;
+  }
+
+  held(): { slot: number; meta: Uint8Array } {
+    return { slot: this.#head.slot, meta: this.#head.meta };
+  }
+
+  /** What the last commit has stored; null while another commit may be replacing it. */
+  get head(): Head | null {
+    return this.#isCommitting ? null : this.#head;
+  }
+
+  uncommittedBytes(): number {
+    const { compactRevision, overlay, leases, sessions } = this.#store;
+    const isCompacted = compactRevision !== this.#head.compactRevision || this.#isReplaced;
+    const changes = leases.uncommitted + sessions.uncommitted;
+    return overlay.bytes + changes * CHANGE_BYTES + (isCompacted ? COMPACTION_BYTES : 0);
+  }
+
+  async stop(): Promise<void> {
+    assert(!this.#isCommitting, "the commit in progress must end first");
+    await this.compactor.stop();
+  }
+
+  async commit(slot: number, meta: Uint8Array): Promise<void> {
+    assert(!this.#isCommitting, "only one commit at a time");
+    assert(slot >= this.#head.slot, "commits never go back");
+    if (this.compactor.failure !== null) throw this.compactor.failure;
+    this.#isCommitting = true;
+    const { revision, compactRevision, overlay, index, leases, sessions } = this.#store;
+    const { lastGrant, begun } = leases;
+    const { uses } = sessions;
+    const digest = this.#store.digest.lanes;
+    const keys = { live: index.live, sum: index.sum };
+    const append = overlay.beginCommit();
+    const { leases: leasesBefore, sessions: sessionsBefore } = this.#head;
+    const isNew = this.#isReplaced;
+    const leaseCommit = new JournalCommit(leases, writeLeaseChange, leasesBefore.journal, isNew);
+    const sessionCommit = new JournalCommit(sessions, writeSessionChange, sessionsBefore.journal, isNew);
+    let remove: RevisionKey[] = [];
+    let head: Head;
+    let finished: Finished | null = null;
+    try {
+      const chunks = await this.#advanceCheckpoint(append.length, revision);
+      finished = this.#finishedCheckpoint();
+      const checkpoint = finished?.checkpoint ?? this.#head.checkpoint;
+      if (finished !== null) remove = await this.compactor.takeDeferred(checkpoint.base);
+      const turn = (): Promise<void> => this.#records.turn();
+      const ofLeases = await leaseCommit.encode(turn);
+      const ofSessions = await sessionCommit.encode(turn);
+      head = {
+        slot,
+        meta: meta.slice(),
+        revision,
+        compactRevision,
+        digest,
+        checkpoint,
+        keys,
+        leases: { journal: ofLeases.place, lastGrant, begun },
+        sessions: { journal: ofSessions.place, uses },
+      };
+      const keepGenerations = [checkpoint.generation, this.#underWay?.generation ?? checkpoint.generation];
+      for (const { place } of [ofLeases, ofSessions]) {
+        if (place.chunks > 0) keepGenerations.push(place.generation);
+      }
+      await this.#records.commit({
+        head: encodeHead(head),
+        revision,
+        append,
+        remove,
+        chunks: [...chunks, ...ofLeases.chunks, ...ofSessions.chunks],
+        keepGenerations,
+      });
+    } catch (error) {
+      leaseCommit.notCommitted();
+      sessionCommit.notCommitted();
+      this.#notCommitted(remove);
+      throw error;
+    }
+    overlay.committed();
+    this.#head = head;
+    this.#isCommitting = false;
+    this.#isReplaced = false;
+    if (finished !== null) {
+      this.#covered = finished.indexed;
+      this.compactor.checkpointed(head.checkpoint.base);
+    }
+    this.compactor.committed(compactRevision);
+  }
+
+  /** A later commit includes all of this again, and a checkpoint in progress starts over. */
+  #notCommitted(remove: readonly RevisionKey[]): void {
+    this.#store.overlay.notCommitted();
+    this.compactor.defer(remove);
+    this.#underWay = null;
+    this.#isCommitting = false;
+  }
+
+  /** Returns the checkpoint chunks for this commit. Starts a checkpoint up to `revision` if one is due. */
+  async #advanceCheckpoint(recordsInCommit: number, revision: number): Promise<CheckpointChunk[]> {
+    if (this.#underWay === null && !this.#isDue()) return [];
+    this.#underWay ??= {
+      generation: this.#nextGeneration(),
+      base: revision,
+      indexed: this.#store.indexed,
+      chunks: 0,
+      next: "",
+    };
+    const underWay = this.#underWay;
+    const chunks: CheckpointChunk[] = [];
+    let budget = Math.max(this.#pace.keys, recordsInCommit * this.#pace.keysPerRecord);
+    while (budget > 0 && underWay.next !== null) {
+      const { next, base } = underWay;
+      const encoder = new ChunkEncoder(this.#store, next, base, revision, this.#pace.chunkKeys);
+      while (!encoder.step()) await this.#records.turn();
+      const { generation, chunks: number } = underWay;
+      chunks.push({ generation, number, sealed: seal(encoder.take(), generation, number) });
+      underWay.chunks += 1;
+      underWay.next = encoder.next;
+      budget -= encoder.keys;
+      await this.#records.turn();
+    }
+    return chunks;
+  }
+
+  /** Counts records, not revisions, because a transaction can add many records at one revision. */
+  #isDue(): boolean {
+    const records = this.#store.indexed - this.#covered;
+    if (records >= Math.max(this.#pace.records, this.#store.index.size / 4)) return true;
+    return this.compactor.deferredCount >= CHECKPOINT_TOMBSTONES;
+  }
+
+  #finishedCheckpoint(): Finished | null {
+    const underWay = this.#underWay;
+    if (underWay === null || underWay.next !== null) return null;
+    this.#underWay = null;
+    const { generation, chunks, base, indexed } = underWay;
+    return { checkpoint: { generation, chunks, base }, indexed };
+  }
+}

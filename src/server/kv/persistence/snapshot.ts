@@ -1,0 +1,274 @@
+// The whole logical state as a stream: a header, the leases, the sessions of clients, the records in order of
+// revision, and an end with their number. The stream consists of frames with checksums, so that a receiver can split
+// it anywhere and still detect missing data.
+import { assert } from "../../../base/assert.js";
+import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import { crc32 } from "../../../base/crc32.js";
+import { SEAL_BYTES } from "../records/record-store.js";
+import type { DigestLanes } from "../records/running-digest.js";
+import type { SessionChange } from "../state/client-sessions.js";
+import { readLeaseChange, writeLeaseChange } from "../state/lease-codec.js";
+import type { LeaseChange } from "../state/leases.js";
+import { readSessionChange, writeSessionChange } from "../state/session-codec.js";
+
+/** A snapshot has the lowest format that can represent it, so that an older release can read it until then. */
+const FORMAT = 2;
+const FORMAT_WITH_LEASES = 3;
+const FORMAT_WITH_SESSIONS = 4;
+const KIND_HEADER = 1;
+const KIND_RECORDS = 2;
+const KIND_END = 3;
+const KIND_LEASES = 4;
+const KIND_SESSIONS = 5;
+const FRAME_HEAD = 8;
+const LARGEST_FRAME = 64 << 20;
+
+/** Initial size of the buffer for frames of records. It grows for larger ones. */
+const RECORDS_BYTES = 128 << 10;
+/** A frame of sessions ends when it has this length. */
+const SESSIONS_BYTES = 64 << 10;
+
+/** A snapshot that cannot be installed: truncated, damaged, or in another format. Nothing has been changed. */
+export class BadSnapshot extends Error {
+  override readonly name = "BadSnapshot";
+  readonly code = "BAD_SNAPSHOT";
+}
+
+interface SnapshotCounts {
+  /** As in `Leases`. */
+  readonly lastGrant: number;
+  readonly begun: number;
+  /** `ClientSessions.uses`. */
+  readonly sessionUses: number;
+}
+
+export interface SnapshotHeader extends SnapshotCounts {
+  readonly kind: "header";
+  readonly revision: number;
+  readonly compactRevision: number;
+  readonly digest: DigestLanes;
+}
+
+export interface FrozenRecord {
+  readonly main: number;
+  readonly sub: number;
+  readonly body: Uint8Array;
+}
+
+/** A record that was read. It begins `SEAL_BYTES` after the start of `sealed`, which leaves space for its seal. */
+export interface UnsealedRecord {
+  readonly main: number;
+  readonly sub: number;
+  readonly sealed: Uint8Array;
+}
+
+export type SnapshotFrame =
+  | SnapshotHeader
+  | { readonly kind: "records"; readonly records: readonly UnsealedRecord[] }
+  | { readonly kind: "leases"; readonly leases: readonly LeaseChange[] }
+  | { readonly kind: "sessions"; readonly sessions: readonly SessionChange[] }
+  | { readonly kind: "end"; readonly count: number };
+
+function begin(writer: ByteWriter): void {
+  writer.u32(0);
+  writer.u32(0);
+}
+
+function end(writer: ByteWriter): Uint8Array {
+  writer.patchU32(0, writer.length - FRAME_HEAD);
+  const bytes = writer.finish();
+  writer.patchU32(4, crc32(bytes, 0, FRAME_HEAD));
+  return bytes;
+}
+
+function framed(write: (writer: ByteWriter) => void): Uint8Array {
+  const writer = new ByteWriter(FRAME_HEAD + 64);
+  begin(writer);
+  write(writer);
+  return end(writer);
+}
+
+export function encodeHeaderFrame(
+  revision: number,
+  compactRevision: number,
+  digest: DigestLanes,
+  { lastGrant, begun, sessionUses }: SnapshotCounts = { lastGrant: 0, begun: 0, sessionUses: 0 },
+): Uint8Array {
+  const withLeases = lastGrant > 0 || begun > 0 ? FORMAT_WITH_LEASES : FORMAT;
+  const format = sessionUses > 0 ? FORMAT_WITH_SESSIONS : withLeases;
+  return framed((writer) => {
+    writer.u8(KIND_HEADER);
+    writer.u8(format);
+    writer.varint(revision);
+    writer.varint(compactRevision + 1);
+    writer.u32(digest.a);
+    writer.u32(digest.b);
+    if (format >= FORMAT_WITH_LEASES) {
+      writer.varint(lastGrant);
+      writer.varint(begun);
+    }
+    if (format >= FORMAT_WITH_SESSIONS) writer.varint(sessionUses);
+  });
+}
+
+export function* encodeSessionsFrames(sessions: readonly SessionChange[]): Iterable<Uint8Array> {
+  for (let at = 0; at < sessions.length; ) {
+    yield framed((writer) => {
+      writer.u8(KIND_SESSIONS);
+      for (; at < sessions.length && writer.length < SESSIONS_BYTES; at += 1) {
+        writeSessionChange(writer, sessions[at]!);
+      }
+    });
+  }
+}
+
+export function encodeLeasesFrame(leases: readonly LeaseChange[]): Uint8Array {
+  return framed((writer) => {
+    writer.u8(KIND_LEASES);
+    for (const lease of leases) writeLeaseChange(writer, lease);
+  });
+}
+
+/**
+ * Encodes frames of records, all in the same buffer, because a new buffer for each would become garbage that takes long
+ * pauses to collect. A frame is valid until the first record of the next one is added.
+ */
+export class RecordsFrames {
+  readonly #writer: ByteWriter;
+
+  constructor() {
+    this.#writer = new ByteWriter(RECORDS_BYTES);
+  }
+
+  /** Copies the record into the current frame, or into a new one. */
+  add(main: number, sub: number, body: Uint8Array): void {
+    const writer = this.#writer;
+    if (writer.length === 0) {
+      begin(writer);
+      writer.u8(KIND_RECORDS);
+    }
+    writer.varint(main);
+    writer.varint(sub);
+    writer.bytes(body);
+  }
+
+  end(): Uint8Array {
+    assert(this.#writer.length > 0, "a frame has at least one record");
+    const frame = end(this.#writer);
+    this.#writer.clear();
+    return frame;
+  }
+}
+
+export function encodeEndFrame(count: number): Uint8Array {
+  return framed((writer) => {
+    writer.u8(KIND_END);
+    writer.varint(count);
+  });
+}
+
+/** Decodes the frames of a stream that arrives in chunks of any length. Records stay valid. Throws `BadSnapshot`. */
+export async function* framesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<SnapshotFrame> {
+  let waiting = new Uint8Array(0);
+  for await (const chunk of chunks) {
+    const all = new Uint8Array(waiting.length + chunk.length);
+    all.set(waiting);
+    all.set(chunk, waiting.length);
+    let at = 0;
+    while (all.length - at >= FRAME_HEAD) {
+      const reader = new ByteReader(all, at);
+      const length = reader.u32();
+      const sum = reader.u32();
+      if (length > LARGEST_FRAME)
+        throw new BadSnapshot(`the snapshot is damaged: it has a frame of ${length} bytes`);
+      if (all.length - at - FRAME_HEAD < length) break;
+      const payload = all.subarray(at + FRAME_HEAD, at + FRAME_HEAD + length);
+      if (crc32(payload) !== sum) throw new BadSnapshot("a frame of the snapshot is damaged");
+      yield decodeFrame(payload);
+      at += FRAME_HEAD + length;
+    }
+    waiting = all.slice(at);
+  }
+  if (waiting.length > 0) throw new BadSnapshot("the snapshot ends within a frame");
+}
+
+function decodeFrame(payload: Uint8Array): SnapshotFrame {
+  const reader = new ByteReader(payload);
+  const frame = readFrame(payload, reader);
+  if (frame === null || reader.failed || !reader.atEnd)
+    throw new BadSnapshot("the snapshot contains an invalid frame");
+  return frame;
+}
+
+function readFrame(payload: Uint8Array, reader: ByteReader): SnapshotFrame | null {
+  switch (reader.u8()) {
+    case KIND_HEADER:
+      return readHeader(reader);
+    case KIND_LEASES:
+      return readLeases(reader);
+    case KIND_SESSIONS:
+      return readSessions(reader);
+    case KIND_RECORDS:
+      return readRecords(payload, reader);
+    case KIND_END:
+      return { kind: "end", count: reader.varint() };
+    default:
+      return null;
+  }
+}
+
+function readHeader(reader: ByteReader): SnapshotHeader {
+  const format = reader.u8();
+  if (format < FORMAT || format > FORMAT_WITH_SESSIONS)
+    throw new BadSnapshot(
+      `the state in the snapshot has format ${format}, but this version supports ${FORMAT} to ${FORMAT_WITH_SESSIONS}: start a version that supports it`,
+    );
+  const revision = reader.varint();
+  const compactRevision = reader.varint() - 1;
+  const digest = { a: reader.u32(), b: reader.u32() };
+  const hasLeases = format >= FORMAT_WITH_LEASES;
+  const lastGrant = hasLeases ? reader.varint() : 0;
+  const begun = hasLeases ? reader.varint() : 0;
+  const sessionUses = format >= FORMAT_WITH_SESSIONS ? reader.varint() : 0;
+  return { kind: "header", revision, compactRevision, digest, lastGrant, begun, sessionUses };
+}
+
+function readLeases(reader: ByteReader): SnapshotFrame {
+  const leases: LeaseChange[] = [];
+  while (!reader.atEnd && !reader.failed) leases.push(readLeaseChange(reader));
+  return { kind: "leases", leases };
+}
+
+function readSessions(reader: ByteReader): SnapshotFrame {
+  const sessions: SessionChange[] = [];
+  while (!reader.atEnd && !reader.failed) sessions.push(readSessionChange(reader));
+  return { kind: "sessions", sessions };
+}
+
+/**
+ * The record from `start` to `end`, with space for a seal in front of it. The space is where the record's numbers are,
+ * which have already been read, because copying every record would take as long as everything else together. A copy is
+ * made only if they are so short that the seal would overwrite the previous record.
+ */
+function withRoom(payload: Uint8Array, before: number, start: number, end: number): Uint8Array {
+  if (start - SEAL_BYTES >= before) return payload.subarray(start - SEAL_BYTES, end);
+  const copy = new Uint8Array(SEAL_BYTES + end - start);
+  copy.set(payload.subarray(start, end), SEAL_BYTES);
+  return copy;
+}
+
+function readRecords(payload: Uint8Array, reader: ByteReader): SnapshotFrame {
+  const records: UnsealedRecord[] = [];
+  let end = reader.position;
+  while (!reader.atEnd && !reader.failed) {
+    const main = reader.varint();
+    const sub = reader.varint();
+    const length = reader.varint();
+    const start = reader.position;
+    reader.skip(length);
+    if (reader.failed) break;
+    records.push({ main, sub, sealed: withRoom(payload, end, start, start + length) });
+    end = start + length;
+  }
+  return { kind: "records", records };
+}

@@ -1,0 +1,130 @@
+// Schedules the reads that may take long. Together they get a fixed slice of each turn of the event loop, so that
+// heartbeats, commands and single-key reads are never delayed by more. Rules: short reads go before long ones;
+// only a few long reads run at a time, and the others hold no memory; a cancelled read stops at once.
+import type { CancelSignal } from "../../../base/cancel.js";
+
+/** What a read may still spend before it has to pause. One unit is the time to step over a key, about 0.1 us. */
+export interface Budget {
+  left: number;
+}
+
+/** Per turn of the event loop, once for new reads and once for long ones: about 1 ms each. */
+export const SLICE = 10_000;
+/** A read that needs more, about a hundred records, counts as long. */
+const SHORT = 2_000;
+/** Long reads that run at the same time and share a slice. */
+const LONG_AT_ONCE = 8;
+
+/** Starts a read from the beginning. It yields whenever the budget is spent. */
+type Begin<T> = (budget: Budget) => Iterator<unknown, T>;
+
+interface Waiting {
+  readonly begin: Begin<unknown>;
+  /** Null: not started, or to be started again. */
+  steps: Iterator<unknown> | null;
+  readonly resolve: (answer: unknown) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class ReadTurns {
+  readonly #turn: () => Promise<void>;
+  readonly #budget: Budget = { left: 0 };
+  readonly #untried = new Set<Waiting>();
+  /** In order of arrival; only the first `LONG_AT_ONCE` have started. */
+  readonly #long = new Set<Waiting>();
+  #isScheduled = false;
+
+  /** `turn` resolves once other pending work has had a chance to run. */
+  constructor(turn: () => Promise<void>) {
+    this.#turn = turn;
+  }
+
+  /** Rejects with the signal's reason, or what the read throws. */
+  run<T>(begin: Begin<T>, signal: CancelSignal | undefined): Promise<T> {
+    return new Promise<unknown>((resolve, reject) => {
+      const onAbort = () => this.#fail(waiting, signal!.reason);
+      const settled =
+        <V>(settle: (value: V) => void) =>
+        (value: V) => {
+          signal?.removeEventListener("abort", onAbort);
+          settle(value);
+        };
+      const waiting: Waiting = { begin, steps: null, resolve: settled(resolve), reject: settled(reject) };
+      this.#untried.add(waiting);
+      this.#schedule();
+      if (signal?.aborted) onAbort();
+      else signal?.addEventListener("abort", onAbort);
+    }) as Promise<T>;
+  }
+
+  /** Ends all reads with this error. */
+  stop(error: Error): void {
+    for (const waiting of [...this.#untried, ...this.#long]) this.#fail(waiting, error);
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#untried.size + this.#long.size === 0) return;
+    this.#isScheduled = true;
+    void this.#turn().then(() => {
+      this.#isScheduled = false;
+      this.#tryNew();
+      this.#goOn();
+      this.#schedule();
+    });
+  }
+
+  #tryNew(): void {
+    let left = SLICE;
+    for (const waiting of this.#untried) {
+      if (left <= 0) return;
+      left -= this.#step(waiting, SHORT);
+      if (!this.#untried.delete(waiting)) continue;
+      end(waiting);
+      this.#long.add(waiting);
+    }
+  }
+
+  #goOn(): void {
+    let turns = Math.min(this.#long.size, LONG_AT_ONCE);
+    const share = SLICE / turns;
+    for (const waiting of this.#long) {
+      if (turns === 0) return;
+      turns -= 1;
+      this.#step(waiting, share);
+    }
+  }
+
+  /** Returns what it has spent. */
+  #step(waiting: Waiting, units: number): number {
+    const budget = this.#budget;
+    budget.left = units;
+    try {
+      waiting.steps ??= waiting.begin(budget);
+      const { done, value } = waiting.steps.next();
+      if (done) {
+        this.#forget(waiting);
+        waiting.resolve(value);
+      }
+    } catch (error) {
+      this.#fail(waiting, error);
+    }
+    return units - budget.left;
+  }
+
+  #fail(waiting: Waiting, error: unknown): void {
+    this.#forget(waiting);
+    end(waiting);
+    waiting.reject(error);
+  }
+
+  #forget(waiting: Waiting): void {
+    this.#untried.delete(waiting);
+    this.#long.delete(waiting);
+  }
+}
+
+/** Frees what has been read so far. */
+function end(waiting: Waiting): void {
+  waiting.steps?.return?.();
+  waiting.steps = null;
+}

@@ -1,0 +1,258 @@
+// A record store in memory, for the simulator, the browser and tests. The medium outlives the store, as a disk outlives
+// a process: after `crash`, a new store on the same medium has exactly what was committed.
+import { assert } from "../../../base/assert.js";
+import { noSpace } from "../../../base/no-space.js";
+import {
+  type CheckpointChunk,
+  chunkName,
+  headName,
+  type ReadRecord,
+  type RecordBatch,
+  type RecordStore,
+  type Replacement,
+  type RevisionKey,
+  recordName,
+  SEAL_BYTES,
+  type StoredRecord,
+  sealedCopy,
+  type TakeRecord,
+  unseal,
+} from "./record-store.js";
+
+interface Row {
+  readonly main: number;
+  readonly sub: number;
+  /** Undefined once removed. Removed rows are dropped many at a time. */
+  sealed: Uint8Array | undefined;
+  /** An earlier read has verified the checksum, and the row has not changed since. */
+  isIntact: boolean;
+}
+
+function bodyOf(sealed: Uint8Array, row: Row): Uint8Array {
+  if (row.isIntact) return sealed.subarray(SEAL_BYTES);
+  const body = unseal(sealed, row.main, row.sub, recordName);
+  row.isIntact = true;
+  return body;
+}
+
+/** Records in ascending order of revision. */
+class Records implements Replacement {
+  rows: Row[] = [];
+  removed = 0;
+  bytes = 0;
+
+  async load(records: readonly StoredRecord[]): Promise<void> {
+    for (const record of records) this.append(record);
+  }
+
+  async abandon(): Promise<void> {
+    this.rows = [];
+  }
+
+  /** Index of the first row at or above the revision. */
+  find(main: number, sub: number): number {
+    let low = 0;
+    let high = this.rows.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const row = this.rows[middle]!;
+      if (row.main < main || (row.main === main && row.sub < sub)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  get(main: number, sub: number): Row | undefined {
+    const row = this.rows[this.find(main, sub)];
+    return row === undefined || row.main !== main || row.sub !== sub ? undefined : row;
+  }
+
+  append(record: StoredRecord): void {
+    const last = this.rows.at(-1);
+    assert(
+      last === undefined || last.main < record.main || (last.main === record.main && last.sub < record.sub),
+      "records are appended in ascending order",
+    );
+    this.rows.push({ main: record.main, sub: record.sub, sealed: record.sealed, isIntact: false });
+    this.bytes += record.sealed.length;
+  }
+
+  remove(main: number, sub: number): void {
+    const row = this.get(main, sub);
+    if (row?.sealed === undefined) return;
+    this.bytes -= row.sealed.length;
+    row.sealed = undefined;
+    this.removed += 1;
+    if (this.removed < 1024 || this.removed * 2 < this.rows.length) return;
+    this.rows = this.rows.filter((one) => one.sealed !== undefined);
+    this.removed = 0;
+  }
+}
+
+/** What survives a crash. */
+export class MemoryMedium {
+  records = new Records();
+  chunks = new Map<string, CheckpointChunk>();
+  /** Why the next start must not use this medium; null if it may. */
+  condemned: string | null = null;
+  /** There is no space left, so commits fail. */
+  isFull = false;
+  #head: Uint8Array | undefined;
+  /**
+   * The last commit's head without its seal, which is added only when the head is read, because commits are far more
+   * frequent. Null if the head is in `#head`.
+   */
+  #unsealed: Uint8Array | null = null;
+
+  /** The head with its seal. */
+  get head(): Uint8Array | undefined {
+    if (this.#unsealed !== null) this.head = sealedCopy(this.#unsealed, 0, 0);
+    return this.#head;
+  }
+
+  set head(sealed: Uint8Array | undefined) {
+    this.#head = sealed;
+    this.#unsealed = null;
+  }
+
+  commitHead(body: Uint8Array): void {
+    this.#unsealed = body;
+  }
+
+  /** Flips a bit of a record, to test how damage is handled. */
+  damage(main: number, sub: number): void {
+    const row = this.records.get(main, sub);
+    assert(row?.sealed !== undefined, "there is a record to damage");
+    row.sealed = row.sealed.slice();
+    row.sealed[row.sealed.length - 1]! ^= 1;
+    row.isIntact = false;
+  }
+
+  /**
+   * Removes a record without a trace, which is what damage to the tree does in a store that keeps its records in one.
+   */
+  lose(main: number, sub: number): void {
+    assert(this.records.get(main, sub)?.sealed !== undefined, "there is a record to lose");
+    this.records.remove(main, sub);
+  }
+}
+
+export class MemoryRecordStore implements RecordStore {
+  readonly #medium: MemoryMedium;
+  readonly #turn: () => Promise<void>;
+  /** The records that reads use: those of the medium, or a replacement that the next commit puts there. */
+  #records: Records;
+  #crashed = false;
+  /** The buffer that `visit` lends to its callback. */
+  #lent = new Uint8Array(256);
+
+  /** `turn` lets other work run between slices of long work. By default there is no other work. */
+  constructor(medium = new MemoryMedium(), turn: () => Promise<void> = () => Promise.resolve()) {
+    this.#medium = medium;
+    this.#turn = turn;
+    this.#records = medium.records;
+  }
+
+  head(): Uint8Array | undefined {
+    const { head } = this.#medium;
+    return head === undefined ? undefined : unseal(head, 0, 0, headName);
+  }
+
+  read(main: number, sub: number): Uint8Array | undefined {
+    const row = this.#records.get(main, sub);
+    return row?.sealed === undefined ? undefined : bodyOf(row.sealed, row);
+  }
+
+  #each(main: number, sub: number, take: TakeRecord): void {
+    const rows = this.#records.rows;
+    for (let at = this.#records.find(main, sub); at < rows.length; at += 1) {
+      const row = rows[at]!;
+      if (row.sealed !== undefined && !take(row.main, row.sub, bodyOf(row.sealed, row))) return;
+    }
+  }
+
+  scan(main: number, sub: number, limit: number): ReadRecord[] {
+    const found: ReadRecord[] = [];
+    if (limit === 0) return found;
+    this.#each(main, sub, (at, part, body) => found.push({ main: at, sub: part, body }) < limit);
+    return found;
+  }
+
+  /** Lends a copy and overwrites it afterwards, so that tests fail if the callback keeps it. */
+  visit(main: number, sub: number, take: TakeRecord): void {
+    this.#each(main, sub, (at, part, body) => {
+      if (body.length > this.#lent.length) this.#lent = new Uint8Array(2 * body.length);
+      const lent = this.#lent.subarray(0, body.length);
+      lent.set(body);
+      const goesOn = take(at, part, lent);
+      lent.fill(0xff);
+      return goesOn;
+    });
+  }
+
+  chunk(generation: number, number: number): Uint8Array | undefined {
+    const chunk = this.#medium.chunks.get(`${generation}.${number}`);
+    if (chunk === undefined) return undefined;
+    return unseal(chunk.sealed, generation, number, chunkName);
+  }
+
+  async commit(batch: RecordBatch): Promise<void> {
+    await this.#turn();
+    if (this.#crashed) return new Promise(() => {});
+    if (this.#medium.isFull) throw noSpace("the store has no space left");
+    for (const record of batch.append) {
+      assert(record.main <= batch.revision, "no record is newer than its commit");
+      this.#records.append(record);
+    }
+    for (const { main, sub } of batch.remove) this.#records.remove(main, sub);
+    const medium = this.#medium;
+    for (const chunk of batch.chunks) medium.chunks.set(`${chunk.generation}.${chunk.number}`, chunk);
+    for (const [name, chunk] of medium.chunks) {
+      if (!batch.keepGenerations.includes(chunk.generation)) medium.chunks.delete(name);
+    }
+    medium.records = this.#records;
+    medium.commitHead(batch.head);
+  }
+
+  async remove(revisions: readonly RevisionKey[]): Promise<void> {
+    await this.#turn();
+    if (this.#crashed) return new Promise(() => {});
+    for (const { main, sub } of revisions) this.#records.remove(main, sub);
+  }
+
+  async replacement(): Promise<Replacement> {
+    return new Records();
+  }
+
+  adopt(replacement: Replacement): void {
+    assert(replacement instanceof Records, "a replacement comes from the store that adopts it");
+    this.#records = replacement;
+  }
+
+  turn(): Promise<void> {
+    return this.#turn();
+  }
+
+  size(): { total: number; inUse: number } {
+    let bytes = this.#records.bytes + (this.#medium.head?.length ?? 0);
+    for (const chunk of this.#medium.chunks.values()) bytes += chunk.sealed.length;
+    return { total: bytes, inUse: bytes };
+  }
+
+  risk<T>(read: () => T): T {
+    return read();
+  }
+
+  async condemn(reason: string): Promise<void> {
+    this.#medium.condemned = reason;
+  }
+
+  async close(): Promise<void> {
+    await this.#turn();
+  }
+
+  /** Simulates a power failure: operations in progress never complete. */
+  crash(): void {
+    this.#crashed = true;
+  }
+}

@@ -1,0 +1,185 @@
+// Encodes a command as a kind, followed by etcd's message if there is one for it. All replicas agree on which bytes are
+// not a valid command, because the generated decoders depend on nothing but the bytes, and limit the nesting depth.
+import { unreachable } from "../../../base/assert.js";
+import { ByteBlocks } from "../../../base/byte-blocks.js";
+import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import { encodeMessage } from "../../../transport/proto/encode.js";
+import {
+  CompactionRequest,
+  DeleteRangeRequest,
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+  PutRequest,
+  TxnRequest,
+} from "../../../transport/proto/gen/rpc.js";
+import type { SessionUse } from "../state/client-sessions.js";
+import type { ClientCommand, KvCommand } from "../state/commands.js";
+import { readLeaseId, writeLeaseId } from "../state/lease-codec.js";
+import type { GrantedLease } from "../state/leases.js";
+
+const NO_BYTES = new Uint8Array(0);
+
+const requestBlocks = new ByteBlocks();
+
+const KIND_PUT = 1;
+const KIND_DELETE_RANGE = 2;
+const KIND_TXN = 3;
+const KIND_COMPACT = 4;
+const KIND_LEASE_GRANT = 5;
+const KIND_LEASE_REVOKE = 6;
+const KIND_LEASE_TIMES = 7;
+const KIND_LEASE_EXPIRY = 8;
+const KIND_SESSION_OPEN = 9;
+const KIND_SESSION_WRITE = 10;
+const KIND_SESSION_EXPIRY = 11;
+
+const KINDS: Readonly<Record<KvCommand["kind"], number>> = {
+  put: KIND_PUT,
+  deleteRange: KIND_DELETE_RANGE,
+  txn: KIND_TXN,
+  compact: KIND_COMPACT,
+  leaseGrant: KIND_LEASE_GRANT,
+  leaseRevoke: KIND_LEASE_REVOKE,
+  leaseTimes: KIND_LEASE_TIMES,
+  leaseExpiry: KIND_LEASE_EXPIRY,
+  sessionOpen: KIND_SESSION_OPEN,
+  sessionWrite: KIND_SESSION_WRITE,
+  sessionExpiry: KIND_SESSION_EXPIRY,
+};
+
+/** A command that cannot be encoded or decoded. */
+export class MalformedCommand extends Error {
+  override readonly name = "MalformedCommand";
+  readonly code = "MALFORMED_COMMAND";
+}
+
+/** Throws `MalformedCommand` if the command holds a value that the format cannot represent. */
+export function encodeCommand(command: KvCommand): Uint8Array {
+  const { kind, encoded } = command;
+  if (encoded !== undefined) {
+    const bytes = requestBlocks.allocate(1 + encoded.length);
+    bytes[0] = KINDS[kind];
+    bytes.set(encoded, 1);
+    return bytes;
+  }
+  try {
+    switch (command.kind) {
+      case "put":
+        return encodeMessage(PutRequest, command.request, KIND_PUT);
+      case "deleteRange":
+        return encodeMessage(DeleteRangeRequest, command.request, KIND_DELETE_RANGE);
+      case "txn":
+        return encodeMessage(TxnRequest, command.request, KIND_TXN);
+      case "compact":
+        return encodeMessage(CompactionRequest, command.request, KIND_COMPACT);
+      case "leaseGrant":
+        return encodeMessage(LeaseGrantRequest, command.request, KIND_LEASE_GRANT);
+      case "leaseRevoke":
+        return encodeMessage(LeaseRevokeRequest, command.request, KIND_LEASE_REVOKE);
+      case "leaseTimes":
+        return encodeLeaseTimes(KIND_LEASE_TIMES, command.ballot, []);
+      case "leaseExpiry":
+        return encodeLeaseTimes(KIND_LEASE_EXPIRY, command.ballot, command.leases);
+      case "sessionOpen":
+        return encodeNumbers(KIND_SESSION_OPEN, [command.id]);
+      case "sessionWrite": {
+        const { session, number, settled } = command.write;
+        const inner = encodeCommand(command.command);
+        return encodeNumbers(KIND_SESSION_WRITE, [session, number, settled], inner);
+      }
+      case "sessionExpiry": {
+        const numbers = command.sessions.flatMap(({ id, lastUse }) => [id, lastUse]);
+        return encodeNumbers(KIND_SESSION_EXPIRY, numbers);
+      }
+      default:
+        return unreachable(command);
+    }
+  } catch (error) {
+    throw new MalformedCommand(`this command cannot be encoded: ${(error as Error).message}`, {
+      cause: error,
+    });
+  }
+}
+
+function encodeLeaseTimes(kind: number, ballot: number, expired: readonly GrantedLease[]): Uint8Array {
+  const writer = ByteWriter.forShort();
+  writer.u8(kind);
+  writer.varint(ballot);
+  for (const { id, grant } of expired) {
+    writeLeaseId(writer, id);
+    writer.varint(grant);
+  }
+  return writer.take();
+}
+
+function encodeNumbers(kind: number, numbers: readonly number[], rest: Uint8Array = NO_BYTES): Uint8Array {
+  const writer = ByteWriter.forShort();
+  writer.u8(kind);
+  for (const number of numbers) writer.varint(number);
+  writer.raw(rest);
+  return writer.take();
+}
+
+function readWith<T>(message: Uint8Array, read: (reader: ByteReader) => T): T {
+  const reader = new ByteReader(message);
+  const value = read(reader);
+  if (reader.failed) throw new TypeError("it is cut short");
+  return value;
+}
+
+function readAll<T>(reader: ByteReader, read: () => T): T[] {
+  const all: T[] = [];
+  while (!reader.atEnd && !reader.failed) all.push(read());
+  return all;
+}
+
+function readLeaseTimes(reader: ByteReader): { ballot: number; leases: GrantedLease[] } {
+  const ballot = reader.varint();
+  return { ballot, leases: readAll(reader, () => ({ id: readLeaseId(reader), grant: reader.varint() })) };
+}
+
+function readSessionUses(reader: ByteReader): SessionUse[] {
+  return readAll(reader, () => ({ id: reader.varint(), lastUse: reader.varint() }));
+}
+
+function readSessionWrite(reader: ByteReader): KvCommand {
+  const write = { session: reader.varint(), number: reader.varint(), settled: reader.varint() };
+  const inner = reader.raw(reader.remaining);
+  // Checked first, so that no depth of nesting can overflow the stack.
+  if (inner[0]! > KIND_LEASE_REVOKE) throw new TypeError("a session contains only commands of clients");
+  return { kind: "sessionWrite", write, command: decodeCommand(inner) as ClientCommand };
+}
+
+/** The inverse of `encodeCommand`. The result may contain views of `bytes`. Throws `MalformedCommand`. */
+export function decodeCommand(bytes: Uint8Array): KvCommand {
+  const message = bytes.subarray(1);
+  try {
+    switch (bytes[0]) {
+      case KIND_PUT:
+        return { kind: "put", request: PutRequest.decode(message) };
+      case KIND_DELETE_RANGE:
+        return { kind: "deleteRange", request: DeleteRangeRequest.decode(message) };
+      case KIND_TXN:
+        return { kind: "txn", request: TxnRequest.decode(message) };
+      case KIND_COMPACT:
+        return { kind: "compact", request: CompactionRequest.decode(message) };
+      case KIND_LEASE_GRANT:
+        return { kind: "leaseGrant", request: LeaseGrantRequest.decode(message) };
+      case KIND_LEASE_REVOKE:
+        return { kind: "leaseRevoke", request: LeaseRevokeRequest.decode(message) };
+      case KIND_LEASE_TIMES:
+        return { kind: "leaseTimes", ballot: readWith(message, readLeaseTimes).ballot };
+      case KIND_LEASE_EXPIRY:
+        return { kind: "leaseExpiry", ...readWith(message, readLeaseTimes) };
+      case KIND_SESSION_OPEN:
+        return { kind: "sessionOpen", id: readWith(message, (reader) => reader.varint()) };
+      case KIND_SESSION_WRITE:
+        return readWith(message, readSessionWrite);
+      case KIND_SESSION_EXPIRY:
+        return { kind: "sessionExpiry", sessions: readWith(message, readSessionUses) };
+    }
+  } catch (error) {
+    throw new MalformedCommand(`a command cannot be decoded: ${(error as Error).message}`, { cause: error });
+  }
+  throw new MalformedCommand(`a command has the unknown kind ${bytes[0] ?? "(none)"}`);
+}

@@ -1,0 +1,22 @@
+// etcd's convention for key ranges: without an end, the range is the single key; an end of one zero byte means all keys
+// from the start on; any other end is the first key after the range.
+import { latin1OfBytes } from "../../../base/latin1.js";
+
+export interface Bounds {
+  readonly start: string;
+  /** The first key after the range; null for a single key, and for a range without an end. */
+  readonly end: string | null;
+  readonly isSingle: boolean;
+}
+
+export function boundsOf(key: Uint8Array, rangeEnd: Uint8Array): Bounds {
+  const start = latin1OfBytes(key);
+  if (rangeEnd.length === 0) return { start, end: null, isSingle: true };
+  if (rangeEnd.length === 1 && rangeEnd[0] === 0) return { start, end: null, isSingle: false };
+  return { start, end: latin1OfBytes(rangeEnd), isSingle: false };
+}
+
+/** Whether every possible key is within the bounds. */
+export function coversEverything(bounds: Bounds): boolean {
+  return bounds.start <= "\0" && bounds.end === null && !bounds.isSingle;
+}

@@ -1,0 +1,44 @@
+// Encodes changes of leases, for the store and for snapshots: a grant as its number, id and TTL, an end as 0 and the
+// id.
+import type { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import type { LeaseChange } from "./leases.js";
+
+/** Arithmetic with bigints would take ten times as long. */
+const halves = new DataView(new ArrayBuffer(8));
+const eight = new Uint8Array(halves.buffer);
+
+/** Writes the id in eight bytes. */
+export function setLeaseId(bytes: Uint8Array, at: number, id: bigint): void {
+  halves.setBigInt64(0, id, true);
+  bytes.set(eight, at);
+}
+
+export function writeLeaseId(writer: ByteWriter, id: bigint): void {
+  halves.setBigInt64(0, id, true);
+  writer.u32(halves.getUint32(0, true));
+  writer.u32(halves.getUint32(4, true));
+}
+
+export function readLeaseId(reader: ByteReader): bigint {
+  halves.setUint32(0, reader.u32(), true);
+  halves.setUint32(4, reader.u32(), true);
+  return halves.getBigInt64(0, true);
+}
+
+export function writeLeaseChange(writer: ByteWriter, change: LeaseChange): void {
+  if (typeof change === "bigint") {
+    writer.varint(0);
+    writeLeaseId(writer, change);
+    return;
+  }
+  writer.varint(change.grant);
+  writeLeaseId(writer, change.id);
+  writer.varint(change.ttl);
+}
+
+/** What it returns means nothing if the reader has failed. */
+export function readLeaseChange(reader: ByteReader): LeaseChange {
+  const grant = reader.varint();
+  const id = readLeaseId(reader);
+  return grant === 0 ? id : { id, ttl: reader.varint(), grant };
+}

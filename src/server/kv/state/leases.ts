@@ -1,0 +1,147 @@
+// The leases and the keys that are attached to them. When a lease ends is not part of the state: the leader keeps the
+// time (`lease-keeper.ts`). Rule: a key is only ever attached to a lease that exists.
+import { assert } from "../../../base/assert.js";
+import { doublingBounds, Histogram } from "../../../base/histogram.js";
+import type { Journaled } from "../records/journal.js";
+import { type KeyIndex, NO_KEY } from "./key-index.js";
+import { Lease, type VisitKey } from "./lease.js";
+
+/** A grant, or the id of a lease that has ended. */
+export type LeaseChange = Pick<Lease, "id" | "ttl" | "grant"> | bigint;
+
+/** What identifies one lease for ever. */
+export type GrantedLease = Pick<Lease, "id" | "grant">;
+
+/** Length of a lease in the journal. */
+const STORED_BYTES = 16;
+
+/** For the metrics, in seconds, as in etcd. */
+const TTL_BOUNDS = doublingBounds(1, 24);
+
+export class Leases implements Journaled<LeaseChange> {
+  /** In the order in which they were granted. */
+  readonly #leases = new Map<bigint, Lease>();
+  /** By the number of a key's entry in the index. */
+  readonly #ofEntry = new Map<number, Lease>();
+  /** Changes that no commit contains yet. */
+  #uncommitted: LeaseChange[] = [];
+  /** Number of the last grant. */
+  lastGrant: number;
+  /** Ballot of the last leader that began to keep the time; 0: none has. */
+  begun: number;
+  /** TTLs of the leases granted, and how many leases have ended, since this program has had the state. */
+  readonly ttls = new Histogram(TTL_BOUNDS);
+  ended = 0;
+  /** Called after every grant. */
+  onGrant: (lease: Lease) => void = () => {};
+
+  constructor(lastGrant = 0, begun = 0) {
+    this.lastGrant = lastGrant;
+    this.begun = begun;
+  }
+
+  /** Whether leases have been used in this cluster. */
+  get areUsed(): boolean {
+    return this.lastGrant > 0 || this.begun > 0;
+  }
+
+  get size(): number {
+    return this.#leases.size;
+  }
+
+  get journalBytes(): number {
+    return this.#leases.size * STORED_BYTES;
+  }
+
+  get uncommitted(): number {
+    return this.#uncommitted.length;
+  }
+
+  get(id: bigint): Lease | undefined {
+    return this.#leases.get(id);
+  }
+
+  /** Whether this very lease still exists, and not only one with the same id. */
+  has({ id, grant }: GrantedLease): boolean {
+    return this.#leases.get(id)?.grant === grant;
+  }
+
+  all(): IterableIterator<Lease> {
+    return this.#leases.values();
+  }
+
+  /** The lease of the key with this entry; 0: none. */
+  of(entry: number): bigint {
+    return this.#ofEntry.get(entry)?.id ?? 0n;
+  }
+
+  grant(id: bigint, ttl: number): void {
+    assert(!this.#leases.has(id), "a lease that is granted does not exist yet");
+    this.lastGrant += 1;
+    const lease = new Lease(id, ttl, this.lastGrant);
+    this.#leases.set(id, lease);
+    this.#uncommitted.push(lease);
+    this.ttls.observe(ttl);
+    this.onGrant(lease);
+  }
+
+  /** `deleteKey` must delete the keys that it is called with. */
+  end(lease: Lease, deleteKey: VisitKey): void {
+    this.#leases.delete(lease.id);
+    this.#uncommitted.push(lease.id);
+    this.ended += 1;
+    lease.hasEnded = true;
+    lease.forEachKey((key, entry) => {
+      this.#ofEntry.delete(entry);
+      deleteKey(key, entry);
+    });
+  }
+
+  /** Called for every put; `id` 0: without a lease. */
+  attach(key: string, entry: number, id: bigint): void {
+    const before = this.#ofEntry.get(entry);
+    if (before?.id === id) return;
+    if (before !== undefined) this.detach(entry);
+    if (id === 0n) return;
+    const lease = this.#leases.get(id);
+    assert(lease !== undefined, "a key is attached to a lease that exists");
+    lease.add(key, entry);
+    this.#ofEntry.set(entry, lease);
+  }
+
+  /** Called for every other delete. */
+  detach(entry: number): void {
+    const lease = this.#ofEntry.get(entry);
+    if (lease === undefined) return;
+    lease.delete(entry);
+    this.#ofEntry.delete(entry);
+  }
+
+  takeUncommitted(): LeaseChange[] {
+    const changes = this.#uncommitted;
+    this.#uncommitted = [];
+    return changes;
+  }
+
+  /** The commit that took these changes has failed. */
+  notCommitted(changes: readonly LeaseChange[]): void {
+    this.#uncommitted = [...changes, ...this.#uncommitted];
+  }
+
+  /** Repeats a change that was read from the store or a snapshot. */
+  restore(change: LeaseChange): void {
+    if (typeof change === "bigint") this.#leases.delete(change);
+    else this.#leases.set(change.id, new Lease(change.id, change.ttl, change.grant));
+  }
+
+  /** Attaches keys when the state is loaded. Returns false if one has a lease that does not exist. */
+  restoreKeys(leaseOfKey: ReadonlyMap<string, bigint>, index: KeyIndex): boolean {
+    for (const [key, id] of leaseOfKey) {
+      if (!this.#leases.has(id)) return false;
+      const entry = index.find(key);
+      assert(entry !== NO_KEY, "a key with a lease is in the index");
+      this.attach(key, entry, id);
+    }
+    return true;
+  }
+}

@@ -1,0 +1,237 @@
+// The state: an index, the leases, the sessions of clients, and the records of every revision since the last
+// compaction. Each change takes the next main revision, the sub revision numbers its parts, and nothing is ever
+// overwritten. Revisions are numbered as in etcd.
+import { assert } from "../../../base/assert.js";
+import { ByteBlocks } from "../../../base/byte-blocks.js";
+import { latin1OfBytes } from "../../../base/latin1.js";
+import type { KeyValue } from "../../../transport/proto/gen/kv.js";
+import { Overlay } from "../records/overlay.js";
+import { type RecordStore, recordName, StoreCorrupt } from "../records/record-store.js";
+import { type DigestLanes, RunningDigest } from "../records/running-digest.js";
+import type { Bounds } from "./bounds.js";
+import { ClientSessions } from "./client-sessions.js";
+import type { KvRefusal } from "./commands.js";
+import { type KeyIndex, NO_KEY } from "./key-index.js";
+import type { Lease } from "./lease.js";
+import { type GrantedLease, Leases } from "./leases.js";
+import { decodePut, encodePut, encodeTombstone } from "./record.js";
+
+/** A fresh store is at revision 1, so its first change creates revision 2. */
+export const FIRST_REVISION = 1;
+/** Nothing has been compacted yet. As in etcd this is less than 0, so that a compaction at 0 succeeds once. */
+export const NEVER_COMPACTED = -1;
+/**
+ * A record of deleted keys takes no more of them once they have this many characters, so that it can be read at once.
+ */
+const TOMBSTONE_CHARACTERS = 500;
+
+export class MvccStore {
+  readonly index: KeyIndex;
+  readonly leases: Leases;
+  readonly sessions: ClientSessions;
+  readonly overlay: Overlay;
+  /** Covers every change since the cluster was created. */
+  readonly digest: RunningDigest;
+  readonly #records: RecordStore;
+  readonly #blocks = new ByteBlocks();
+  /** Revision of the last complete change. */
+  revision: number;
+  compactRevision: number;
+  /** Number of records added to the index one by one, while it was loaded and since. */
+  indexed: number;
+  /** Number of parts that the change in progress has so far. */
+  #parts = 0;
+  #isChanging = false;
+
+  constructor(
+    records: RecordStore,
+    index: KeyIndex,
+    revision: number,
+    compactRevision: number,
+    digest: DigestLanes,
+    indexed = 0,
+    leases = new Leases(),
+    sessions = new ClientSessions(),
+  ) {
+    this.#records = records;
+    this.index = index;
+    this.leases = leases;
+    this.sessions = sessions;
+    this.overlay = new Overlay(revision + 1);
+    this.digest = new RunningDigest(digest);
+    this.revision = revision;
+    this.compactRevision = compactRevision;
+    this.indexed = indexed;
+  }
+
+  /** The revision that reads see: the newest one, including what the change in progress has done so far. */
+  get readRevision(): number {
+    return this.#parts > 0 ? this.revision + 1 : this.revision;
+  }
+
+  beginChange(): void {
+    assert(!this.#isChanging, "only one change at a time");
+    this.#isChanging = true;
+  }
+
+  /** A change that changed nothing does not take a revision. */
+  endChange(): void {
+    assert(this.#isChanging, "a change is in progress");
+    this.#isChanging = false;
+    if (this.#parts > 0) this.revision += 1;
+    this.#parts = 0;
+  }
+
+  /** Returns why a read at `revision` is refused, or null if it is allowed. 0 or less means the newest revision. */
+  refusesRead(revision: number): KvRefusal | null {
+    if (revision <= 0) return null;
+    if (revision > this.readRevision) return "futureRevision";
+    return revision < this.compactRevision ? "compacted" : null;
+  }
+
+  /** Reads the put whose record is at this revision. */
+  read(main: number, sub: number): KeyValue {
+    const body = this.overlay.read(main, sub) ?? this.#records.read(main, sub);
+    if (body === undefined) {
+      throw new StoreCorrupt(`${recordName(main, sub)} is missing`);
+    }
+    return decodePut(body, main, sub);
+  }
+
+  /** The current state of the key, including the change in progress; undefined if the key does not exist. */
+  get(key: Uint8Array): KeyValue | undefined {
+    const id = this.index.find(latin1OfBytes(key));
+    if (id === NO_KEY || !this.index.isLiveAt(id, this.readRevision)) return undefined;
+    return this.read(this.index.foundMain, this.index.foundSub);
+  }
+
+  has(key: Uint8Array): boolean {
+    const id = this.index.find(latin1OfBytes(key));
+    return id !== NO_KEY && this.index.isLive(id);
+  }
+
+  /** Adds a put to the change in progress. Returns its main revision. */
+  put(key: Uint8Array, value: Uint8Array, lease: bigint): number {
+    assert(this.#isChanging, "a put is part of a change");
+    const main = this.revision + 1;
+    const sub = this.#parts;
+    const name = latin1OfBytes(key);
+    const id = this.index.put(name, main, sub);
+    this.leases.attach(name, id, lease);
+    const created = this.index.created(id);
+    const version = this.index.version(id);
+    this.#append(main, sub, encodePut(this.#blocks, main, sub, key, created, version, lease, value));
+    return main;
+  }
+
+  /** Deletes the current keys within the bounds, in key order. Returns how many there were. */
+  delete(bounds: Bounds): number {
+    assert(this.#isChanging, "a delete is part of a change");
+    if (bounds.isSingle) {
+      const id = this.index.find(bounds.start);
+      if (id === NO_KEY || !this.index.isLive(id)) return 0;
+      this.#deleteKey(bounds.start, id);
+      return 1;
+    }
+    let deleted = 0;
+    this.index.visit(bounds.start, bounds.end, (key, id) => {
+      if (this.index.isLive(id)) {
+        this.#deleteKey(key, id);
+        deleted += 1;
+      }
+      return true;
+    });
+    return deleted;
+  }
+
+  #deleteKey(key: string, id: number): void {
+    this.leases.detach(id);
+    this.index.delete(id, this.revision + 1, this.#parts);
+    this.#appendTombstone([key]);
+  }
+
+  /** The index already has these deletions, at the revision of the next part. */
+  #appendTombstone(keys: readonly string[]): void {
+    const main = this.revision + 1;
+    const sub = this.#parts;
+    this.#append(main, sub, encodeTombstone(this.#blocks, main, sub, keys));
+  }
+
+  #append(main: number, sub: number, sealed: Uint8Array): void {
+    this.overlay.append(main, sub, sealed);
+    this.digest.record(sealed);
+    this.indexed += 1;
+    this.#parts += 1;
+  }
+
+  /** No lease with this id may exist. */
+  grantLease(id: bigint, ttl: number): void {
+    this.leases.grant(id, ttl);
+    this.digest.leaseGrant(id, ttl);
+  }
+
+  /** Ends leases and deletes their keys, as one change. Many may end at once, so a record has many of the keys. */
+  endLeases(leases: Iterable<Lease>): void {
+    this.beginChange();
+    const main = this.revision + 1;
+    let keys: string[] = [];
+    let characters = 0;
+    const deleteKey = (key: string, id: number): void => {
+      this.index.delete(id, main, this.#parts);
+      keys.push(key);
+      characters += key.length;
+      if (characters < TOMBSTONE_CHARACTERS) return;
+      this.#appendTombstone(keys);
+      keys = [];
+      characters = 0;
+    };
+    for (const lease of leases) {
+      this.leases.end(lease, deleteKey);
+      this.digest.leaseEnd(lease.grant);
+    }
+    if (keys.length > 0) this.#appendTombstone(keys);
+    this.endChange();
+  }
+
+  /**
+   * Called when a leader starts to keep the time of all leases. It has no effect if a leader with a higher ballot has
+   * done so already.
+   */
+  beginLeaseTimes(ballot: number): void {
+    if (ballot > this.leases.begun) this.#setLeaseTimes(ballot);
+  }
+
+  /** To be called when the state becomes that of a new cluster, whose ballots may be lower if a clock was wrong. */
+  forgetLeaseTimes(): void {
+    if (this.leases.begun > 0) this.#setLeaseTimes(0);
+  }
+
+  #setLeaseTimes(ballot: number): void {
+    this.leases.begun = ballot;
+    this.digest.leaseTimes(ballot);
+  }
+
+  /**
+   * Ends leases that have expired according to the leader with this ballot, and returns their number. It has no effect
+   * once another leader has begun to keep the time (F18), nor on a lease that was granted again.
+   */
+  expireLeases(ballot: number, expired: readonly GrantedLease[]): number {
+    if (ballot !== this.leases.begun) return 0;
+    const leases = new Set<Lease>();
+    for (const { id, grant } of expired) {
+      const lease = this.leases.get(id);
+      if (lease?.grant === grant) leases.add(lease);
+    }
+    this.endLeases(leases);
+    return leases.size;
+  }
+
+  /** Makes revisions below `revision` unreadable. Their records are freed later, which has no visible effect. */
+  compact(revision: number): KvRefusal | null {
+    if (revision <= this.compactRevision) return "compacted";
+    if (revision > this.revision) return "futureRevision";
+    this.compactRevision = revision;
+    this.digest.compaction(revision);
+    return null;
+  }
+}

@@ -1,0 +1,33 @@
+// Encodes changes of client sessions, for the store and for snapshots.
+import type { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import type { SessionChange } from "./client-sessions.js";
+
+/** A closed session has 0 in place of its last use. */
+export function writeSessionChange(writer: ByteWriter, change: SessionChange): void {
+  if (typeof change === "number") {
+    writer.varint(0);
+    writer.varint(change);
+    return;
+  }
+  writer.varint(change.lastUse);
+  writer.varint(change.id);
+  writer.varint(change.settled);
+  writer.varint(change.answers.length);
+  for (const [number, answer] of change.answers) {
+    writer.varint(number - change.settled);
+    writer.bytes(answer);
+  }
+}
+
+/** What it returns means nothing if the reader has failed. Answers are copies. */
+export function readSessionChange(reader: ByteReader): SessionChange {
+  const lastUse = reader.varint();
+  const id = reader.varint();
+  if (lastUse === 0) return id;
+  const settled = reader.varint();
+  const answers: [number, Uint8Array][] = [];
+  for (let left = reader.varint(); left > 0 && !reader.failed; left -= 1) {
+    answers.push([settled + reader.varint(), reader.bytes().slice()]);
+  }
+  return { id, lastUse, settled, answers };
+}

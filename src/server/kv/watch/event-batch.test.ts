@@ -1,0 +1,41 @@
+// Events that are encoded by hand.
+import assert from "node:assert/strict";
+import test from "node:test";
+import type { KeyValue } from "../../../transport/proto/gen/kv.js";
+import { WatchResponse } from "../../../transport/proto/gen/rpc.js";
+import { bytes } from "../requests/requests-for-tests.js";
+import { encodeEvent } from "./event-batch.js";
+
+test("an event has the same bytes as from the generated codec", () => {
+  const deleted = { createRevision: 0, version: 0, value: bytes(""), lease: 0n };
+  const kvs: KeyValue[] = [
+    { key: bytes("k"), createRevision: 2, modRevision: 2, version: 1, value: bytes("v"), lease: 0n },
+    {
+      key: bytes("k"),
+      createRevision: 2,
+      modRevision: 300,
+      version: 128,
+      value: bytes(""),
+      lease: 1n << 62n,
+    },
+    {
+      key: bytes("k".repeat(200)),
+      createRevision: 5,
+      modRevision: 2 ** 52,
+      version: 9,
+      value: bytes("x"),
+      lease: -7n,
+    },
+    { key: bytes("k"), modRevision: 77, ...deleted },
+  ];
+  for (const kv of kvs) {
+    for (const prevKv of [undefined, ...kvs.slice(0, 3)]) {
+      const type = kv.version === 0 ? 1 : 0;
+      const response = { ...WatchResponse.create(), events: [{ type, kv, prevKv }] } as WatchResponse;
+      assert.deepEqual(
+        Buffer.from(encodeEvent(kv, prevKv)),
+        Buffer.from(WatchResponse.encode(response).finish()),
+      );
+    }
+  }
+});

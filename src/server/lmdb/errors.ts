@@ -1,0 +1,44 @@
+// Translates lmdb's errors. Rule: only real damage may be reported as damage, because a damaged store is set aside.
+import { StoreCorrupt } from "../kv/records/record-store.js";
+
+/**
+ * lmdb's error numbers for: page not found, damaged, panic, wrong version, not a store, cursor or page full, a
+ * transaction that met one of these, and an unknown problem.
+ */
+const CODES_OF_DAMAGE: readonly unknown[] = [
+  -30797, -30796, -30795, -30794, -30793, -30787, -30786, -30782, -30779,
+];
+
+/** If a transaction fails, all of its writes are rejected with an error whose real reason is in another promise. */
+export async function reasonOf(error: unknown): Promise<unknown> {
+  try {
+    await (error as { commitError?: Promise<void> }).commitError;
+    return error;
+  } catch (reason) {
+    return reason;
+  }
+}
+
+export function isOfDamage(error: unknown): boolean {
+  return CODES_OF_DAMAGE.includes((error as { code?: unknown }).code);
+}
+
+export function damaged(error: unknown): StoreCorrupt {
+  const text = `cannot read the store (${(error as Error).message})`;
+  return new StoreCorrupt(text, { cause: error });
+}
+
+/** How long after a failed transaction lmdb may still reject promises. */
+const ABANDONED_MS = 1_000;
+
+/**
+ * When a transaction fails, lmdb also rejects promises that it created internally and never returned. They must not end
+ * the process. Call this in the same turn as the failure.
+ */
+export function excuseAbandonedWrites(): void {
+  const judge = (reason: unknown) => {
+    if ((reason as { commitError?: unknown } | null)?.commitError === undefined) throw reason;
+  };
+  process.on("unhandledRejection", judge);
+  setTimeout(() => process.off("unhandledRejection", judge), ABANDONED_MS);
+}

@@ -1,0 +1,408 @@
+// Stores records in lmdb, keyed by revision. lmdb has no checksums, so every value is sealed. `safeRestore` makes sure
+// that after a crash only flushed data counts. The map has a fixed size, because lmdb maps a growing one twice.
+import type { Database } from "lmdb";
+import { assert } from "../../base/assert.js";
+import { isNoSpace } from "../../base/no-space.js";
+import {
+  chunkName,
+  headName,
+  type ReadRecord,
+  type RecordBatch,
+  type RecordStore,
+  type Replacement,
+  type RevisionKey,
+  recordName,
+  StoreCorrupt,
+  type StoredRecord,
+  sealedCopy,
+  type TakeRecord,
+  unseal,
+} from "../kv/records/record-store.js";
+import { answered } from "./answer.js";
+import { type LmdbStats, openDatabase, threadsOf } from "./database.js";
+import { damaged, isOfDamage } from "./errors.js";
+import { leaveOpenAtExit } from "./exit.js";
+import { assertIsLmdb } from "./file.js";
+import {
+  AREAS,
+  checkRecordKey,
+  chunkKey,
+  mainOf,
+  recordKey,
+  subOf,
+  TAG_CHUNK,
+  TAG_END,
+  TAG_HEAD,
+} from "./keys.js";
+import { inRoom } from "./no-space.js";
+import { LmdbReplacement } from "./replacement.js";
+import { makeRoomForFiles } from "./room.js";
+import { type StoreWatch, UNWATCHED } from "./store-watch.js";
+import type { WriteThreads } from "./threads.js";
+import { ValueCopies } from "./values.js";
+import { LmdbWrites, sizeOf } from "./writes.js";
+
+/** Writes passed to lmdb between two pauses: about 2 ms. */
+const SLICE_WRITES = 1_000;
+/** The head begins with area and revision, followed by the owner's bytes. */
+const HEAD_FACTS = 10;
+/** Reused for every read. */
+const READ_KEY = recordKey(0, 0, 0);
+const PASS: (head: Uint8Array) => void = () => {};
+
+interface UnreadRecord extends RevisionKey {
+  /** Throws `StoreCorrupt`. */
+  read(): Uint8Array;
+}
+
+export class LmdbRecordStore implements RecordStore {
+  /** Even a small commit takes several syncs, which delay those of the log. */
+  readonly commitAfter = { bytes: 1 << 20, ms: 1000 };
+  readonly #db: Database<Uint8Array, Uint8Array>;
+  readonly #threads: WriteThreads;
+  readonly #values: ValueCopies;
+  readonly #directory: string;
+  readonly #watch: StoreWatch;
+  /** A replacement's records are in another area, which becomes this one with a commit. */
+  #area: number;
+  /** Areas that were replaced, until a later commit has removed them. */
+  #leftAreas: number[];
+  /** A write has failed, after which lmdb never confirms a flush or a close. */
+  #hasFailed: boolean;
+  /** The last write failed for lack of space. lmdb confirms flushes again after the next successful write. */
+  #hadNoRoom: boolean;
+  /** Records of this area that a commit should have removed, but had no space to. */
+  #needless: readonly RevisionKey[];
+
+  private constructor(directory: string, watch: StoreWatch) {
+    this.#values = new ValueCopies();
+    this.#db = openDatabase(directory, this.#values);
+    this.#threads = threadsOf(this.#db);
+    this.#directory = directory;
+    this.#watch = watch;
+    this.#hasFailed = false;
+    this.#hadNoRoom = false;
+    this.#needless = [];
+    this.#area = 0;
+    this.#leftAreas = [];
+  }
+
+  /**
+   * Opens or creates the store in its own directory. Throws `StoreCorrupt` or an error of lmdb. If there is a head, it
+   * is passed to `look`, which may throw, before leftovers are removed, because in another format they may have a
+   * meaning.
+   */
+  static async open(directory: string, watch = UNWATCHED, look = PASS): Promise<LmdbRecordStore> {
+    await assertIsLmdb(directory);
+    await makeRoomForFiles(directory);
+    const store = new LmdbRecordStore(directory, watch);
+    try {
+      await store.#takeUp(look);
+    } catch (error) {
+      await store.close();
+      throw error;
+    }
+    return store;
+  }
+
+  risk<T>(read: () => T): T {
+    this.#watch.risks?.(true);
+    try {
+      return read();
+    } finally {
+      this.#watch.risks?.(false);
+    }
+  }
+
+  /**
+   * Every error of lmdb while reading counts as damage, not as a rejection of the command that needs the record (F32).
+   */
+  #reading<T>(read: () => T): T {
+    try {
+      return read();
+    } catch (error) {
+      throw error instanceof StoreCorrupt ? error : damaged(error);
+    }
+  }
+
+  /**
+   * After a write of about `bytes` that failed for lack of space, lmdb continues. After any other failure it does not.
+   */
+  async #writing(bytes: number, write: () => Promise<void>): Promise<void> {
+    try {
+      await inRoom(this.#directory, bytes, write);
+      this.#hadNoRoom = false;
+    } catch (error) {
+      this.#hadNoRoom = isNoSpace(error);
+      if (this.#hadNoRoom) throw error;
+      this.#hasFailed = true;
+      leaveOpenAtExit();
+      throw isOfDamage(error) ? damaged(error) : error;
+    }
+  }
+
+  /** A failed write does not mean that stored data is damaged, although lmdb accepts no more writes. */
+  #answered(answer: Promise<unknown>): Promise<void> {
+    return answered(answer, () => {
+      try {
+        // Only a new transaction reports that lmdb has given up.
+        this.#db.resetReadTxn();
+        this.#db.getBinary(Buffer.of(TAG_HEAD));
+      } catch (error) {
+        throw new Error(`lmdb stopped after a failed write: ${(error as Error).message}`, {
+          cause: error,
+        });
+      }
+    });
+  }
+
+  /** Reads the head, and removes remains of incomplete commits and replacements. */
+  async #takeUp(look: (head: Uint8Array) => void): Promise<void> {
+    const facts = this.#readHead();
+    let revision = 0;
+    if (facts !== undefined) {
+      look(facts.subarray(HEAD_FACTS));
+      const view = Buffer.from(facts.buffer, facts.byteOffset, facts.length);
+      this.#area = view.readUInt16BE(0);
+      revision = view.readUInt32BE(2) * 2 ** 32 + view.readUInt32BE(6);
+    }
+    await this.#writing(0, async () => {
+      await this.#removeKeys(recordKey(0, 0, 0), recordKey(this.#area, 0, 0));
+      await this.#removeKeys(recordKey(this.#area, revision + 1, 0), Buffer.of(TAG_CHUNK));
+    });
+  }
+
+  #readHead(): Uint8Array | undefined {
+    const sealed = this.#reading(() => this.#db.getBinary(Buffer.of(TAG_HEAD)));
+    return sealed === undefined ? undefined : unseal(sealed, 0, 0, headName);
+  }
+
+  async #removeKeys(start: Buffer, end: Buffer): Promise<void> {
+    for (let from = start; ; ) {
+      const writes = new LmdbWrites();
+      let key: Uint8Array = from;
+      this.#db.resetReadTxn();
+      for (key of this.#db.getKeys({ start, end, limit: SLICE_WRITES })) {
+        // In a damaged tree, lmdb may return removed keys again and again.
+        if (Buffer.compare(key, from) < 0) throw damaged(new Error("it returns keys that were removed"));
+        writes.add(this.#db.remove(key as Buffer));
+      }
+      if (writes.isEmpty) return;
+      from = Buffer.concat([key, Buffer.of(0)]);
+      await this.#answered(writes.done());
+      this.#watch.goesOn?.();
+    }
+  }
+
+  head(): Uint8Array | undefined {
+    return this.#readHead()?.subarray(HEAD_FACTS);
+  }
+
+  read(main: number, sub: number): Uint8Array | undefined {
+    const sealed = this.#reading(() => this.#db.get(recordKey(this.#area, main, sub, READ_KEY)));
+    return sealed === undefined ? undefined : unseal(sealed, main, sub, recordName);
+  }
+
+  scan(main: number, sub: number, limit: number): ReadRecord[] {
+    const found: ReadRecord[] = [];
+    this.#walk(this.#range(main, sub, limit), (main, sub, body) => found.push({ main, sub, body }) > 0);
+    return found;
+  }
+
+  visit(main: number, sub: number, take: TakeRecord): void {
+    this.#values.lend(() => this.#walk(this.#range(main, sub), take));
+  }
+
+  #walk(records: Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>, take: TakeRecord): void {
+    const walk = this.#reading(() => records[Symbol.iterator]());
+    const next = () => walk.next();
+    for (let step = this.#reading(next); step.done !== true; step = this.#reading(next)) {
+      let goesOn = false;
+      try {
+        const { key, value } = step.value;
+        checkRecordKey(key);
+        const main = mainOf(key);
+        const sub = subOf(key);
+        // Outside `#reading`, because an error thrown by `take` does not mean damage.
+        goesOn = take(main, sub, unseal(value, main, sub, recordName));
+      } finally {
+        if (!goesOn) walk.return?.();
+      }
+      if (!goesOn) return;
+    }
+  }
+
+  /** Whether lmdb returns as many keys as it counts. If not, its pages are damaged. */
+  showsEveryKey(): boolean {
+    return this.#reading(() => {
+      const { entryCount } = this.#db.getStats() as LmdbStats;
+      let shown = 0;
+      // In a damaged tree, lmdb may loop forever.
+      for (const _ of this.#db.getKeys({ limit: entryCount + 1 })) shown += 1;
+      return shown === entryCount;
+    });
+  }
+
+  /**
+   * Returns all records without reading them, so that a damaged one does not hide the others. Throws `StoreCorrupt`.
+   */
+  *everything(): Generator<UnreadRecord> {
+    try {
+      for (const { key, value } of this.#range(0, 0, Number.POSITIVE_INFINITY)) {
+        checkRecordKey(key);
+        const main = mainOf(key);
+        const sub = subOf(key);
+        yield { main, sub, read: () => unseal(value, main, sub, recordName) };
+      }
+    } catch (error) {
+      throw error instanceof StoreCorrupt ? error : damaged(error);
+    }
+  }
+
+  #range(main: number, sub: number, limit = Number.POSITIVE_INFINITY) {
+    const start = recordKey(this.#area, main, sub);
+    const end = this.#area + 1 < AREAS ? recordKey(this.#area + 1, 0, 0) : Buffer.of(TAG_CHUNK);
+    return this.#db.getRange({ start, end, limit });
+  }
+
+  chunk(generation: number, number: number): Uint8Array | undefined {
+    const sealed = this.#reading(() => this.#db.getBinary(chunkKey(generation, number)));
+    if (sealed === undefined) return undefined;
+    return unseal(sealed, generation, number, chunkName);
+  }
+
+  /** Records may need several transactions. They are written before the head, without which they do not count. */
+  async commit(batch: RecordBatch): Promise<void> {
+    const bytes = sizeOf(batch.append) + sizeOf(batch.chunks);
+    await this.#writing(bytes, () => this.#commit(batch));
+    this.#needless = this.#needless.concat(batch.remove);
+    try {
+      await this.#writing(bytes, () => this.#tidy(batch.keepGenerations));
+    } catch (error) {
+      // The commit is already durable. A later one removes the rest.
+      if (!isNoSpace(error)) throw error;
+    }
+  }
+
+  async #commit(batch: RecordBatch): Promise<void> {
+    await this.#write(this.#area, batch.append);
+    const chunks = new LmdbWrites();
+    for (const { generation, number, sealed } of batch.chunks) {
+      chunks.add(this.#put(chunkKey(generation, number), sealed));
+      await this.turn();
+    }
+    // Must succeed before the head is written. If there was no space for the chunks, there may still be enough for the
+    // head.
+    await this.#answered(chunks.done());
+    const facts = Buffer.alloc(HEAD_FACTS + batch.head.length);
+    facts.writeUInt16BE(this.#area, 0);
+    facts.writeUInt32BE(Math.floor(batch.revision / 2 ** 32), 2);
+    facts.writeUInt32BE(batch.revision % 2 ** 32, 6);
+    facts.set(batch.head, HEAD_FACTS);
+    const head = new LmdbWrites();
+    head.add(this.#put(Buffer.of(TAG_HEAD), sealedCopy(facts, 0, 0)));
+    // Requested in the same turn as the write, `flushed` refers to exactly that write.
+    const since = performance.now();
+    await this.#answered(Promise.all([head.done(), this.#db.flushed]));
+    this.#watch.committed?.(performance.now() - since);
+    // The read transaction must be renewed in this turn, so that the new records are visible.
+    this.#db.resetReadTxn();
+  }
+
+  /** Removes what the durable head does not need. */
+  async #tidy(keepGenerations: readonly number[]): Promise<void> {
+    await this.#remove(this.#needless);
+    this.#needless = [];
+    await this.#removeOtherGenerations(keepGenerations);
+    for (const area of this.#leftAreas) await this.#forget(area);
+    this.#leftAreas = [];
+  }
+
+  async #write(area: number, records: readonly StoredRecord[]): Promise<void> {
+    const writes = new LmdbWrites();
+    const key = recordKey(area, 0, 0);
+    for (let i = 0; i < records.length; i += 1) {
+      const { main, sub, sealed } = records[i]!;
+      writes.add(this.#put(recordKey(area, main, sub, key), sealed));
+      if ((i + 1) % SLICE_WRITES === 0) await this.turn();
+    }
+    await this.#answered(writes.done());
+  }
+
+  #put(key: Buffer, sealed: Uint8Array): Promise<unknown> {
+    return this.#db.put(key, sealed);
+  }
+
+  remove(revisions: readonly RevisionKey[]): Promise<void> {
+    return this.#writing(0, () => this.#remove(revisions));
+  }
+
+  async #remove(revisions: readonly RevisionKey[]): Promise<void> {
+    const writes = new LmdbWrites();
+    for (let i = 0; i < revisions.length; i += 1) {
+      writes.add(this.#db.remove(recordKey(this.#area, revisions[i]!.main, revisions[i]!.sub)));
+      if ((i + 1) % SLICE_WRITES === 0) await this.turn();
+    }
+    await this.#answered(writes.done());
+  }
+
+  async #removeOtherGenerations(kept: readonly number[]): Promise<void> {
+    let from = 0;
+    for (const generation of [...kept].sort((a, b) => a - b)) {
+      await this.#removeKeys(chunkKey(from, 0), chunkKey(generation, 0));
+      from = generation + 1;
+    }
+    await this.#removeKeys(chunkKey(from, 0), Buffer.of(TAG_END));
+  }
+
+  async replacement(): Promise<Replacement> {
+    const area = (this.#area + 1) % AREAS;
+    await this.#writing(0, () => this.#forget(area));
+    return new LmdbReplacement(
+      area,
+      (to, records) => this.#writing(sizeOf(records), () => this.#write(to, records)),
+      (from) => this.#writing(0, () => this.#forget(from)),
+    );
+  }
+
+  async #forget(area: number): Promise<void> {
+    const end = area + 1 < AREAS ? recordKey(area + 1, 0, 0) : Buffer.of(TAG_CHUNK);
+    await this.#removeKeys(recordKey(area, 0, 0), end);
+  }
+
+  adopt(replacement: Replacement): void {
+    assert(replacement instanceof LmdbReplacement, "a replacement comes from the store that adopts it");
+    this.#leftAreas.push(this.#area);
+    this.#area = replacement.area;
+    this.#needless = [];
+    this.#db.resetReadTxn();
+  }
+
+  turn(): Promise<void> {
+    this.#watch.goesOn?.();
+    return new Promise((resolve) => setImmediate(resolve));
+  }
+
+  size(): { total: number; inUse: number } {
+    const stats = this.#db.getStats() as LmdbStats;
+    const pages = stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
+    return { total: (stats.lastPageNumber + 1) * stats.pageSize, inUse: pages * stats.pageSize };
+  }
+
+  condemn(reason: string): Promise<void> {
+    return this.#watch.condemn(reason);
+  }
+
+  async close(): Promise<void> {
+    if (!this.#hasFailed) {
+      // Nothing is changed, so no space is needed.
+      const writes = new LmdbWrites();
+      if (this.#hadNoRoom) writes.add(this.#db.remove(Buffer.of(TAG_END)));
+      await this.#answered(writes.done());
+      await this.#answered(this.#db.flushed);
+      await this.#answered(this.#threads.allEnded());
+      await this.#db.close();
+    }
+    await this.#watch.closed();
+  }
+}

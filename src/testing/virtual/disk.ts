@@ -1,0 +1,73 @@
+// A disk that works as it should, in virtual time. A process that has died gets no more answers from it.
+import type { Random } from "../../base/random.js";
+import type { Disk, DiskFile } from "../../library/wal/disk.js";
+import { MemoryDisk } from "../../library/wal/memory-disk.js";
+import type { EventQueue } from "./event-queue.js";
+import type { ProcessLife } from "./process-life.js";
+
+/** Milliseconds that a sync takes, at least and at most. */
+const SYNC_MS = [0.1, 0.3] as const;
+
+export class VirtualDisk {
+  readonly #memory: MemoryDisk;
+  readonly #random: Random;
+  #life: ProcessLife | null;
+
+  constructor(queue: EventQueue, random: Random) {
+    this.#random = random;
+    this.#life = null;
+    this.#memory = new MemoryDisk({
+      schedule: (operation, _bytes, task) => {
+        const stirring = () => {
+          queue.isStirred = true;
+          task();
+        };
+        // A write into the page cache takes no time.
+        if (operation === "write") this.#life?.defer(stirring);
+        else this.#life?.after(SYNC_MS[0] + random.next() * (SYNC_MS[1] - SYNC_MS[0]), stirring);
+      },
+    });
+  }
+
+  /** The disk as the process of `life` sees it. */
+  view(life: ProcessLife): Disk {
+    this.#life = life;
+    const memory = this.#memory;
+    const run = <T>(task: () => Promise<T>): Promise<T> => (life.isAlive ? task() : new Promise(() => {}));
+    return {
+      list: () => run(() => memory.list()),
+      read: (name) => run(() => memory.read(name)),
+      open: async (name, create) => guarded(life, await run(() => memory.open(name, create))),
+      rename: (from, to) => run(() => memory.rename(from, to)),
+      remove: (name) => run(() => memory.remove(name)),
+      syncDirectory: () => run(() => memory.syncDirectory()),
+    };
+  }
+
+  /** The power fails: each write that was not synced is lost, or survives by chance. */
+  losePower(): void {
+    this.#life = null;
+    this.#memory.crash(this.#random);
+  }
+
+  /** The process has ended, and everything that it wrote remains. */
+  endProcess(): void {
+    this.#life = null;
+    this.#memory.kill();
+  }
+}
+
+function guarded(life: ProcessLife, file: DiskFile): DiskFile {
+  return {
+    name: file.name,
+    size: () => file.size(),
+    read: (position, length, into) => file.read(position, length, into),
+    write: (position, bytes, done) => {
+      if (life.isAlive) file.write(position, bytes, done);
+    },
+    sync: (done) => {
+      if (life.isAlive) file.sync(done);
+    },
+    close: () => file.close(),
+  };
+}

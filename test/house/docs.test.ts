@@ -1,0 +1,202 @@
+// Compares the documentation with what it describes: links, commands, and the tables of layers and dependencies.
+// `package.test.ts` runs the TypeScript examples.
+
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname, join, sep } from "node:path";
+import { test } from "node:test";
+import { serveCommand } from "../../src/cli/serve/serve-command.js";
+import { SETTINGS } from "../../src/cli/serve/settings.js";
+import { ROOT, readText } from "../support/checkout.js";
+import { LAYOUT } from "./layers.js";
+
+const DOCUMENTS = [
+  "README.md",
+  "CONTRIBUTING.md",
+  "CHANGELOG.md",
+  ...readdirSync(join(ROOT, "docs"), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".md"))
+    .map((name) => `docs/${name.replaceAll(sep, "/")}`),
+];
+const manifest = JSON.parse(readText("package.json")) as {
+  scripts: Record<string, string>;
+  dependencies: Record<string, string>;
+};
+
+/** The cells of all table rows in a document, without backquotes. */
+function rowsOf(text: string): string[][] {
+  return text
+    .split("\n")
+    .filter((line) => line.startsWith("|"))
+    .map((line) => line.slice(1, -1).split("|"))
+    .map((cells) => cells.map((cell) => cell.trim().replaceAll("`", "")));
+}
+
+test("every link to a file leads somewhere", () => {
+  for (const document of DOCUMENTS) {
+    for (const match of readText(document).matchAll(/\]\((?!https?:)([^)#]+)/g)) {
+      assert.ok(existsSync(join(ROOT, dirname(document), match[1]!)), `${document} links to ${match[1]}`);
+    }
+  }
+});
+
+/** The places to which a link into `text` can lead: headings, as GitHub names them, and anchors. */
+function placesOf(text: string): Set<string> {
+  const headings = [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading]) =>
+    heading!
+      .toLowerCase()
+      .replace(/[^\w\s-]/g, "")
+      .replaceAll(" ", "-"),
+  );
+  return new Set([...headings, ...[...text.matchAll(/<a id="([\w-]+)">/g)].map(([, id]) => id!)]);
+}
+
+test("every link to a section of a document leads there", () => {
+  for (const document of DOCUMENTS) {
+    for (const [, path, place] of readText(document).matchAll(/\]\((?!https?:)([^)#]*)#([^)]+)\)/g)) {
+      const target = path === "" ? document : join(dirname(document), path!);
+      assert.ok(placesOf(readText(target)).has(place!), `${document} links to ${path}#${place}`);
+    }
+  }
+});
+
+test("every path that is mentioned exists", () => {
+  for (const document of DOCUMENTS) {
+    for (const match of readText(document).matchAll(
+      /`((?:src|test|verify|scripts|docs|bin|bench|tools)\/[\w./-]*)`/g,
+    )) {
+      assert.ok(existsSync(join(ROOT, match[1]!)), `${document} names ${match[1]}`);
+    }
+  }
+});
+
+test("every npm script that is mentioned exists", () => {
+  for (const document of DOCUMENTS) {
+    for (const match of readText(document).matchAll(/npm run ([\w:-]+)|npm (test|start)\b/g)) {
+      assert.ok(manifest.scripts[match[1] ?? match[2]!], `${document} names ${match[0]}`);
+    }
+  }
+});
+
+test("every check that verification.md names for an invariant exists in the simulator", () => {
+  const folder = join(ROOT, "verify/sim");
+  const sources = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter(
+    (name) => name.endsWith(".ts") && !name.endsWith(".test.ts"),
+  );
+  const code = sources.map((name) => readFileSync(join(folder, name), "utf8")).join("\n");
+  const [, table] = readText("docs/internals/verification.md").split("| invariant | checked by |");
+  const names = [...table!.split("\n\n")[0]!.matchAll(/`(\w+)/g)].map((match) => match[1]!);
+  assert.ok(names.length > 30);
+  for (const name of names) assert.match(code, new RegExp(`["\`(\\s]${name}["\`:(]`), `no check ${name}`);
+});
+
+test("the messages that docs/operations.md explains are those of the code", () => {
+  const sources = readdirSync(join(ROOT, "src"), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".ts") && !name.endsWith(".test.ts"))
+    // Long texts are put together of several literals.
+    .map((name) => readFileSync(join(ROOT, "src", name), "utf8").replace(/["`] \+\s+["`]/g, ""));
+  const [, table] = readText("docs/operations.md").split("| message | cause | what to do |");
+  const rows = table!.split("\n\n")[0]!.split("\n").slice(2);
+  const messages = rows.flatMap((row) =>
+    [...row.split(" | ")[0]!.matchAll(/`([^`]+)`/g)].map(([, text]) => text!),
+  );
+  assert.ok(messages.length > 10);
+  for (const message of messages) {
+    const parts = message.split("...");
+    assert.ok(
+      sources.some((source) => parts.every((part) => source.includes(part))),
+      `no source has the message "${message}"`,
+    );
+  }
+});
+
+test("docs/internals/architecture.md has the layout of test/house/layers.ts", () => {
+  const rows = rowsOf(readText("docs/internals/architecture.md"));
+  const rowOf = (name: string) => rows.find(([first]) => first === name);
+  for (const product of LAYOUT.order.src!) {
+    const allowed = LAYOUT.imports[`src/${product}`]!.map((path) => path.slice("src/".length));
+    assert.equal(rowOf(product)?.[2], allowed.join(", ") || "-", product);
+  }
+  const parts = rows.map(([first]) => first!).filter((first) => first.includes("/"));
+  for (const product of LAYOUT.order.src!) {
+    const listed = parts.filter((part) => part.startsWith(`${product}/`));
+    const folders = (LAYOUT.order[`src/${product}`] ?? []).filter((part) => !part.endsWith(".ts"));
+    assert.deepEqual(
+      listed,
+      folders.map((part) => `${product}/${part}`),
+    );
+    for (const part of listed) {
+      const isPure = LAYOUT.pure.some((folder) => `src/${part}/`.startsWith(`${folder}/`));
+      assert.equal(rowOf(part)![2], isPure ? "yes" : "no", part);
+    }
+  }
+});
+
+test("architecture.md gives a licence and a reason for each dependency, and the folder that uses it", () => {
+  const rows = rowsOf(readText("docs/internals/architecture.md"));
+  for (const [name, folder] of Object.entries(LAYOUT.packages)) {
+    const row = rows.find(([first]) => first === name);
+    assert.ok(row, `no row for ${name}`);
+    const installed = JSON.parse(readText(`node_modules/${name}/package.json`)) as { license: string };
+    assert.equal(row[2], installed.license.replace(/[()]/g, "").replace(" AND ", " and "), name);
+    assert.equal(`src/${row[1]}`, `${folder}/`, name);
+  }
+});
+
+test("docs/configuration.md has every flag of `synod serve` with its default", () => {
+  const rows = rowsOf(readText("docs/configuration.md"));
+  // Hidden ones are those of etcd that Synod does not have.
+  const flags = serveCommand().options.filter(({ hidden }) => !hidden);
+  assert.ok(flags.length > SETTINGS.length);
+  for (const { long } of flags) {
+    const row = rows.find(([first]) => first!.split(", ").includes(long!));
+    assert.ok(row, `no row for ${long}`);
+    // Related settings share a row.
+    const place = row[0]!.split(", ").indexOf(long!);
+    const standard = SETTINGS.find(({ name }) => `--${name}` === long)?.standard ?? "";
+    if (standard !== "") assert.equal(row[1]!.split(", ")[place], standard, long);
+  }
+});
+
+test("docs/embedding.md has every error of the library with its code, and every option", () => {
+  const rows = rowsOf(readText("docs/embedding.md"));
+  const surface = readText("test/golden/surface.txt");
+  const classes = [
+    ...surface.matchAll(/class (\w+) extends Error \{[^}]*?readonly code(?: = "(\w+)"|: string);/g),
+  ];
+  assert.ok(classes.length >= 9);
+  for (const [, name, code] of classes) {
+    const row = rows.find(([first]) => first === name);
+    assert.ok(row, `no row for ${name}`);
+    if (code !== undefined) assert.equal(row[1], code);
+  }
+  const [, options] = surface
+    .split("interface ReplicaOptions")[1]!
+    .split(/^(?=export)/m)[0]!
+    .split("{", 2);
+  for (const [, name] of options!.matchAll(/^ {4}readonly (\w+)/gm)) {
+    assert.ok(
+      rows.some(([first]) => first === name),
+      `no row for ${name}`,
+    );
+  }
+});
+
+test("docs/client.md has every error of the client with its code", () => {
+  const rows = rowsOf(readText("docs/client.md"));
+  const surface = readText("test/golden/surface-client.txt");
+  const classes = [
+    ...surface.matchAll(/class (\w+) extends (?:ClientError|Refused) \{[^}]*?readonly code(?: = "(\w+)")?/g),
+  ];
+  assert.ok(classes.length >= 14);
+  for (const [, name, code = "REFUSED"] of classes) {
+    assert.equal(rows.find(([first]) => first === name)?.[1], code, name);
+  }
+});
+
+test("docs/internals/protocol.md names an existing test for each claim of the lectures", () => {
+  const rows = rowsOf(readText("docs/internals/protocol.md")).filter(([claim]) => /^S\d+$/.test(claim!));
+  assert.equal(rows.length, 13);
+  for (const [claim, , path] of rows)
+    assert.ok(readText(path!).includes(`test("${claim}: `), `${claim}: ${path}`);
+});

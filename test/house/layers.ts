@@ -1,0 +1,98 @@
+// The layout as data: what each folder may import from other folders, from npm and from the platform.
+// docs/internals/architecture.md shows it, and `tidy.test.ts` fails on any other import.
+import { readText } from "../support/checkout.js";
+
+export interface Layout {
+  /**
+   * What a folder may import besides itself. Every folder of src/ is here, from the top down, followed by the folders
+   * that may import less than the one they are in.
+   */
+  readonly imports: Readonly<Record<string, readonly string[]>>;
+  /**
+   * What is in a folder, from the top down: each part may import those after it. Files that are not listed are on top,
+   * where no part may import them.
+   */
+  readonly order: Readonly<Record<string, readonly string[]>>;
+  /** The folder in which each package may be imported. */
+  readonly packages: Readonly<Record<string, string>>;
+  /** Folders without Node.js modules, clocks, timers, randomness or console. They import only each other. */
+  readonly pure: readonly string[];
+}
+
+const words = (text: string): string[] => text.split(" ");
+const inSource = (text: string): string[] => words(text).map((name) => `src/${name}`);
+
+export const LAYOUT: Layout = {
+  imports: {
+    "src/cli": inSource("server client library playground transport base"),
+    "src/server": inSource("library transport paxos base"),
+    "src/testing": inSource("library playground paxos base"),
+    "src/client": inSource("transport base"),
+    "src/index.ts": inSource("library transport/tls base"),
+    "src/library": inSource("transport/tls paxos base"),
+    "src/playground": inSource("paxos base"),
+    "src/transport": inSource("base"),
+    "src/paxos": inSource("base"),
+    "src/base": [],
+    "src/server/kv": inSource("library/machine transport/proto base"),
+    "src/library/machine": inSource("base"),
+    "src/library/wal": inSource("library/wire paxos base"),
+    "src/library/wire": inSource("paxos base"),
+  },
+  order: {
+    src: words("cli server testing client index.ts library playground transport paxos base"),
+    "src/server": words("etcd inspect backup lmdb kv"),
+    "src/server/etcd": words("metrics listener services calls"),
+    "src/server/kv": words("machine.ts watch expiry requests persistence reads state records"),
+    "src/client": words("coordination store calls connection api"),
+    "src/library": words("api node replica wal wire machine"),
+    "src/library/node": words("directory network"),
+    "src/library/replica": words(
+      "custom replica.ts engine members health snapshots state calls status.ts ports.ts own-place.ts",
+    ),
+    "src/playground": words("page model"),
+    "src/transport": words("sockets grpc http2 tls proto"),
+    "src/paxos": words("teaching steps roles cluster terms"),
+    "verify/sim": words("cli runs trials faults world observer history"),
+  },
+  packages: {
+    commander: "src/cli",
+    "ffi-rs": "src/cli",
+    pino: "src/cli",
+    "pino-pretty": "src/cli",
+    yaml: "src/cli",
+    "prom-client": "src/server/etcd",
+    lmdb: "src/server",
+    "sorted-btree": "src/server/kv",
+    preact: "src/playground/page",
+    "@preact/signals": "src/playground/page",
+    asn1js: "src/transport/tls",
+    pkijs: "src/transport/tls",
+    "@bufbuild/protobuf": "src/transport/proto",
+  },
+  // The compiler checks these without the types of Node.js.
+  pure: (JSON.parse(readText("tsconfig.pure.json")) as { include: string[] }).include,
+};
+
+/** The formatter limits code to 110 columns; comments may be slightly longer. */
+export const MAX_COLUMNS = 120;
+/** For lines with a string in them: sentences are not split, so that they can be searched for. */
+export const MAX_TEXT_COLUMNS = 200;
+
+/** Generated code: only its imports are checked. */
+export const GENERATED = /^src\/transport\/proto\/gen\//;
+
+/** Allowed uses of the platform (`path word`) in pure folders, with the reason for each. */
+export const PLATFORM_USES: Readonly<Record<string, string>> = {
+  "src/library/machine/another-time.ts Date": "shows machines under test another time, and reads none itself",
+  "src/library/machine/another-time.ts globalThis": "as Date",
+  "src/library/machine/copy.ts Date": "a state or a result may hold dates; no clock is read",
+  "src/library/machine/recording/recording.ts Date": "a state may hold dates; no clock is read",
+  "src/library/machine/state-reader.ts Date": "a state may hold dates; no clock is read",
+  "src/library/machine/state-writer.ts Date": "a state may hold dates; no clock is read",
+  "src/base/cancel.ts globalThis": "looks up a type where the platform's types are installed, and no value",
+  "src/base/crc32.ts globalThis": "takes Node's zlib where there is one, for speed; works without",
+  "src/base/utf8.ts TextEncoder":
+    "standard in Node.js and browsers, and much faster than our own for long texts",
+  "src/base/utf8.ts TextDecoder": "as TextEncoder",
+};

@@ -1,0 +1,155 @@
+// The lifecycle of `npm start` and `synod dev`: however they are stopped, no process stays behind, and the data is
+// there after a restart.
+
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, test } from "node:test";
+import type { LiveMember } from "../../../src/playground/model/live.js";
+import { PROGRAM } from "../../support/checkout.js";
+import { freePorts } from "../../support/free-port.js";
+import { allGone, processesWith, type Running, start } from "./processes.js";
+
+let dataDir = "";
+let ports: string[] = [];
+let endpoints = "";
+
+beforeEach(async () => {
+  dataDir = mkdtempSync(join(tmpdir(), "synod-dev-"));
+  const port = await freePorts([0, 1, 10_000, 10_001, 20_000, 20_001]);
+  ports = ["--client-port", String(port), "--peer-port", String(port + 1)];
+  endpoints = [0, 1, 2].map((i) => `127.0.0.1:${port + 10_000 * i}`).join(",");
+});
+
+afterEach(async () => {
+  for (const { pid } of processesWith(dataDir)) process.kill(pid, "SIGKILL");
+  await allGone(dataDir);
+  rmSync(dataDir, { recursive: true });
+});
+
+/** The environment is that of a shell set up for other servers: with these variables, no member would start. */
+function dev(): Running {
+  const env = { ETCD_CERT_FILE: "/none", ETCD_NAME: "etcd0", SYNOD_ADVERTISE_CLIENT_URLS: "none" };
+  return start(process.execPath, [PROGRAM, "dev", "--data-dir", dataDir, ...ports], env);
+}
+
+function npmStart(): Running {
+  return start("npm", ["start", "--silent", "--", "--data-dir", dataDir, ...ports]);
+}
+
+async function synod(...args: string[]): Promise<string> {
+  const running = start(process.execPath, [PROGRAM, `--endpoints=${endpoints}`, ...args]);
+  assert.equal(await running.ended, 0, running.lines.join("\n"));
+  return running.lines.join("\n");
+}
+
+const members = (): number[] =>
+  processesWith(dataDir)
+    .filter(({ command }) => command.includes(" serve "))
+    .map(({ pid }) => pid);
+
+test("SIGTERM to npm alone stops everything, and the data is there after a restart", {
+  timeout: 120_000,
+}, async () => {
+  const first = npmStart();
+  assert.equal(
+    await first.line("ready"),
+    `ready: clients at ${endpoints.replaceAll(/(?<=^|,)/g, " http://").trim()}`,
+  );
+  assert.equal(members().length, 3);
+  const page = (await first.line("watch it at")).split(" ").at(-1)!;
+  const live = (await (await fetch(new URL("/live", page))).json()) as LiveMember[];
+  assert.deepEqual(
+    live.map(({ name }) => name),
+    ["replica-1", "replica-2", "replica-3"],
+  );
+  assert.equal(live.filter(({ status }) => status?.isLeader).length, 1);
+  await synod("put", "kept", "value");
+  first.process.kill("SIGTERM");
+  await first.ended;
+  await allGone(dataDir);
+  const second = npmStart();
+  await second.line("ready");
+  assert.equal(await synod("get", "kept"), "kept\nvalue");
+  second.process.kill("SIGKILL");
+  await second.ended;
+  await allGone(dataDir);
+});
+
+test("the members end when their parent dies", { timeout: 60_000 }, async () => {
+  const running = dev();
+  await running.line("ready");
+  assert.equal(members().length, 3);
+  running.process.kill("SIGKILL");
+  assert.equal(await running.ended, "SIGKILL");
+  await allGone(dataDir);
+});
+
+test("Ctrl-C ends it with status 0, and a second one ends it at once", { timeout: 60_000 }, async () => {
+  const once = dev();
+  await once.line("ready");
+  once.process.kill("SIGINT");
+  assert.equal(await once.ended, 0);
+  await allGone(dataDir);
+  const twice = dev();
+  await twice.line("ready");
+  // A paused member cannot shut down in order, so the first Ctrl-C alone would wait for it.
+  process.kill(members()[0]!, "SIGSTOP");
+  twice.process.kill("SIGINT");
+  twice.process.kill("SIGINT");
+  await Promise.race([twice.ended, interruptUntilEnded(twice)]);
+  assert.equal(await twice.ended, 130);
+  await allGone(dataDir);
+});
+
+/** Two signals sent at the same moment may arrive as one. */
+async function interruptUntilEnded(running: Running): Promise<void> {
+  while (running.process.exitCode === null && running.process.kill("SIGINT")) {
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
+}
+
+test("when a member dies, the output says so, with the command that restarts it", {
+  timeout: 60_000,
+}, async () => {
+  const running = dev();
+  await running.line("ready");
+  process.kill(members()[0]!, "SIGKILL");
+  const told = await running.line("replica-");
+  assert.match(told, /^replica-\d exited \(SIGKILL\); the others keep running. To restart it:$/);
+  const command = (await running.line("  node ")).trim().split(" ");
+  await synod("put", "a", "still served");
+  const again = start(process.execPath, command.slice(1));
+  await again.line("ready: replica-");
+  assert.equal(await synod("get", "a"), "a\nstill served");
+  again.process.kill("SIGTERM");
+  assert.equal(await again.ended, 0);
+  running.process.kill("SIGTERM");
+  assert.equal(await running.ended, 0);
+});
+
+test("the data of a cluster of another size is refused, with the way out", { timeout: 60_000 }, async () => {
+  const other = start(process.execPath, [PROGRAM, "dev", "--data-dir", dataDir, "--replicas", "1", ...ports]);
+  await other.line("ready");
+  other.process.kill("SIGTERM");
+  await other.ended;
+  const running = dev();
+  assert.equal(await running.ended, 1);
+  assert.match(
+    running.lines.join("\n"),
+    /has the data of a cluster created with 1: use --replicas 1, or another directory/,
+  );
+  await allGone(dataDir);
+});
+
+test("a member that cannot start stops the others, and its error is shown", { timeout: 60_000 }, async () => {
+  mkdirSync(join(dataDir, "replica-2"), { recursive: true });
+  writeFileSync(join(dataDir, "replica-2", "identity"), "damaged");
+  const running = dev();
+  assert.equal(await running.ended, 1);
+  const shown = running.lines.join("\n");
+  assert.match(shown, /^replica-2 \| Error: .*"identity" of this data directory is damaged/m);
+  assert.match(shown, /^Error: replica-2 failed to start \(exit status 1\), so the others were stopped$/m);
+  await allGone(dataDir);
+});

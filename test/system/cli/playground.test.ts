@@ -1,0 +1,56 @@
+// `synod playground`: serves the page, saves it, and says what is wrong.
+
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { PROGRAM } from "../../support/checkout.js";
+import { type Running, start } from "./processes.js";
+
+const playground = (...args: string[]): Running => start(process.execPath, [PROGRAM, "playground", ...args]);
+
+test("it serves the page and nothing else, until it is stopped", async () => {
+  const running = playground("--port", "0");
+  const [, url] = /^the playground is at (http:\/\/127\.0\.0\.1:\d+\/) /.exec(
+    await running.line("the playground"),
+  )!;
+  const page = await fetch(url!);
+  assert.equal(page.headers.get("content-type"), "text/html; charset=utf-8");
+  assert.match(await page.text(), /<title>Synod playground<\/title>/);
+  assert.equal((await fetch(`${url}package.json`)).status, 404);
+  const refused = await fetch(`${url}sim?seed=x`);
+  assert.equal(await refused.text(), '"x" is not a seed: use a whole number\n');
+  const taken = playground("--port", new URL(url!).port);
+  assert.equal(await taken.ended, 1);
+  assert.match(taken.lines.join("\n"), /EADDRINUSE.*choose another port/);
+  running.process.kill("SIGINT");
+  assert.equal(await running.ended, 0);
+});
+
+test("--run refuses files that are no recorded run", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "synod-playground-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "run.json");
+  for (const reason of [
+    /cannot read this file \(ENOENT\)/,
+    /not a run that `simulate` of synod\/testing has saved/,
+  ]) {
+    const refused = playground("--run", file);
+    assert.equal(await refused.ended, 1);
+    assert.match(refused.lines.join("\n"), reason);
+    writeFileSync(file, "{}");
+  }
+});
+
+test("--export saves the page as one file", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "synod-playground-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "paxos.html");
+  const saved = playground("--export", file);
+  assert.equal(await saved.ended, 0, saved.lines.join("\n"));
+  assert.doesNotMatch(readFileSync(file, "utf8"), /(?:src|href)="/, "it needs no other file");
+  const failed = playground("--export", join(folder, "missing", "paxos.html"));
+  assert.equal(await failed.ended, 1);
+  assert.match(failed.lines.join("\n"), /cannot write this file \(ENOENT\)/);
+});

@@ -1,0 +1,56 @@
+// Settings as users pass them to real processes: etcd's environment variables, and the endpoints of a client.
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { PROGRAM } from "../../support/checkout.js";
+import { freePorts } from "../../support/free-port.js";
+import { type Running, start } from "./processes.js";
+
+const run = (args: readonly string[], env: NodeJS.ProcessEnv = {}): Running =>
+  start(process.execPath, [PROGRAM, ...args], env);
+
+test("three members configured by ETCD_ variables form a cluster, and serve metrics at a separate address", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "synod-etcd-variables-"));
+  const port = await freePorts([0, 1, 2, 3, 4, 5, 6]);
+  const url = (offset: number): string => `http://127.0.0.1:${port + offset}`;
+  const members = [0, 1, 2].map((i) =>
+    run(["serve"], {
+      ETCD_NAME: `etcd${i}`,
+      ETCD_DATA_DIR: join(directory, `etcd${i}`),
+      ETCD_LISTEN_CLIENT_URLS: url(i),
+      ETCD_ADVERTISE_CLIENT_URLS: url(i),
+      ETCD_LISTEN_PEER_URLS: url(3 + i),
+      ETCD_INITIAL_CLUSTER: `etcd0=${url(3)}, etcd1=${url(4)}, etcd2=${url(5)},`,
+      ETCD_INITIAL_CLUSTER_STATE: "new",
+      ...(i === 0 ? { ETCD_LISTEN_METRICS_URLS: url(6) } : {}),
+    }),
+  );
+  try {
+    for (const member of members) await member.line("ready: etcd");
+    // Nothing listens at the first endpoint, and the list looks typed by hand.
+    const endpoints = `127.0.0.1:1, HTTP://127.0.0.1:${port + 1}/ ,`;
+    assert.equal(await run(["put", "key", "value", "--endpoints", endpoints]).ended, 0);
+    const got = run(["get", "key", "--print-value-only"], { SYNOD_ENDPOINTS: `127.0.0.1:${port + 2}` });
+    assert.equal(await got.ended, 0);
+    assert.deepEqual(got.lines, ["value"]);
+    assert.deepEqual(await (await fetch(`${url(6)}/health`)).json(), { health: "true" });
+    assert.match(await (await fetch(`${url(6)}/metrics`)).text(), /^etcd_server_has_leader 1$/m);
+  } finally {
+    for (const member of members) member.process.kill("SIGKILL");
+    await Promise.all(members.map((member) => member.ended));
+    rmSync(directory, { recursive: true });
+  }
+});
+
+test("a client points out a variable that is nearly one of its own, and ignores an empty one", async () => {
+  const env = { SYNOD_ENDPOINTS: "", SYNOD_ENDPOINT: "127.0.0.1:1", SYNOD_DATA_DIR: "a" };
+  const client = run(["get", "key", "--dial-timeout", "1ms", "--command-timeout", "1ms"], env);
+  assert.equal(await client.ended, 1);
+  assert.equal(
+    client.lines[0],
+    "Warning: SYNOD_ENDPOINT is not a known setting; did you mean SYNOD_ENDPOINTS?",
+  );
+});

@@ -1,0 +1,307 @@
+// Members come and go under load, by the commands of `synod` or `etcdctl`, while processes are killed at random
+// moments. Everything acknowledged must be there in the end.
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { rm } from "node:fs/promises";
+import { Random } from "../../../src/base/random.js";
+import { type Client, connect } from "../../../src/client/index.js";
+import { isVoter, type ListedMember, listedBy } from "./member-list.js";
+import { get, Processes, sleep } from "./processes.js";
+
+/** How long a change may take on a busy machine. */
+const WITHIN_MS = 90_000;
+const POLL_MS = 100;
+
+/** The command line that changes the members. */
+export interface MemberTool {
+  /** The program and its first arguments. */
+  readonly command: readonly [string, ...string[]];
+  /** Whether it has `member replace`. */
+  readonly canReplace: boolean;
+}
+
+/** Puts one key after the other, through any member, and knows what was acknowledged. */
+class Writer {
+  readonly #client: Client;
+  readonly #written: Promise<void>;
+  readonly acknowledged: string[];
+  #isOver: boolean;
+
+  constructor(endpoints: readonly string[]) {
+    this.#client = connect({ endpoints });
+    this.acknowledged = [];
+    this.#isOver = false;
+    this.#written = this.#write();
+  }
+
+  async #write(): Promise<void> {
+    for (let n = 0; !this.#isOver; n += 1) {
+      const key = `w/${n}`;
+      const isDone = await this.#client.put(key, "v").then(
+        () => true,
+        () => false,
+      );
+      if (isDone) this.acknowledged.push(key);
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#isOver = true;
+    await this.#written;
+    this.#client.close();
+  }
+}
+
+class ChangingMembers {
+  readonly #cluster: Processes;
+  readonly #tool: MemberTool;
+  readonly #random: Random;
+  /** The members by index. */
+  readonly #current: Set<number>;
+  /** Processes are started and ended by one at a time. */
+  #turn: Promise<unknown>;
+  #isOver: boolean;
+  readonly #loops: Promise<unknown>;
+  kills: number;
+
+  constructor(cluster: Processes, first: number, tool: MemberTool, seed: number) {
+    this.#cluster = cluster;
+    this.#tool = tool;
+    this.#random = new Random(seed);
+    this.#current = new Set(Array.from({ length: first }, (_, i) => i));
+    this.#turn = Promise.resolve();
+    this.#isOver = false;
+    this.kills = 0;
+    this.#loops = Promise.all([this.#killAtRandom(), this.#restartEnded()]);
+  }
+
+  async #killAtRandom(): Promise<void> {
+    while (!this.#isOver) {
+      await sleep(this.#random.below(3000));
+      let victim = 0;
+      await this.#alone(async () => {
+        const running = [...this.#current].filter((i) => this.#cluster.members[i]!.process !== null);
+        victim = running[this.#random.below(running.length)]!;
+        await this.#cluster.signal(victim, "SIGKILL");
+        this.kills += 1;
+        await sleep(this.#random.below(500));
+        this.#cluster.launch(victim);
+      });
+      // On a busy machine, a start can take longer than the time between two kills.
+      while (!this.#isOver && this.#current.has(victim) && !(await this.#isServing(victim))) {
+        await sleep(POLL_MS);
+      }
+    }
+  }
+
+  /** Restarts the member until it stays up, because a joining member exits if no other member answers. */
+  async #restartEnded(): Promise<void> {
+    while (!this.#isOver) {
+      await sleep(POLL_MS);
+      await this.#alone(async () => this.#relaunchExited());
+    }
+  }
+
+  async #isServing(i: number): Promise<boolean> {
+    return (await get(`http://${this.#cluster.endpoint(i)}/readyz?exclude=non_learner`)) !== null;
+  }
+
+  /** The last victim may still be starting, for longer than a client waits for a connection. */
+  async #untilServing(i: number): Promise<void> {
+    const { name } = this.#cluster.members[i]!;
+    for (const end = Date.now() + WITHIN_MS; !(await this.#isServing(i)); await sleep(POLL_MS)) {
+      if (Date.now() > end) throw new Error(`${name} does not serve:\n${this.#outputs}`);
+      this.#relaunchExited();
+    }
+  }
+
+  #relaunchExited(): void {
+    for (const i of this.#current) {
+      const { process: child } = this.#cluster.members[i]!;
+      if (child !== null && child.exitCode !== null) this.#cluster.launch(i);
+    }
+  }
+
+  #alone(work: () => Promise<void>): Promise<void> {
+    const done = this.#turn.then(work);
+    this.#turn = done.catch(() => {});
+    return done;
+  }
+
+  /** Adds spare member `i`, and waits until it votes. */
+  async add(i: number): Promise<void> {
+    const url = this.#cluster.peerUrl(i);
+    const { name } = this.#cluster.members[i]!;
+    const isAdded = (list: readonly ListedMember[]) => list.some(({ peerURLs }) => peerURLs.includes(url));
+    await this.#change(["member", "add", name, `--peer-urls=${url}`], isAdded);
+    const all = (await this.#list()).map((member) => `${member.name || name}=${member.peerURLs[0]}`);
+    await this.#join(i, ["--initial-cluster", all.join(","), "--initial-cluster-state", "existing"]);
+    await this.#until((list) => isVoter(list, name), `${name} votes`);
+  }
+
+  async #join(i: number, flags: readonly string[]): Promise<void> {
+    await this.#alone(async () => {
+      this.#cluster.members[i]!.cluster = flags;
+      this.#cluster.launch(i);
+      this.#current.add(i);
+    });
+  }
+
+  async remove(i: number): Promise<void> {
+    const { name } = this.#cluster.members[i]!;
+    const ID = await this.#idOf(name);
+    await this.#change(["member", "remove", hex(ID)], (list) => list.every((member) => member.ID !== ID));
+    await this.#end(i);
+  }
+
+  async #end(i: number): Promise<void> {
+    await this.#alone(async () => {
+      this.#current.delete(i);
+      if (this.#cluster.members[i]!.process !== null) await this.#cluster.signal(i, "SIGKILL");
+    });
+  }
+
+  /** Member `i` loses its disk, and comes back as a new one at the same address. */
+  async replace(i: number): Promise<void> {
+    const { name } = this.#cluster.members[i]!;
+    const ID = await this.#idOf(name);
+    await this.#end(i);
+    await rm(this.#cluster.dataDir(i), { recursive: true });
+    if (!this.#tool.canReplace) {
+      await this.#change(["member", "remove", hex(ID)], (list) => list.every((member) => member.ID !== ID));
+      await this.add(i);
+      return;
+    }
+    // Interrupted, it goes on when it is started again.
+    const command = await this.#untilItSays(["member", "replace", hex(ID)], /^ {2}synod serve (.*)$/m);
+    await this.#join(i, command.split(" ").slice(2));
+    await this.#untilItSays(["member", "replace", hex(ID)], /^Member \w+ (has replaced) member/m);
+    assert.ok(isVoter(await this.#list(), name));
+  }
+
+  /** Runs the tool again and again until it prints something. Then it is killed. */
+  async #untilItSays(args: readonly string[], wanted: RegExp): Promise<string> {
+    for (const end = Date.now() + WITHIN_MS; ; await sleep(POLL_MS)) {
+      const { output, found } = await this.#run(args, wanted);
+      if (found !== null) return found;
+      if (Date.now() > end) throw new Error(`${args.join(" ")} printed only ${output}\n${this.#outputs}`);
+    }
+  }
+
+  async #run(args: readonly string[], wanted?: RegExp): Promise<{ output: string; found: string | null }> {
+    const [program, ...first] = this.#tool.command;
+    const endpoints = [...this.#current].map((i) => this.#cluster.endpoint(i)).join(",");
+    const child = spawn(program, [...first, `--endpoints=${endpoints}`, ...args], {
+      env: { ...process.env, ETCDCTL_API: "3" },
+      stdio: ["ignore", "pipe", "pipe"],
+    });
+    let output = "";
+    let found: string | null = null;
+    const take = (chunk: Buffer): void => {
+      output += chunk.toString();
+      found ??= wanted?.exec(output)?.[1] ?? null;
+      if (found !== null) child.kill("SIGKILL");
+    };
+    child.stdout.on("data", take);
+    child.stderr.on("data", take);
+    await once(child, "close");
+    return { output, found };
+  }
+
+  /** A command can fail because a process was killed just then, and may have had its effect all the same. */
+  async #change(args: readonly string[], isDone: (list: readonly ListedMember[]) => boolean): Promise<void> {
+    let output = "";
+    for (const end = Date.now() + WITHIN_MS; !isDone(await this.#list()); await sleep(POLL_MS)) {
+      if (Date.now() > end) throw new Error(`${args.join(" ")} has no effect: ${output}`);
+      ({ output } = await this.#run(args));
+    }
+  }
+
+  async #idOf(name: string): Promise<string> {
+    return (await this.#list()).find((member) => member.name === name)!.ID;
+  }
+
+  async #until(isSo: (list: readonly ListedMember[]) => boolean, what: string): Promise<void> {
+    for (const end = Date.now() + WITHIN_MS; ; await sleep(POLL_MS)) {
+      const list = await this.#list();
+      if (isSo(list)) return;
+      if (Date.now() > end) throw new Error(`${what}: no; ${JSON.stringify(list)}\n${this.#outputs}`);
+    }
+  }
+
+  get #outputs(): string {
+    const members = [...this.#current].map((i) => this.#cluster.members[i]!);
+    return members.map(({ name, output }) => `${name}:\n${output.slice(-2000)}`).join("\n");
+  }
+
+  /** From any member that answers. */
+  async #list(): Promise<readonly ListedMember[]> {
+    for (const end = Date.now() + WITHIN_MS; ; await sleep(POLL_MS)) {
+      for (const i of this.#current) {
+        const members = await listedBy(this.#cluster.endpoint(i));
+        if (members !== null) return members;
+      }
+      if (Date.now() > end) throw new Error(`no member answers:\n${this.#outputs}`);
+    }
+  }
+
+  /** Ends the faults, and checks that every member has everything that was acknowledged. */
+  async check({ acknowledged }: Writer): Promise<void> {
+    this.#isOver = true;
+    await this.#loops;
+    assert.ok(acknowledged.length > 20, `only ${acknowledged.length} puts were acknowledged`);
+    for (const i of this.#current) {
+      await this.#untilServing(i);
+      const client = connect({ endpoints: this.#cluster.endpoint(i) });
+      const { kvs } = await client.list({ prefix: "w/" }, { timeoutMs: WITHIN_MS });
+      client.close();
+      const held = new Set(kvs.map(({ key }) => key));
+      const lost = acknowledged.filter((key) => !held.has(key));
+      assert.deepEqual(lost, [], `lost at ${this.#cluster.members[i]!.name}`);
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isOver = true;
+    await this.#loops;
+  }
+}
+
+const hex = (id: string): string => BigInt(id).toString(16);
+
+async function underLoad(
+  first: number,
+  spares: number,
+  tool: MemberTool,
+  work: (members: ChangingMembers) => Promise<void>,
+): Promise<void> {
+  const cluster = await Processes.start(first, { spares });
+  const writer = new Writer(cluster.endpoints);
+  const members = new ChangingMembers(cluster, first, tool, 1);
+  try {
+    await work(members);
+    await writer.stop();
+    await members.check(writer);
+    assert.ok(members.kills > 0);
+  } finally {
+    await writer.stop();
+    await members.close();
+    await cluster.close();
+  }
+}
+
+/** One member becomes three and five, and then three again: those that came last. */
+export function growAndShrink(tool: MemberTool): Promise<void> {
+  return underLoad(1, 4, tool, async (members) => {
+    for (const i of [1, 2, 3, 4]) await members.add(i);
+    for (const i of [0, 1]) await members.remove(i);
+  });
+}
+
+/** Each of three members loses its disk, one after the other. */
+export function replaceEach(tool: MemberTool): Promise<void> {
+  return underLoad(3, 0, tool, async (members) => {
+    for (const i of [0, 1, 2]) await members.replace(i);
+  });
+}

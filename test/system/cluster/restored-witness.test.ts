@@ -1,0 +1,75 @@
+// A backup becomes a new cluster of two members and a witness, with real processes. Either member can then fail.
+
+import assert from "node:assert/strict";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { PROGRAM } from "../../support/checkout.js";
+import { freePorts } from "../../support/free-port.js";
+import { type Running, start } from "../cli/processes.js";
+
+test("a backup is restored into a cluster with a witness, which then survives the death of a member", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "synod-restored-witness-"));
+  const port = await freePorts([0, 1, 2, 3, 4, 5]);
+  const running: Running[] = [];
+  const synod = (...args: readonly string[]): Running => {
+    const process_ = start(process.execPath, [PROGRAM, ...args]);
+    running.push(process_);
+    return process_;
+  };
+  const kill = async (member: Running): Promise<void> => {
+    member.process.kill("SIGKILL");
+    await member.ended;
+  };
+  const output = async (...args: readonly string[]): Promise<string> => {
+    const done = synod(...args);
+    assert.equal(await done.ended, 0, done.lines.join("\n"));
+    return done.lines.join("\n");
+  };
+  t.after(async () => {
+    for (const each of running) await kill(each);
+    rmSync(folder, { recursive: true, force: true });
+  });
+  const url = (at: number): string => `http://127.0.0.1:${port + at}`;
+  const waiting = ["--dial-timeout", "60s", "--command-timeout", "60s"];
+  const file = join(folder, "backup.snap");
+
+  const urls = ["--listen-client-urls", url(0), "--listen-peer-urls", url(1)];
+  const old = synod("serve", "--name", "old", "--data-dir", join(folder, "old"), ...urls);
+  await old.line("ready: ");
+  await output("put", "color", "blue", "--endpoints", url(0), ...waiting);
+  await output("snapshot", "save", file, "--endpoints", url(0));
+  await kill(old);
+
+  const cluster = [
+    "--initial-cluster",
+    `a=${url(1)},b=${url(2)},w=${url(3)}`,
+    "--initial-cluster-token",
+    "new",
+  ];
+  const settings = (name: string): string[] => {
+    return ["--name", name, "--data-dir", join(folder, name), ...cluster, "--witness", "w"];
+  };
+  const told: string[] = [];
+  for (const name of ["a", "b", "w"]) told.push(await output("snapshot", "restore", file, ...settings(name)));
+  assert.match(told[0]!, /^restored 1 key at revision 2 .* for a .*--initial-cluster-token and --witness$/s);
+  assert.match(told[2]!, /^prepared w \(replica 3 of 3\) as the witness of the new cluster /);
+  const a = synod("serve", ...settings("a"), "--listen-client-urls", url(4));
+  const b = synod("serve", ...settings("b"), "--listen-client-urls", url(5));
+  const w = synod("serve", ...settings("w"));
+  await Promise.all([a, b].map((member) => member.line("ready: ")));
+  await w.line("ready: w is a witness");
+  assert.ok(!existsSync(join(folder, "w", "store")), "the witness has no store");
+  await kill(a);
+  await output("put", "shape", "round", "--endpoints", url(5), ...waiting);
+  assert.equal(await output("get", "color", "--endpoints", url(5), ...waiting), "color\nblue");
+
+  await kill(w);
+  const saving = synod("snapshot", "save", join(folder, "w.snap"), "--data-dir", join(folder, "w"));
+  assert.equal(await saving.ended, 1);
+  assert.match(
+    saving.lines.join("\n"),
+    /this member is a witness, which has no data; use that of another member/,
+  );
+});

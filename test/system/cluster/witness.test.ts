@@ -1,0 +1,118 @@
+// The commands of docs/operations.md for two members and a witness, as real processes. Each of the three is killed in
+// turn under load, and the witness is replaced. Then the members are killed one after the other, so that each must go
+// on from what the new witness has.
+
+import assert from "node:assert/strict";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import type { Client } from "@grpc/grpc-js";
+import { PROGRAM } from "../../support/checkout.js";
+import { blocksOf } from "../../support/document-examples.js";
+import { freePorts } from "../../support/free-port.js";
+import { type Running, start } from "../cli/processes.js";
+import { sleep } from "./processes.js";
+import { connect, put, range } from "./unary.js";
+
+const WRITERS = 10;
+const NAMES = ["a", "b", "w"] as const;
+type Name = (typeof NAMES)[number];
+
+test("two members and a witness survive the death of any one, and lose no acknowledged write", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "synod-witness-"));
+  const port = await freePorts([1, 2, 3, 11, 12]);
+  const text = blocksOf("docs/operations.md", "sh", "## Two sites and a witness").join("");
+  const commands = text
+    .replaceAll(/10\.0\.(\d)\.1:2380/g, (_, site) => `127.0.0.1:${port + Number(site)}`)
+    .replaceAll(/10\.0\.(\d)\.1:2379/g, (_, site) => `127.0.0.1:${port + 10 + Number(site)}`)
+    .split("\n");
+  const running = new Map<Name, Running>();
+  const run = (beginning: string, end = ""): Running => {
+    const command = commands.find((line) => line.startsWith(`synod ${beginning} `) && line.endsWith(end))!;
+    const script = `cd "$0"; ${commands[0]}; exec "$NODE" "$PROGRAM" ${command.slice("synod ".length)}`;
+    return start("bash", ["-ec", script, folder], { NODE: process.execPath, PROGRAM });
+  };
+  const launch = (name: Name, end = ""): Running => {
+    const member = run(`serve --name ${name}`, end);
+    running.set(name, member);
+    return member;
+  };
+  const kill = async (name: Name): Promise<void> => {
+    const member = running.get(name)!;
+    member.process.kill("SIGKILL");
+    await member.ended;
+  };
+  const clients: Readonly<Record<"a" | "b", Client>> = {
+    a: connect(`127.0.0.1:${port + 11}`),
+    b: connect(`127.0.0.1:${port + 12}`),
+  };
+  const acknowledged = new Array<number>(WRITERS).fill(0);
+  let isOver = false;
+  t.after(async () => {
+    isOver = true;
+    for (const client of Object.values(clients)) client.close();
+    for (const name of running.keys()) await kill(name);
+    rmSync(folder, { recursive: true, force: true });
+  });
+  /** Each writer counts up under a key of its own, at whichever member answers. */
+  const write = async (key: number): Promise<void> => {
+    let client = clients.a;
+    for (let count = 1; !isOver; ) {
+      const isDone = await put(client, `key-${key}`, Buffer.from(String(count))).then(
+        () => true,
+        () => false,
+      );
+      if (isDone) {
+        acknowledged[key] = count;
+        count += 1;
+      } else {
+        client = client === clients.a ? clients.b : clients.a;
+        await sleep(50);
+      }
+    }
+  };
+  const goesOn = async (): Promise<void> => {
+    const before = [...acknowledged];
+    const end = Date.now() + 60_000;
+    while (acknowledged.some((count, i) => count < before[i]! + 20)) {
+      assert.ok(Date.now() < end, `writes have stopped at ${acknowledged}`);
+      await sleep(50);
+    }
+  };
+
+  for (const name of NAMES) launch(name);
+  for (const name of NAMES) await running.get(name)!.line(`ready: ${name}`);
+  assert.match(running.get("w")!.lines.join("\n"), /w is a witness, and serves no clients/);
+  const writers = acknowledged.map((_, key) => write(key));
+  await goesOn();
+  for (const name of NAMES) {
+    await kill(name);
+    await goesOn();
+    await launch(name).line(`ready: ${name}`);
+    await goesOn();
+  }
+  // The machine of the witness is lost, and another one takes its place.
+  await kill("w");
+  rmSync(join(folder, "w.synod"), { recursive: true });
+  const replacing = run("member replace w");
+  await replacing.line("Member ");
+  await launch("w", " existing").line("ready: w is a witness");
+  assert.equal(await replacing.ended, 0, replacing.lines.join("\n"));
+  await kill("w");
+  await launch("w").line("ready: w is a witness");
+  // What is written while `a` is away is only at `b` and the witness.
+  await kill("a");
+  await goesOn();
+  await kill("b");
+  await launch("a").line("ready: a");
+  await goesOn();
+  isOver = true;
+  await Promise.all(writers);
+  for (const [key, count] of acknowledged.entries()) {
+    const { kvs } = await range(clients.a, `key-${key}`);
+    const found = Number(Buffer.from(kvs[0]?.value ?? []).toString());
+    assert.ok(found >= count, `key-${key} is ${found}, and ${count} was acknowledged`);
+  }
+  assert.ok(!existsSync(join(folder, "w.synod", "store")), "the witness never opens a store");
+});

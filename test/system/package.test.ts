@@ -1,0 +1,295 @@
+// The result of `npm pack`: its contents, and that it works from TypeScript in an empty project, with the examples from
+// the documentation.
+
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, relative } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { CertificateFolder } from "../../src/transport/tls/certificates-for-tests.js";
+import { ROOT } from "../support/checkout.js";
+import { blocksOf, programsOf } from "../support/document-examples.js";
+import { freePort, freePorts } from "../support/free-port.js";
+import { type Running, start } from "./cli/processes.js";
+
+const QUIETLY = ["--no-audit", "--no-fund", "--prefer-offline"];
+
+/** Runs a program; if it fails, the error shows its output. */
+function run(cwd: string, command: string, ...args: string[]): string {
+  // With this variable, a nested test run would report to this one and print nothing.
+  const { NODE_TEST_CONTEXT: _, ...env } = process.env;
+  return execFileSync(command, args, { cwd, env, encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
+}
+
+/** Commits the current checkout to a new repository, regardless of the user's git settings and hooks. */
+function commitTree(repository: string, home: string): void {
+  const author = {
+    GIT_AUTHOR_NAME: "a",
+    GIT_AUTHOR_EMAIL: "a@b",
+    GIT_COMMITTER_NAME: "a",
+    GIT_COMMITTER_EMAIL: "a@b",
+  };
+  const env = { PATH: process.env.PATH, HOME: home, GIT_DIR: repository, GIT_WORK_TREE: ROOT, ...author };
+  for (const args of [
+    ["init", "--quiet"],
+    ["add", "--all"],
+    ["commit", "--quiet", "--message", "all"],
+  ]) {
+    execFileSync("git", args, { cwd: ROOT, env });
+  }
+}
+
+test("npm ci accepts the committed lock file on any platform, without asking a registry", () => {
+  const lock = readFileSync(join(ROOT, "package-lock.json"), "utf8");
+  assert.doesNotMatch(lock, /"(?:resolved|libc)":/, "`npm run build` takes these out");
+  const folder = mkdtempSync(join(tmpdir(), "synod-lock-"));
+  for (const name of ["package.json", "package-lock.json"]) cpSync(join(ROOT, name), join(folder, name));
+  const offline = ["ci", "--dry-run", "--ignore-scripts", "--offline", "--cache", join(folder, "cache")];
+  for (const [os, cpu] of [
+    ["linux", "x64"],
+    ["linux", "arm64"],
+    ["darwin", "arm64"],
+    ["win32", "x64"],
+  ]) {
+    assert.match(run(folder, "npm", ...offline, `--os=${os}`, `--cpu=${cpu}`), /added \d+ packages/);
+  }
+  rmSync(folder, { recursive: true });
+});
+
+describe("npm pack", () => {
+  const project = mkdtempSync(join(tmpdir(), "synod-package-"));
+  let files: string[] = [];
+  let archive = "";
+  const tsc = (...args: string[]): string =>
+    run(project, process.execPath, join(ROOT, "node_modules/typescript/bin/tsc"), ...args);
+
+  before(() => {
+    const packed = run(ROOT, "npm", "pack", "--json", "--ignore-scripts", "--pack-destination", project);
+    const [{ filename, files: content }] = JSON.parse(packed) as [
+      { filename: string; files: { path: string }[] },
+    ];
+    files = content.map(({ path }) => path);
+    archive = join(project, filename);
+    const install = blocksOf("docs/embedding.md", "sh", "## Install").find((block) =>
+      /^npm init/.test(block),
+    )!;
+    assert.ok(install.includes(` ../synod/${filename}\n`));
+    run(project, "sh", "-ec", install.replace("../synod/", `${QUIETLY.join(" ")} ./`));
+  });
+  after(() => rmSync(project, { recursive: true, force: true }));
+
+  test("contains the program, the library and its documents, and nothing else", () => {
+    const needed = ["bin/synod.js", "dist/src/index.js", "dist/src/index.d.ts", "README.md", "LICENSE"];
+    for (const path of [...needed, "dist/program/playground.html"]) assert.ok(files.includes(path), path);
+    const allowed = /^(?:bin\/|dist\/(?:program|src)\/|package\.json$|README\.md$|LICENSE$|CHANGELOG\.md$)/;
+    const odd = files.filter(
+      (path) => !allowed.test(path) || /\.test\.|-contract\.|-for-tests\.|\.built$/.test(path),
+    );
+    assert.deepEqual(odd, []);
+  });
+
+  test("adds no other package to a program that embeds it, and lacks no file of its own", () => {
+    const installed = readdirSync(join(project, "node_modules")).filter((name) => !name.startsWith("."));
+    assert.deepEqual(installed, ["synod"]);
+    for (const path of files.filter((name) => name.endsWith(".js"))) {
+      const text = readFileSync(join(project, "node_modules/synod", path), "utf8");
+      for (const reference of [
+        /^(?:import|export) (?:[\w$*{},\s]*? from )?"(\.[^"]*)"/gm,
+        /\bnew URL\("([^"]*)", import\.meta\.url\)/g,
+        /^\/\/# sourceMappingURL=(.*)/gm,
+      ]) {
+        for (const [, named] of text.matchAll(reference))
+          assert.ok(files.includes(join(dirname(path), named!)), `${path} names ${named}`);
+      }
+    }
+  });
+
+  test("a running program can load its other parts after another build, because their names stay the same", () => {
+    const parts = files.filter((path) => /^dist\/program\/.*\.js$/.test(path));
+    const texts = parts.map((path) => readFileSync(join(ROOT, path), "utf8"));
+    const loaded = texts.flatMap((text) => text.match(/(?<=\bimport\("\.\/)[^"]*/g) ?? []);
+    assert.ok(loaded.includes("json.js"), String(loaded));
+    for (const name of loaded) assert.doesNotMatch(name, /-[0-9A-Z]{8}\.js$/);
+  });
+
+  test("includes the licence of every bundled package", () => {
+    const licences = readFileSync(join(project, "node_modules/synod/dist/src/packages/LICENSES.txt"), "utf8");
+    const bundles = files.filter((path) => /^dist\/src\/packages\/.*\.js$/.test(path));
+    const names = bundles.flatMap((path) => {
+      const text = readFileSync(join(project, "node_modules/synod", path), "utf8");
+      return [...text.matchAll(/^\s*(?:\/\/ |")(?:\.\.\/)*node_modules\/((?:@[^/]+\/)?[^/]+)\//gm)].map(
+        ([, name]) => name!,
+      );
+    });
+    assert.ok(names.includes("commander"));
+    for (const name of new Set(names)) assert.match(licences, new RegExp(`(?:^|, )${name} \\d.*:$`, "m"));
+  });
+
+  test("the declarations of every export compile without those of Node.js", () => {
+    const { exports } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { exports: object };
+    const paths = Object.keys(exports).filter((path) => !path.endsWith(".json"));
+    const imports = paths.map((path, i) => `export * as e${i} from "${path.replace(".", "synod")}";\n`);
+    assert.equal(imports.length, 4);
+    writeFileSync(join(project, "every-export.ts"), imports.join(""));
+    const settings = [
+      "--strict",
+      "--noEmit",
+      "--skipLibCheck",
+      "false",
+      "--target",
+      "es2022",
+      "--lib",
+      "es2022",
+    ];
+    assert.equal(tsc(...settings, "--module", "nodenext", "every-export.ts"), "");
+    assert.equal(
+      tsc(...settings, "--module", "esnext", "--moduleResolution", "bundler", "every-export.ts"),
+      "",
+    );
+  });
+
+  test("the types refuse options that do not exist", () => {
+    const program = [
+      'import { createReplica, jsonMachine } from "synod";',
+      'import { simulate } from "synod/testing";',
+      "const machine = jsonMachine({ initial: {}, apply: () => 1, query: () => 1 });",
+      'const replica = createReplica({ id: 1, members: { 1: "a:1" }, dataDir: "d", machine, electionMS: 9 });',
+      "await replica.ready({ signl: undefined });",
+      "await simulate({ machine: () => machine, invariant: (state) => state.totl > 0 });",
+    ];
+    writeFileSync(join(project, "misspelled.ts"), program.join("\n"));
+    const compiling = () =>
+      tsc("--strict", "--noEmit", "--target", "es2022", "--module", "nodenext", "misspelled.ts");
+    assert.throws(compiling, ({ stdout }: { stdout: string }) => {
+      const found = [...stdout.matchAll(/\(\d+,\d+\): error .*'(\w+)' does not exist/g)];
+      assert.deepEqual(
+        found.map(([, name]) => name),
+        ["electionMS", "signl", "totl"],
+      );
+      return true;
+    });
+  });
+
+  test("publint and Are The Types Wrong report nothing", () => {
+    run(project, join(ROOT, "node_modules/.bin/publint"), "run", archive, "--strict");
+    run(project, join(ROOT, "node_modules/.bin/attw"), archive, "--profile", "esm-only");
+  });
+
+  test("an installation from a git URL has the same files", () => {
+    const consumer = mkdtempSync(join(tmpdir(), "synod-git-"));
+    const repository = join(consumer, "synod.git");
+    commitTree(repository, consumer);
+    writeFileSync(join(consumer, "package.json"), '{ "private": true }\n');
+    run(consumer, "npm", "install", ...QUIETLY, "--omit=optional", `git+file://${repository}`);
+    const installed = readdirSync(join(consumer, "node_modules/synod"), {
+      recursive: true,
+      withFileTypes: true,
+    })
+      .filter((entry) => entry.isFile())
+      .map((entry) => relative(join(consumer, "node_modules/synod"), join(entry.parentPath, entry.name)));
+    assert.deepEqual(installed.sort(), [...files].sort());
+    rmSync(consumer, { recursive: true });
+  });
+
+  test("the program prints its version", () => {
+    const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { version: string };
+    for (const word of ["version", "--version"]) {
+      const said = run(project, process.execPath, "node_modules/synod/bin/synod.js", word);
+      assert.ok(said.includes(version), said);
+    }
+    assert.ok(readdirSync(join(project, "node_modules/.bin")).includes("synod"));
+  });
+
+  test("a server without the store package says how to install it", async () => {
+    const program = join(project, "node_modules/synod/bin/synod.js");
+    const port = await freePorts([0, 1]);
+    const [client, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${port + 1}`];
+    const urls = [
+      `--listen-client-urls=${client}`,
+      `--advertise-client-urls=${client}`,
+      `--listen-peer-urls=${peer}`,
+      `--initial-advertise-peer-urls=${peer}`,
+      `--initial-cluster=default=${peer}`,
+    ];
+    const { status, stderr } = spawnSync(process.execPath, [program, "serve", ...urls], {
+      cwd: project,
+      encoding: "utf8",
+    });
+    assert.equal(status, 1, stderr);
+    assert.match(stderr, /^Error: this command needs the package lmdb, .*--omit=optional/);
+  });
+
+  /** Compiles the programs of a document without running them. */
+  function compile(programs: ReadonlyMap<string, string>): void {
+    for (const [name, text] of programs) writeFileSync(join(project, name), text);
+    const types = ["--types", "node", "--typeRoots", join(ROOT, "node_modules/@types")];
+    const settings = ["--strict", "--module", "nodenext", "--target", "es2022", "--outDir", "out", ...types];
+    assert.equal(tsc(...settings, "--rewriteRelativeImportExtensions", ...programs.keys()), "");
+  }
+
+  test("the example of README and synod/paxos type-check without our settings, and run", async () => {
+    const example = programsOf("README.md").get("example.ts")!;
+    assert.ok(example.includes("127.0.0.1:7001"));
+    const protocol = 'import * as paxos from "synod/paxos";\nconsole.log(paxos);\n';
+    const port = await freePort();
+    compile(
+      new Map([
+        ["example.ts", example.replace("127.0.0.1:7001", `127.0.0.1:${port}`)],
+        ["paxos.ts", protocol],
+      ]),
+    );
+    assert.equal(run(project, process.execPath, "out/example.js"), "2\n2\n");
+    const printed = run(project, process.execPath, "out/paxos.js");
+    for (const name of ["Paxos", "MemoryLog", "Proposer", "Acceptor", "Learner"])
+      assert.match(printed, new RegExp(`\\b${name}:`));
+  });
+
+  test("docs/embedding.md can be followed to the end: three processes, the tests of the machine, TLS", async (t) => {
+    const document = "docs/embedding.md";
+    const programs = programsOf(document);
+    const port = await freePorts([1, 2, 3, 4]);
+    const onFreePorts = (name: string) =>
+      programs.get(name)!.replaceAll(/:700(\d)/g, (_, id) => `:${port + Number(id)}`);
+    const replica = onFreePorts("replica.ts");
+    const commands = blocksOf(document, "sh").join("").split("\n");
+    const ids = commands.flatMap((line) => /^node replica\.ts (\d)$/.exec(line)?.[1] ?? []);
+    assert.deepEqual(ids, ["1", "2", "3"]);
+    const startAll = (): Running[] =>
+      ids.map((id) =>
+        start("sh", ["-c", 'cd "$0" && exec "$@"', project, process.execPath, "out/replica.js", id]),
+      );
+    /** Each process adds 1 and prints the total. Returns these totals. */
+    const totalsOf = async (replicas: readonly Running[]): Promise<number[]> => {
+      const lines = await Promise.all(replicas.map((each) => each.line("added 1, total: ")));
+      await Promise.all(replicas.map((each) => each.line("read: ")));
+      for (const each of replicas) each.process.kill("SIGINT");
+      for (const each of replicas) assert.equal(await each.ended, 0, each.lines.join("\n"));
+      return lines.map((line) => Number(line.split(": ")[1])).sort((a, b) => a - b);
+    };
+
+    compile(new Map([...programs, ["replica.ts", replica], ["worker.ts", onFreePorts("worker.ts")]]));
+    assert.deepEqual(await totalsOf(startAll()), [1, 2, 3]);
+    assert.equal(run(project, process.execPath, "out/worker.js"), "working on: say hello\n");
+    assert.ok(commands.includes("node --test"));
+    const tests = [...programs.keys()].filter((name) => name.endsWith(".test.ts"));
+    assert.deepEqual(tests, ["counter.test.ts", "contract.test.ts"]);
+    const compiled = tests.map((name) => `out/${name.replace(".ts", ".js")}`);
+    const tested = run(project, process.execPath, "--test", "--test-reporter=tap", ...compiled);
+    assert.match(tested, /# fail 0\n/);
+
+    const [tls] = blocksOf(document, "ts", "## TLS between replicas");
+    const folder = await CertificateFolder.make(t);
+    const { cert, key } = await folder.issue();
+    for (const [name, text] of Object.entries({
+      "ca.crt": folder.ca.cert,
+      "member.crt": cert,
+      "member.key": key,
+    }))
+      writeFileSync(join(project, name), text);
+    const encrypted = replica.replace("  machine: counter,\n", (line) => line + tls!);
+    assert.ok(encrypted.includes("tls: {"));
+    compile(new Map([["replica.ts", encrypted]]));
+    assert.deepEqual(await totalsOf(startAll()), [4, 5, 6]);
+  });
+});

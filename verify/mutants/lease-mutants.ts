@@ -1,0 +1,49 @@
+// Planted bugs in how leases are timed.
+import type { Mutant } from "./mutant.js";
+
+const KEEPER = "src/server/kv/expiry/lease-keeper.ts";
+
+export const LEASE_MUTANTS: readonly Mutant[] = [
+  {
+    name: "M35",
+    what: "a lease is renewed while it is being ended",
+    file: KEEPER,
+    find: "if (!this.#expired.has(lease))",
+    replace: "if (true)",
+  },
+  {
+    name: "F18 unconfirmed",
+    what: "a leader renews leases without asking a quorum whether it still leads",
+    file: KEEPER,
+    find: 'await this.#options.replica.read({ kind: "lease", id, keys: false });',
+    replace: "",
+  },
+  {
+    name: "F18",
+    what: "what an earlier leader found to be expired ends under the next one",
+    file: "src/server/kv/state/mvcc-store.ts",
+    find: "if (ballot !== this.leases.begun)",
+    replace: "if (ballot === 0)",
+  },
+  {
+    name: "F18 afresh",
+    what: "a new leader counts the time of a lease from when it was granted",
+    file: KEEPER,
+    find: "this.#start(leases[i]);",
+    replace: "this.#deadlines.extend(leases[i], this.#options.clock.now());",
+  },
+  {
+    name: "F18 begin",
+    what: "a new leader renews leases before earlier expiries are void",
+    file: KEEPER,
+    find: "while (this.#leases.begun !== this.#ballot) {",
+    replace: "while (false) {",
+    also: [
+      {
+        file: "src/server/kv/state/mvcc-store.ts",
+        find: "if (ballot !== this.leases.begun)",
+        replace: "if (ballot < this.leases.begun)",
+      },
+    ],
+  },
+];

@@ -1,0 +1,108 @@
+// Wrong readings of the rules by which the voters change (V1 to V3).
+import type { Mutant } from "./mutant.js";
+
+const MEMBERSHIP = "src/paxos/terms/membership.ts";
+const CHANGING = "src/paxos/steps/changing.ts";
+const STEPS = "src/library/replica/members/steps.ts";
+const GOALS = "src/library/replica/members/goals.ts";
+
+export const MEMBERS_MUTANTS: readonly Mutant[] = [
+  {
+    name: "V1 replaces",
+    what: "a change applies although it was made for other members",
+    file: MEMBERSHIP,
+    find: "if (replaces !== from || slot < from)",
+    replace: "if (slot < from)",
+  },
+  {
+    name: "M40",
+    what: "the newest members vote on every slot, also on older ones",
+    file: MEMBERSHIP,
+    find: "return this.next !== null && slot >= this.next.from ? this.next.membership : this.first;",
+    replace: "return this.newest.membership;",
+  },
+  {
+    name: "V1 window",
+    what: "a change applies from the next slot on",
+    file: MEMBERSHIP,
+    find: "{ from: slot + this.alpha, membership }",
+    replace: "{ from: slot + 1, membership }",
+  },
+  {
+    name: "M41",
+    what: "the vote of a learner counts",
+    file: MEMBERSHIP,
+    find: "return makesPhase2Quorum(membership, countVoters(membership, replicas));",
+    replace: "return makesPhase2Quorum(membership, replicas.length);",
+  },
+  {
+    name: "M41 promise",
+    what: "the promise of a learner counts",
+    file: MEMBERSHIP,
+    find: "return countVoters(membership, replicas) >= membership.phase1;",
+    replace: "return replicas.length >= membership.phase1;",
+  },
+  {
+    name: "F5",
+    what: "a read is confirmed by the former members when the new ones already vote",
+    file: "src/paxos/steps/serving.ts",
+    find: "reads.ride(p.heartbeats.round, slot, p.membership);",
+    replace: "reads.ride(p.heartbeats.round, slot, p.memberships.first);",
+  },
+  {
+    name: "V3 synced",
+    what: "a leader that was removed hands over before the new members have everything",
+    file: CHANGING,
+    find: ">= from - 1);",
+    replace: ">= 0);",
+  },
+  {
+    name: "V1 saved",
+    what: "who votes is not saved with the state, nor in snapshots",
+    file: "src/library/replica/state/meta.ts",
+    find: "if (periods !== undefined) {",
+    replace: "if (false) {",
+  },
+  {
+    name: "A8 read",
+    what: "a damaged replica believes a leader that may be behind",
+    file: "src/paxos/steps/voiding.ts",
+    find: " && chosenUpTo >= p.hiddenUpTo",
+    replace: "",
+  },
+  {
+    name: "V5 swap",
+    what: "a new member gets its vote, and the one that it replaces keeps its own",
+    file: STEPS,
+    find: "ready.map(({ replaces }) => replaces)",
+    replace: "ready.map(() => 0)",
+  },
+  {
+    name: "V5 twice",
+    what: "a replacement that is started twice adds two members for one",
+    file: GOALS,
+    find: "if (successor !== undefined)",
+    replace: "if (false)",
+  },
+  {
+    name: "V5 ids",
+    what: "the id of a removed member is given to a new one",
+    file: GOALS,
+    find: "const id = roster.nextId;",
+    replace: "const id = Math.max(...roster.members.map((member) => member.id)) + 1;",
+  },
+  {
+    name: "F16",
+    what: "a member is dropped before the others have everything",
+    file: STEPS,
+    find: "if (!isSettled)",
+    replace: "if (false)",
+    also: [
+      {
+        file: "src/library/replica/members/steward.ts",
+        find: "leading.changeMembers(step.voters)",
+        replace: "Promise.resolve(void leading.changeMembers(step.voters).catch(() => {}))",
+      },
+    ],
+  },
+];

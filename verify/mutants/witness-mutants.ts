@@ -1,0 +1,41 @@
+// Wrong readings of the rules for witnesses (W1 to W4).
+import type { Mutant } from "./mutant.js";
+
+export const WITNESS_MUTANTS: readonly Mutant[] = [
+  {
+    name: "W1 leads",
+    what: "a witness runs for leader when it hears none",
+    file: "src/paxos/steps/leadership.ts",
+    find: "isWitness(p, p.self) || ((election.isLeaving",
+    replace: "((election.isLeaving",
+  },
+  {
+    name: "W1 disk",
+    what: "a witness votes for values that it has not written to its disk",
+    file: "src/paxos/steps/following.ts",
+    find: 'out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });',
+    replace:
+      'if (p.membership.witness !== p.self) out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });',
+  },
+  {
+    name: "W2 never",
+    what: "the leader never sends values to a witness, not even when another voter is down",
+    file: "src/paxos/steps/witnessing.ts",
+    find: "p.asksWitness = !isAnswered(p, membership, now) || !isAnswered(p, newest, now);",
+    replace: "p.asksWitness = false;",
+  },
+  {
+    name: "W3 early",
+    what: "a witness drops what only the leader has",
+    file: "src/library/replica/engine/witness-keeper.ts",
+    find: "const upTo = Math.min(executor.appliedUpTo, ...holders.map((holder) => core.syncedUpTo(holder)));",
+    replace: "const upTo = executor.appliedUpTo;",
+  },
+  {
+    name: "W4 gone",
+    what: "a witness deletes its snapshot while another replica may still need it",
+    file: "src/library/replica/engine/witness-keeper.ts",
+    find: "info.slot <= told.upTo",
+    replace: "info.slot > 0",
+  },
+];

@@ -1,0 +1,86 @@
+// Decides what heals after the faults. A core of at least a majority heals, including its damaged disks; everything
+// outside stays cut off, dead, slow or lossy forever ("Paxos Made Live", 6).
+import type { Random } from "../../../src/base/random.js";
+import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
+import { stopRemoved } from "../faults/member-changes.js";
+import type { World } from "../world/world.js";
+
+export interface Healing {
+  readonly core: readonly ReplicaId[];
+  /** The replicas outside the core: there are none, they are dead, or they stay as they were. */
+  readonly outside: "none" | "dead" | "as it was";
+  /** A replica of the core whose disk stays slow; 0: none. */
+  readonly slowDisk: ReplicaId;
+}
+
+/** Share of the seeds in which the core includes every replica that can start. */
+const WHOLE = 0.25;
+/** If the core leaves replicas out, the chance that these are dead. */
+const DEAD_OUTSIDE = 0.6;
+const SLOW_DISK = 0.15;
+/** Largest delay of a link that stays slow. */
+const LATEST_MS = 200;
+/** Largest loss of a link that stays lossy: the maximum of the message loss fault. */
+const MOST_LOST = 0.3;
+/**
+ * Range of the time per disk operation. A promise takes four operations, and one that takes longer than T is useless in
+ * an election.
+ */
+const SLOW_MS = [20, 60] as const;
+
+/** Leaves out replicas whose disk is damaged beyond what they can repair alone, because they refuse to start. */
+export function drawHealing(world: World, random: Random): Healing {
+  stopRemoved(world);
+  const core = world.ids.filter((id) => !world.host(id).isLost);
+  const majority = Math.floor(world.ids.length / 2) + 1;
+  // While some states differ, all replicas are needed: a majority must be able to decide which state is right.
+  // And if the members have changed, any quorum may be needed.
+  const isWhole =
+    random.next() < WHOLE || !world.rot.isOver(world.holdersAmong(core)) || world.changesMembers;
+  const size = isWhole ? core.length : majority + random.below(Math.max(1, core.length - majority + 1));
+  while (core.length > size) core.splice(random.below(core.length), 1);
+  const isDead = random.next() < DEAD_OUTSIDE;
+  // Only running replicas: on a slow disk, a start takes as long as there is data to read.
+  const running = core.filter((id) => world.host(id).core !== null && !world.host(id).isClosing);
+  const isSlow = random.next() < SLOW_DISK && running.length > 0;
+  const slowDisk = isSlow ? running[random.below(running.length)]! : 0;
+  const outside = core.length === world.ids.length ? "none" : isDead ? "dead" : "as it was";
+  return { core, outside, slowDisk };
+}
+
+export function heal(world: World, random: Random, { core, outside, slowDisk }: Healing): void {
+  world.tell(0, `replicas ${core.join(", ")} heal; outside: ${outside}; slow disk: ${slowDisk}`);
+  world.onDurableSend = () => {};
+  for (const host of world.hosts.values()) {
+    host.disk.onSync = () => {};
+    host.onRestored = () => {};
+    if (!core.includes(host.id)) {
+      if (outside === "dead") host.kill();
+      continue;
+    }
+    host.disk.heal();
+    host.free();
+    // The replica may have been stopped by a fault that ended just now.
+    if (host.id === slowDisk && host.core !== null)
+      host.disk.manners.slowness = SLOW_MS[0] + random.below(SLOW_MS[1]);
+    host.resume();
+    if (host.isClosing) host.kill();
+    if (!host.isUp && !host.isLost) host.start();
+  }
+  // No real network drops one kind of message forever, and a leader behind such a link would look healthy. Nor are
+  // messages always seconds late, or every other one lost: a leader with a quorum nearby could stay in office while the
+  // others wait for it in every operation.
+  for (const from of world.ids) {
+    for (const to of world.ids) {
+      if (from === to) continue;
+      const wire = world.network.wire(from, to);
+      wire.dropKind = "";
+      wire.delay = Math.min(wire.delay, LATEST_MS);
+      wire.loss = Math.min(wire.loss, MOST_LOST);
+    }
+  }
+  world.healNetwork(core);
+  // Drops all old messages: from here on, the core is responsible for everything that goes wrong.
+  if (outside !== "as it was")
+    for (const a of core) for (const b of core) if (a < b) world.network.reset(a, b);
+}
