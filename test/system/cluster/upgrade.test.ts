@@ -1,12 +1,16 @@
-// Three real processes under load are upgraded, one after the other, to a release that pretends to be newer. It
-// computes digests differently and writes commands that this release cannot read, but not before all members know them.
+// Three real processes under load are upgraded, one after the other: from the last release to this one, and from this
+// one to a release that pretends to be newer. That one computes digests differently and writes commands that this
+// release cannot read, but not before all members know them.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { test } from "node:test";
 import { PROTOCOL_VERSION } from "../../../src/library/wire/handshake.js";
+import { CertificateFolder } from "../../../src/transport/tls/certificates-for-tests.js";
+import { PROGRAM } from "../../support/checkout.js";
+import { earlierRelease } from "./earlier-release.js";
 import { type Patch, patchedRelease } from "./patched-release.js";
 import { Processes, sleep } from "./processes.js";
 import { Workload } from "./workload.js";
@@ -14,12 +18,15 @@ import { Workload } from "./workload.js";
 const NOW = PROTOCOL_VERSION;
 const NEXT = NOW + 1;
 
-/** Usually, digests are 1,024 slots apart. */
-const DIGEST_INTERVAL = 16;
+const LAST_RELEASE = { name: "0.2.0", commit: "c9bd82e03984d8d1aa469681a8761a81d182366c", version: 4 };
+
+/** How many slots apart the digests are: usually, and in the patched releases. */
+const USUAL_INTERVAL = 1024;
+const SHORT_INTERVAL = 16;
 const OFTEN: Patch = [
   "paxos/cluster/genesis.js",
-  "DEFAULT_DIGEST_INTERVAL = 1024",
-  `DEFAULT_DIGEST_INTERVAL = ${DIGEST_INTERVAL}`,
+  `DEFAULT_DIGEST_INTERVAL = ${USUAL_INTERVAL}`,
+  `DEFAULT_DIGEST_INTERVAL = ${SHORT_INTERVAL}`,
 ];
 
 const IS_RAISED = `globalThis.versionInForce() > ${NOW}`;
@@ -49,25 +56,19 @@ const NEWER: readonly Patch[] = [
   ["server/kv/requests/codec.js", "case KIND_PUT:", "case 99: case KIND_PUT:"],
 ];
 
-type Command = readonly [string, ...string[]];
-let folder: string;
-let present: Command;
-let newer: Command;
+interface Release {
+  readonly command: readonly [string, ...string[]];
+  /** The newest protocol version that it knows. */
+  readonly version: number;
+}
 
-before(() => {
-  folder = mkdtempSync(join(tmpdir(), "synod-releases-"));
-  const command = (name: string, patches: readonly Patch[]): Command => {
-    return [process.execPath, patchedRelease(join(folder, name), patches), "serve"];
-  };
-  present = command("present", [OFTEN]);
-  newer = command("newer", [OFTEN, ...NEWER]);
-});
-
-after(() => rmSync(folder, { recursive: true, force: true }));
+function releaseAt(program: string, version: number): Release {
+  return { command: [process.execPath, program, "serve"], version };
+}
 
 async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
   for (let waits = 0; !(await condition()); waits += 1) {
-    assert.ok(waits < 1500, `never: ${what}`);
+    assert.ok(waits < 6000, `never: ${what}`);
     await sleep(20);
   }
 }
@@ -83,58 +84,116 @@ async function appliedBy(cluster: Processes, i: number): Promise<number> {
   return Number(found?.[1] ?? 0);
 }
 
-/** Waits until all members have compared their states again. */
-async function compareStates(cluster: Processes): Promise<void> {
+/** Waits until all members are past the next multiple of `interval`, and checks that none has found a difference. */
+async function compareStates(cluster: Processes, interval = SHORT_INTERVAL): Promise<void> {
   await Promise.all(
     cluster.members.map(async (_, i) => {
-      const wanted = (await appliedBy(cluster, i)) + 3 * DIGEST_INTERVAL;
+      const next = (Math.floor((await appliedBy(cluster, i)) / interval) + 1) * interval;
+      // Some more slots, during which the digests reach the others.
+      const wanted = next + 50;
       await until("enough commands are executed", async () => (await appliedBy(cluster, i)) >= wanted);
     }),
   );
   for (const { name, output } of cluster.members) assert.doesNotMatch(output, /differs? from/, name);
 }
 
-test("members are upgraded one after the other, and no put at the others fails", async () => {
-  const cluster = await Processes.start(3, { command: present });
-  try {
-    const workload = new Workload(cluster);
-    const install = async (release: Command, i: number, signal: NodeJS.Signals) => {
-      const earlier = workload.failures.map((failures) => failures.length);
-      await cluster.signal(i, signal);
-      cluster.launch(i, release);
-      await cluster.ready();
-      await workload.servedBy(i);
-      for (const [other, failures] of workload.failures.entries()) {
-        if (other !== i) assert.deepEqual(failures.slice(earlier[other]!), [], `puts at member ${other + 1}`);
-      }
-    };
-    // The second one goes back once.
-    for (const [i, release, signal] of [
-      [0, newer, "SIGTERM"],
-      [1, newer, "SIGKILL"],
-      [1, present, "SIGTERM"],
-      [1, newer, "SIGTERM"],
-    ] as const) {
-      await install(release, i, signal);
-      await compareStates(cluster);
-      for (const member of [0, 1, 2]) assert.equal(versionOf(cluster, member), NOW);
+/**
+ * Checks that no put at the other members fails while one is replaced, and that the states stay equal. It waits only
+ * once for a digest at `interval`, while both releases run, because the usual interval takes long.
+ */
+async function upgrade(
+  cluster: Processes,
+  workload: Workload,
+  older: Release,
+  newer: Release,
+  interval = SHORT_INTERVAL,
+): Promise<void> {
+  const install = async (release: Release, i: number, signal: NodeJS.Signals) => {
+    const earlier = workload.failures.map((failures) => failures.length);
+    await cluster.signal(i, signal);
+    cluster.launch(i, release.command);
+    await cluster.ready();
+    await workload.servedBy(i);
+    for (const [other, failures] of workload.failures.entries()) {
+      if (other !== i) assert.deepEqual(failures.slice(earlier[other]!), [], `puts at member ${other + 1}`);
     }
-    await install(newer, 2, "SIGKILL");
-    await until("the version is raised", () => [0, 1, 2].every((i) => versionOf(cluster, i) === NEXT));
-    await compareStates(cluster);
+  };
+  // The second one goes back once.
+  for (const [i, release, signal] of [
+    [0, newer, "SIGTERM"],
+    [1, newer, "SIGKILL"],
+    [1, older, "SIGTERM"],
+    [1, newer, "SIGTERM"],
+  ] as const) {
+    await install(release, i, signal);
+    await compareStates(cluster, i === 0 ? interval : SHORT_INTERVAL);
+    for (const member of [0, 1, 2]) assert.equal(versionOf(cluster, member), older.version);
+  }
+  await install(newer, 2, "SIGKILL");
+  await until("the version is raised", () => [0, 1, 2].every((i) => versionOf(cluster, i) === newer.version));
+  await compareStates(cluster);
+}
+
+/** Afterwards, the cluster must have everything that it has acknowledged. */
+async function underLoad(cluster: Processes, work: (workload: Workload) => Promise<void>): Promise<void> {
+  const workload = new Workload(cluster);
+  try {
+    await work(workload);
+  } finally {
+    await workload.stop();
+  }
+  await workload.check();
+}
+
+/** Restarts all members so that they use only TLS with each other. */
+async function restartWithTls(cluster: Processes, certificates: CertificateFolder): Promise<void> {
+  const { cert, key } = await certificates.issueFiles("member");
+  for (const i of cluster.members.keys()) await cluster.signal(i, "SIGTERM");
+  for (const [i, member] of cluster.members.entries()) {
+    member.cluster = [
+      ...member.cluster,
+      ...["--listen-peer-urls", cluster.peerUrl(i), "--initial-advertise-peer-urls", cluster.peerUrl(i)],
+      ...["--peer-cert-file", cert, "--peer-key-file", key, "--peer-trusted-ca-file", certificates.caFile],
+    ].map((flag) => flag.replaceAll("http://", "https://"));
+    cluster.launch(i);
+  }
+  await cluster.ready();
+}
+
+for (const transport of ["TCP", "TLS"]) {
+  test(`members of ${LAST_RELEASE.name} are upgraded one after the other, and no put at the others fails: ${transport}`, async (t) => {
+    const last = releaseAt(earlierRelease(LAST_RELEASE.commit), LAST_RELEASE.version);
+    const present = releaseAt(PROGRAM, NOW);
+    const cluster = await Processes.start(3, { command: last.command });
+    t.after(() => cluster.close());
+    if (transport === "TLS") await restartWithTls(cluster, await CertificateFolder.make(t));
+    await underLoad(cluster, async (workload) => {
+      // So that the last release has written something on its own.
+      await compareStates(cluster);
+      // The digests do not depend on the transport.
+      await upgrade(cluster, workload, last, present, transport === "TCP" ? USUAL_INTERVAL : SHORT_INTERVAL);
+    });
+  });
+}
+
+test("members are upgraded to a newer protocol version in the same way, and then cannot go back", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "synod-releases-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const present = releaseAt(patchedRelease(join(folder, "present"), [OFTEN]), NOW);
+  const newer = releaseAt(patchedRelease(join(folder, "newer"), [OFTEN, ...NEWER]), NEXT);
+  const cluster = await Processes.start(3, { command: present.command });
+  t.after(() => cluster.close());
+  await underLoad(cluster, async (workload) => {
+    await upgrade(cluster, workload, present, newer);
 
     await cluster.signal(0, "SIGTERM");
-    cluster.launch(0, present);
+    cluster.launch(0, present.command);
     const member = cluster.members[0]!;
     await once(member.process!, "exit");
     assert.match(member.output, /this release of Synod is too old .*: install Synod 99\.0\.0 or a later one/);
-    cluster.launch(0, newer);
+    cluster.launch(0, newer.command);
     await cluster.ready();
     await workload.servedBy(0);
     await compareStates(cluster);
-    await workload.stop();
-    await workload.check();
-  } finally {
-    await cluster.close();
-  }
+  });
 });

@@ -1,0 +1,48 @@
+// Builds an earlier release from the history of this repository, with its own lock file and build script.
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ROOT } from "../../support/checkout.js";
+
+const CACHE = join(ROOT, "node_modules/.cache/synod-releases");
+const PROGRAM = "bin/synod.js";
+
+/** Returns the program of the release at `commit`, to be run by Node.js. Only the first call in a checkout builds. */
+export function earlierRelease(commit: string): string {
+  const release = join(CACHE, commit);
+  if (!existsSync(release)) {
+    mkdirSync(CACHE, { recursive: true });
+    // The build runs elsewhere, so that it cannot use the packages of this checkout.
+    const source = mkdtempSync(join(tmpdir(), "synod-release-"));
+    const unfinished = mkdtempSync(`${release}-`);
+    try {
+      build(commit, source);
+      for (const part of ["package.json", PROGRAM, "dist", "node_modules"]) {
+        cpSync(join(source, part), join(unfinished, part), { recursive: true, verbatimSymlinks: true });
+      }
+      // Another run of the tests may have been faster.
+      if (!existsSync(release)) renameSync(unfinished, release);
+    } finally {
+      for (const folder of [source, unfinished]) rmSync(folder, { recursive: true, force: true });
+    }
+  }
+  return join(release, PROGRAM);
+}
+
+function build(commit: string, folder: string): void {
+  const { status, error } = spawnSync("git", ["cat-file", "-e", commit], { cwd: ROOT });
+  assert.ifError(error);
+  assert.ok(
+    status === 0,
+    `this test builds commit ${commit}, which is missing here: use a git clone, and run \`git fetch --unshallow\` if it is shallow`,
+  );
+  const archive = join(folder, "source.tar");
+  execFileSync("git", ["archive", "--output", archive, commit], { cwd: ROOT });
+  const run = (program: string, ...args: string[]) =>
+    execFileSync(program, args, { cwd: folder, encoding: "utf8" });
+  run("tar", "-xf", archive);
+  run("npm", "run", "build", "--prefer-offline");
+  run("npm", "prune", "--omit=dev", "--ignore-scripts", "--no-audit", "--no-fund");
+}
