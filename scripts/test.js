@@ -16,7 +16,7 @@ if (files.length === 0) {
   console.error(`no test matches ${words.join(" ")}`);
   process.exit(2);
 }
-/** Tests often wait for a timer or a disk, so there is one file under way more than there are cores. */
+/** Tests often wait for a timer or a disk, so there is one file in flight more than there are cores. */
 const AT_ONCE = availableParallelism() + 1;
 /** For each file: one that leaves something open after a failure would never end. */
 const TIMEOUT_MS = 600_000;

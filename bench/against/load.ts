@@ -3,7 +3,7 @@
 export interface Load {
   readonly calls: number;
   readonly perSecond: number;
-  /** Latency in milliseconds: half of the calls, and 99 % of them, took no longer. */
+  /** Latency in milliseconds. */
   readonly p50: number;
   readonly p99: number;
 }

@@ -60,7 +60,7 @@ function wholeBatches(bytes: Buffer): { readonly bytes: number; readonly count: 
 
 async function lead(): Promise<void> {
   const followers = await Promise.all([connected(base + 2), connected(base + 3)]);
-  /** Callers of the batches that are under way. */
+  /** Callers of the batches that are in flight. */
   const batches: { readonly callers: (() => void)[]; acknowledged: number; isOnDisk: boolean }[] = [];
   let first = 0;
   const acknowledgedBy = followers.map(() => 0);

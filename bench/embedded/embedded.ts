@@ -10,7 +10,7 @@ import { median } from "../median.js";
 
 /** What a member is asked to do, and its answer. */
 export interface EmbeddedLoad {
-  /** Commands under way at a time. */
+  /** Commands in flight at a time. */
   readonly outstanding: number;
   readonly seconds: number;
   /** Length of a text in each command; 0: none. */
@@ -27,8 +27,8 @@ const IDS = [1, 2, 3];
 const RUNS = 3;
 const COUNTS = [1, 100, 1000];
 const LARGE = [10_000, 100_000, 400_000];
-/** Bytes under way when large commands are measured. */
-const LARGE_UNDER_WAY = 4_000_000;
+/** Bytes in flight when large commands are measured. */
+const LARGE_IN_FLIGHT = 4_000_000;
 
 export async function benchEmbedded(seconds: number): Promise<void> {
   const replicas = await Trio.start("./replica.js");
@@ -39,7 +39,7 @@ export async function benchEmbedded(seconds: number): Promise<void> {
       rates.set(outstanding, await replicas.median({ outstanding, seconds, bytes: 0 }));
     }
     for (const bytes of LARGE) {
-      const outstanding = Math.ceil(LARGE_UNDER_WAY / bytes);
+      const outstanding = Math.ceil(LARGE_IN_FLIGHT / bytes);
       const { perSecond } = await replicas.median({ outstanding, seconds, bytes });
       console.log(`embedded, commands of ${bytes / 1000} KB: ${((perSecond * bytes) / 1e6).toFixed(0)} MB/s`);
     }

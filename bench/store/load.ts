@@ -96,10 +96,10 @@ export async function putUntil(
     isOver = true;
   };
   end.then(setOver, setOver);
-  let underWay = 0;
+  let outstanding = 0;
   const one = async (): Promise<void> => {
     number += 1;
-    underWay += 1;
+    outstanding += 1;
     const key = keyOf(random.below(keys));
     const startedAt = performance.now();
     try {
@@ -109,7 +109,7 @@ export async function putUntil(
       failed += 1;
       await sleep(AGAIN_MS);
     }
-    underWay -= 1;
+    outstanding -= 1;
   };
   const worker = async (): Promise<void> => {
     while (!isOver) await one();
@@ -118,13 +118,13 @@ export async function putUntil(
   const workers = Array.from({ length: inFlight }, worker);
   for (let sent = 0; rate > 0 && !isOver; ) {
     const due = ((performance.now() - startedAt) * rate) / 1000;
-    for (; sent < due && underWay < MOST_IN_FLIGHT; sent += 1) void one();
+    for (; sent < due && outstanding < MOST_IN_FLIGHT; sent += 1) void one();
     sent = Math.max(sent, Math.floor(due));
     await sleep(TICK_MS);
   }
   await end;
   await Promise.all(workers);
-  while (underWay > 0) await sleep(TICK_MS);
+  while (outstanding > 0) await sleep(TICK_MS);
   const seconds = (performance.now() - startedAt) / 1000;
   times.sort((a, b) => a - b);
   const p999 = times[Math.floor(times.length * 0.999)] ?? Number.NaN;

@@ -13,15 +13,15 @@ let now = 0;
  * took.
  */
 function through(allowance: Allowance, bytesPerMs: number, wayMs: number, pieces: number, length: number) {
-  const underWay: { sentAt: number; ahead: number; arrivesAt: number }[] = [];
+  const inFlight: { sentAt: number; ahead: number; arrivesAt: number }[] = [];
   const took: number[] = [];
   let freeAt = now;
   while (took.length < pieces) {
-    while (allowance.admits(underWay.length * length, length)) {
+    while (allowance.admits(inFlight.length * length, length)) {
       freeAt = Math.max(freeAt, now) + length / bytesPerMs;
-      underWay.push({ sentAt: now, ahead: underWay.length * length, arrivesAt: freeAt + wayMs });
+      inFlight.push({ sentAt: now, ahead: inFlight.length * length, arrivesAt: freeAt + wayMs });
     }
-    const { sentAt, ahead, arrivesAt } = underWay.shift()!;
+    const { sentAt, ahead, arrivesAt } = inFlight.shift()!;
     now = arrivesAt;
     took.push(now - sentAt);
     allowance.arrived(sentAt, ahead, now);

@@ -13,7 +13,7 @@ const CAUTIOUS = 1.125;
 export class Allowance {
   readonly mostBytes: number;
   /** How many milliseconds something may wait behind the rest. */
-  readonly patienceMs: number;
+  readonly targetDelayMs: number;
   bytes: number;
   /** How long something takes when it does not have to wait. */
   quickestMs: number;
@@ -24,9 +24,9 @@ export class Allowance {
   /** Whether the limit was ever lowered. From then on it grows slowly. */
   hasShrunk: boolean;
 
-  constructor(mostBytes: number, patienceMs: number) {
+  constructor(mostBytes: number, targetDelayMs: number) {
     this.mostBytes = mostBytes;
-    this.patienceMs = patienceMs;
+    this.targetDelayMs = targetDelayMs;
     this.bytes = Math.min(LEAST_BYTES, mostBytes);
     this.quickestMs = Number.POSITIVE_INFINITY;
     this.changedAt = Number.NEGATIVE_INFINITY;
@@ -35,11 +35,11 @@ export class Allowance {
   }
 
   /**
-   * Whether `next` more bytes may be sent while `underWay` are in flight. Anything may be sent alone, however long it
+   * Whether `next` more bytes may be sent while `inFlight` are in flight. Anything may be sent alone, however long it
    * is.
    */
-  admits(underWay: number, next: number): boolean {
-    if (underWay === 0 || underWay + next <= this.bytes) return true;
+  admits(inFlight: number, next: number): boolean {
+    if (inFlight === 0 || inFlight + next <= this.bytes) return true;
     this.isShort = true;
     return false;
   }
@@ -48,11 +48,11 @@ export class Allowance {
   arrived(sentAt: number, ahead: number, now: number): void {
     const ms = now - sentAt;
     if (ahead === 0 || ms < this.quickestMs) this.quickestMs = ms;
-    const most = this.quickestMs + this.patienceMs;
+    const most = this.quickestMs + this.targetDelayMs;
     if (ms > most) {
       this.hasShrunk = true;
       this.#change(Math.min(this.bytes, (ahead * most) / ms), now);
-    } else if (this.isShort && sentAt >= this.changedAt && ms < this.quickestMs + this.patienceMs / 2) {
+    } else if (this.isShort && sentAt >= this.changedAt && ms < this.quickestMs + this.targetDelayMs / 2) {
       this.#change((this.hasShrunk ? CAUTIOUS : 2) * this.bytes, now);
     }
   }
@@ -64,6 +64,6 @@ export class Allowance {
   }
 
   copy(): Allowance {
-    return Object.assign(new Allowance(this.mostBytes, this.patienceMs), this);
+    return Object.assign(new Allowance(this.mostBytes, this.targetDelayMs), this);
   }
 }

@@ -3,18 +3,18 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkKnown } from "./known-options.js";
 
-const check = (options: unknown) => () => checkKnown("ready", options, ["signal", "patience"]);
+const check = (options: unknown) => () => checkKnown("ready", options, ["signal", "timeout"]);
 
 test("known options are accepted, and so is an object without any", () => {
   const { signal } = new AbortController();
-  for (const options of [{}, { signal }, { signal, patience: undefined }, Object.create(null)])
+  for (const options of [{}, { signal }, { signal, timeout: undefined }, Object.create(null)])
     check(options)();
 });
 
 test("an unknown option is named, with those that exist", () => {
-  assert.throws(check({ signl: 1, patience: 2 }), {
+  assert.throws(check({ signl: 1, timeout: 2 }), {
     name: "TypeError",
-    message: 'ready has no option "signl": its options are signal, patience',
+    message: 'ready has no option "signl": its options are signal, timeout',
   });
 });
 

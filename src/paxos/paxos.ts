@@ -5,6 +5,7 @@ import { assert, unreachable } from "../base/assert.js";
 import { describeState, digestState } from "./describe.js";
 import { type PaxosOptions, PaxosState } from "./roles/state.js";
 import { changeMembers, syncedUpTo, watchChange } from "./steps/changing.js";
+import { watchDiskSpace } from "./steps/disk-space.js";
 import { onDigest, onFenced, onResynced, watchDigests } from "./steps/diverging.js";
 import { onAccept, onHeartbeat, onPrepare } from "./steps/following.js";
 import { onInstalled, onOffered } from "./steps/installing.js";
@@ -33,9 +34,8 @@ import {
   startReadRound,
   tellCallers,
 } from "./steps/serving.js";
-import { excuseLongMessage, excuseStall } from "./steps/stalls.js";
+import { discountLongMessage, discountPause } from "./steps/stalls.js";
 import { watchLost } from "./steps/watching-losses.js";
-import { watchRoom } from "./steps/watching-room.js";
 import { watchWitness } from "./steps/witnessing.js";
 import type { Ballot, ReplicaId, Slot } from "./terms/ballot.js";
 import type { Event } from "./terms/event.js";
@@ -138,7 +138,7 @@ export class Paxos {
         p.election.linkDown(event.peer, now);
         return;
       case "carrying":
-        excuseLongMessage(p, event.peer, now);
+        discountLongMessage(p, event.peer, now);
         return;
       case "transfer":
         transfer(p, event.to, now, outbox);
@@ -176,7 +176,7 @@ export class Paxos {
         p.leadFullUntil = now;
         return;
       case "stalled":
-        excuseStall(p, event.ms);
+        discountPause(p, event.ms);
         return;
       case "tick":
         return;
@@ -192,7 +192,7 @@ export class Paxos {
   endTurn(now: number, outbox: Outbox): void {
     const p = this.state;
     watchDigests(p, now, outbox);
-    watchRoom(p, now, outbox);
+    watchDiskSpace(p, now, outbox);
     elapse(p, now, outbox);
     watchWitness(p, now);
     watchProposals(p, now, outbox);

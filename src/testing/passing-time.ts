@@ -1,13 +1,13 @@
 // Virtual time passes only while somebody waits for something that happens in it, such as the answer of a replica.
 
-import { idleTurn, turn } from "./turn.js";
+import { yieldToLoop, yieldWhileIdle } from "./event-loop.js";
 import { EventQueue } from "./virtual/event-queue.js";
 
-/** Promises get a turn at least once in this many events, and in this much virtual time. */
-const EVENTS_A_TURN = 32;
-const MS_A_TURN = 1;
+/** Promises get to run at least once in this many events, and in this much virtual time. */
+const EVENTS_PER_YIELD = 32;
+const MS_PER_YIELD = 1;
 /** How much virtual time a call may take. */
-const PATIENCE_MS = 600_000;
+const TIMEOUT_MS = 600_000;
 /** How often to look for calls that take longer. */
 const LOOK_MS = 1000;
 
@@ -34,11 +34,11 @@ export class PassingTime {
   #nextLook = 0;
 
   /** Settles like `promise`, and lets time pass until then. */
-  until<T>(promise: Promise<T>, call = NO_CALL, patienceMs = PATIENCE_MS): Promise<T> {
+  until<T>(promise: Promise<T>, call = NO_CALL, timeoutMs = TIMEOUT_MS): Promise<T> {
     return new Promise((resolve, reject) => {
       const wait: Wait = {
         call,
-        until: this.queue.now + patienceMs,
+        until: this.queue.now + timeoutMs,
         end: (error) => {
           this.#waits.delete(wait);
           if (error !== null) reject(error);
@@ -75,16 +75,16 @@ export class PassingTime {
     this.#isPassing = true;
     const { queue } = this;
     // First comes what the caller still does before it waits.
-    await turn();
+    await yieldToLoop();
     let events = 0;
-    let turnBy = 0;
+    let yieldBy = 0;
     while (this.#waits.size > 0) {
-      if (queue.isStirred || events >= EVENTS_A_TURN || queue.next > turnBy) {
+      if (queue.isStirred || events >= EVENTS_PER_YIELD || queue.next > yieldBy) {
         events = 0;
         queue.isStirred = false;
-        await turn();
-        if (queue.next === Number.POSITIVE_INFINITY) await idleTurn();
-        turnBy = queue.next + MS_A_TURN;
+        await yieldToLoop();
+        if (queue.next === Number.POSITIVE_INFINITY) await yieldWhileIdle();
+        yieldBy = queue.next + MS_PER_YIELD;
         if (queue.now >= this.#nextLook) this.#endLate(queue.now);
         continue;
       }

@@ -4,7 +4,7 @@ import { encodeUtf8 } from "../base/utf8.js";
 import { isPromise } from "../library/machine/synchronous.js";
 import { Paxos } from "../paxos/paxos.js";
 import type { PaxosOptions } from "../paxos/roles/state.js";
-import { glanceAt } from "../paxos/teaching/glance.js";
+import { statusOf } from "../paxos/teaching/core-status.js";
 import type { ReplicaId, Slot } from "../paxos/terms/ballot.js";
 import type { Event } from "../paxos/terms/event.js";
 import type { Message } from "../paxos/terms/message.js";
@@ -206,7 +206,7 @@ export class Recorder implements NetworkWatch {
   }
 
   #viewOf(id: ReplicaId, { state }: Paxos): ReplicaView {
-    const { accepted, learned, ...glance } = glanceAt(state);
+    const { accepted, learned, ...status } = statusOf(state);
     const cell = (kind: "accepted" | "chosen", value: Value, ballot: number): Cell => ({
       state: kind,
       ballot,
@@ -219,7 +219,7 @@ export class Recorder implements NetworkWatch {
       ...accepted.map(({ slot, value, ballot }) => [slot, cell("accepted", value, ballot)] as const),
       ...learned.map(({ slot, value }) => [slot, cell("chosen", value, 0)] as const),
     ]);
-    return { ...this.#replicas[id - 1]!, ...glance, life: "up", open, executedUpTo };
+    return { ...this.#replicas[id - 1]!, ...status, life: "up", open, executedUpTo };
   }
 
   /** The latest slots up to `upTo`, with the results on this replica. */

@@ -71,7 +71,7 @@ export class World {
   /** These are called for everything that happens, to write the trace. */
   onMessage: (from: ReplicaId, to: ReplicaId, message: Message, isAfterSync: boolean) => void = () => {};
   onExecute: (id: ReplicaId, entry: ChosenEntry) => void = () => {};
-  /** Snapshots under way: the entries that make up the state, and when a timed run installs it. */
+  /** Snapshots in flight: the entries that make up the state, and when a timed run installs it. */
   readonly offers = new Map<ReplicaId, { readonly state: readonly ChosenEntry[]; readonly at: number }>();
   onNotice: (id: ReplicaId, notice: Notice) => void = () => {};
   autoSync: boolean;

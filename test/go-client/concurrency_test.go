@@ -22,7 +22,7 @@ func session(t *testing.T, client *clientv3.Client, options ...concurrency.Sessi
 }
 
 func TestMutex(t *testing.T) {
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	one, two := session(t, client), session(t, client)
 	first, second := concurrency.NewMutex(one, "mutex"), concurrency.NewMutex(two, "mutex")
 	must(t, first.Lock(ctx))
@@ -55,7 +55,7 @@ func TestMutex(t *testing.T) {
 }
 
 func TestElection(t *testing.T) {
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	first := concurrency.NewElection(session(t, client), "election")
 	second := concurrency.NewElection(session(t, client), "election")
 	_, err := first.Leader(ctx)
@@ -131,7 +131,7 @@ func sumIsKept(t *testing.T, ctx context.Context, client *clientv3.Client) {
 }
 
 func TestTransfers(t *testing.T) {
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	openAccounts(t, ctx, client)
 	levels := []concurrency.Isolation{concurrency.SerializableSnapshot, concurrency.Serializable, concurrency.RepeatableReads}
 	var workers sync.WaitGroup

@@ -58,7 +58,7 @@ func persist(t *testing.T, ctx context.Context, call func() error) {
 
 func watchesThroughout(t *testing.T, isOver *atomic.Bool) {
 	const watches = 300
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	var watchers sync.WaitGroup
 	for range watches {
 		channel := client.Watch(clientv3.WithRequireLeader(ctx), "throughout", clientv3.WithRev(1))
@@ -96,7 +96,7 @@ func watchesThroughout(t *testing.T, isOver *atomic.Bool) {
 }
 
 func leaseThroughout(t *testing.T, isOver *atomic.Bool) {
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	kept := session(t, client, concurrency.WithTTL(sessionSeconds))
 	_, err := client.Put(ctx, "kept", "", clientv3.WithLease(kept.Lease()))
 	must(t, err)
@@ -140,7 +140,7 @@ func leaseThroughout(t *testing.T, isOver *atomic.Bool) {
 func exclusive(
 	t *testing.T, isOver *atomic.Bool, join func(*concurrency.Session) (enter, leave func(context.Context) error),
 ) {
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	var inside, turns atomic.Int64
 	var workers sync.WaitGroup
 	for range 4 {
@@ -186,7 +186,7 @@ func electionThroughout(t *testing.T, isOver *atomic.Bool) {
 }
 
 func transfersThroughout(t *testing.T, isOver *atomic.Bool) {
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	openAccounts(t, ctx, client)
 	done := 0
 	for i := 0; !isOver.Load(); i++ {

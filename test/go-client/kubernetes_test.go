@@ -15,7 +15,7 @@ func TestKubernetes(t *testing.T) {
 	client, err := kubernetes.New(config(endpoints()...))
 	must(t, err)
 	t.Cleanup(func() { client.Close() })
-	ctx, pods := patient(t), "/registry/pods/"
+	ctx, pods := limitedContext(t), "/registry/pods/"
 	empty, err := client.Kubernetes.List(ctx, pods, kubernetes.ListOptions{})
 	must(t, err)
 

@@ -11,7 +11,7 @@ import (
 )
 
 func TestLeases(t *testing.T) {
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	lease, err := client.Grant(ctx, 600)
 	must(t, err)
 	equal(t, "ttl", lease.TTL, 600)
@@ -52,7 +52,7 @@ func TestLeases(t *testing.T) {
 }
 
 func TestLeaseErrors(t *testing.T) {
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	_, err := client.Revoke(ctx, 12345)
 	equal(t, "revoke", err, rpctypes.ErrLeaseNotFound)
 	_, err = client.KeepAliveOnce(ctx, 12345)
@@ -67,7 +67,7 @@ func TestLeaseErrors(t *testing.T) {
 }
 
 func TestExpiredLeaseDeletesItsKeys(t *testing.T) {
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	lease, err := client.Grant(ctx, 2)
 	must(t, err)
 	_, err = client.Txn(ctx).Then(

@@ -16,12 +16,12 @@ import (
 )
 
 // How long a test waits, also on a busy machine.
-const patience = 3 * time.Minute
+const waitLimit = 3 * time.Minute
 
 func endpoints() []string { return strings.Split(os.Getenv("ENDPOINTS"), ",") }
 
 func config(endpoints ...string) clientv3.Config {
-	return clientv3.Config{Endpoints: endpoints, DialTimeout: patience, Logger: zap.NewNop()}
+	return clientv3.Config{Endpoints: endpoints, DialTimeout: waitLimit, Logger: zap.NewNop()}
 }
 
 // connect returns a client of the given members, or of all.
@@ -36,8 +36,8 @@ func connect(t *testing.T, members ...string) *clientv3.Client {
 	return client
 }
 
-func patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+func limitedContext(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -65,7 +65,7 @@ func receive[T any](t *testing.T, what string, from <-chan T) T {
 			t.Fatalf("%s: the channel is closed", what)
 		}
 		return value
-	case <-time.After(patience):
+	case <-time.After(waitLimit):
 		t.Fatalf("%s: nothing arrived", what)
 	}
 	panic("unreachable")
@@ -74,7 +74,7 @@ func receive[T any](t *testing.T, what string, from <-chan T) T {
 // closed waits until a channel is closed.
 func closed[T any](t *testing.T, what string, channel <-chan T) {
 	t.Helper()
-	timeout := time.After(patience)
+	timeout := time.After(waitLimit)
 	for {
 		select {
 		case _, isOpen := <-channel:

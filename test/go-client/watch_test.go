@@ -28,7 +28,7 @@ func changes(response clientv3.WatchResponse) string {
 
 func TestManyWatchesOnOneClient(t *testing.T) {
 	const watches, keys, puts = 2000, 50, 200
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	channels := make([]clientv3.WatchChan, watches)
 	for i := range channels {
 		channels[i] = client.Watch(ctx, fmt.Sprintf("many/%d", i%keys), clientv3.WithCreatedNotify())
@@ -51,7 +51,7 @@ func TestManyWatchesOnOneClient(t *testing.T) {
 }
 
 func TestWatchOptions(t *testing.T) {
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	put, err := client.Put(ctx, "options/a", "1")
 	must(t, err)
 	first := put.Header.Revision
@@ -82,7 +82,7 @@ func TestWatchOptions(t *testing.T) {
 
 func TestWatchOfACompactedRevision(t *testing.T) {
 	// Another member may hear of the compaction later.
-	client, ctx := connect(t, endpoints()[0]), patient(t)
+	client, ctx := connect(t, endpoints()[0]), limitedContext(t)
 	var last int64
 	for i := range 5 {
 		put, err := client.Put(ctx, "compacted", fmt.Sprint(i))
@@ -102,7 +102,7 @@ func TestWatchOfACompactedRevision(t *testing.T) {
 }
 
 func TestProgress(t *testing.T) {
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	channel := client.Watch(ctx, "progress", clientv3.WithProgressNotify(), clientv3.WithCreatedNotify())
 	receive(t, "created", channel)
 	put, err := client.Put(ctx, "elsewhere", "")
@@ -117,7 +117,7 @@ func TestProgress(t *testing.T) {
 
 func TestWatchThatRequiresALeader(t *testing.T) {
 	client := connect(t, endpoints()[0])
-	ctx := clientv3.WithRequireLeader(patient(t))
+	ctx := clientv3.WithRequireLeader(limitedContext(t))
 	channel := client.Watch(ctx, "required", clientv3.WithCreatedNotify())
 	receive(t, "created", channel)
 	_, err := client.Put(ctx, "required", "1")
@@ -138,7 +138,7 @@ func TestWatchThatRequiresALeader(t *testing.T) {
 
 func TestFragments(t *testing.T) {
 	const keys = 40
-	client, ctx := connect(t), patient(t)
+	client, ctx := connect(t), limitedContext(t)
 	value := strings.Repeat("v", 100_000)
 	var first int64
 	for i := range keys {

@@ -8,7 +8,7 @@ import type { Readable, Writable } from "node:stream";
 
 const PROGRAM = process.env.CHROMIUM ?? "chromium";
 const POLL_MS = 20;
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 /** Without them, these keys do not move the focus or press a button. */
 const KEY_CODES: Readonly<Record<string, number>> = { Tab: 9, Enter: 13, Escape: 27, " ": 32 };
@@ -136,8 +136,8 @@ export class Browser {
     return (result as { readonly value: T }).value;
   }
 
-  async until(expression: string, patienceMs = PATIENCE_MS): Promise<void> {
-    const end = Date.now() + patienceMs;
+  async until(expression: string, timeoutMs = TIMEOUT_MS): Promise<void> {
+    const end = Date.now() + timeoutMs;
     while (!(await this.value<boolean>(expression))) {
       assert.ok(Date.now() < end, `still not true in the page: ${expression}`);
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));

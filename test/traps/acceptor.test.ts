@@ -177,7 +177,7 @@ test("F9: another replica's vote does not heal a slot: without a quorum that cov
   assert.equal(cluster.executedAt(1)[0], "w");
 });
 
-test("F10: a repeated accept is not acknowledged while the write of the first one is still under way", () => {
+test("F10: a repeated accept is not acknowledged while the write of the first one is still in flight", () => {
   const cluster = new Cluster({ replicas: 3 });
   cluster.elect(1);
   cluster.propose(1, "x");

@@ -8,7 +8,7 @@ const PERIOD = 16;
 const PLACE = 6;
 /** As long as a request to etcd may well be. */
 export const LARGE_BYTES = 1_000_000;
-/** Large values in a busy cycle: a few more than are waited for, so that some are under way at the kill. */
+/** Large values in a busy cycle: a few more than are waited for, so that some are in flight at the kill. */
 export const LARGE_WRITES = 56;
 export const LARGE_AWAITED = 48;
 /**

@@ -30,7 +30,7 @@ const LEAST_OF_POINT = 64;
 const MOST_OF_POINT = 1024;
 const STATES_FOR_EACH = 500;
 /** After this many variants in a row without a new state, the workload has no more. */
-const PATIENCE = 50;
+const MOST_REPEATS = 50;
 
 export class Campaign {
   readonly #options: CampaignOptions;
@@ -71,7 +71,7 @@ export class Campaign {
     const done = ({ sums, share }: Tally) => sums.size / share;
     for (const tally of this.tallies) {
       all += tally.sums.size;
-      if (tally.stale < PATIENCE && (next === null || done(tally) < done(next))) next = tally;
+      if (tally.stale < MOST_REPEATS && (next === null || done(tally) < done(next))) next = tally;
     }
     if (next === null || all >= this.#options.states || this.failure !== null) return null;
     next.variants += 1;

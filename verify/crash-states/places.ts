@@ -17,7 +17,7 @@ export type Place = { readonly outcomes: number } & (
 export type Choice = readonly number[];
 
 /** After this many random choices in a row that were already tried, no more are drawn. */
-const PATIENCE = 50;
+const MOST_REPEATS = 50;
 
 /** The number of possible choices. */
 export function choicesAt(places: readonly Place[]): number {
@@ -40,7 +40,7 @@ export function* choicesOf(places: readonly Place[], most: number, random: Rando
     if (seen.size >= most) return;
     if (isNew(choice)) yield choice;
   }
-  for (let misses = 0; seen.size < most && misses < PATIENCE; ) {
+  for (let misses = 0; seen.size < most && misses < MOST_REPEATS; ) {
     const choice = drawChoice(places, random);
     if (isNew(choice)) {
       misses = 0;

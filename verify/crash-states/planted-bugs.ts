@@ -175,8 +175,8 @@ export const PLANTED_BUGS: readonly Mutant[] = [
     name: "checkpoint early",
     what: "a checkpoint of the index counts as whole before its last chunk",
     file: "src/server/kv/persistence/record-committer.ts",
-    find: "if (underWay === null || underWay.next !== null)",
-    replace: "if (underWay === null)",
+    find: "if (pending === null || pending.next !== null)",
+    replace: "if (pending === null)",
   },
   {
     name: "old first",

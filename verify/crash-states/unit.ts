@@ -44,7 +44,7 @@ interface Outcome {
   readonly wrong: string;
 }
 
-const KILLED_PATIENCE = 4;
+const KILL_EVERY = 4;
 
 export class Unit {
   readonly #workload: Workload;
@@ -129,7 +129,7 @@ export class Unit {
       if (what !== null) return what;
       if (this.#outcomes.size >= this.#options.most) break;
     }
-    const isKilled = alone === undefined ? walk.at % KILLED_PATIENCE === 0 : alone.choice === "killed";
+    const isKilled = alone === undefined ? walk.at % KILL_EVERY === 0 : alone.choice === "killed";
     return isKilled ? this.#tryKill(scene, life, walk) : null;
   }
 

@@ -99,7 +99,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     replace: "if (false)",
     also: [
       {
-        file: "src/library/replica/members/steward.ts",
+        file: "src/library/replica/members/reconciler.ts",
         find: "leading.changeMembers(step.voters)",
         replace: "Promise.resolve(void leading.changeMembers(step.voters).catch(() => {}))",
       },

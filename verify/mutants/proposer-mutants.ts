@@ -126,8 +126,8 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     name: "P7",
     what: "as much is sent to a follower as may be in flight, however slow its link and its disk are",
     file: "src/base/allowance.ts",
-    find: "underWay + next <= this.bytes",
-    replace: "underWay + next <= this.mostBytes",
+    find: "inFlight + next <= this.bytes",
+    replace: "inFlight + next <= this.mostBytes",
   },
   {
     name: "F24",

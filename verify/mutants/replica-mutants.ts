@@ -54,7 +54,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "M38",
-    what: "a replica that stops calls the commands under way failed",
+    what: "a replica that stops calls the commands in flight failed",
     file: PROPOSALS,
     find: "pending.reject(new OutcomeUnknown(",
     replace: "pending.reject(new Closed(",

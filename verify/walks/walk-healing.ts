@@ -27,11 +27,11 @@ export interface Healing {
   readonly log: Log;
   readonly hiddenEnds: { readonly victims: ReadonlySet<ReplicaId>; readonly strikes: number };
   readonly moves: Pick<Moves, "all" | "isEnough">;
-  readonly rot: { mustFence(alive: readonly ReplicaId[], patience: number): void };
+  readonly rot: { mustFence(alive: readonly ReplicaId[], timeoutMs: number): void };
 }
 
 /** In milliseconds. */
-const PATIENCE = 10_000;
+const TIMEOUT_MS = 10_000;
 
 /** Ends the life of `id`. Any prefix of its unsynced writes may survive. */
 export function kill(
@@ -68,19 +68,19 @@ export function healForGood(healing: Healing): void {
     const [first, ...others] = alive.map((id) => cluster.replica(id).executed.length);
     return others.every((length) => length === first) && pendingOf(healing, alive).length === 0;
   };
-  const levelled = cluster.run(PATIENCE, isLevel);
+  const levelled = cluster.run(TIMEOUT_MS, isLevel);
   assert.ok(levelled, `no progress after healing: ${evidence(healing, alive)}`);
-  healing.rot.mustFence(alive, PATIENCE);
+  healing.rot.mustFence(alive, TIMEOUT_MS);
   const first = alive[0]!;
   asked.push({ ...lifeOf(cluster, first), text: "last", read: 0 });
   cluster.propose(first, "last");
   for (const id of alive) asked.push({ ...lifeOf(cluster, id), text: null, read: cluster.read(id) });
-  const done = cluster.run(PATIENCE, () => pendingOf(healing, alive).length === 0);
+  const done = cluster.run(TIMEOUT_MS, () => pendingOf(healing, alive).length === 0);
   assert.ok(done, `nothing new is done after healing: ${evidence(healing, alive)}`);
   // A8 must work even if no election happens because of it.
   const isCovering = () =>
     alive.every((id) => !cluster.core(id).state.isVoter || !cluster.core(id).state.acceptor.isFreeFaulty);
-  assert.ok(cluster.run(PATIENCE, isCovering), `free slots stay faulty: ${evidence(healing, alive)}`);
+  assert.ok(cluster.run(TIMEOUT_MS, isCovering), `free slots stay faulty: ${evidence(healing, alive)}`);
   cluster.run(1_000);
   assert.ok(isLevel(), `one leader, and all have executed as much: ${evidence(healing, alive)}`);
 }

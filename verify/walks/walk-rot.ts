@@ -107,7 +107,7 @@ export class Rot {
    * All of `alive` have caught up and hear each other. If they include a majority with the same state, all others must
    * soon be fenced.
    */
-  mustFence(alive: readonly ReplicaId[], patience: number): void {
+  mustFence(alive: readonly ReplicaId[], timeoutMs: number): void {
     const slot = this.#slotOf(alive[0]!);
     if (!this.#isOn || slot === 0) return;
     const camps = alive.map((id) => alive.filter((other) => this.#areSame(id, other, slot)));
@@ -118,7 +118,7 @@ export class Rot {
     // A core forgets its digests when a snapshot is installed, so they are given to it again.
     for (let i = 0; i < TIMES; i += 1) {
       for (const id of alive) this.#say(id);
-      if (this.#cluster.run(patience / TIMES, areFenced)) return;
+      if (this.#cluster.run(timeoutMs / TIMES, areFenced)) return;
     }
     assert.fail(
       `fencesTooFew: of ${others} not all are fenced; ${majority} have another digest of slot ${slot}`,

@@ -197,7 +197,7 @@ class Walk {
     const { cluster } = this;
     const id = this.#anyone(true);
     if (id === 0 || cluster.core(id).isLeading) return;
-    this.log(() => `${id} loses its patience`);
+    this.log(() => `${id} times out`);
     for (let i = 0; i < 4 && cluster.core(id).state.election.canvass === null; i += 1) {
       this.#passToDeadline(id);
       cluster.step(id, { kind: "tick" });

@@ -1,7 +1,7 @@
 // The commands `lock` and `elect`.
 import { Command } from "commander";
+import { type QueueEntry, waitInQueue } from "../../client/coordination/lock-queue.js";
 import { NamedElection } from "../../client/coordination/named-election.js";
-import { type Turn, takeTurn } from "../../client/coordination/turn.js";
 import { getRequest } from "../../client/store/requests.js";
 import { KVDefinition, type RangeResponse } from "../../transport/proto/gen/rpc.js";
 import { CommandFailed, UsageError } from "../failures.js";
@@ -68,32 +68,32 @@ export function lock(): Command {
     await withConnection(flags, async (to) => {
       const signal = interruption();
       const options = { ttlSeconds: flags.ttl, signal };
-      const turn = await takeTurn(storeOf(to, flags), bytesOfText(name), "", options).catch(fail);
+      const entry = await waitInQueue(storeOf(to, flags), bytesOfText(name), "", options).catch(fail);
       if (program.length > 0) {
-        await runLocked(turn, program);
+        await runLocked(entry, program);
         return;
       }
-      print(printer.get(await read(to, turn.key), false));
-      await holdTurn(turn, signal, "session expired");
+      print(printer.get(await read(to, entry.key), false));
+      await holdEntry(entry, signal, "session expired");
     });
   });
 }
 
-async function runLocked(turn: Turn, program: readonly string[]): Promise<void> {
-  const variables = { ETCD_LOCK_KEY: textOfBytes(turn.key), ETCD_LOCK_REV: String(turn.revision) };
+async function runLocked(entry: QueueEntry, program: readonly string[]): Promise<void> {
+  const variables = { ETCD_LOCK_KEY: textOfBytes(entry.key), ETCD_LOCK_REV: String(entry.revision) };
   // Ctrl-C also reaches the command. The lock is kept until it has ended.
   process.on("SIGINT", () => {});
   const failure = await runCommand(program, variables);
-  if (turn.signal.aborted) console.error("Warning: the lock was lost while the command was running");
-  await turn.end().catch(fail);
+  if (entry.signal.aborted) console.error("Warning: the lock was lost while the command was running");
+  await entry.end().catch(fail);
   if (failure !== null) throw new CommandFailed(failure.text, failure.status);
 }
 
 /** Waits for SIGINT or SIGTERM, then releases the lock. `lost` is the error message if the lease ends before that. */
-async function holdTurn(turn: Turn, signal: AbortSignal, lost: string): Promise<void> {
-  await Promise.race([aborted(signal), aborted(turn.signal)]);
+async function holdEntry(entry: QueueEntry, signal: AbortSignal, lost: string): Promise<void> {
+  await Promise.race([aborted(signal), aborted(entry.signal)]);
   if (!signal.aborted) throw new CommandFailed(lost);
-  await turn.end().catch(fail);
+  await entry.end().catch(fail);
 }
 
 export function elect(): Command {
@@ -121,9 +121,9 @@ export function elect(): Command {
         return;
       }
       const options = { ttlSeconds: ELECTION_TTL_SECONDS, signal };
-      const turn = await takeTurn(store, bytesOfText(name), bytesOfText(value), options).catch(fail);
-      print(printer.get(await read(to, turn.key), false));
-      await holdTurn(turn, signal, "elect: session expired");
+      const entry = await waitInQueue(store, bytesOfText(name), bytesOfText(value), options).catch(fail);
+      print(printer.get(await read(to, entry.key), false));
+      await holdEntry(entry, signal, "elect: session expired");
     });
   });
 }

@@ -147,7 +147,7 @@ export class Connections {
     this.#spareTimer.unref();
   }
 
-  /** Calls under way fail. */
+  /** Requests in flight fail. */
   close(): void {
     this.#isClosed = true;
     if (this.#spareTimer !== null) clearTimeout(this.#spareTimer);

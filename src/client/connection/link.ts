@@ -96,7 +96,7 @@ export class Link {
     return (socket) => connectSecurely({ host, port, socket }, current, tls.skipVerify ?? false);
   }
 
-  /** Calls under way fail. */
+  /** Requests in flight fail. */
   close(): void {
     this.#isClosed = true;
     this.#channel?.close();

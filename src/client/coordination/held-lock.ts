@@ -6,30 +6,30 @@ import type { LossSignal } from "../api/lease.js";
 import type { Lock, LockOptions } from "../api/lock.js";
 import type { Txn } from "../api/txn.js";
 import type { RemoteStore } from "../store/remote-store.js";
-import { type Turn, takeTurn } from "./turn.js";
+import { type QueueEntry, waitInQueue } from "./lock-queue.js";
 
 class HeldLock implements Lock {
-  readonly #turn: Turn;
+  readonly #entry: QueueEntry;
   readonly revision: number;
   readonly signal: LossSignal;
 
-  constructor(turn: Turn) {
-    this.#turn = turn;
-    this.revision = turn.revision;
-    this.signal = turn.signal;
+  constructor(entry: QueueEntry) {
+    this.#entry = entry;
+    this.revision = entry.revision;
+    this.signal = entry.signal;
   }
 
   txn(): Txn {
-    return this.#turn.txn();
+    return this.#entry.txn();
   }
 
   release(): Promise<void> {
-    return this.#turn.end();
+    return this.#entry.end();
   }
 }
 
 export async function acquireLock(store: RemoteStore, name: Bytes, options: LockOptions): Promise<Lock> {
-  return new HeldLock(await takeTurn(store, name, "", options));
+  return new HeldLock(await waitInQueue(store, name, "", options));
 }
 
 /** Resolves with the result of `work`. Rejects with `LockLost` if the lock was lost before `work` ended. */

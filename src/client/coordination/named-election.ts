@@ -11,29 +11,29 @@ import type { Txn } from "../api/txn.js";
 import { spanOf } from "../store/key-spans.js";
 import type { RemoteStore } from "../store/remote-store.js";
 import { rangeRequest } from "../store/requests.js";
-import { queuePrefix, type Turn, takeTurn } from "./turn.js";
+import { type QueueEntry, queuePrefix, waitInQueue } from "./lock-queue.js";
 
 class HeldLeadership implements Leadership {
-  readonly #turn: Turn;
+  readonly #entry: QueueEntry;
   readonly revision: number;
   readonly signal: LossSignal;
 
-  constructor(turn: Turn) {
-    this.#turn = turn;
-    this.revision = turn.revision;
-    this.signal = turn.signal;
+  constructor(entry: QueueEntry) {
+    this.#entry = entry;
+    this.revision = entry.revision;
+    this.signal = entry.signal;
   }
 
   txn(): Txn {
-    return this.#turn.txn();
+    return this.#entry.txn();
   }
 
   proclaim(value: Bytes, options: CallOptions = {}): Promise<void> {
-    return this.#turn.setValue(value, options);
+    return this.#entry.setValue(value, options);
   }
 
   resign(): Promise<void> {
-    return this.#turn.end();
+    return this.#entry.end();
   }
 }
 
@@ -49,7 +49,7 @@ export class NamedElection implements Election {
   }
 
   async campaign(value: Bytes, options: LockOptions = {}): Promise<Leadership> {
-    return new HeldLeadership(await takeTurn(this.#store, this.#name, value, options));
+    return new HeldLeadership(await waitInQueue(this.#store, this.#name, value, options));
   }
 
   async leader(options: CallOptions = {}): Promise<KeyValue | null> {

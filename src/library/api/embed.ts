@@ -35,9 +35,9 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
   propose(command: Command, options?: ProposeOptions): Promise<Result>;
   /**
    * Proposes many commands, from an array or something else to iterate over, and gives their results in order. Up to
-   * 1,000 commands are under way at a time, fewer while the replica is overloaded, so they may be executed in another
+   * 1,000 commands are in flight at a time, fewer while the replica is overloaded, so they may be executed in another
    * order. Nothing is sent until you ask for the first result. After a command that fails, no more are sent, and you
-   * get its error. When your loop has ended, none is under way any more.
+   * get its error. When your loop has ended, none is in flight any more.
    */
   proposeAll(
     commands: Iterable<Command> | AsyncIterable<Command>,

@@ -1,4 +1,4 @@
-// How many commands a sender has under way. Rule: it backs off while the replica is overloaded, as TCP does when
+// How many commands a sender has in flight. Rule: it backs off while the replica is overloaded, as TCP does when
 // packets are lost, and repeats the commands that were rejected, because they were not executed.
 import { Overloaded } from "../replica/calls/errors.js";
 import type { Clock } from "../replica/ports.js";
@@ -15,7 +15,7 @@ export class Pace {
   /** Grows by 1 with each command, and once the replica was overloaded, by 1 with each round of commands. */
   #limit: number;
   #wasOverloaded: boolean;
-  #underWay: number;
+  #inFlight: number;
   /** Each starts a command that was rejected again. */
   readonly #rejected: (() => void)[];
 
@@ -23,18 +23,18 @@ export class Pace {
     this.#clock = clock;
     this.#limit = FIRST;
     this.#wasOverloaded = false;
-    this.#underWay = 0;
+    this.#inFlight = 0;
     this.#rejected = [];
   }
 
-  /** How many commands may be under way. */
+  /** How many commands may be in flight. */
   get limit(): number {
     return Math.floor(this.#limit);
   }
 
   /** Calls `propose` until the replica is not overloaded, or `isOver`. */
   async run<Result>(propose: () => Promise<Result>, isOver: () => boolean): Promise<Result> {
-    this.#underWay += 1;
+    this.#inFlight += 1;
     try {
       for (;;) {
         try {
@@ -48,7 +48,7 @@ export class Pace {
         }
       }
     } finally {
-      this.#underWay -= 1;
+      this.#inFlight -= 1;
       this.#repeat();
     }
   }
@@ -56,16 +56,16 @@ export class Pace {
   /** Resolves when a command that was rejected may be repeated. */
   #backOff(): Promise<void> {
     this.#wasOverloaded = true;
-    this.#limit = Math.max(1, Math.min(this.#limit, this.#underWay / 2));
-    this.#underWay -= 1;
+    this.#limit = Math.max(1, Math.min(this.#limit, this.#inFlight / 2));
+    this.#inFlight -= 1;
     // Otherwise the end of another command makes room.
-    if (this.#underWay === 0) this.#clock.at(this.#clock.now() + PAUSE_MS, () => this.#repeat());
+    if (this.#inFlight === 0) this.#clock.at(this.#clock.now() + PAUSE_MS, () => this.#repeat());
     return new Promise((resolve) => this.#rejected.push(resolve));
   }
 
   #repeat(): void {
-    while (this.#rejected.length > 0 && this.#underWay < this.limit) {
-      this.#underWay += 1;
+    while (this.#rejected.length > 0 && this.#inFlight < this.limit) {
+      this.#inFlight += 1;
       this.#rejected.shift()!();
     }
   }

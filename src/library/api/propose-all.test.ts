@@ -10,7 +10,7 @@ import { type Proposer, proposeAll } from "./propose-all.js";
 class SlowReplica implements Proposer<number, string> {
   readonly clock = new VirtualClock();
   readonly executed: number[] = [];
-  underWay = 0;
+  inFlight = 0;
   highest = 0;
   overloads = 0;
   readonly #most: number;
@@ -22,17 +22,17 @@ class SlowReplica implements Proposer<number, string> {
   }
 
   async propose(command: number, { signal }: ProposeOptions = {}): Promise<string> {
-    if (this.underWay >= this.#most) {
+    if (this.inFlight >= this.#most) {
       this.overloads += 1;
       throw new Overloaded("too many");
     }
-    this.underWay += 1;
-    this.highest = Math.max(this.highest, this.underWay);
+    this.inFlight += 1;
+    this.highest = Math.max(this.highest, this.inFlight);
     await new Promise((resolve, reject) => {
       this.clock.at(this.clock.now() + 1000, () => resolve(null));
       signal?.addEventListener("abort", () => reject(new OutcomeUnknown("aborted")));
     }).finally(() => {
-      this.underWay -= 1;
+      this.inFlight -= 1;
     });
     if (command === this.#refused) throw new Error(`not ${command}`);
     this.executed.push(command);
@@ -47,7 +47,7 @@ async function collect(iterable: AsyncIterable<string>, into: string[] = []): Pr
   return into;
 }
 
-test("results come in the order of the commands, and up to 1,000 are under way", async () => {
+test("results come in the order of the commands, and up to 1,000 are in flight", async () => {
   const replica = new SlowReplica(5000);
   const results = await replica.clock.settle(collect(proposeAll(replica, numbers(5000))));
   assert.deepEqual(
@@ -80,7 +80,7 @@ test("a replica that others overload is asked again after a while", async () => 
   assert.ok(replica.overloads < 60, `asked ${replica.overloads} times`);
 });
 
-test("a command that fails ends the loop after the earlier results, when no other is under way", async () => {
+test("a command that fails ends the loop after the earlier results, when no other is in flight", async () => {
   const replica = new SlowReplica(5000, 100);
   const results: string[] = [];
   await assert.rejects(
@@ -88,11 +88,11 @@ test("a command that fails ends the loop after the earlier results, when no othe
     /^Error: not 100$/,
   );
   assert.equal(results.length, 100);
-  assert.equal(replica.underWay, 0);
+  assert.equal(replica.inFlight, 0);
   assert.ok(replica.executed.length < 1000, "no more are sent");
 });
 
-test("a loop that is left ends the source, and waits for what is under way", async () => {
+test("a loop that is left ends the source, and waits for what is in flight", async () => {
   const replica = new SlowReplica(5000);
   let isClosed = false;
   function* source() {
@@ -108,7 +108,7 @@ test("a loop that is left ends the source, and waits for what is under way", asy
   };
   assert.equal(await replica.clock.settle(leave()), "did 0");
   assert.ok(isClosed);
-  assert.equal(replica.underWay, 0);
+  assert.equal(replica.inFlight, 0);
 });
 
 test("results do not wait for a source that is slow, and an error of the source comes after them", async () => {

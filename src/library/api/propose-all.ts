@@ -1,5 +1,5 @@
 // `proposeAll`: sends many commands, several at a time. Rule: when the caller's loop has ended, in whatever way, no
-// command is under way any more.
+// command is in flight any more.
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import type { Clock } from "../replica/ports.js";

@@ -16,7 +16,7 @@ import { askMembers } from "./network/ask-members.js";
 import { askOver } from "./network/ask-over.js";
 
 /** How long to ask. A member that was just added may not be known to all others yet. */
-const PATIENCE_MS = 5000;
+const JOIN_TIMEOUT_MS = 5000;
 const AGAIN_MS = 250;
 
 export interface JoiningOptions {
@@ -103,7 +103,7 @@ export class JoiningPlace implements PlaceFinder {
 
   async #ask(diskId?: string): Promise<Place> {
     const { members, address, network, tls } = this.#options;
-    for (const end = performance.now() + PATIENCE_MS; ; ) {
+    for (const end = performance.now() + JOIN_TIMEOUT_MS; ; ) {
       if (this.#isStopped) throw new Closed("this replica was closed before it could join its cluster");
       const replies = await (network === null
         ? askMembers(members, { address, diskId }, tls)

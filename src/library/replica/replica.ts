@@ -156,7 +156,7 @@ export class Replica<C, R, Q, A> {
       waiters: this.#waiters,
       isOpen: () => this.isOpen,
       leader: () => this.#phase.leader,
-      takingPart: () => (this.#phase instanceof Running ? this.#phase : null),
+      running: () => (this.#phase instanceof Running ? this.#phase : null),
       askLeader: (question, topic) => this.askLeader(question, { topic }),
       answerQuestions: (answer, topic) => this.answerQuestions(answer, topic),
       catchUp: () => this.#reads.catchUp(options.clock.now()),

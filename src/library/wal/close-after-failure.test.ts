@@ -20,13 +20,13 @@ class HoldingDisk extends MemoryDisk {
 
   override async open(name: string, create: boolean): Promise<DiskFile> {
     const file = await super.open(name, create);
-    let underWay = 0;
+    let inFlight = 0;
     let isClosed = false;
     const step = (what: string, done: DiskCallback, run: (done: DiskCallback) => void) => {
       if (isClosed) this.wrong.push(`${what} of ${name}, which is closed`);
-      underWay += 1;
+      inFlight += 1;
       const ended: DiskCallback = (error) => {
-        underWay -= 1;
+        inFlight -= 1;
         done(error);
       };
       if (this.holds.includes(name)) this.#held.push({ name, run: () => run(ended) });
@@ -39,7 +39,7 @@ class HoldingDisk extends MemoryDisk {
       write: (position, bytes, done) => step("write", done, (next) => file.write(position, bytes, next)),
       sync: (done) => step("sync", done, (next) => file.sync(next)),
       close: async () => {
-        if (underWay > 0) this.wrong.push(`${name} is closed under a step`);
+        if (inFlight > 0) this.wrong.push(`${name} is closed under a step`);
         isClosed = true;
         await file.close();
       },

@@ -88,7 +88,7 @@ test("requests made during a batch share one write of the copies, and lower ones
   const counting = new DyingDisk(disk);
   const life = await filled(counting, 20);
   counting.done.length = 0;
-  life.append([vote(21, 5, "under way")]);
+  life.append([vote(21, 5, "in flight")]);
   const requests = [life.wal.compact(5), life.wal.compact(9), life.wal.compact(7)];
   await Promise.all(requests);
   assert.equal(life.wal.compactedUpTo, 9);

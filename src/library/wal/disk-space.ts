@@ -136,7 +136,7 @@ export class DiskSpace {
   async lacks(what: string): Promise<boolean> {
     this.#lacking.add(what);
     this.#becomeFull(what);
-    if (await this.#inTurn(() => this.#deleteReserve())) return true;
+    if (await this.#serialized(() => this.#deleteReserve())) return true;
     if (this.#isClosed) return false;
     await new Promise<void>((resolve) => this.#waiting.push(resolve));
     return true;
@@ -156,7 +156,8 @@ export class DiskSpace {
 
   /** Creates the reserve, or what is missing of it. */
   async fillReserve(): Promise<void> {
-    if (!this.isFull && !(await this.#inTurn(() => this.#createReserve()))) this.#becomeFull("the reserve");
+    if (!this.isFull && !(await this.#serialized(() => this.#createReserve())))
+      this.#becomeFull("the reserve");
   }
 
   #becomeFull(what: string): void {
@@ -185,7 +186,7 @@ export class DiskSpace {
   /** Those who are waiting come before the reserve. */
   async #tryAgain(): Promise<void> {
     if (this.#lacking.size > 0) this.#wake();
-    else if (await this.#inTurn(() => this.#createReserve())) this.#endFull();
+    else if (await this.#serialized(() => this.#createReserve())) this.#endFull();
     if (this.isFull) this.#tryAgainLater();
   }
 
@@ -193,7 +194,7 @@ export class DiskSpace {
     for (const goOn of this.#waiting.splice(0)) goOn();
   }
 
-  #inTurn(step: () => Promise<boolean>): Promise<boolean> {
+  #serialized(step: () => Promise<boolean>): Promise<boolean> {
     this.#step = this.#step.then(step).catch((error: Error) => {
       this.#events.onBroken(error);
       return false;

@@ -143,7 +143,7 @@ export class DataDirectory {
 
   /** Saves the genesis durably. A directory never gets another one. */
   saveGenesis(bytes: Uint8Array): Promise<void> {
-    return this.#inTurn(() => this.#saveGenesis(bytes));
+    return this.#serialized(() => this.#saveGenesis(bytes));
   }
 
   async #saveGenesis(bytes: Uint8Array): Promise<void> {
@@ -168,14 +168,14 @@ export class DataDirectory {
    * they would misread.
    */
   raise(version: number): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       if (version > this.version) await this.#replaceIdentity({ ...this.#identity, ...markOf(version) });
     });
   }
 
   /** Saves who belongs to the cluster, because the settings of the next start may not know. */
   saveMembers(members: KnownCluster["members"]): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       const { cluster } = this.#identity;
       if (cluster === undefined || JSON.stringify(cluster.members) === JSON.stringify(members)) return;
       await this.#replaceIdentity({ ...this.#identity, cluster: { ...cluster, members } });
@@ -190,7 +190,7 @@ export class DataDirectory {
 
   /** Rewrites either file if it is damaged or missing, and returns the names of those rewritten. */
   repair(): Promise<string[]> {
-    return this.#inTurn(() => this.#repair());
+    return this.#serialized(() => this.#repair());
   }
 
   /** Resolves when nothing is being written. */
@@ -198,7 +198,7 @@ export class DataDirectory {
     await this.#last;
   }
 
-  #inTurn<T>(replace: () => Promise<T>): Promise<T> {
+  #serialized<T>(replace: () => Promise<T>): Promise<T> {
     const done = this.#last.then(replace);
     this.#last = done.catch(() => {});
     return done;

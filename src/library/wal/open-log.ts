@@ -17,7 +17,7 @@ import {
 } from "./promise-file.js";
 import { BatchAssembler, type WalRecord } from "./record-codec.js";
 import { type LogEnd, Recovery } from "./recovery.js";
-import { opensLife, SegmentFiles, segmentName, segmentsAmong } from "./segment-files.js";
+import { isFirstAfterRestart, SegmentFiles, segmentName, segmentsAmong } from "./segment-files.js";
 import type { SlotIndex } from "./slot-index.js";
 import { readAround } from "./unreadable.js";
 import type { WalOptions } from "./wal-options.js";
@@ -167,7 +167,7 @@ export async function recover(disk: Disk, known: PromiseState): Promise<Recovere
   const sizes = new Map<number, SegmentSize>();
   for (let index = Math.max(known.lowest, 1); index <= known.highest; index += 1) {
     const { bytes, holes } = await readAround(disk, segmentName(index));
-    const used = recovery.segment(index, bytes, opensLife(bytes, index), holes);
+    const used = recovery.segment(index, bytes, isFirstAfterRestart(bytes, index), holes);
     sizes.set(index, { bytes: bytes.length, used });
   }
   return { recovery, end: recovery.finish(), sizes };

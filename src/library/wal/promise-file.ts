@@ -6,7 +6,7 @@ import { crc32 } from "../../base/crc32.js";
 import type { Ballot, Slot } from "../../paxos/terms/ballot.js";
 import { DataDirectoryError } from "./data-directory-error.js";
 import type { Disk, DiskCallback, DiskFile } from "./disk.js";
-import { UnderWay } from "./under-way.js";
+import { InFlight } from "./in-flight.js";
 import { readIntact } from "./unreadable.js";
 
 export const PROMISE_NAMES = ["promise-a", "promise-b"] as const;
@@ -114,11 +114,11 @@ export async function readPromises(disk: Disk, files: readonly string[]): Promis
 
 export class PromiseFiles {
   readonly #files: readonly DiskFile[];
-  readonly #underWay: UnderWay;
+  readonly #inFlight: InFlight;
 
   private constructor(files: readonly DiskFile[]) {
     this.#files = files;
-    this.#underWay = new UnderWay();
+    this.#inFlight = new InFlight();
   }
 
   /**
@@ -153,7 +153,7 @@ export class PromiseFiles {
   /** Writes and syncs one copy, then the other. Calls `whenDone` after that, or at the first failure. */
   write(state: PromiseState, whenDone: DiskCallback): void {
     const bytes = encodePromise(state);
-    const done = this.#underWay.step(whenDone);
+    const done = this.#inFlight.step(whenDone);
     writeSynced(this.#files[0]!, 0, bytes, (error) => {
       if (error !== null) done(error);
       else writeSynced(this.#files[1]!, 0, bytes, done);
@@ -161,7 +161,7 @@ export class PromiseFiles {
   }
 
   async close(): Promise<void> {
-    await this.#underWay.ended();
+    await this.#inFlight.ended();
     for (const file of this.#files) await file.close();
   }
 }

@@ -138,7 +138,12 @@ export class Recovery {
   }
 
   /** Reads the next segment of the log. Returns the total length of the batches found in it. */
-  segment(index: number, bytes: Uint8Array, opensLife: boolean, holes: readonly Hole[] = []): number {
+  segment(
+    index: number,
+    bytes: Uint8Array,
+    isFirstAfterRestart: boolean,
+    holes: readonly Hole[] = [],
+  ): number {
     let at = FIRST_BATCH;
     let used = 0;
     let expected = true;
@@ -161,7 +166,7 @@ export class Recovery {
       // nothing.
       const torn = expected && next >= at + SECTOR && !isBesideHole(holes, at);
       // Remains of the first batch after a start prove nothing about the batch before it, which was not synced first.
-      const isTrace = !(torn && opensLife && at === FIRST_BATCH);
+      const isTrace = !(torn && isFirstAfterRestart && at === FIRST_BATCH);
       if (expected && isTrace && this.#tail !== "undecidable") {
         this.#tail = torn ? "torn" : "undecidable";
         this.#tailAt = { segment: index, offset: next };

@@ -7,9 +7,9 @@ import type { SegmentSize } from "./compaction.js";
 import { DataDirectoryError } from "./data-directory-error.js";
 import type { Disk, DiskCallback, DiskFile } from "./disk.js";
 import type { DiskSpace } from "./disk-space.js";
+import { InFlight } from "./in-flight.js";
 import { settled } from "./promise-file.js";
 import { SECTOR } from "./record-codec.js";
-import { UnderWay } from "./under-way.js";
 import { readPart } from "./unreadable.js";
 import { writeZeros } from "./zeros.js";
 
@@ -58,7 +58,7 @@ export function isHeaderIntact(bytes: Uint8Array, index: number): boolean {
  * Whether the segment begins with the first batch after a start; false if its header is damaged. Throws if a newer
  * version wrote it.
  */
-export function opensLife(bytes: Uint8Array, index: number): boolean {
+export function isFirstAfterRestart(bytes: Uint8Array, index: number): boolean {
   if (bytes.length < SECTOR) return false;
   const view = new DataView(bytes.buffer, bytes.byteOffset, SECTOR);
   if (view.getUint32(0, true) !== MAGIC || view.getUint32(4, true) !== crc32(bytes, 0, 8, SECTOR))
@@ -87,7 +87,7 @@ export class SegmentFiles {
   readonly #files: Map<number, Promise<DiskFile>>;
   /** Reads in progress, with their segments, and writes and syncs. No file is closed before these have ended. */
   readonly #reads: Map<Promise<Uint8Array>, number>;
-  readonly #underWay: UnderWay;
+  readonly #inFlight: InFlight;
   /** The size of each segment, in ascending order of numbers. */
   readonly #sizes: Map<number, { bytes: number; used: number }>;
   /** Segments below this one have been removed, or are being removed. */
@@ -122,7 +122,7 @@ export class SegmentFiles {
     this.#timeSync = timeSync;
     this.#files = new Map();
     this.#reads = new Map();
-    this.#underWay = new UnderWay();
+    this.#inFlight = new InFlight();
     this.#sizes = new Map();
     this.#lowest = 0;
     this.#removing = Promise.resolve();
@@ -342,7 +342,7 @@ export class SegmentFiles {
   write(bytes: Uint8Array, done: DiskCallback): void {
     assert(this.#active !== null, "a segment is active");
     const { file } = this.#active;
-    const whenDone = this.#underWay.step(done);
+    const whenDone = this.#inFlight.step(done);
     if (file.writeAndSync !== undefined) {
       file.writeAndSync(this.position, bytes, this.#timeSync(whenDone));
       return;
@@ -355,12 +355,12 @@ export class SegmentFiles {
 
   sync(done: DiskCallback): void {
     assert(this.#active !== null, "a segment is active");
-    this.#active.file.sync(this.#underWay.step(done));
+    this.#active.file.sync(this.#inFlight.step(done));
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#underWay.ended();
+    await this.#inFlight.ended();
     await Promise.allSettled(this.#reads.keys());
     await this.#removing;
     while (this.#preparing !== null) await this.#preparing;

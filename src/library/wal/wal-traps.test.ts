@@ -213,7 +213,7 @@ test("F10: a turn that wrote nothing is not proven before earlier records are sy
   });
   const life = await WalLife.open(disk);
   held = true;
-  life.append([vote(1, 5, "under way")]);
+  life.append([vote(1, 5, "in flight")]);
   life.append([], 0, true);
   await quiet();
   assert.deepEqual(life.proven, []);

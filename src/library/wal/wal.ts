@@ -37,7 +37,7 @@ export class Wal {
   readonly #markAfterMs: number;
   /** The last turn that was appended, the last one included in a batch, and the last one proven to be synced. */
   #turn: number;
-  #underWayTurn: number;
+  #inFlightTurn: number;
   #provenTurn: number;
   /** Records waiting for the next batch. */
   #waiting: WalRecord[];
@@ -59,7 +59,7 @@ export class Wal {
   /** Called when no write is in progress. */
   #whenIdle: (() => void) | null;
   /** The length of the batch that is being written. */
-  #underWayBytes: number;
+  #inFlightBytes: number;
   /** Created only once, because there are many batches. */
   readonly #batchDone: DiskCallback;
 
@@ -79,7 +79,7 @@ export class Wal {
     });
     this.#markAfterMs = options.markAfterMs ?? MARK_AFTER_MS;
     this.#turn = 0;
-    this.#underWayTurn = 0;
+    this.#inFlightTurn = 0;
     this.#provenTurn = 0;
     this.#waiting = [];
     this.#waitingPromise = 0;
@@ -95,8 +95,8 @@ export class Wal {
     this.#closing = false;
     this.#failure = null;
     this.#whenIdle = null;
-    this.#underWayBytes = 0;
-    this.#batchDone = (error) => (error === null ? this.#done(this.#underWayBytes) : this.#fail(error));
+    this.#inFlightBytes = 0;
+    this.#batchDone = (error) => (error === null ? this.#done(this.#inFlightBytes) : this.#fail(error));
   }
 
   /**
@@ -260,7 +260,7 @@ export class Wal {
       this.#begin(0);
     } else if (this.#waiting.length === 0 && this.#waitingPromise === 0) {
       this.#urgent = false;
-      this.#underWayTurn = this.#turn;
+      this.#inFlightTurn = this.#turn;
       if (this.#provenTurn < this.#turn) this.#announceSoon();
       else if (this.#whenIdle !== null) this.#becomeIdle();
       if (this.#needsMark) this.#armTimer();
@@ -290,8 +290,8 @@ export class Wal {
   }
 
   #announce(): void {
-    if (this.#provenTurn === this.#underWayTurn) return;
-    this.#provenTurn = this.#underWayTurn;
+    if (this.#provenTurn === this.#inFlightTurn) return;
+    this.#provenTurn = this.#inFlightTurn;
     this.#options.onSynced({ turn: this.#provenTurn } as Synced);
   }
 
@@ -312,7 +312,7 @@ export class Wal {
     assert(!this.#busy, "only one batch is written at a time");
     this.#busy = true;
     this.#urgent = false;
-    this.#underWayTurn = this.#turn;
+    this.#inFlightTurn = this.#turn;
     const records = this.#waiting;
     this.#waiting = this.#records;
     this.#records = records;
@@ -384,7 +384,7 @@ export class Wal {
   #writeBatch(length: number): void {
     if (this.#failure !== null) return;
     const bytes = this.#assembler.place(this.#segments.index, this.#segments.position);
-    this.#underWayBytes = length;
+    this.#inFlightBytes = length;
     this.#segments.write(bytes, this.#batchDone);
   }
 

@@ -122,7 +122,7 @@ export class Election {
   }
 
   /** This process was suspended for `ms` milliseconds, which must not count as silence of others. */
-  excuse(ms: number): void {
+  discountPause(ms: number): void {
     this.heardAt += ms;
     this.metAt += ms;
     this.candidacyAt += ms;

@@ -4,7 +4,7 @@
 import { Allowance } from "../../base/allowance.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import { type Membership, makesPhase2Quorum } from "../terms/membership.js";
-import { patience } from "./patience.js";
+import { retransmitTimeout } from "./retransmit-timeout.js";
 
 /**
  * The most that all proposals in flight together may hold, roughly, however fast the replicas are. A single larger
@@ -13,7 +13,7 @@ import { patience } from "./patience.js";
  */
 export const IN_FLIGHT_BYTES = 8 << 20;
 /** In units of T: how long a value may wait behind others. */
-const PATIENCE = 0.1;
+const TARGET_DELAY = 0.1;
 /** Counted for each value in addition to its length, which limits the number of small values. */
 const OVERHEAD_BYTES = 4 << 10;
 
@@ -55,7 +55,7 @@ export class Flow {
   fresh: number;
 
   constructor(electionMs: number) {
-    this.allowance = new Allowance(IN_FLIGHT_BYTES, electionMs * PATIENCE);
+    this.allowance = new Allowance(IN_FLIGHT_BYTES, electionMs * TARGET_DELAY);
     this.parcels = [];
     this.bytes = 0;
     this.lately = 0;
@@ -118,7 +118,7 @@ export class Flow {
       this.overtaken = first.slot;
       this.overtakenAt = now;
       this.overtakenBy = heard;
-    } else if (now - this.overtakenAt >= patience(ms, first.bytes, this.lately) * 2 ** this.losses) {
+    } else if (now - this.overtakenAt >= retransmitTimeout(ms, first.bytes, this.lately) * 2 ** this.losses) {
       this.losses += 1;
       this.overtaken = 0;
       lose(this, (parcel) => parcel.round < this.overtakenBy);

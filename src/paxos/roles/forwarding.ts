@@ -3,7 +3,7 @@
 // effect only once.
 import type { Ballot, ReplicaId } from "../terms/ballot.js";
 import { type Command, commandSize } from "../terms/value.js";
-import { patience } from "./patience.js";
+import { retransmitTimeout } from "./retransmit-timeout.js";
 
 /** The size at which commands are split into another `forward` message. */
 const FORWARD_BYTES = 1 << 20;
@@ -78,7 +78,7 @@ export class Forwarding {
     } else if (oldest !== 0 && since > ms) {
       let length = 0;
       for (const { payload } of this.pending.values()) length += payload.length;
-      if (since <= patience(ms, length, this.lately) * (2 ** (this.repeats + 1) - 1)) return;
+      if (since <= retransmitTimeout(ms, length, this.lately) * (2 ** (this.repeats + 1) - 1)) return;
       this.repeats += 1;
       this.handAgain();
     }

@@ -62,7 +62,7 @@ export class Heartbeats {
   }
 
   /** This process was suspended for `ms` milliseconds. All times move forward, so the pause does not count. */
-  excuse(ms: number): void {
+  discountPause(ms: number): void {
     this.sent = this.sent.map(({ round, at }) => ({ round, at: at + ms }));
     for (const [replica, at] of this.ackedSentAt) this.ackedSentAt.set(replica, at + ms);
   }
@@ -71,7 +71,7 @@ export class Heartbeats {
    * A long message to or from `replica` is making progress, with acknowledgements waiting behind it. This shows that
    * the replica is alive, but confirms no reads.
    */
-  isThere(replica: ReplicaId, now: number): void {
+  markAlive(replica: ReplicaId, now: number): void {
     if (this.ackedSentAt.has(replica)) this.#hear(replica, now);
   }
 

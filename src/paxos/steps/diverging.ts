@@ -11,7 +11,7 @@ import { stopLeading } from "./stepping-down.js";
 /**
  * In units of T: when digests differ, how long to wait for the missing ones before reporting that no majority agrees.
  */
-const PATIENCE = 4;
+const DIGEST_TIMEOUT = 4;
 
 /** This replica's own digest after `slot`. */
 export function onDigest(p: PaxosState, slot: Slot, digest: number, now: number, out: Outbox): void {
@@ -37,7 +37,7 @@ function isNewsOf(p: PaxosState, voice: StateDigest): boolean {
 /** Called as time passes: missing digests may be overdue, and then it is reported that no majority agrees. */
 export function watchDigests(p: PaxosState, now: number, out: Outbox): void {
   const { dividedSince, dividedAt } = p.digests;
-  if (now < dividedSince + PATIENCE * p.electionMs || dividedAt > 0) return;
+  if (now < dividedSince + DIGEST_TIMEOUT * p.electionMs || dividedAt > 0) return;
   judge(p, now, out);
 }
 
@@ -60,7 +60,7 @@ function judge(p: PaxosState, now: number, out: Outbox): void {
       const { slot } = verdict;
       const isNew = !digests.isDivided;
       digests.dividedSince = Math.min(digests.dividedSince, now);
-      const isOpen = !verdict.isFinal && now < digests.dividedSince + PATIENCE * p.electionMs;
+      const isOpen = !verdict.isFinal && now < digests.dividedSince + DIGEST_TIMEOUT * p.electionMs;
       if (digests.dividedAt > 0 || (isOpen && !isNew)) return;
       if (!isOpen) digests.dividedAt = slot;
       out.notices.push({ kind: "divided", slot, isOpen });

@@ -1,8 +1,8 @@
 // What a leader does with its slots: recover them one by one (P3), propose new commands (P4, P5), count votes (L1), and
 // send again what was lost (P7).
 
-import { SLOWEST_BYTES_PER_MS } from "../roles/patience.js";
 import type { Caller, Proposal } from "../roles/proposer.js";
+import { SLOWEST_BYTES_PER_MS } from "../roles/retransmit-timeout.js";
 import type { PaxosState } from "../roles/state.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import type { Period } from "../terms/membership.js";
@@ -270,8 +270,8 @@ export function watchProposals(p: PaxosState, now: number, out: Outbox): void {
     if (oldest === undefined || proposal.proposedAt < oldest.proposedAt) oldest = proposal;
   }
   const { proposedAt, value, votes } = oldest!;
-  const patience = 4 * p.electionMs + value.length / SLOWEST_BYTES_PER_MS;
-  if (now - proposedAt > patience && votes.includes(p.self)) giveUpOn(p, oldest!, now, out);
+  const timeout = 4 * p.electionMs + value.length / SLOWEST_BYTES_PER_MS;
+  if (now - proposedAt > timeout && votes.includes(p.self)) giveUpOn(p, oldest!, now, out);
 }
 
 /**

@@ -5,18 +5,18 @@
 import type { PaxosState } from "../roles/state.js";
 import { type ReplicaId, replicaOf } from "../terms/ballot.js";
 
-export function excuseStall(p: PaxosState, ms: number): void {
-  p.election.excuse(ms);
-  p.heartbeats.excuse(ms);
+export function discountPause(p: PaxosState, ms: number): void {
+  p.election.discountPause(ms);
+  p.heartbeats.discountPause(ms);
   p.proposer.startedAt += ms;
 }
 
-export function excuseLongMessage(p: PaxosState, peer: ReplicaId, now: number): void {
+export function discountLongMessage(p: PaxosState, peer: ReplicaId, now: number): void {
   const { catchUp, election, heartbeats, proposer } = p;
   // The long message may contain the very values that are missing here.
   if (catchUp.isBehind(p.learner.chosenUpTo)) catchUp.askAt = Math.max(catchUp.askAt, now + p.heartbeatMs);
   if (proposer.phase === "leading") {
-    heartbeats.isThere(peer, now);
+    heartbeats.markAlive(peer, now);
   } else if (proposer.phase === "preparing") {
     // The long message may be the promise we are waiting for. Asking again would only queue another one behind it.
     proposer.startedAt = now;

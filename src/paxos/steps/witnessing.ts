@@ -6,7 +6,7 @@ import type { ReplicaId } from "../terms/ballot.js";
 import { holdersOf, isPhase2Quorum, type Membership } from "../terms/membership.js";
 
 /** In units of T: how long a voter may take to answer before the witness takes its place. */
-const PATIENCE = 0.5;
+const VOTER_TIMEOUT = 0.5;
 
 /** Whether `replica` is a witness now, or when the newest membership begins. */
 export function isWitness({ membership, memberships }: PaxosState, replica: ReplicaId): boolean {
@@ -30,12 +30,12 @@ export function watchWitness(p: PaxosState, now: number): void {
 
 /** Whether the voters that have a state, and answer, are a quorum. The leader itself counts if its disk keeps up. */
 function isAnswered(p: PaxosState, membership: Membership, now: number): boolean {
-  const patience = PATIENCE * p.electionMs;
+  const timeout = VOTER_TIMEOUT * p.electionMs;
   const answering = holdersOf(membership).filter((voter) => {
-    if (voter === p.self) return p.flows.own.age(now) <= patience;
+    if (voter === p.self) return p.flows.own.age(now) <= timeout;
     const heardAt = p.heartbeats.ackedSentAt.get(voter) ?? Number.NEGATIVE_INFINITY;
-    const isThere = p.election.linked.has(voter) && heardAt > now - patience;
-    return isThere && (p.flows.others.get(voter)?.age(now) ?? 0) <= patience;
+    const isAlive = p.election.linked.has(voter) && heardAt > now - timeout;
+    return isAlive && (p.flows.others.get(voter)?.age(now) ?? 0) <= timeout;
   });
   return isPhase2Quorum(membership, answering);
 }

@@ -5,7 +5,7 @@ import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import { Sessions } from "../../paxos/cluster/sessions.js";
 import { Paxos } from "../../paxos/paxos.js";
 import type { RecoveredState } from "../../paxos/roles/state.js";
-import { type Glance, glanceAt, NO_VOTES } from "../../paxos/teaching/glance.js";
+import { type CoreStatus, NO_VOTES, statusOf } from "../../paxos/teaching/core-status.js";
 import { MemoryLog } from "../../paxos/teaching/memory-log.js";
 import { type Ballot, type ReplicaId, replicaOf, type Slot } from "../../paxos/terms/ballot.js";
 import type { Event } from "../../paxos/terms/event.js";
@@ -285,14 +285,14 @@ export class Host {
   }
 
   view(): ReplicaView {
-    const { accepted, learned, ...glance } = this.#glance();
+    const { accepted, learned, ...status } = this.#status();
     const open = new Map<Slot, Cell>();
     for (const { slot, value } of accepted) open.set(slot, this.#cell("accepted", slot, value));
     for (const { slot, value } of learned) open.set(slot, this.#cell("chosen", slot, value));
     return {
       id: this.id,
       life: this.life,
-      ...glance,
+      ...status,
       open,
       executedUpTo: this.#executed.length,
       executed: this.#executed,
@@ -305,8 +305,8 @@ export class Host {
   }
 
   /** What a running replica knows through its core, and one that is down through its disk. */
-  #glance(): Glance {
-    if (this.core !== null) return glanceAt(this.core.state);
+  #status(): CoreStatus {
+    if (this.core !== null) return statusOf(this.core.state);
     const { promised = 0, accepted = [], learned = [] } = this.#onDisk ?? {};
     const none = { role: "follower", ballot: 0, leader: 0, promises: [], votes: NO_VOTES } as const;
     return { ...none, promised, accepted, learned };

@@ -1,7 +1,7 @@
 // What can be seen of the cluster after a step: plain data that never changes, so that any earlier step can be shown
 // again.
 
-import type { Glance } from "../../paxos/teaching/glance.js";
+import type { CoreStatus } from "../../paxos/teaching/core-status.js";
 import type { Ballot, ReplicaId, Slot } from "../../paxos/terms/ballot.js";
 import type { Message } from "../../paxos/terms/message.js";
 import type { Bug, DiskState, LinkState } from "./moves.js";
@@ -28,7 +28,7 @@ export interface Pending {
   readonly since: number;
 }
 
-export interface ReplicaView extends Omit<Glance, "accepted" | "learned"> {
+export interface ReplicaView extends Omit<CoreStatus, "accepted" | "learned"> {
   readonly id: ReplicaId;
   readonly life: "up" | "paused" | "down";
   readonly executedUpTo: Slot;

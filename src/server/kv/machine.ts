@@ -24,7 +24,7 @@ import {
 import { SnapshotFrames } from "./persistence/snapshot-frames.js";
 import { frozenRecords, type SlicedRecords } from "./reads/frozen.js";
 import { hashHistory, hashState } from "./reads/hashes.js";
-import { ReadTurns } from "./reads/read-turns.js";
+import { ReadScheduler } from "./reads/read-scheduler.js";
 import type { RecordStore } from "./records/record-store.js";
 import { applyCommand } from "./requests/apply.js";
 import { checkQuery, growsState } from "./requests/check.js";
@@ -50,7 +50,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   #store: MvccStore;
   #committer: RecordCommitter;
   #scrub: Scrub;
-  readonly #readTurns: ReadTurns;
+  readonly #readScheduler: ReadScheduler;
   readonly watches: Watches;
   readonly #now: () => PresentState;
   #isClosed = false;
@@ -61,7 +61,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     this.#store = store;
     this.#committer = committer;
     this.#scrub = new Scrub(records, store);
-    this.#readTurns = new ReadTurns(() => records.turn());
+    this.#readScheduler = new ReadScheduler(() => records.yieldToLoop());
     this.#now = () => ({ store: this.#store, compactor: this.#committer.compactor });
     this.watches = new Watches(records, this.#now);
   }
@@ -103,9 +103,9 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
       case "range":
       case "encodedRange":
         if (query.request.rangeEnd.length === 0) return readAtOnce(store, query);
-        return this.#readTurns.run((budget) => readInSteps(this.#now, query, budget), signal);
+        return this.#readScheduler.run((budget) => readInSteps(this.#now, query, budget), signal);
       case "txn":
-        return this.#readTurns.run((budget) => readInSteps(this.#now, query, budget), signal);
+        return this.#readScheduler.run((budget) => readInSteps(this.#now, query, budget), signal);
       case "revision":
         return { kind: "revision", revision: store.revision };
       case "status": {
@@ -159,12 +159,12 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     }
   }
 
-  /** The records of `store`, whose `turn` rejects once they must not be read any more. */
+  /** The records of `store`, whose `yieldToLoop` rejects once they must not be read any more. */
   #recordsOf(store: MvccStore, signal?: CancelSignal): SlicedRecords {
     return {
       visit: (main, sub, take) => this.#records.visit(main, sub, take),
-      turn: async () => {
-        await this.#records.turn();
+      yieldToLoop: async () => {
+        await this.#records.yieldToLoop();
         if (signal?.aborted) throw signal.reason;
         if (this.#isClosed) throw new StateClosed("the state was closed before the read was complete");
         if (store !== this.#store) throw new StateReplaced("the state was replaced while it was being read");
@@ -198,14 +198,14 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   ): AsyncGenerator<Uint8Array> {
     const records = this.#recordsOf(store);
     yield header;
-    await records.turn();
+    await records.yieldToLoop();
     for (let at = 0; at < leases.length; at += LEASES_AT_ONCE) {
       yield encodeLeasesFrame(leases.slice(at, at + LEASES_AT_ONCE));
-      await records.turn();
+      await records.yieldToLoop();
     }
     for (const frame of encodeSessionsFrames(sessions)) {
       yield frame;
-      await records.turn();
+      await records.yieldToLoop();
     }
     const frames = new RecordsFrames();
     const take = (main: number, sub: number, body: Uint8Array) => frames.add(main, sub, body);
@@ -277,7 +277,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   async close(): Promise<void> {
     this.#isClosed = true;
     this.watches.stop();
-    this.#readTurns.stop(new StateClosed("the state was closed before the read was complete"));
+    this.#readScheduler.stop(new StateClosed("the state was closed before the read was complete"));
     await this.#committer.stop();
     await this.#records.close();
   }

@@ -291,7 +291,7 @@ class Trial {
   #store = new MemoryRecordStore(this.#medium);
   #steady!: KvMachine;
   #tossed!: KvMachine;
-  #underWay: Promise<void> = Promise.resolve();
+  #inFlight: Promise<void> = Promise.resolve();
 
   async run(steps: readonly Step[]): Promise<void> {
     this.#steady = await KvMachine.open(new MemoryRecordStore());
@@ -335,13 +335,13 @@ class Trial {
   }
 
   async #event(event: NonNullable<Step["event"]>): Promise<void> {
-    await this.#underWay;
+    await this.#inFlight;
     switch (event) {
       case "commit":
         await this.#tossed.commit(this.log.length, bytes("meta"));
         return;
       case "begin commit":
-        this.#underWay = this.#tossed.commit(this.log.length, bytes("meta"));
+        this.#inFlight = this.#tossed.commit(this.log.length, bytes("meta"));
         return;
       case "crash":
         // The commit in progress and everything after the last commit are lost.

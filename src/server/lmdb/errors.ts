@@ -35,7 +35,7 @@ const ABANDONED_MS = 1_000;
  * When a transaction fails, lmdb also rejects promises that it created internally and never returned. They must not end
  * the process. Call this in the same turn as the failure.
  */
-export function excuseAbandonedWrites(): void {
+export function ignoreAbandonedWrites(): void {
   const judge = (reason: unknown) => {
     if ((reason as { commitError?: unknown } | null)?.commitError === undefined) throw reason;
   };

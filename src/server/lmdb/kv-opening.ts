@@ -108,7 +108,7 @@ async function openOnce(directory: string, mark: StoreMark, options: KvOpening):
     const watch: StoreWatch = {
       condemn: (reason) => mark.condemn(reason),
       closed: () => mark.closed(),
-      risks: (isUnderWay) => mark.risks(isUnderWay),
+      risks: (isInProgress) => mark.risks(isInProgress),
       committed: (ms) => options.onCommitted?.(ms),
     };
     records = await LmdbRecordStore.open(directory, watch, decodeHead);

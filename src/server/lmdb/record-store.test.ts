@@ -22,12 +22,12 @@ async function make(): Promise<RecordStoreUnderTest> {
   let current = await LmdbRecordStore.open(directory);
   /** Stores that crashed, and are closed when their pending work is done. */
   const closed: Promise<void>[] = [];
-  let underWay: Promise<void> = Promise.resolve();
+  let inFlight: Promise<void> = Promise.resolve();
   const watchCommits = (store: LmdbRecordStore): void => {
     const commit = store.commit.bind(store);
     store.commit = (batch) => {
-      underWay = commit(batch);
-      return underWay;
+      inFlight = commit(batch);
+      return inFlight;
     };
   };
   watchCommits(current);
@@ -47,7 +47,7 @@ async function make(): Promise<RecordStoreUnderTest> {
       const next = join(root, String(life));
       cpSync(directory, next, { recursive: true });
       const crashed = current;
-      closed.push(underWay.then(() => crashed.close()));
+      closed.push(inFlight.then(() => crashed.close()));
       directory = next;
       return openAgain();
     },

@@ -289,7 +289,7 @@ export class LmdbRecordStore implements RecordStore {
     const chunks = new LmdbWrites();
     for (const { generation, number, sealed } of batch.chunks) {
       chunks.add(this.#put(chunkKey(generation, number), sealed));
-      await this.turn();
+      await this.yieldToLoop();
     }
     // Must succeed before the head is written. If there was no space for the chunks, there may still be enough for the
     // head.
@@ -324,7 +324,7 @@ export class LmdbRecordStore implements RecordStore {
     for (let i = 0; i < records.length; i += 1) {
       const { main, sub, sealed } = records[i]!;
       writes.add(this.#put(recordKey(area, main, sub, key), sealed));
-      if ((i + 1) % SLICE_WRITES === 0) await this.turn();
+      if ((i + 1) % SLICE_WRITES === 0) await this.yieldToLoop();
     }
     await this.#answered(writes.done());
   }
@@ -341,7 +341,7 @@ export class LmdbRecordStore implements RecordStore {
     const writes = new LmdbWrites();
     for (let i = 0; i < revisions.length; i += 1) {
       writes.add(this.#db.remove(recordKey(this.#area, revisions[i]!.main, revisions[i]!.sub)));
-      if ((i + 1) % SLICE_WRITES === 0) await this.turn();
+      if ((i + 1) % SLICE_WRITES === 0) await this.yieldToLoop();
     }
     await this.#answered(writes.done());
   }
@@ -378,7 +378,7 @@ export class LmdbRecordStore implements RecordStore {
     this.#db.resetReadTxn();
   }
 
-  turn(): Promise<void> {
+  yieldToLoop(): Promise<void> {
     this.#watch.goesOn?.();
     return new Promise((resolve) => setImmediate(resolve));
   }

@@ -8,7 +8,7 @@ import { makeDirectory, syncDirectory } from "../../library/node/directory/make-
 
 /** If the process survives this long after opening the store, the store did not cause its death. */
 const YOUNG_MS = 30_000;
-const UNDER_WAY = "1";
+const IN_PROGRESS = "1";
 const IDLE = "0";
 const MARK_NAME = "mark";
 const SCRUB_NAME = "scrub";
@@ -50,7 +50,7 @@ export class StoreMark {
     this.#path = join(directory, MARK_NAME);
     this.#scrubPath = join(directory, SCRUB_NAME);
     this.found = markIn(mark);
-    this.diedInScrub = scrub === UNREADABLE || scrub === UNDER_WAY;
+    this.diedInScrub = scrub === UNREADABLE || scrub === IN_PROGRESS;
     const isUnread = (text: Text) => text === UNREADABLE;
     this.unreadable = [...(isUnread(mark) ? [MARK_NAME] : []), ...(isUnread(scrub) ? [SCRUB_NAME] : [])];
     this.#scrubFile = null;
@@ -87,8 +87,8 @@ export class StoreMark {
    * process dies, not the machine. It is not awaited either, because while the disk is syncing this may take long, and
    * the replica would be blocked.
    */
-  risks(isUnderWay: boolean): void {
-    this.#scrubWanted = isUnderWay ? UNDER_WAY : IDLE;
+  risks(isInProgress: boolean): void {
+    this.#scrubWanted = isInProgress ? IN_PROGRESS : IDLE;
     this.#saying ??= this.#say();
   }
 

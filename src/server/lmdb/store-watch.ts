@@ -4,7 +4,7 @@ export interface StoreWatch {
   condemn(reason: string): Promise<void>;
   closed(): Promise<void>;
   /** Called before and after reads that may crash the process. Never throws. */
-  risks?(isUnderWay: boolean): void;
+  risks?(isInProgress: boolean): void;
   /** Another slice of a long operation is complete. */
   goesOn?(): void;
   /** A commit has become durable after this many milliseconds. */

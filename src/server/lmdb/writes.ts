@@ -1,6 +1,6 @@
 // Writes passed to lmdb, in any number of its transactions. Rule: all of them are awaited, because after one that fails
 // for lack of space, smaller ones may still succeed.
-import { excuseAbandonedWrites, reasonOf } from "./errors.js";
+import { ignoreAbandonedWrites, reasonOf } from "./errors.js";
 
 export class LmdbWrites {
   /** lmdb returns the same promise for all writes of a transaction. */
@@ -19,7 +19,7 @@ export class LmdbWrites {
     this.#answers.push(answer);
     // A failure before `done` is called must not end the process.
     answer.catch((error: unknown) => {
-      excuseAbandonedWrites();
+      ignoreAbandonedWrites();
       return reasonOf(error);
     });
   }

@@ -74,7 +74,7 @@ interface Link {
   isCarrying: boolean;
 }
 
-/** A message that is under way. */
+/** A message that is in flight. */
 interface Delivery extends Task {
   readonly from: ReplicaId;
   readonly to: ReplicaId;
@@ -234,7 +234,7 @@ export class SimNetwork {
     }
   }
 
-  /** Breaks the connection, which is then made again; messages under way are lost. */
+  /** Breaks the connection, which is then made again; messages in flight are lost. */
   reset(a: ReplicaId, b: ReplicaId, isTold = this.#random.next() < 0.5): void {
     if (!this.#unlink(a, b)) return;
     this.#connectLater(a, b);

@@ -204,7 +204,7 @@ export class ServerCall extends Timed implements StreamReceiver<RequestHead> {
   begin(): void {
     const { method } = this.#list.meaning!;
     // Its client may read late, for example because it handles one event after the other.
-    this.#stream.isPatient = method.takesStream;
+    this.#stream.mayStall = method.takesStream;
     if (method.takesStream) this.#serve(method, NO_BYTES);
     else this.#limitTime(this.#host.arrivalTimeoutMs);
   }

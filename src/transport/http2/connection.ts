@@ -13,13 +13,13 @@ import {
   PREFACE,
   Setting,
 } from "./codes.js";
+import { FloodBudget } from "./flood-budget.js";
 import { FrameReader, uint31At, uint32At } from "./frame-reader.js";
 import { expectLength, expectOtherStream, expectStream, paddingOf } from "./frame-rules.js";
 import { type HeaderList, HeaderLists } from "./header-lists.js";
 import { KeepAlive } from "./keep-alive.js";
 import type { ConnectionLimits } from "./limits.js";
 import { PartialBlock } from "./partial-block.js";
-import { Patience } from "./patience.js";
 import type { Stream, StreamReceiver } from "./stream.js";
 import { Streams } from "./streams.js";
 
@@ -46,7 +46,7 @@ export class Http2Connection<Meaning> {
   readonly #isServer: boolean;
   readonly #reader: FrameReader;
   readonly #lists: HeaderLists<Meaning>;
-  readonly #patience: Patience;
+  readonly #floodBudget: FloodBudget;
   readonly #keepAlive: KeepAlive;
   readonly #streams: Streams<Meaning>;
   /** Number of bytes of the preface that have arrived. */
@@ -77,13 +77,13 @@ export class Http2Connection<Meaning> {
     this.#isServer = options.role === "server";
     this.#reader = new FrameReader();
     this.#lists = new HeaderLists(limits.maxHeaderListBytes, options.varyingField);
-    this.#patience = new Patience(limits);
+    this.#floodBudget = new FloodBudget(limits);
     this.#keepAlive = new KeepAlive(limits, now);
     this.#streams = new Streams(
       {
         isServer: this.#isServer,
         limits,
-        patience: this.#patience,
+        floodBudget: this.#floodBudget,
         onOutput: this.#onOutput,
         accept: (stream, list, varying) => options.accept(stream, list, varying),
       },
@@ -222,12 +222,12 @@ export class Http2Connection<Meaning> {
         expectStream(frame, true);
         expectLength(frame, 5);
         expectOtherStream(frame, from);
-        this.#patience.spend(1);
+        this.#floodBudget.spend(1);
         return;
       case FrameKind.pushPromise:
         throw new ConnectionFault(ErrorCode.protocolError, "server push is not used here");
       default:
-        this.#patience.spend(1);
+        this.#floodBudget.spend(1);
     }
   }
 
@@ -261,7 +261,7 @@ export class Http2Connection<Meaning> {
 
   #takeContinuation({ id, flags, bytes, from, to }: FrameReader): void {
     const partial = this.#partialBlock;
-    this.#patience.spend(1);
+    this.#floodBudget.spend(1);
     partial.add(bytes.subarray(from, to));
     if ((flags & Flag.endHeaders) === 0) return;
     const block = partial.end();
@@ -277,7 +277,7 @@ export class Http2Connection<Meaning> {
     if ((to - from) % SETTING_BYTES !== 0) {
       throw new ConnectionFault(ErrorCode.frameSizeError, "a SETTINGS frame has an odd length");
     }
-    this.#patience.spend(1 + (to - from) / SETTING_BYTES / 8);
+    this.#floodBudget.spend(1 + (to - from) / SETTING_BYTES / 8);
     for (let at = from; at < to; at += SETTING_BYTES) {
       this.#set((bytes[at]! << 8) | bytes[at + 1]!, uint32At(bytes, at + 2));
     }
@@ -310,7 +310,7 @@ export class Http2Connection<Meaning> {
   }
 
   #answerPing(payload: Uint8Array): void {
-    this.#patience.spend(1);
+    this.#floodBudget.spend(1);
     if (!this.#keepAlive.allowsPing(this.#now)) {
       throw new ConnectionFault(ErrorCode.enhanceYourCalm, "too_many_pings");
     }
@@ -356,7 +356,7 @@ export class Http2Connection<Meaning> {
   tick(now: number): void {
     if (this.fault !== null) return;
     this.#setNow(now);
-    this.#patience.pass((now - this.#tickedAt) / 1000);
+    this.#floodBudget.pass((now - this.#tickedAt) / 1000);
     this.#tickedAt = now;
     this.#streams.resetStalled();
     const { frameTimeoutMs, idleTimeoutMs } = this.#limits;

@@ -60,10 +60,10 @@ test("CVE-2019-9512: a flood of pings ends the connection, occasional pings do n
     4,
   );
   assert.equal(early.server.fault!.message, "too_many_pings");
-  const patient = new RawPeer({ minPingIntervalMs: 5000 });
-  const pings = timesUntilFault(patient, 1000, () => {
-    patient.pass(5);
-    ping(patient);
+  const peer = new RawPeer({ minPingIntervalMs: 5000 });
+  const pings = timesUntilFault(peer, 1000, () => {
+    peer.pass(5);
+    ping(peer);
   });
   assert.equal(pings, 1000);
 });
@@ -135,12 +135,12 @@ test("CVE-2023-43622: a call ends if its window stays closed for too long", () =
   assert.deepEqual([...resetsOf(peer.read())], [[1, CALM]]);
 });
 
-test("a patient stream may wait for its window as long as it takes", () => {
+test("a stream that may stall waits for its window as long as it takes", () => {
   const peer = new RawPeer({ stallTimeoutMs: 30_000 });
   peer.out.settings(0, [[Setting.initialWindowSize, 0]]);
   peer.request(1);
   const { stream } = peer.served[0]!;
-  stream.isPatient = true;
+  stream.mayStall = true;
   stream.sendData(new Uint8Array(10));
   peer.pass(100);
   assert.equal(peer.server.size, 1);

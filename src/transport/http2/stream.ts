@@ -69,7 +69,7 @@ export class Stream<Meaning> {
   /** Trailers that end the stream after all its data; null if the data itself ends it. */
   trailers: Uint8Array | null = null;
   /** The other end may take as long as it wants to read, because whoever writes to the stream limits what waits. */
-  isPatient = false;
+  mayStall = false;
   /** When some of the stream's data was last sent, if more is waiting. */
   movedAt = 0;
 

@@ -2,10 +2,10 @@
 // closed only once, and its receiver is not called after that.
 import { Renewal } from "../../base/renewal.js";
 import { ConnectionFault, ErrorCode, FrameKind, MAX_WINDOW } from "./codes.js";
+import type { FloodBudget } from "./flood-budget.js";
 import type { HeaderList } from "./header-lists.js";
 import { requestFault, responseFault, trailersFault } from "./header-rules.js";
 import type { ConnectionLimits } from "./limits.js";
-import type { Patience } from "./patience.js";
 import { Sender } from "./sender.js";
 import { Stream, type StreamHost, type StreamReceiver, type StreamReset } from "./stream.js";
 
@@ -22,7 +22,7 @@ const MAX_LEFT = 4096;
 export interface StreamsOptions<Meaning> {
   readonly isServer: boolean;
   readonly limits: ConnectionLimits;
-  readonly patience: Patience;
+  readonly floodBudget: FloodBudget;
   /** There is something to send. */
   onOutput(): void;
   accept(stream: Stream<Meaning>, list: HeaderList<Meaning>, varying: string): StreamReceiver<Meaning> | null;
@@ -32,7 +32,7 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
   readonly #options: StreamsOptions<Meaning>;
   readonly #limits: ConnectionLimits;
   readonly #isServer: boolean;
-  readonly #patience: Patience;
+  readonly #floodBudget: FloodBudget;
   #open: Map<number, Stream<Meaning>>;
   readonly #renewal = new Renewal();
   readonly #left: Set<number>;
@@ -52,7 +52,7 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
     this.#options = options;
     this.#limits = options.limits;
     this.#isServer = options.isServer;
-    this.#patience = options.patience;
+    this.#floodBudget = options.floodBudget;
     this.#open = new Map();
     this.#left = new Set();
     this.sender = new Sender((stream) => this.#sent(stream));
@@ -110,7 +110,7 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
       this.#refuse(id, ErrorCode.protocolError, isLast, STREAM_FAULT);
       return;
     }
-    this.#patience.earn(EARNED);
+    this.#floodBudget.earn(EARNED);
     const stream = this.#add(id);
     stream.isRemoteDone = isLast;
     stream.bodyLeft = list.contentLength;
@@ -180,7 +180,7 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
       }
     }
     if (isLast) stream.isRemoteDone = true;
-    else if (from === to) this.#patience.spend(IDLE_FRAME);
+    else if (from === to) this.#floodBudget.spend(IDLE_FRAME);
     if (padding > 0) this.consumed(stream, padding);
     if (from < to) stream.receiver?.onData(bytes, from, to);
     if (!isLast || stream.isClosed) return;
@@ -209,13 +209,13 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
     this.#left.delete(id);
     // Each request has paid for one reset: clients cancel thousands of calls at once, while they are being answered.
     if (this.#resetsToCome > 0) this.#resetsToCome -= 1;
-    else this.#patience.spend(IDLE_FRAME);
+    else this.#floodBudget.spend(IDLE_FRAME);
     const stream = this.#open.get(id);
     if (stream !== undefined) this.#close(stream, { code, text: "reset by the other end" });
   }
 
   windowUpdate(id: number, more: number): void {
-    if (more < TINY_UPDATE_BYTES) this.#patience.spend(IDLE_FRAME);
+    if (more < TINY_UPDATE_BYTES) this.#floodBudget.spend(IDLE_FRAME);
     if (id === 0) {
       if (more === 0) throw new ConnectionFault(ErrorCode.protocolError, "a window update of 0");
       if (this.sender.widen(more)) return;
@@ -257,13 +257,13 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
   #refuse(id: number, code: number, isLast: boolean, cost: number): void {
     this.sender.out.number(FrameKind.resetStream, id, code);
     if (!isLast) this.#leave(id);
-    this.#patience.spend(cost);
+    this.#floodBudget.spend(cost);
   }
 
   /** Resets a stream after the other end broke a rule that concerns only this stream. */
   #fail(stream: Stream<Meaning>, code: number, text: string): void {
     this.reset(stream, { code, text });
-    this.#patience.spend(STREAM_FAULT);
+    this.#floodBudget.spend(STREAM_FAULT);
   }
 
   #leave(id: number): void {
@@ -322,7 +322,7 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
   sendData(stream: Stream<Meaning>, bytes: Uint8Array): void {
     if (stream.isClosed || stream.isEnding || bytes.length === 0) return;
     // A client may answer each message with a ping and window updates, as Go's does.
-    this.#patience.earn(EARNED);
+    this.#floodBudget.earn(EARNED);
     this.sender.add(stream, bytes, this.now);
     this.#options.onOutput();
   }
@@ -394,7 +394,7 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
     for (const stream of [...this.#open.values()]) {
       if (
         stream.waiting === null ||
-        stream.isPatient ||
+        stream.mayStall ||
         this.now - stream.movedAt < this.#limits.stallTimeoutMs
       )
         continue;

@@ -150,15 +150,15 @@ const show = (operations: readonly HistoryOperation[], evidence: string): string
   `${evidence}\n${operations.map((operation) => JSON.stringify(operation)).join("\n")}`;
 
 describe("checkers agree with trying every order", () => {
-  test("histories of a linearizable store pass, with and without a witness", () => {
+  test("histories of a linearizable store pass, with and without an execution order", () => {
     const property = fc.property(plansOf, (plans) => {
       const { operations, executed } = linearizableHistory(plans);
       for (const check of [checkByReplay, searchStore, searchRegisters, checkHistory]) {
         const { verdict, evidence } = check(operations);
         assert.equal(verdict, "linearizable", show(operations, `${check.name}: ${evidence}`));
       }
-      const { verdict, evidence } = checkHistory(operations, { witness: executed });
-      assert.equal(verdict, "linearizable", show(operations, `witness: ${evidence}`));
+      const { verdict, evidence } = checkHistory(operations, { executionOrder: executed });
+      assert.equal(verdict, "linearizable", show(operations, `executionOrder: ${evidence}`));
     });
     fc.assert(property, { numRuns: 2000, seed: 20261123 });
   });
@@ -173,7 +173,7 @@ describe("checkers agree with trying every order", () => {
         const found = [
           checkByReplay(operations),
           searchRegisters(operations),
-          checkByReplay(operations, { witness: executed }),
+          checkByReplay(operations, { executionOrder: executed }),
         ];
         for (const { verdict, evidence } of found)
           assert.equal(verdict, "linearizable", show(operations, evidence));

@@ -1,4 +1,4 @@
-// Histories with a witness, and what a checker reports when it gives up.
+// Histories with an execution order, and what a checker reports when it gives up.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { checkHistory } from "./check.js";
@@ -8,12 +8,12 @@ import { searchRegisters } from "./register-search.js";
 import { checkByReplay } from "./replay-check.js";
 import { searchStore } from "./store-search.js";
 
-describe("histories with a witness", () => {
+describe("histories with an execution order", () => {
   const a1: Request = put("a", "1");
   const b1: Request = put("b", "1");
-  const said = (operations: HistoryOperation[], witness: [Request, number | null][]): string => {
-    const executed = witness.map(([request, operation]) => ({ request, operation }));
-    const { verdict, evidence } = checkHistory(operations, { witness: executed });
+  const said = (operations: HistoryOperation[], executionOrder: [Request, number | null][]): string => {
+    const executed = executionOrder.map(([request, operation]) => ({ request, operation }));
+    const { verdict, evidence } = checkHistory(operations, { executionOrder: executed });
     return verdict === "linearizable" ? verdict : `${verdict}: ${evidence}`;
   };
   const puts = [ok([0, 1], a1, 2, done()), ok([2, 3], b1, 3, done())];
@@ -63,11 +63,11 @@ describe("histories with a witness", () => {
   test("a write that was never executed", () =>
     assert.match(said(puts, [[a1, 0]]), /violation: .*not enough writes/));
   test("a write that was not executed, with another in its place", () => {
-    const witness: [Request, number | null][] = [
+    const executionOrder: [Request, number | null][] = [
       [a1, 0],
       [b1, null],
     ];
-    assert.match(said(puts, witness), /violation: .*never executed/);
+    assert.match(said(puts, executionOrder), /violation: .*never executed/);
   });
   test("a write that was executed twice", () => {
     const lost = [unknown(0, a1)];

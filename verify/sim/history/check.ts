@@ -1,4 +1,4 @@
-// Runs all checks of a history, one after the other: first by replay, in the order given by revisions or a witness,
+// Runs all checks of a history, one after the other: first by replay, in the order of revisions or of execution,
 // then by search, which relies on neither. Rule: the first verdict other than `linearizable` is the result.
 import type { Executed, HistoryOperation, Result } from "./operation.js";
 import { searchRegisters } from "./register-search.js";
@@ -7,7 +7,7 @@ import { searchStore } from "./store-search.js";
 
 export interface CheckOptions {
   /** The commands that took effect, each once, in the order of execution, starting with an empty store. */
-  readonly witness?: readonly Executed[];
+  readonly executionOrder?: readonly Executed[];
   /** How many operations to search at most. Keys are left out as a whole to stay below it. Default 100,000. */
   readonly maxSearched?: number;
 }
@@ -18,10 +18,10 @@ const SMALL = 60;
 
 /** Checks a history that began with an empty store at revision 1, to which no one else wrote. */
 export function checkHistory(operations: readonly HistoryOperation[], options: CheckOptions = {}): Result {
-  const { witness, maxSearched = MAX_SEARCHED } = options;
-  const checks = [() => checkByReplay(operations, witness === undefined ? {} : { witness })];
-  // The searches do not know about writes in the witness that are not in the history.
-  if (witness?.every(({ operation }) => operation !== null) ?? true) {
+  const { executionOrder, maxSearched = MAX_SEARCHED } = options;
+  const checks = [() => checkByReplay(operations, executionOrder === undefined ? {} : { executionOrder })];
+  // The searches do not know about writes in the execution order that are not in the history.
+  if (executionOrder?.every(({ operation }) => operation !== null) ?? true) {
     if (operations.length <= SMALL) checks.push(() => searchStore(operations));
     checks.push(() => searchRegisters(operations, { maxSearched }));
   }

@@ -3,10 +3,10 @@
 // written at this revision, because only this write can explain what was seen of another revision, or because the next
 // value seen of its key was written before or leaves no room for another version.
 import { describeOperation } from "./describe.js";
+import { addTo, type Observation, Observations, observationsOf } from "./observations.js";
 import type { HistoryOperation, PlainRequest, Put, Request } from "./operation.js";
 import { plainRequests } from "./operation.js";
 import { earliestReturns, type RevisionOrder } from "./revision-order.js";
-import { addTo, type Sight, Sights, sightsOf } from "./sights.js";
 import type { StoreModel } from "./store-model.js";
 
 /**
@@ -25,7 +25,7 @@ export class GapCandidates {
   readonly #bound = new Map<number, number>();
   /** All other unknown writes, in the order of their calls. */
   readonly #free: number[] = [];
-  readonly sights: Sights;
+  readonly observations: Observations;
 
   constructor(operations: readonly HistoryOperation[], order: RevisionOrder, unknown: readonly number[]) {
     this.#operations = operations;
@@ -33,7 +33,7 @@ export class GapCandidates {
     this.#returns = earliestReturns(operations, order);
     const byPut = this.#indexPuts(unknown);
     for (const [index, operation] of operations.entries()) {
-      for (const sight of sightsOf(operation, index)) this.#trace(sight);
+      for (const observation of observationsOf(operation, index)) this.#trace(observation);
     }
     for (const [revision, trace] of this.#traces) {
       const fitting = this.#fittingIn(trace, byPut).filter((index) => this.#isCalledBy(index, revision));
@@ -43,7 +43,7 @@ export class GapCandidates {
     for (const index of unknown) if (!this.#bound.has(index)) this.#free.push(index);
     this.#free.sort((a, b) => operations[a]!.call - operations[b]!.call);
     const keys = unknown.flatMap((index) => plainRequests(operations[index]!.request).map(({ key }) => key));
-    this.sights = new Sights(operations, new Set(keys), this.#tracedPuts());
+    this.observations = new Observations(operations, new Set(keys), this.#tracedPuts());
   }
 
   /**
@@ -115,7 +115,7 @@ export class GapCandidates {
     return revision >= 2 && revision <= this.#order.highest && this.#order.writes[revision] === -1;
   }
 
-  #trace({ kv, operation }: Sight): void {
+  #trace({ kv, operation }: Observation): void {
     if (kv === null) return;
     const { key, value, modRevision, createRevision } = kv;
     if (this.#isGap(modRevision)) this.#traceOf(modRevision).set(key, { value, operation });
@@ -145,7 +145,7 @@ export class GapCandidates {
    */
   #deadlineOf(request: Request, revision: number, model: StoreModel): number | null {
     if (request.kind === "txn" || request.kind === "get") return UNNEEDED;
-    const next = this.sights.next(request.key, revision);
+    const next = this.observations.next(request.key, revision);
     if (next === undefined) return UNNEEDED;
     if (next.kv === null) return this.#deadlineOfDelete(request, revision, next.at, model);
     const { createRevision, modRevision, version } = next.kv;
@@ -155,13 +155,13 @@ export class GapCandidates {
     if (request.kind === "delete") return createRevision < revision ? null : createRevision;
     const now = model.kvOf(request.key);
     if (now === null ? createRevision !== revision : createRevision !== now.createRevision) return null;
-    const puts = this.sights.putsBetween(request.key, revision, modRevision);
+    const puts = this.observations.putsBetween(request.key, revision, modRevision);
     return (now?.version ?? 0) + 1 + puts <= version ? modRevision : null;
   }
 
   /** For a put or delete at `revision` of a key that is missing at `end`, or created again there. */
   #deadlineOfDelete(request: PlainRequest, revision: number, end: number, model: StoreModel): number {
-    if (this.sights.isDeletedBetween(request.key, revision, end)) return UNNEEDED;
+    if (this.observations.isDeletedBetween(request.key, revision, end)) return UNNEEDED;
     if (request.kind === "delete") return end;
     return model.kvOf(request.key) === null ? UNLIKELY : UNNEEDED;
   }

@@ -90,7 +90,7 @@ export class GapSearch {
 
   /** The earliest sign of a wrong choice: this write differs from what clients will see of it. */
   #unlikeSeen(revision: number): Failure | null {
-    for (const { key, kv, operation } of this.#candidates?.sights.writtenAt(revision) ?? []) {
+    for (const { key, kv, operation } of this.#candidates?.observations.writtenAt(revision) ?? []) {
       const now = this.#replay.model.kvOf(key);
       if (kv === null || sameKv(now, kv)) continue;
       const right = now === null ? "that it is missing" : describeKv(now);

@@ -1,5 +1,5 @@
 // Checks a history by replay. Revisions give the order, a replay on the model gives the answers, and a sweep compares
-// the order with real time. This takes O(n log n) if no write of unknown outcome is needed, or if a witness tells where
+// the order with real time. This takes O(n log n) if no write of unknown outcome is needed, or if we know where
 // they stand. Rule: `linearizable` only for an order that was replayed completely, `violation` only if no order is
 // left. Source: Gibbons and Korach, "Testing Shared Memories", 1997: if the order of writes is known, the check is
 // easy.
@@ -13,7 +13,7 @@ import { findBreachOfTime, orderByRevision, type RevisionOrder, unknownWrites } 
 
 export interface ReplayOptions {
   /** The commands that took effect, each once, in the order of execution, starting with an empty store. */
-  readonly witness?: readonly Executed[];
+  readonly executionOrder?: readonly Executed[];
   /** How many revisions to replay at most while searching for the places of unknown writes. */
   readonly maxReplayed?: number;
 }
@@ -24,7 +24,7 @@ export const violation = (evidence: string): Result => ({ verdict: "violation", 
 
 /** Checks a history that began with an empty store at revision 1, to which no one else wrote. */
 export function checkByReplay(operations: readonly HistoryOperation[], options: ReplayOptions = {}): Result {
-  if (options.witness !== undefined) return checkByWitness(operations, options.witness);
+  if (options.executionOrder !== undefined) return checkByExecutionOrder(operations, options.executionOrder);
   const unknown = unknownWrites(operations);
   let told = 0;
   for (const { outcome } of operations)
@@ -40,29 +40,33 @@ export function checkByReplay(operations: readonly HistoryOperation[], options: 
   return new GapSearch(operations, order, replay, unknown).run(options.maxReplayed ?? MAX_REPLAYED);
 }
 
-/** An exact check: the witness gives the order of all writes, including those of unknown outcome. */
-function checkByWitness(operations: readonly HistoryOperation[], witness: readonly Executed[]): Result {
-  const order = orderByRevision(operations, 1 + witness.length, false);
+/** An exact check: the execution order has all writes, including those of unknown outcome. */
+function checkByExecutionOrder(
+  operations: readonly HistoryOperation[],
+  executionOrder: readonly Executed[],
+): Result {
+  const order = orderByRevision(operations, 1 + executionOrder.length, false);
   if (typeof order === "string") return violation(order);
-  const wrong = replayWitness(operations, witness, order) ?? findBreachOfTime(operations, order);
+  const wrong =
+    replayExecutionOrder(operations, executionOrder, order) ?? findBreachOfTime(operations, order);
   if (wrong !== null) return violation(wrong);
   return { verdict: "linearizable", evidence: `${operations.length} operations, replayed as executed` };
 }
 
 /** Fills in `order.writes`. */
-function replayWitness(
+function replayExecutionOrder(
   operations: readonly HistoryOperation[],
-  witness: readonly Executed[],
+  executionOrder: readonly Executed[],
   order: RevisionOrder,
 ): string | null {
-  const replay = new Replay(operations, order, witness);
+  const replay = new Replay(operations, order, executionOrder);
   const executed = new Uint8Array(operations.length);
   let wrong = replay.checkReaders();
-  for (const [at, { request, operation }] of witness.entries()) {
+  for (const [at, { request, operation }] of executionOrder.entries()) {
     if (wrong !== null) return wrong;
     const before = replay.model.revision;
     if (operation === null) replay.model.apply(request);
-    else wrong = executeOnce(operations, replay, executed, witness[at]!, operation);
+    else wrong = executeOnce(operations, replay, executed, executionOrder[at]!, operation);
     if (wrong !== null || replay.model.revision === before) continue;
     order.writes[replay.model.revision] = operation ?? -1;
     wrong = replay.checkReaders();

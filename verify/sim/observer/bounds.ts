@@ -6,7 +6,7 @@ import type { PaxosState } from "../../../src/paxos/roles/state.js";
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
 import { InvariantBroken } from "./ghost.js";
 
-/** Each client waits for one command or read, and those that it gave up on may still be under way. */
+/** Each client waits for one command or read, and those that it gave up on may still be in flight. */
 const OF_CLIENTS = 40;
 /** Slots of a few windows: anything older is known to be chosen and settled, or was never proposed. */
 const OF_SLOTS = 10 * DEFAULT_ALPHA;
@@ -14,7 +14,7 @@ const OF_SLOTS = 10 * DEFAULT_ALPHA;
 const OF_LOG = 2000;
 /** Turns that are not synced yet. */
 const OF_TURNS = 1000;
-/** Tasks in virtual time: messages under way, timers of running processes, faults that are due to end. */
+/** Tasks in virtual time: messages in flight, timers of running processes, faults that are due to end. */
 const OF_TASKS = 5000;
 
 const BOUNDS: readonly (readonly [string, number, (state: PaxosState) => number])[] = [

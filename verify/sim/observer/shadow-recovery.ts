@@ -130,7 +130,7 @@ const MOST = 15_000;
  * If nothing is at stake, it waits up to this many events for a replica with unsynced writes; with this chance, for one
  * that is starting.
  */
-const PATIENCE = 2000;
+const MOST_POSTPONED = 2000;
 const STARTING_CHANCE = 0.5;
 /** Most shadows per run with a damaged vote, and most after an installed snapshot. */
 const MOST_HURT = 8;
@@ -195,7 +195,7 @@ export class ShadowRecoveries {
       ({ isUp, core, disk }) => isUp && !disk.unsynced.isEmpty && (core === null || !this.#wantsStart),
     );
     if (candidates.length === 0) {
-      if (events < this.#next + PATIENCE) return null;
+      if (events < this.#next + MOST_POSTPONED) return null;
       candidates = this.#hosts.filter(({ isUp }) => isUp);
       if (candidates.length === 0) return null;
     }

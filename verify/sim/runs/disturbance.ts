@@ -1,5 +1,5 @@
 // Carries out a schedule: starts each fault and sends each client request at its time, and keeps track of the faults
-// that are under way.
+// that are in progress.
 import { Random } from "../../../src/base/random.js";
 import type { EventQueue } from "../../../src/testing/virtual/event-queue.js";
 import { faultNamed } from "../faults/all-faults.js";
@@ -15,7 +15,7 @@ export class Disturbance {
   /** How often each kind of fault has begun. */
   readonly faults: Record<string, number>;
   #begun: number;
-  /** Functions that end the faults under way. */
+  /** Functions that end the faults in progress. */
   readonly #undo: Set<() => void>;
   #isOver: boolean;
   #isForgotten: boolean;
@@ -59,12 +59,12 @@ export class Disturbance {
     this.#isOver = true;
   }
 
-  /** Ends all faults that are under way. */
+  /** Ends all faults that are in progress. */
   endAll(): void {
     for (const undo of [...this.#undo]) undo();
   }
 
-  /** Faults that are under way never end, and steps that they have yet to take never happen. */
+  /** Faults that are in progress never end, and steps that they have yet to take never happen. */
   forget(): void {
     this.#isForgotten = true;
     this.#undo.clear();

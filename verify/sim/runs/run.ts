@@ -5,10 +5,10 @@ import { Random } from "../../../src/base/random.js";
 import { MEMBER_CHANGES } from "../faults/member-changes.js";
 import { REPLAY } from "../faults/network-faults.js";
 import { checkHistory } from "../history/check.js";
+import type { Recorded } from "../observer/execution-order.js";
+import { executionOrderOf } from "../observer/execution-order.js";
 import { InvariantBroken } from "../observer/ghost.js";
 import { checkGuardedWrites } from "../observer/guarded-writes.js";
-import type { Recorded } from "../observer/witness.js";
-import { witnessOf } from "../observer/witness.js";
 import { keepBusy } from "../trials/busy-cluster.js";
 import { HealedCore } from "../trials/healed-core.js";
 import { drawHealing, heal } from "../trials/healing.js";
@@ -211,7 +211,7 @@ class Run {
   /** Checks every operation against the order in which commands were executed (19, 22, 23). */
   checkHistory(): void {
     const { verdict, evidence } = checkHistory(this.history, {
-      witness: witnessOf(this.history, this.world.executions.executed),
+      executionOrder: executionOrderOf(this.history, this.world.executions.executed),
     });
     if (verdict !== "linearizable")
       this.world.violate(new InvariantBroken(`history: ${verdict}: ${evidence}`));

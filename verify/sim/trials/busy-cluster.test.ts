@@ -1,7 +1,7 @@
 // A busy cluster keeps its leader and completes every command, whatever is slow.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Recorded } from "../observer/witness.js";
+import type { Recorded } from "../observer/execution-order.js";
 import { Client } from "../world/client.js";
 import { World } from "../world/world.js";
 import { BOTTLENECKS, type Bottleneck, busyCluster } from "./busy-cluster.js";

@@ -2,8 +2,8 @@
 // or a processor shared by all replicas is slow. The leader must not change, and every command must complete.
 import { Random } from "../../../src/base/random.js";
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
+import type { Recorded } from "../observer/execution-order.js";
 import { InvariantBroken } from "../observer/ghost.js";
-import type { Recorded } from "../observer/witness.js";
 import { Client } from "../world/client.js";
 import { World, type WorldOptions } from "../world/world.js";
 

@@ -2,9 +2,9 @@
 // replicas. A demand that is not met is a violation, unless the data is proved to be beyond repair. In that case the
 // run ends, and still counts.
 import { LAST_SLOT, type ReplicaId, replicaOf } from "../../../src/paxos/terms/ballot.js";
+import type { Recorded } from "../observer/execution-order.js";
 import { InvariantBroken } from "../observer/ghost.js";
 import { dividedAfter } from "../observer/told-digests.js";
-import type { Recorded } from "../observer/witness.js";
 import type { Client } from "../world/client.js";
 import type { Host } from "../world/host.js";
 import type { Requests } from "../world/requests.js";
@@ -192,7 +192,7 @@ export class HealedCore {
     return shown.join(", ");
   }
 
-  /** What the replicas still have under way; "": nothing. */
+  /** What the replicas still have in progress; "": nothing. */
   get unfinished(): string {
     for (const { id, core } of this.holders) {
       if (core === null) return `replica ${id} has not begun`;
@@ -300,7 +300,7 @@ export class HealedCore {
     return undone === 0 ? "" : `${what}: ${undone} of ${asked.length} operations failed; ${this.levels}`;
   }
 
-  /** Within `ms`, the core must have a leader and all its links, be up to date, and have nothing under way. */
+  /** Within `ms`, the core must have a leader and all its links, be up to date, and have nothing in progress. */
   levelAgain(what: string, ms: number): Promise<boolean> {
     const isDone = () => this.leader !== null && this.isLinked && this.isLevel && this.unfinished === "";
     const end = this.world.queue.now + ms;

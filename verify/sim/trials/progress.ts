@@ -1,4 +1,4 @@
-// What a healed core must do, in this order: agree on a leader, finish what was under way, catch up without a new
+// What a healed core must do, in this order: agree on a leader, finish what was in progress, catch up without a new
 // command (F24), complete new commands and reads, agree on the state, keep its leader, and be quiet while no client
 // sends anything.
 

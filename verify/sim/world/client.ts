@@ -5,8 +5,8 @@ import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
 import type { KvAnswer, KvResult } from "../../../src/server/kv/state/commands.js";
 import { describeRequest, describeResponse } from "../history/describe.js";
 import type { Request } from "../history/operation.js";
+import type { Recorded } from "../observer/execution-order.js";
 import { payloadKey } from "../observer/ghost.js";
-import type { Recorded } from "../observer/witness.js";
 import type { Host, KvReplica } from "./host.js";
 import { commandOf, outcomeOf, queryOf } from "./kv-calls.js";
 import type { World } from "./world.js";
@@ -20,7 +20,7 @@ export interface ClientOptions {
   readonly history: Recorded[];
 }
 
-/** The operation under way, and the replica that was asked. */
+/** The operation in progress, and the replica that was asked. */
 interface Current {
   readonly recorded: Recorded;
   readonly host: Host;

@@ -130,7 +130,7 @@ export class Host {
     return this.#options.ghost.replica(this.id);
   }
 
-  /** An orderly shutdown is under way. */
+  /** An orderly shutdown is in progress. */
   get isClosing(): boolean {
     return this.#running?.isClosing ?? false;
   }

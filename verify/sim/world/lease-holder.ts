@@ -13,7 +13,7 @@ const MOST_TTL = 2;
 /** The part of its TTL after which a lease is renewed. */
 const RENEWED_AFTER = 0.6;
 /** A holder does not wait longer for an answer, as the replica may have died. */
-const PATIENCE_MS = 700;
+const TIMEOUT_MS = 700;
 const AGAIN_MS = 100;
 /** One renewal in so many is late, as if the program had been paused, so its lease may end without its knowledge. */
 const LATE_EVERY = 20;
@@ -83,7 +83,7 @@ export class LeaseHolder {
     const step = this.#step;
     this.#world.queue.after(ms, () => {
       if (this.#isStopped || step !== this.#step) return;
-      this.#after(PATIENCE_MS);
+      this.#after(TIMEOUT_MS);
       this.#ask(this.#step);
     });
   }

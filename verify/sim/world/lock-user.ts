@@ -3,7 +3,7 @@
 // after it has lost the lock without knowing.
 import { Random } from "../../../src/base/random.js";
 import type { KeyValue, Request } from "../history/operation.js";
-import type { Recorded } from "../observer/witness.js";
+import type { Recorded } from "../observer/execution-order.js";
 import { Client } from "./client.js";
 import type { LeaseHolder } from "./lease-holder.js";
 import type { World } from "./world.js";

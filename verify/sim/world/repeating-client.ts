@@ -4,8 +4,8 @@ import { bytesEqual } from "../../../src/base/bytes.js";
 import { Random } from "../../../src/base/random.js";
 import { encodeAnswer } from "../../../src/server/kv/requests/answer-codec.js";
 import type { ClientCommand, KvCommand, KvResult } from "../../../src/server/kv/state/commands.js";
+import type { Recorded } from "../observer/execution-order.js";
 import { InvariantBroken, payloadKey } from "../observer/ghost.js";
-import type { Recorded } from "../observer/witness.js";
 import type { Host } from "./host.js";
 import { commandOf, outcomeOf } from "./kv-calls.js";
 import { Requests } from "./requests.js";
@@ -110,7 +110,7 @@ export class RepeatingClient {
   }
 
   #onAnswer(write: Write, result: KvResult): void {
-    // A copy that was under way for longer than the client needed it.
+    // A copy that was in flight for longer than the client needed it.
     if (result.kind === "refused" && result.refusal === "writeNumber" && write.number <= this.#settled)
       return;
     const answer = encodeAnswer(result);

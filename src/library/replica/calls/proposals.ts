@@ -15,7 +15,7 @@ const WINDOW_BYTES = 64 << 20;
 /** Of commands that are handed over: more than a leader has in flight would only wait there. */
 const HANDED_BYTES = 4 << 20;
 /** How long a command may wait behind others once it is handed over. */
-const PATIENCE_MS = 50;
+const TARGET_DELAY_MS = 50;
 const NOTHING: readonly Event[] = [];
 
 interface Pending<Result> {
@@ -66,7 +66,7 @@ export class Proposals<Result> {
     this.#onWork = onWork;
     this.#explain = explain;
     this.#clock = clock;
-    this.#allowance = new Allowance(HANDED_BYTES, PATIENCE_MS);
+    this.#allowance = new Allowance(HANDED_BYTES, TARGET_DELAY_MS);
     this.#pendingBytes = 0;
     this.#latelyMs = 0;
     this.#queued = new Set();

@@ -26,7 +26,7 @@ import type { PeerMeasurements } from "../status.js";
 import type { NetworkEvents, ReplicaNetwork } from "./network.js";
 
 /** How long connecting may take before the other replica counts as down. */
-const PATIENCE_MS = 30;
+const CONNECT_TIMEOUT_MS = 30;
 /** How often a connected replica that does not answer is greeted again. */
 const GREET_MS = 1000;
 
@@ -266,7 +266,7 @@ export class GreetingNetwork implements Network, NetworkEvents {
   #await(peer: Peer): void {
     const { clock } = this.#options;
     if (peer.timer !== null || peer.run !== null) return;
-    peer.timer = clock.at(clock.now() + (peer.isDown ? GREET_MS : PATIENCE_MS), () => {
+    peer.timer = clock.at(clock.now() + (peer.isDown ? GREET_MS : CONNECT_TIMEOUT_MS), () => {
       peer.timer = null;
       if (peer.run !== null || this.#peers.get(peer.id) !== peer) return;
       this.#down(peer);

@@ -6,7 +6,7 @@ import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Clock } from "../ports.js";
 import type { EngineEvents } from "./options.js";
 
-const PATIENCE_MS = 3000;
+const WARN_AFTER_MS = 3000;
 
 export interface FormingPorts {
   readonly members: ClusterConfig["members"];
@@ -56,7 +56,7 @@ export class Forming {
   begin(): void {
     const { clock, isFormed } = this.#ports;
     if (isFormed()) return;
-    this.#timer = clock.at(clock.now() + PATIENCE_MS, () => {
+    this.#timer = clock.at(clock.now() + WARN_AFTER_MS, () => {
       this.#timer = null;
       this.#isLate = true;
       this.changed();

@@ -12,7 +12,7 @@ export interface MissingMembersPorts {
   readonly clock: Clock;
   readonly events: Pick<EngineEvents, "onFault" | "onWell">;
   /** How long they may be missing before that is reported. */
-  readonly patienceMs: number;
+  readonly graceMs: number;
   /** The replicas without a connection; empty if that does not matter. */
   missing(): readonly ReplicaId[];
   /** The report, for example about "replica 3 (host:port)". */
@@ -39,14 +39,14 @@ export class MissingMembers {
 
   /** Call this at the start, and when a connection was opened or lost. */
   changed(): void {
-    const { clock, events, missing, patienceMs, relief } = this.#ports;
+    const { clock, events, missing, graceMs, relief } = this.#ports;
     if (missing().length === 0) {
       this.stop();
       const text = this.#isTold ? relief() : null;
       this.#isTold = false;
       if (text !== null) events.onWell(text);
     } else if (!this.#isTold && this.#timer === null) {
-      this.#timer = clock.at(clock.now() + patienceMs, () => {
+      this.#timer = clock.at(clock.now() + graceMs, () => {
         this.#timer = null;
         this.#isTold = true;
         events.onFault(this.#reason);

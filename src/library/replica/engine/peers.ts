@@ -81,7 +81,7 @@ export class Peers implements NetworkHandlers {
     const awaited = () => bootstrap.awaited;
     this.#forming = new Forming({ members, clock, events, awaited, isFormed: () => bootstrap.isComplete });
     this.#majority = new MissingMembers({
-      ...{ members, clock, events, patienceMs: RESTART_MS },
+      ...{ members, clock, events, graceMs: RESTART_MS },
       missing: () => (this.#isFormed && this.toleratedFailures < 0 ? this.#unlinked : []),
       reason: (names) =>
         `this replica cannot reach a ${quorumName(this.#membership)} of its cluster: it has no connection to ${names}; ` +
@@ -89,7 +89,7 @@ export class Peers implements NetworkHandlers {
       relief: () => `this replica can reach a ${quorumName(this.#membership)} of its cluster again`,
     });
     this.#reserve = new MissingMembers({
-      ...{ members, clock, events, patienceMs: LONG_RESTART_MS },
+      ...{ members, clock, events, graceMs: LONG_RESTART_MS },
       missing: () => (this.#isFormed && this.toleratedFailures === 0 ? this.#unlinked : []),
       reason: (names) =>
         `one more failure would stop the cluster: this replica has no connection to ${names}; ` +

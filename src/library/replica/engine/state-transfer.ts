@@ -309,7 +309,7 @@ export class StateTransfer<C, R, Q, A> {
     this.#sender.stop();
   }
 
-  /** Resolves when nothing is under way; what was received stays for the next life. */
+  /** Resolves when nothing is in progress; what was received stays for the next life. */
   async close(): Promise<void> {
     await this.#receiver.close();
     await this.#sender.close();

@@ -2,13 +2,17 @@
 import { type QuorumSizes, sizesRefusal } from "../../../paxos/terms/quorum-sizes.js";
 import { type GoalsView, isConnected } from "./goals.js";
 import { MemberError } from "./member-error.js";
-import type { LeadersTools } from "./ports.js";
+import type { LeaderOperations } from "./ports.js";
 import type { MemberRequest } from "./requests.js";
 
 export type QuorumsRequest = Extract<MemberRequest, { readonly kind: "quorums" }>;
 
 /** Throws a `MemberError` if the cluster cannot have such quorums, or could not work with them now. */
-export async function changeQuorums(view: GoalsView, tools: LeadersTools, sizes: QuorumSizes): Promise<void> {
+export async function changeQuorums(
+  view: GoalsView,
+  tools: LeaderOperations,
+  sizes: QuorumSizes,
+): Promise<void> {
   const { voters, membership } = view;
   const { accept, prepare } = sizes;
   if (membership.phase2 === accept && membership.phase1 === prepare) return;

@@ -10,7 +10,7 @@ import type { Clock } from "../ports.js";
 import { type CheckAddress, checkId, checkNewAddress, checkNewMember } from "./check-requests.js";
 import { MemberError } from "./member-error.js";
 import type { MemberStatus } from "./member-status.js";
-import type { Settings, TakingPart } from "./ports.js";
+import type { RunningReplica, Settings } from "./ports.js";
 import {
   decodeAnswer,
   encodeRequest,
@@ -30,7 +30,7 @@ export interface MemberCallsPorts {
   readonly isOpen: () => boolean;
   leader(): ReplicaId;
   /** Null until this replica takes part. */
-  takingPart(): TakingPart | null;
+  running(): RunningReplica | null;
   askLeader(question: Uint8Array, topic: number): Promise<Uint8Array>;
 }
 
@@ -72,8 +72,8 @@ export class MemberCalls {
 
   async changeQuorums(given: GivenQuorums): Promise<void> {
     checkKnown("changeQuorums", given, ["accept", "prepare"]);
-    const { settings, takingPart } = this.#ports;
-    const voters = takingPart()?.voters.length ?? settings().cluster.members.length;
+    const { settings, running } = this.#ports;
+    const voters = running()?.voters.length ?? settings().cluster.members.length;
     const rule = ruleOf(voters, given);
     await this.#request({ kind: "quorums", sizes: rule === "majority" ? majoritySizes(voters) : rule });
   }
@@ -88,14 +88,14 @@ export class MemberCalls {
 
   /** Resolves with the id of the member. */
   async #request(request: MemberRequest): Promise<ReplicaId> {
-    const { clock, timeoutMs, isOpen, leader, takingPart, askLeader } = this.#ports;
+    const { clock, timeoutMs, isOpen, leader, running, askLeader } = this.#ports;
     const end = clock.now() + timeoutMs;
     let nextId = 0;
     let refusal = new Unavailable("there is no leader that could change the members");
     let sent: MemberRequest = request;
     while (clock.now() < end) {
       if (leader() !== 0 || !isOpen()) {
-        nextId ||= takingPart()?.roster.nextId ?? 0;
+        nextId ||= running()?.roster.nextId ?? 0;
         const answer = await askLeader(encodeRequest(sent), Topic.members).catch((error) => {
           if (!(error instanceof Unavailable) || !isOpen()) throw error;
           return null;

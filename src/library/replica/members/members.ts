@@ -12,6 +12,7 @@ import { MemberError } from "./member-error.js";
 import { MemberRemoved } from "./member-removed.js";
 import { completed, type MemberStatus, rosterOfSettings, statusOf } from "./member-status.js";
 import type { Settings } from "./ports.js";
+import { MembershipReconciler } from "./reconciler.js";
 import {
   decodeAnswer,
   decodeRequest,
@@ -21,7 +22,6 @@ import {
   type MemberAnswer,
   type MemberRequest,
 } from "./requests.js";
-import { Steward } from "./steward.js";
 
 /** How long to wait before this replica introduces itself again, if the others do not know it yet. */
 const INTRODUCE_MS = 1000;
@@ -41,7 +41,7 @@ export interface MembersPorts extends MemberCallsPorts {
 export class Members {
   readonly #ports: MembersPorts;
   readonly calls: MemberCalls;
-  readonly #steward: Steward;
+  readonly #reconciler: MembershipReconciler;
   readonly #introductions: Introductions;
   readonly #peers: KnownPeers;
   /** What was seen last: nothing is to be done until one of them changes. */
@@ -60,12 +60,12 @@ export class Members {
     this.calls = new MemberCalls(ports, () => this.list());
     this.#introductions = new Introductions(ports.settings);
     this.#peers = new KnownPeers(ports);
-    this.#steward = new Steward({
+    this.#reconciler = new MembershipReconciler({
       introductions: this.#introductions,
       settings: ports.settings,
       clock: ports.clock,
       leading: () => {
-        const here = ports.takingPart();
+        const here = ports.running();
         return here?.isLeading === true ? here : null;
       },
       catchUp: ports.catchUp,
@@ -86,7 +86,7 @@ export class Members {
   }
 
   list(): readonly MemberStatus[] {
-    const here = this.#ports.takingPart();
+    const here = this.#ports.running();
     const known = this.#settings.cluster.members;
     const { members } = here?.roster ?? rosterOfSettings(known);
     const voters = here?.voters ?? known.map(({ id }) => id);
@@ -95,8 +95,8 @@ export class Members {
 
   /** Call this when the leader or the state may have changed. It is often called in vain. */
   changed(): void {
-    const { takingPart, leader } = this.#ports;
-    const here = takingPart();
+    const { running, leader } = this.#ports;
+    const here = running();
     if (here === null) return;
     const { roster, voters, isLeading, isSettled } = here;
     const now = [roster, voters, isLeading, isSettled, leader()];
@@ -110,7 +110,7 @@ export class Members {
     }
     // The next leader may have been started with other settings.
     if (!here.isRosterSaved && leader() !== before[4]) this.#isIntroduced = false;
-    this.#steward.look();
+    this.#reconciler.reconcile();
     void this.#introduce();
   }
 
@@ -123,11 +123,11 @@ export class Members {
 
   /** Call this when a replica was connected or disconnected. */
   linksChanged(): void {
-    this.#steward.look();
+    this.#reconciler.reconcile();
   }
 
   stop(): void {
-    this.#steward.stop();
+    this.#reconciler.stop();
     this.#peers.stop();
     for (const timer of [this.#introducing, this.#departing]) {
       if (timer !== null) this.#ports.clock.cancel(timer);
@@ -135,8 +135,8 @@ export class Members {
   }
 
   async #introduce(): Promise<void> {
-    const { clock, takingPart, leader, isOpen, askLeader } = this.#ports;
-    const here = takingPart();
+    const { clock, running, leader, isOpen, askLeader } = this.#ports;
+    const here = running();
     if (this.#isIntroduced || this.#introducing !== null || here === null || leader() === 0 || !isOpen())
       return;
     this.#introducing = clock.at(clock.now() + INTRODUCE_MS, () => {
@@ -159,7 +159,7 @@ export class Members {
   async #answer(request: MemberRequest): Promise<MemberAnswer> {
     if (request.kind === "introduce") return { id: this.#hear(request.member) };
     try {
-      return { id: await this.#steward.save(request) };
+      return { id: await this.#reconciler.save(request) };
     } catch (error) {
       if (!(error instanceof MemberError || error instanceof Unavailable)) throw error;
       return { refusal: error.code, message: error.message };
@@ -168,11 +168,11 @@ export class Members {
 
   /** Returns 0 if the member has to introduce itself again. */
   #hear(member: Introduction): ReplicaId {
-    const { takingPart, clock } = this.#ports;
-    const here = takingPart();
+    const { running, clock } = this.#ports;
+    const here = running();
     if (here?.isLeading !== true) return 0;
     const isKnown = this.#introductions.hear(here.roster, member, clock.now());
-    this.#steward.look();
+    this.#reconciler.reconcile();
     return isKnown ? member.id : 0;
   }
 }

@@ -38,14 +38,14 @@ export interface ClusterView {
 }
 
 /** Both reject if this replica does not lead, or another change came first. */
-export interface LeadersTools {
+export interface LeaderOperations {
   saveRoster(roster: Roster): Promise<void>;
   /** Without `quorums`, their sizes follow from those before. */
   changeMembers(voters: readonly ReplicaId[], quorums?: QuorumSizes): Promise<void>;
 }
 
 /** A replica that takes part in the protocol. */
-export interface TakingPart extends ClusterView, LeadersTools {
+export interface RunningReplica extends ClusterView, LeaderOperations {
   readonly isLeading: boolean;
   /** It serves no clients. */
   readonly isWitness: boolean;

@@ -142,7 +142,7 @@ export class SnapshotFiles {
 
   /** Gives a complete file its name. It replaces a file of the same slot. */
   #place(from: string, first: FirstSector): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       await this.#letGo(first.slot);
       await this.#disk.rename(from, snapshotName(first.slot));
       await this.#disk.syncDirectory();
@@ -151,7 +151,7 @@ export class SnapshotFiles {
   }
 
   /** Names are changed one after the other. */
-  #inTurn(step: () => Promise<void>): Promise<void> {
+  #serialized(step: () => Promise<void>): Promise<void> {
     const done = this.#renamed.then(step);
     this.#renamed = Promise.allSettled([done]);
     return done;
@@ -290,7 +290,7 @@ export class SnapshotFiles {
   /** False: the file was no longer there. Somebody else may have found the same damage, or replaced the file. */
   async #setAside(held: Held | null): Promise<boolean> {
     let isThere = false;
-    await this.#inTurn(async () => {
+    await this.#serialized(async () => {
       if (held === null || this.#held.get(held.first.slot) !== held) return;
       isThere = true;
       const { slot } = held.first;
@@ -327,7 +327,7 @@ export class SnapshotFiles {
   remove({ slot }: SnapshotInfo): Promise<void> {
     const isHeld = this.#held.has(slot);
     const free = this.#letGo(slot);
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       await free;
       if (!isHeld || this.#held.has(slot)) return;
       await this.#disk.remove(snapshotName(slot));

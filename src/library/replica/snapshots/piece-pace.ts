@@ -1,6 +1,6 @@
 // Decides how much of a snapshot is on its way to one replica, from the time between a piece and the next request.
 // Heartbeats and commands wait behind it in the same queue. Rules: after a piece that took a tenth of a second longer
-// than the fastest one, the next is shorter. Several pieces are under way only if the link is fast enough for the
+// than the fastest one, the next is shorter. Several pieces are in flight only if the link is fast enough for the
 // longest ones.
 import { Allowance } from "../../../base/allowance.js";
 import { isSame, type SnapshotInfo } from "./format.js";
@@ -11,14 +11,14 @@ const LEAST_BYTES = 16 << 10;
 const SLOW_MS = 100;
 /** After so many pieces the fastest time is measured again, because the link may have become slower. */
 const FORGOTTEN = 32;
-/** Most bytes under way, which the receiver keeps in memory while it writes. */
-export const MOST_UNDER_WAY = 2 << 20;
+/** Most bytes in flight, which the receiver keeps in memory while it writes. */
+export const MOST_IN_FLIGHT = 2 << 20;
 
 interface Piece {
   readonly offset: number;
   readonly length: number;
   readonly sentAt: number;
-  /** Bytes that were under way when it was sent. */
+  /** Bytes that were in flight when it was sent. */
   readonly ahead: number;
 }
 
@@ -27,7 +27,7 @@ export class PiecePace {
   #bytes: number;
   #info: SnapshotInfo | null;
   /** Consecutive pieces for which the next request has not come yet. */
-  #underWay: Piece[];
+  #inFlight: Piece[];
   readonly #allowance: Allowance;
   /** The shortest time between sending a piece and the next request: the distance of the other replica. */
   #leastMs: number;
@@ -38,8 +38,8 @@ export class PiecePace {
     this.#mostBytes = mostBytes;
     this.#bytes = Math.min(LEAST_BYTES, mostBytes);
     this.#info = null;
-    this.#underWay = [];
-    this.#allowance = new Allowance(MOST_UNDER_WAY, SLOW_MS);
+    this.#inFlight = [];
+    this.#allowance = new Allowance(MOST_IN_FLIGHT, SLOW_MS);
     this.#leastMs = Number.POSITIVE_INFINITY;
     this.#count = 0;
   }
@@ -48,17 +48,17 @@ export class PiecePace {
   next(info: SnapshotInfo, offset: number, now: number): number {
     if (this.#info === null || !isSame(this.#info, info)) this.#forget();
     else if (this.#hasArrived(offset, now)) {
-      if (this.#underWay.length > 0) return 0;
-    } else if (offset === this.#underWay[0]?.offset) this.#change(1 / 2);
+      if (this.#inFlight.length > 0) return 0;
+    } else if (offset === this.#inFlight[0]?.offset) this.#change(1 / 2);
     this.#info = info;
     // The receiver has not used anything else that was sent.
-    this.#underWay = [];
+    this.#inFlight = [];
     return this.#send(offset, now);
   }
 
   /** Where `more` continues. */
   get end(): number {
-    const last = this.#underWay.at(-1);
+    const last = this.#inFlight.at(-1);
     return last === undefined ? 0 : last.offset + last.length;
   }
 
@@ -66,22 +66,22 @@ export class PiecePace {
   more(now: number): number {
     const { end } = this;
     if (this.#info === null || this.#bytes < this.#mostBytes || end >= this.#info.bytes) return 0;
-    const underWay = end - this.#underWay[0]!.offset;
-    return this.#allowance.admits(underWay, this.#bytes) ? this.#send(end, now) : 0;
+    const inFlight = end - this.#inFlight[0]!.offset;
+    return this.#allowance.admits(inFlight, this.#bytes) ? this.#send(end, now) : 0;
   }
 
   #send(offset: number, now: number): number {
-    const ahead = this.#underWay.length === 0 ? 0 : offset - this.#underWay[0]!.offset;
-    this.#underWay.push({ offset, length: this.#bytes, sentAt: now, ahead });
+    const ahead = this.#inFlight.length === 0 ? 0 : offset - this.#inFlight[0]!.offset;
+    this.#inFlight.push({ offset, length: this.#bytes, sentAt: now, ahead });
     return this.#bytes;
   }
 
-  /** Whether a request for `offset` shows that a piece under way has arrived. */
+  /** Whether a request for `offset` shows that a piece in flight has arrived. */
   #hasArrived(offset: number, now: number): boolean {
-    const at = this.#underWay.findIndex((piece) => piece.offset + piece.length === offset);
+    const at = this.#inFlight.findIndex((piece) => piece.offset + piece.length === offset);
     if (at < 0) return false;
-    const { sentAt, ahead } = this.#underWay[at]!;
-    this.#underWay.splice(0, at + 1);
+    const { sentAt, ahead } = this.#inFlight[at]!;
+    this.#inFlight.splice(0, at + 1);
     if (ahead === 0) this.#took(now - sentAt);
     this.#allowance.arrived(sentAt, ahead, now);
     return true;

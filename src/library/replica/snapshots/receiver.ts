@@ -9,7 +9,7 @@ import type { SnapshotChunkMessage, SnapshotOfferMessage } from "../../wire/snap
 import type { SnapshotFiles } from "./files.js";
 import { isSame, SMALLEST_FILE, SnapshotDamaged, type SnapshotInfo } from "./format.js";
 import type { Incoming } from "./incoming-snapshot.js";
-import { MOST_UNDER_WAY } from "./piece-pace.js";
+import { MOST_IN_FLIGHT } from "./piece-pace.js";
 
 /** How long to wait for a piece before requesting it again. */
 const AGAIN_MS = 500;
@@ -166,7 +166,7 @@ export class SnapshotReceiver {
       const { waiting, askedOffset } = fetch;
       const last = waiting.at(-1);
       const next = last === undefined ? askedOffset : last.offset + last.data.length;
-      if (offset === next && next < askedOffset + MOST_UNDER_WAY) waiting.push(message);
+      if (offset === next && next < askedOffset + MOST_IN_FLIGHT) waiting.push(message);
       return;
     }
     const { incoming } = fetch;

@@ -80,7 +80,7 @@ export class SnapshotSender {
   /** Slot of the snapshot that is being installed here, or 0. */
   #installing: Slot;
   /** File operations that must end before the directory is closed. */
-  readonly #underWay: Set<Promise<void>>;
+  readonly #inFlight: Set<Promise<void>>;
   #isStopped: boolean;
   /** Pieces sent since the start. */
   pieces: number;
@@ -107,7 +107,7 @@ export class SnapshotSender {
     this.#serving = new Map();
     this.#paces = new Map();
     this.#installing = 0;
-    this.#underWay = new Set();
+    this.#inFlight = new Set();
     this.#isStopped = false;
     this.pieces = 0;
     ports.files.isFetched = (slot) => [...this.#fetched.values()].some((fetched) => fetched.slot === slot);
@@ -276,13 +276,13 @@ export class SnapshotSender {
   async close(): Promise<void> {
     await this.#check.idle();
     await this.#making;
-    await Promise.all(this.#underWay);
+    await Promise.all(this.#inFlight);
   }
 
   /** `step` handles its own errors. */
   #begun(step: Promise<void>): void {
-    const done = step.finally(() => this.#underWay.delete(done));
-    this.#underWay.add(done);
+    const done = step.finally(() => this.#inFlight.delete(done));
+    this.#inFlight.add(done);
   }
 
   asked(from: ReplicaId, message: SnapshotRequestMessage): void {

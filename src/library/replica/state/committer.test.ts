@@ -128,7 +128,7 @@ test("hastened, it commits as soon as the log shows everything, once; with nothi
   store.finish[0]!();
   await new Promise(setImmediate);
   committer.poke(5);
-  assert.deepEqual(commits, [4, 5], "asked for while another one was under way");
+  assert.deepEqual(commits, [4, 5], "asked for while another one was in progress");
   store.finish[1]!();
   await new Promise(setImmediate);
   executor.appliedUpTo = log.syncedChosenUpTo = 6;

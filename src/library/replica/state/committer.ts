@@ -143,7 +143,7 @@ export class Committer {
     this.hasten(now);
   }
 
-  /** Resolves when no commit is under way. None begins until `resume`. */
+  /** Resolves when no commit is in progress. None begins until `resume`. */
   async suspend(): Promise<void> {
     this.#isSuspended = true;
     this.deadline = NEVER;

@@ -25,7 +25,7 @@ import type { StoreCalls } from "./store-calls.js";
 
 /** In seconds, as with etcd's default settings. */
 const LEAST_TTL = 2;
-/** Renewals of one stream that are under way at a time. Go's client sends those of all its leases on one stream. */
+/** Renewals of one stream that are in flight at a time. Go's client sends those of all its leases on one stream. */
 const RENEWALS_AT_ONCE = 64;
 
 export class LeaseService {
@@ -82,7 +82,7 @@ export class LeaseService {
     call: CallContext,
   ): Promise<void> {
     let sent: Promise<void> = Promise.resolve();
-    let underWay = 0;
+    let inFlight = 0;
     let fail: (error: unknown) => void = () => {};
     for (;;) {
       // A renewal that fails ends the call, although the client may send nothing more.
@@ -93,13 +93,13 @@ export class LeaseService {
       if (request === null) break;
       const answer = this.#renew(request.ID, call);
       const before = sent;
-      underWay += 1;
+      inFlight += 1;
       sent = Promise.all([answer, before]).then(async ([response]) => {
         await send(response);
-        underWay -= 1;
+        inFlight -= 1;
       });
       sent.catch((error: unknown) => fail(error));
-      if (underWay >= RENEWALS_AT_ONCE) await sent;
+      if (inFlight >= RENEWALS_AT_ONCE) await sent;
     }
     await sent;
   }

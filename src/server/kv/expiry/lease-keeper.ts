@@ -11,7 +11,7 @@ const PACE = 10.8;
 /** Leases that one command ends at most, so that executing it takes a few milliseconds. */
 const BATCH = 1_000;
 /** While so many leases are being ended, no more are begun. */
-const MOST_UNDER_WAY = 5_000;
+const MOST_IN_FLIGHT = 5_000;
 /** The pace is kept over this time: what is late by more is not made up for. */
 const LATEST_MS = 1_000;
 const PAUSE_MS = 25;
@@ -224,7 +224,7 @@ class Term {
       pacedUntil += cost / PACE;
       void this.#end(leases);
       do await this.#pause(Math.max(PAUSE_MS, pacedUntil - clock.now()));
-      while (this.isCurrent && this.#expired.size >= MOST_UNDER_WAY);
+      while (this.isCurrent && this.#expired.size >= MOST_IN_FLIGHT);
     }
     this.#isEnding = false;
   }

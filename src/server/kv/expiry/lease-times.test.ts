@@ -160,7 +160,7 @@ describe("leases in time", () => {
     assert.ok(world.has(1n));
   });
 
-  test("a renewal waits for an expiry that is under way", async () => {
+  test("a renewal waits for an expiry that is in progress", async () => {
     const world = await World.of(1);
     await world.grant(1n, 10);
     await world.clock.pass(9_000);

@@ -11,8 +11,8 @@ import { Compactor } from "./compactor.js";
 const tombstones = (count: number, from = 1) =>
   Array.from({ length: count }, (_, i) => ({ main: from + i, sub: 0 }));
 
-function compactor(turn: () => Promise<void>): Compactor {
-  const records = new MemoryRecordStore(new MemoryMedium(), turn);
+function compactor(yieldToLoop: () => Promise<void>): Compactor {
+  const records = new MemoryRecordStore(new MemoryMedium(), yieldToLoop);
   const store = new MvccStore(records, new KeyIndex(), 1, NEVER_COMPACTED, FRESH_DIGEST);
   return new Compactor(store, records, NEVER_COMPACTED, 0);
 }

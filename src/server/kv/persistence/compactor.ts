@@ -72,7 +72,7 @@ export class Compactor {
       const later: RevisionKey[] = [];
       for (const revision of some) (revision.main <= base ? covered : later).push(revision);
       this.defer(later);
-      await this.#records.turn();
+      await this.#records.yieldToLoop();
     }
     return covered;
   }
@@ -130,7 +130,7 @@ export class Compactor {
       const removed: RevisionKey[] = [];
       next = this.#pruneSlice(next, target, removed);
       if (removed.length > 0) await this.#remove(removed);
-      await this.#records.turn();
+      await this.#records.yieldToLoop();
     }
     if (!this.#stopped) this.#prunedTo = target;
   }

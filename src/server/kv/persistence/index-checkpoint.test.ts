@@ -71,7 +71,7 @@ test("a commit pauses within a key that has very many changes, and a restart fin
   const machine = await KvMachine.open(records, pace);
   for (const command of puts("k", CHANGES)) machine.apply(command);
   let turns = 0;
-  records.turn = async () => {
+  records.yieldToLoop = async () => {
     turns += 1;
   };
   await machine.commit(1, new Uint8Array(0));

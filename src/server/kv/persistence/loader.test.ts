@@ -55,34 +55,34 @@ function slow() {
       }),
     abandon: async () => {},
   };
-  const turn = () => new Promise(setImmediate);
-  return { trace, ends, replacement, turn };
+  const yieldToLoop = () => new Promise(setImmediate);
+  return { trace, ends, replacement, yieldToLoop };
 }
 
 test("loads run one at a time, and the last one is awaited", async () => {
-  const { trace, ends, replacement, turn } = slow();
+  const { trace, ends, replacement, yieldToLoop } = slow();
   const frames = [2, 3].map((main) => frameOf(record(main)));
   let isOver = false;
   const store = load([...frames, encodeEndFrame(2)], replacement).then(() => {
     isOver = true;
   });
-  await turn();
+  await yieldToLoop();
   assert.deepEqual(trace, ["load 2"]);
   ends[0]!();
-  await turn();
+  await yieldToLoop();
   assert.deepEqual([trace, isOver], [["load 2", "loaded", "load 3"], false]);
   ends[1]!();
   await store;
 });
 
 test("a bad snapshot is reported only after the load in progress has ended", async () => {
-  const { trace, ends, replacement, turn } = slow();
+  const { trace, ends, replacement, yieldToLoop } = slow();
   const store = load([frameOf(record(2)), encodeEndFrame(7)], replacement);
   let isOver = false;
   const rejected = assert.rejects(store, BadSnapshot).then(() => {
     isOver = true;
   });
-  await turn();
+  await yieldToLoop();
   assert.deepEqual([trace, isOver], [["load 2"], false]);
   ends[0]!();
   await rejected;
@@ -90,11 +90,11 @@ test("a bad snapshot is reported only after the load in progress has ended", asy
 
 test("a failed load is reported, whatever was read in the meantime", async () => {
   for (const after of [[], [frameOf(record(3))]]) {
-    const { ends, replacement, turn } = slow();
+    const { ends, replacement, yieldToLoop } = slow();
     const frames = [frameOf(record(2)), ...after];
     const store = load([...frames, encodeEndFrame(frames.length)], replacement);
     const rejected = assert.rejects(store, /no room/);
-    await turn();
+    await yieldToLoop();
     ends[0]!(new Error("no room"));
     await rejected;
   }

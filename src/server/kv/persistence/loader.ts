@@ -54,7 +54,7 @@ export async function loadStore(records: RecordStore): Promise<{ head: Head; sto
     const chunk = records.chunk(checkpoint.generation, number);
     if (chunk === undefined) throw new StoreCorrupt(`chunk ${number} of the index checkpoint is missing`);
     decoder.add(chunk);
-    await records.turn();
+    await records.yieldToLoop();
   }
   decoder.end();
   let main = checkpoint.base + 1;
@@ -77,7 +77,7 @@ export async function loadStore(records: RecordStore): Promise<{ head: Head; sto
     }
     indexed += slice.length;
     if (slice.length === 0) break;
-    await records.turn();
+    await records.yieldToLoop();
   }
   const { keys } = head;
   if (index.live !== keys.live || index.sum !== keys.sum) {
@@ -177,7 +177,7 @@ export async function loadSnapshot(
         if (waitingBytes >= LOAD_BYTES) await load();
         count += frame.records.length;
         if (sliceTaken >= SLICE_TAKEN || sliceBytes >= SLICE_BYTES) {
-          await records.turn();
+          await records.yieldToLoop();
           sliceTaken = 0;
           sliceBytes = 0;
         }

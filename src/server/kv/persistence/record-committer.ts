@@ -35,7 +35,7 @@ const COMPACTION_BYTES = 64;
 /** The same for a change of a lease or of a client's session. */
 const CHANGE_BYTES = 64;
 
-interface CheckpointUnderWay {
+interface PendingCheckpoint {
   readonly generation: number;
   readonly base: number;
   /** `MvccStore.indexed` when the state was at `base`. */
@@ -45,7 +45,7 @@ interface CheckpointUnderWay {
   next: string | null;
 }
 
-/** A complete checkpoint; `indexed` as in `CheckpointUnderWay`. */
+/** A complete checkpoint; `indexed` as in `PendingCheckpoint`. */
 interface Finished {
   readonly checkpoint: Checkpoint;
   readonly indexed: number;
@@ -57,7 +57,7 @@ export class RecordCommitter {
   compactor: Compactor;
   #head: Head;
   readonly #pace: CheckpointPace;
-  #underWay: CheckpointUnderWay | null = null;
+  #pending: PendingCheckpoint | null = null;
   /** `MvccStore.indexed` at the base of the last checkpoint. A restart reads the records added after it. */
   #covered = 0;
   #isCommitting = false;
@@ -86,7 +86,7 @@ export class RecordCommitter {
   }
 
   #nextGeneration(): number {
-    return (this.#underWay?.generation ?? this.#head.checkpoint.generation) + 1;
+    return (this.#pending?.generation ?? this.#head.checkpoint.generation) + 1;
   }
 
   held(): { slot: number; meta: Uint8Array } {
@@ -133,9 +133,9 @@ export class RecordCommitter {
       finished = this.#finishedCheckpoint();
       const checkpoint = finished?.checkpoint ?? this.#head.checkpoint;
       if (finished !== null) remove = await this.compactor.takeDeferred(checkpoint.base);
-      const turn = (): Promise<void> => this.#records.turn();
-      const ofLeases = await leaseCommit.encode(turn);
-      const ofSessions = await sessionCommit.encode(turn);
+      const yieldToLoop = (): Promise<void> => this.#records.yieldToLoop();
+      const ofLeases = await leaseCommit.encode(yieldToLoop);
+      const ofSessions = await sessionCommit.encode(yieldToLoop);
       head = {
         slot,
         meta: meta.slice(),
@@ -147,7 +147,7 @@ export class RecordCommitter {
         leases: { journal: ofLeases.place, lastGrant, begun },
         sessions: { journal: ofSessions.place, uses },
       };
-      const keepGenerations = [checkpoint.generation, this.#underWay?.generation ?? checkpoint.generation];
+      const keepGenerations = [checkpoint.generation, this.#pending?.generation ?? checkpoint.generation];
       for (const { place } of [ofLeases, ofSessions]) {
         if (place.chunks > 0) keepGenerations.push(place.generation);
       }
@@ -180,33 +180,33 @@ export class RecordCommitter {
   #notCommitted(remove: readonly RevisionKey[]): void {
     this.#store.overlay.notCommitted();
     this.compactor.defer(remove);
-    this.#underWay = null;
+    this.#pending = null;
     this.#isCommitting = false;
   }
 
   /** Returns the checkpoint chunks for this commit. Starts a checkpoint up to `revision` if one is due. */
   async #advanceCheckpoint(recordsInCommit: number, revision: number): Promise<CheckpointChunk[]> {
-    if (this.#underWay === null && !this.#isDue()) return [];
-    this.#underWay ??= {
+    if (this.#pending === null && !this.#isDue()) return [];
+    this.#pending ??= {
       generation: this.#nextGeneration(),
       base: revision,
       indexed: this.#store.indexed,
       chunks: 0,
       next: "",
     };
-    const underWay = this.#underWay;
+    const pending = this.#pending;
     const chunks: CheckpointChunk[] = [];
     let budget = Math.max(this.#pace.keys, recordsInCommit * this.#pace.keysPerRecord);
-    while (budget > 0 && underWay.next !== null) {
-      const { next, base } = underWay;
+    while (budget > 0 && pending.next !== null) {
+      const { next, base } = pending;
       const encoder = new ChunkEncoder(this.#store, next, base, revision, this.#pace.chunkKeys);
-      while (!encoder.step()) await this.#records.turn();
-      const { generation, chunks: number } = underWay;
+      while (!encoder.step()) await this.#records.yieldToLoop();
+      const { generation, chunks: number } = pending;
       chunks.push({ generation, number, sealed: seal(encoder.take(), generation, number) });
-      underWay.chunks += 1;
-      underWay.next = encoder.next;
+      pending.chunks += 1;
+      pending.next = encoder.next;
       budget -= encoder.keys;
-      await this.#records.turn();
+      await this.#records.yieldToLoop();
     }
     return chunks;
   }
@@ -219,10 +219,10 @@ export class RecordCommitter {
   }
 
   #finishedCheckpoint(): Finished | null {
-    const underWay = this.#underWay;
-    if (underWay === null || underWay.next !== null) return null;
-    this.#underWay = null;
-    const { generation, chunks, base, indexed } = underWay;
+    const pending = this.#pending;
+    if (pending === null || pending.next !== null) return null;
+    this.#pending = null;
+    const { generation, chunks, base, indexed } = pending;
     return { checkpoint: { generation, chunks, base }, indexed };
   }
 }

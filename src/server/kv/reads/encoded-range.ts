@@ -4,7 +4,7 @@ import { encodeMessage } from "../../../transport/proto/encode.js";
 import type { KeyValue } from "../../../transport/proto/gen/kv.js";
 import { RangeResponse } from "../../../transport/proto/gen/rpc.js";
 import { type RangeRead, RECORD_COST } from "./range.js";
-import type { Budget } from "./read-turns.js";
+import type { Budget } from "./read-scheduler.js";
 
 /** Cost of encoding a record, in the unit of `Budget`. */
 const ENCODING_COST = 10;

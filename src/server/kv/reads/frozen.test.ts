@@ -18,7 +18,7 @@ async function busy() {
   machine.apply(compact(CHANGES / 3));
   await machine.commit(1, new Uint8Array(0));
   const turns = { count: 0 };
-  records.turn = async () => {
+  records.yieldToLoop = async () => {
     turns.count += 1;
   };
   return { machine, records, turns };

@@ -18,8 +18,8 @@ const MOST_AT_ONCE = 16;
 const SLICE_CHANGES = 64_000;
 const CHANGES_A_KEY = 16;
 
-/** What long reads use of the records. `turn` rejects if the read must not continue after the pause. */
-export type SlicedRecords = Pick<RecordStore, "visit" | "turn">;
+/** What long reads use of the records. `yieldToLoop` rejects if the read must not continue after the pause. */
+export type SlicedRecords = Pick<RecordStore, "visit" | "yieldToLoop">;
 
 /**
  * Passes the state at `revision`, compacted at `compactRevision`, to `take` in slices, and yields the number of records
@@ -48,7 +48,7 @@ export async function* frozenRecords(
     taken = 0;
     if (!readSlice(store, records, at, takeOne)) break;
     if (taken > 0) yield taken;
-    await records.turn();
+    await records.yieldToLoop();
   }
   if (sum !== (await indexedSum(store, records, revision, compactRevision))) {
     throw new StoreCorrupt("records are missing from the store");
@@ -88,7 +88,7 @@ async function indexedSum(
       if (left <= 0) next = key;
       return left > 0;
     });
-    await records.turn();
+    await records.yieldToLoop();
   }
   return sum;
 }

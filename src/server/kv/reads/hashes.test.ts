@@ -76,10 +76,10 @@ test("hashing ends with its caller and with the machine, and starts again on a n
 
   const other = await machineWith([put("other", "state")]);
   const expected = await hashOf(other);
-  const turn = records.turn.bind(records);
+  const yieldToLoop = records.yieldToLoop.bind(records);
   const firstPause = new Promise<() => void>((pause) => {
-    records.turn = () => {
-      records.turn = turn;
+    records.yieldToLoop = () => {
+      records.yieldToLoop = yieldToLoop;
       return new Promise((goOn) => pause(goOn));
     };
   });

@@ -19,11 +19,11 @@ export async function hashState(store: MvccStore, records: SlicedRecords): Promi
   const sessions = [...store.sessions.all()];
   for (let i = 0; i < leases.length; i += 1) {
     hash.lease(leases[i]!);
-    if (i % LEASES_AT_ONCE === 0) await records.turn();
+    if (i % LEASES_AT_ONCE === 0) await records.yieldToLoop();
   }
   for (let i = 0; i < sessions.length; i += 1) {
     hash.session(sessions[i]!);
-    if (i % SESSIONS_AT_ONCE === 0) await records.turn();
+    if (i % SESSIONS_AT_ONCE === 0) await records.yieldToLoop();
   }
   const take = (main: number, sub: number, body: Uint8Array): void => {
     hash.number(main);

@@ -12,7 +12,7 @@ import {
 import { type Bounds, boundsOf, coversEverything } from "../state/bounds.js";
 import { NO_KEY } from "../state/key-index.js";
 import type { MvccStore } from "../state/mvcc-store.js";
-import type { Budget } from "./read-turns.js";
+import type { Budget } from "./read-scheduler.js";
 
 /** Cost of reading a record, counted in keys stepped over, and how many bytes of its value cost one more. */
 export const RECORD_COST = 20;

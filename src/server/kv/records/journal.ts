@@ -66,12 +66,12 @@ export class JournalCommit<Change> {
     this.#written = isRewrite ? [...state.all()] : this.#taken;
   }
 
-  async encode(turn: () => Promise<void>): Promise<JournalEntry> {
+  async encode(yieldToLoop: () => Promise<void>): Promise<JournalEntry> {
     const { generation } = this.#place;
     let { chunks, bytes } = this.#place;
     const added: CheckpointChunk[] = [];
     for (let at = 0; at < this.#written.length; ) {
-      if (added.length > 0) await turn();
+      if (added.length > 0) await yieldToLoop();
       const writer = ByteWriter.forShort();
       // For the seal.
       writer.u32(0);
@@ -111,6 +111,6 @@ export async function loadJournal<Change>(
       const name = chunkName(place.generation, number);
       throw new StoreCorrupt(`${name} cannot be decoded, although its checksum is correct`);
     }
-    await records.turn();
+    await records.yieldToLoop();
   }
 }

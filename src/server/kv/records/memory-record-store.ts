@@ -139,17 +139,17 @@ export class MemoryMedium {
 
 export class MemoryRecordStore implements RecordStore {
   readonly #medium: MemoryMedium;
-  readonly #turn: () => Promise<void>;
+  readonly #yieldToLoop: () => Promise<void>;
   /** The records that reads use: those of the medium, or a replacement that the next commit puts there. */
   #records: Records;
   #crashed = false;
   /** The buffer that `visit` lends to its callback. */
   #lent = new Uint8Array(256);
 
-  /** `turn` lets other work run between slices of long work. By default there is no other work. */
-  constructor(medium = new MemoryMedium(), turn: () => Promise<void> = () => Promise.resolve()) {
+  /** `yieldToLoop` lets other work run between slices of long work. By default there is no other work. */
+  constructor(medium = new MemoryMedium(), yieldToLoop: () => Promise<void> = () => Promise.resolve()) {
     this.#medium = medium;
-    this.#turn = turn;
+    this.#yieldToLoop = yieldToLoop;
     this.#records = medium.records;
   }
 
@@ -197,7 +197,7 @@ export class MemoryRecordStore implements RecordStore {
   }
 
   async commit(batch: RecordBatch): Promise<void> {
-    await this.#turn();
+    await this.#yieldToLoop();
     if (this.#crashed) return new Promise(() => {});
     if (this.#medium.isFull) throw noSpace("the store has no space left");
     for (const record of batch.append) {
@@ -215,7 +215,7 @@ export class MemoryRecordStore implements RecordStore {
   }
 
   async remove(revisions: readonly RevisionKey[]): Promise<void> {
-    await this.#turn();
+    await this.#yieldToLoop();
     if (this.#crashed) return new Promise(() => {});
     for (const { main, sub } of revisions) this.#records.remove(main, sub);
   }
@@ -229,8 +229,8 @@ export class MemoryRecordStore implements RecordStore {
     this.#records = replacement;
   }
 
-  turn(): Promise<void> {
-    return this.#turn();
+  yieldToLoop(): Promise<void> {
+    return this.#yieldToLoop();
   }
 
   size(): { total: number; inUse: number } {
@@ -248,7 +248,7 @@ export class MemoryRecordStore implements RecordStore {
   }
 
   async close(): Promise<void> {
-    await this.#turn();
+    await this.#yieldToLoop();
   }
 
   /** Simulates a power failure: operations in progress never complete. */

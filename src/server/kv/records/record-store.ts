@@ -113,7 +113,7 @@ export interface RecordStore extends Pick<DurableState, "commitAfter"> {
   /** Reads use the replacement from now on. The next commit makes it durable and discards the old records. */
   adopt(replacement: Replacement): void;
   /** Resolves after all other pending work has had a turn: the pause between slices of long work. */
-  turn(): Promise<void>;
+  yieldToLoop(): Promise<void>;
   /** Size of the store in bytes: in total, and in use. */
   size(): { readonly total: number; readonly inUse: number };
   /**

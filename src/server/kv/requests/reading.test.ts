@@ -18,8 +18,9 @@ async function make() {
   const medium = new MemoryMedium();
   let isFree = true;
   const waiting: (() => void)[] = [];
-  const turn = () => (isFree ? Promise.resolve() : new Promise<void>((resolve) => waiting.push(resolve)));
-  const machine = await KvMachine.open(new MemoryRecordStore(medium, turn));
+  const yieldToLoop = () =>
+    isFree ? Promise.resolve() : new Promise<void>((resolve) => waiting.push(resolve));
+  const machine = await KvMachine.open(new MemoryRecordStore(medium, yieldToLoop));
   for (let i = 0; i < KEYS; i += 1) machine.apply(put(`key-${i}`, "old"));
   isFree = false;
   const next = async () => {

@@ -4,7 +4,7 @@ import { assert } from "../../../base/assert.js";
 import type { Compactor } from "../persistence/compactor.js";
 import { EncodedRange } from "../reads/encoded-range.js";
 import { RangeRead } from "../reads/range.js";
-import type { Budget } from "../reads/read-turns.js";
+import type { Budget } from "../reads/read-scheduler.js";
 import type { KvAnswer, KvQuery, KvRefusal } from "../state/commands.js";
 import type { MvccStore } from "../state/mvcc-store.js";
 import { TxnRead } from "./txn.js";

@@ -15,7 +15,7 @@ import {
   type TxnResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import { RangeRead, readRange } from "../reads/range.js";
-import type { Budget } from "../reads/read-turns.js";
+import type { Budget } from "../reads/read-scheduler.js";
 import { boundsOf } from "../state/bounds.js";
 import type { KvRefusal } from "../state/commands.js";
 import type { MvccStore } from "../state/mvcc-store.js";

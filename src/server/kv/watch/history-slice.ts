@@ -3,7 +3,7 @@
 import { latin1OfBytes } from "../../../base/latin1.js";
 import type { KeyValue } from "../../../transport/proto/gen/kv.js";
 import { readSlice } from "../reads/frozen.js";
-import type { Budget } from "../reads/read-turns.js";
+import type { Budget } from "../reads/read-scheduler.js";
 import { type RecordStore, recordName, StoreCorrupt } from "../records/record-store.js";
 import { NO_KEY } from "../state/key-index.js";
 import type { MvccStore } from "../state/mvcc-store.js";

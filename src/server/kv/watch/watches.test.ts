@@ -36,10 +36,10 @@ const ALL: Interest = {
   withPrevious: false,
 };
 
-const turn = (): Promise<void> => new Promise(setImmediate);
+const yieldToLoop = (): Promise<void> => new Promise(setImmediate);
 
 async function settled(): Promise<void> {
-  for (let i = 0; i < 20; i += 1) await turn();
+  for (let i = 0; i < 20; i += 1) await yieldToLoop();
 }
 
 class Recorder implements Watcher {
@@ -123,7 +123,7 @@ async function live(seed: number): Promise<void> {
   const history = new History();
   const log: KvCommand[] = [];
   const ahead = await KvMachine.open(new MemoryRecordStore());
-  const machine = await KvMachine.open(new MemoryRecordStore(undefined, turn));
+  const machine = await KvMachine.open(new MemoryRecordStore(undefined, yieldToLoop));
   let applied = 0;
   let slot = 0;
   let grants = 0;
@@ -217,7 +217,7 @@ async function live(seed: number): Promise<void> {
       await machine.restore(ahead.snapshot());
       applied = log.length;
     }
-    if (random.below(3) === 0) await turn();
+    if (random.below(3) === 0) await yieldToLoop();
   }
   for (const command of log.slice(applied)) machine.apply(command);
   for (const { recorder, watch } of open) {
@@ -245,7 +245,7 @@ for (let seed = 1; seed <= 20; seed += 1) {
 }
 
 async function machineWith(...commands: KvCommand[]): Promise<KvMachine> {
-  const machine = await KvMachine.open(new MemoryRecordStore(undefined, turn));
+  const machine = await KvMachine.open(new MemoryRecordStore(undefined, yieldToLoop));
   for (const command of commands) machine.apply(command);
   return machine;
 }
@@ -301,7 +301,7 @@ test("a change that is larger than a slice arrives whole, while other work goes 
   machine.apply(del("k", "l"));
   let turns = 0;
   while (recorder.seen.length === 0) {
-    await turn();
+    await yieldToLoop();
     turns += 1;
   }
   assert.ok(turns > 5, `${turns} turns`);
@@ -334,7 +334,7 @@ test("progress is what all of the watches have got, and none is reported before 
 });
 
 test("a record that is missing ends the watches and every query", async () => {
-  const records = new MemoryRecordStore(undefined, turn);
+  const records = new MemoryRecordStore(undefined, yieldToLoop);
   const machine = await KvMachine.open(records);
   for (const value of ["1", "2", "3"]) machine.apply(put("a", value));
   await machine.commit(1, bytes(""));

@@ -3,7 +3,7 @@
 // they have caught up. Rules: each watch gets every event that concerns it once, in order, and whole revisions at a
 // time; a watcher that takes nothing delays nobody and costs no memory; long work is done in short steps.
 import type { Compactor } from "../persistence/compactor.js";
-import { type Budget, SLICE } from "../reads/read-turns.js";
+import { type Budget, SLICE } from "../reads/read-scheduler.js";
 import type { RecordStore } from "../records/record-store.js";
 import type { PresentState } from "../requests/reading.js";
 import { FIRST_REVISION } from "../state/mvcc-store.js";
@@ -140,7 +140,7 @@ export class Watches {
     }
     if (!this.#isRunning) this.#steps = null;
     this.#pin();
-    if (this.#isRunning) void this.#records.turn().then(() => this.#run());
+    if (this.#isRunning) void this.#records.yieldToLoop().then(() => this.#run());
   }
 
   /** The new pin comes before the old one goes, because compactions continue at once. */

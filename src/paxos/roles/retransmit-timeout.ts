@@ -11,6 +11,6 @@ export const SLOWEST_BYTES_PER_MS = 1000;
 const MOST = 8;
 
 /** In milliseconds, at least `least`. `lately` is how long the last answer took, counting only messages sent once. */
-export function patience(least: number, length: number, lately: number): number {
+export function retransmitTimeout(least: number, length: number, lately: number): number {
   return Math.max(least, Math.min(2 * lately, MOST * least)) + length / SLOWEST_BYTES_PER_MS;
 }

@@ -42,12 +42,12 @@ export function queuePrefix(name: Bytes): Uint8Array {
 }
 
 /** Enters the queue and waits until it is first. */
-export async function takeTurn(
+export async function waitInQueue(
   store: RemoteStore,
   name: Bytes,
   value: Bytes,
   options: LockOptions,
-): Promise<Turn> {
+): Promise<QueueEntry> {
   const { ttlSeconds = DEFAULT_TTL_SECONDS, signal } = options;
   const waitMs =
     options.waitMs === undefined ? Number.POSITIVE_INFINITY : wholeNumber(options.waitMs, "waitMs", 0);
@@ -63,7 +63,7 @@ export async function takeTurn(
     const key = concatBytes([prefix, encodeUtf8(lease.id.toString(16))]);
     const revision = await enter(store, key, value, lease, stop.signal);
     await waitForOthers(store, { prefix, key, revision }, performance.now() + waitMs, stop.signal);
-    return new Turn(store, lease, key, revision);
+    return new QueueEntry(store, lease, key, revision);
   } catch (error) {
     // This also deletes the key, before the caller can close the client. If it fails, the lease expires.
     await lease.revoke({ timeoutMs: LEAVING_MS }).catch(() => {});
@@ -151,7 +151,7 @@ async function nextInFront(
 }
 
 /** The first place in the queue, which lasts until the lease ends. */
-export class Turn {
+export class QueueEntry {
   readonly key: Uint8Array;
   readonly revision: number;
   readonly signal: LossSignal;

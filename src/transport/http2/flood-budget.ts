@@ -1,9 +1,9 @@
-// A budget for frames that cause work for no benefit: pings, settings, resets, empty frames and tiny window updates.
+// A budget for frames that carry no data: pings, settings, resets, empty frames and tiny window updates.
 // Useful frames add to the budget, and so does time, so that only a flood exhausts it.
 import { ConnectionFault, ErrorCode } from "./codes.js";
 import type { ConnectionLimits } from "./limits.js";
 
-export class Patience {
+export class FloodBudget {
   readonly #most: number;
   readonly #perSecond: number;
   #left: number;
@@ -18,7 +18,7 @@ export class Patience {
   spend(cost: number): void {
     this.#left -= cost;
     if (this.#left >= 0) return;
-    throw new ConnectionFault(ErrorCode.enhanceYourCalm, "too many frames without any benefit");
+    throw new ConnectionFault(ErrorCode.enhanceYourCalm, "too many frames that carry no data");
   }
 
   earn(frames: number): void {

@@ -13,14 +13,14 @@ import { transfer } from "./leadership.js";
 const LEAD_FULL_MS = 60_000;
 
 /** Call this once a turn, before heartbeats are sent. */
-export function watchRoom(p: PaxosState, now: number, out: Outbox): void {
+export function watchDiskSpace(p: PaxosState, now: number, out: Outbox): void {
   if (p.isLeading && p.isFull && now >= p.leadFullUntil) {
     const { acked, full } = p.heartbeats;
     const hasSpace = (peer: ReplicaId) => acked.has(peer) && !full.has(peer);
     if (p.others.some((peer) => hasSpace(peer) && transfer(p, peer, now, out)))
       p.leadFullUntil = now + LEAD_FULL_MS;
   }
-  if (p.isLeading) p.isQuorumFull = !hasQuorumRoom(p);
+  if (p.isLeading) p.isQuorumFull = !hasQuorumSpace(p);
   // The leader decides. Once it is no longer heard, what it last said may be out of date.
   else if (p.isQuorumFull && !p.election.hearsLeader(now)) p.isQuorumFull = false;
   if (p.isQuorumFull === p.noticedFull) return;
@@ -29,7 +29,7 @@ export function watchRoom(p: PaxosState, now: number, out: Outbox): void {
 }
 
 /** Replicas that have not reported a full disk count as having room. */
-function hasQuorumRoom({ membership, heartbeats, self, isFull }: PaxosState): boolean {
+function hasQuorumSpace({ membership, heartbeats, self, isFull }: PaxosState): boolean {
   if (heartbeats.full.size === 0 && !isFull) return true;
   let roomy = 0;
   for (const voter of membership.voters) {

@@ -1,5 +1,4 @@
-// Finds the operation behind each executed command. The order of execution then serves as the witness for the check of
-// a history.
+// Finds the operation behind each executed command. The check of a history then knows the order of all writes.
 import type { Executed, HistoryOperation, Outcome } from "../history/operation.js";
 import type { ExecutedCommand } from "./watched-machine.js";
 
@@ -12,7 +11,10 @@ export interface Recorded extends HistoryOperation {
 }
 
 /** Every executed command was sent by a client, so each has an operation. */
-export function witnessOf(history: readonly Recorded[], executed: readonly ExecutedCommand[]): Executed[] {
+export function executionOrderOf(
+  history: readonly Recorded[],
+  executed: readonly ExecutedCommand[],
+): Executed[] {
   const open = new Map<string, number[]>();
   for (const [index, { payload }] of history.entries()) {
     if (payload === "") continue;

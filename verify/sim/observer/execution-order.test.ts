@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Outcome } from "../history/operation.js";
+import type { Recorded } from "./execution-order.js";
+import { executionOrderOf } from "./execution-order.js";
 import type { ExecutedCommand } from "./watched-machine.js";
-import type { Recorded } from "./witness.js";
-import { witnessOf } from "./witness.js";
 
 /** Deletions of the same key have the same bytes, whoever sends them. */
 const DELETION = "delete k0";
@@ -33,7 +33,7 @@ function executed(slot: number, revision: number, deleted: number, time: number)
 
 test("a failed deletion is not matched while one with an unknown outcome explains the command", () => {
   const history = [deletion(1, 0, { kind: "failed" }), deletion(2, 1, { kind: "unknown" })];
-  const found = witnessOf(history, [executed(1, 2, 1, 5)]);
+  const found = executionOrderOf(history, [executed(1, 2, 1, 5)]);
   assert.deepEqual(
     found.map(({ operation }) => operation),
     [1],
@@ -42,7 +42,7 @@ test("a failed deletion is not matched while one with an unknown outcome explain
 
 test("a failed operation is matched if nothing else explains the command, so that the check reports it", () => {
   const history = [deletion(1, 0, { kind: "failed" }), deletion(2, 9, { kind: "unknown" })];
-  const found = witnessOf(history, [executed(1, 2, 1, 5)]);
+  const found = executionOrderOf(history, [executed(1, 2, 1, 5)]);
   assert.deepEqual(
     found.map(({ operation }) => operation),
     [0],
@@ -55,7 +55,7 @@ test("the operation that got the result is matched first, and each operation onl
     deletion(2, 0, told(2, 1)),
     deletion(3, 0, told(2, 0)),
   ];
-  const found = witnessOf(history, [executed(3, 2, 0, 7), executed(2, 2, 0, 6), executed(1, 2, 1, 5)]);
+  const found = executionOrderOf(history, [executed(3, 2, 0, 7), executed(2, 2, 0, 6), executed(1, 2, 1, 5)]);
   assert.deepEqual(
     found.map(({ operation }) => operation),
     [1, 2, 0],
@@ -63,5 +63,8 @@ test("the operation that got the result is matched first, and each operation onl
 });
 
 test("a command that no client sent has no operation", () => {
-  assert.throws(() => witnessOf([], [executed(4, 2, 1, 5)]), /nobody asked for what was executed in slot 4/);
+  assert.throws(
+    () => executionOrderOf([], [executed(4, 2, 1, 5)]),
+    /nobody asked for what was executed in slot 4/,
+  );
 });

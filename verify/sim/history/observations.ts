@@ -11,18 +11,18 @@ import type {
 import { toldOfChange } from "./operation.js";
 
 /** A key as it was at revision `at`, and the operation that saw it; `kv` is null if the key was missing. */
-export interface Sight {
+export interface Observation {
   readonly at: number;
   readonly key: string;
   readonly kv: KeyValue | null;
   readonly operation: number;
 }
 
-export class Sights {
+export class Observations {
   /** By key, sorted by `at`. */
-  readonly #byKey = new Map<string, Sight[]>();
+  readonly #byKey = new Map<string, Observation[]>();
   /** By the revision that wrote the value. */
-  readonly #byWrite = new Map<number, Sight[]>();
+  readonly #byWrite = new Map<number, Observation[]>();
   /** By key, the revisions at which it was definitely put, sorted. */
   readonly #puts = new Map<string, number[]>();
   /** By key, the revisions at which it was deleted if it existed, sorted. */
@@ -36,10 +36,10 @@ export class Sights {
   ) {
     for (const [key, revision] of alsoPut) if (keys.has(key)) addTo(this.#puts, key, revision);
     for (const [index, operation] of operations.entries()) {
-      for (const sight of sightsOf(operation, index)) {
-        if (!keys.has(sight.key)) continue;
-        addTo(this.#byKey, sight.key, sight);
-        if (sight.kv !== null) addTo(this.#byWrite, sight.kv.modRevision, sight);
+      for (const observation of observationsOf(operation, index)) {
+        if (!keys.has(observation.key)) continue;
+        addTo(this.#byKey, observation.key, observation);
+        if (observation.kv !== null) addTo(this.#byWrite, observation.kv.modRevision, observation);
       }
       const { outcome, request } = operation;
       if (outcome.kind !== "ok" || !toldOfChange(outcome.response)) continue;
@@ -49,20 +49,20 @@ export class Sights {
         else if (done.kind === "delete") addTo(this.#deletes, done.key, outcome.revision);
       }
     }
-    for (const sights of this.#byKey.values()) sights.sort((a, b) => a.at - b.at);
+    for (const observations of this.#byKey.values()) observations.sort((a, b) => a.at - b.at);
     for (const byKey of [this.#puts, this.#deletes]) {
       for (const revisions of byKey.values()) revisions.sort((a, b) => a - b);
     }
   }
 
   /** The first one at `revision` or later. */
-  next(key: string, revision: number): Sight | undefined {
-    const sights = this.#byKey.get(key) ?? [];
-    return sights[lowerBound(sights.length, (i) => sights[i]!.at >= revision)];
+  next(key: string, revision: number): Observation | undefined {
+    const observations = this.#byKey.get(key) ?? [];
+    return observations[lowerBound(observations.length, (i) => observations[i]!.at >= revision)];
   }
 
   /** Those of values written at `revision`. */
-  writtenAt(revision: number): readonly Sight[] {
+  writtenAt(revision: number): readonly Observation[] {
     return this.#byWrite.get(revision) ?? [];
   }
 
@@ -82,7 +82,10 @@ function countBetween(revisions: readonly number[], after: number, to: number): 
   return above(to) - above(after);
 }
 
-export function* sightsOf({ request, outcome }: HistoryOperation, operation: number): Generator<Sight> {
+export function* observationsOf(
+  { request, outcome }: HistoryOperation,
+  operation: number,
+): Generator<Observation> {
   if (outcome.kind !== "ok") return;
   const { revision, response } = outcome;
   const isWrite = toldOfChange(response);

@@ -4,7 +4,7 @@ import type { PaxosState } from "../roles/state.js";
 import type { Ballot, ReplicaId, Slot } from "../terms/ballot.js";
 import type { Accepted, ChosenEntry } from "../terms/message.js";
 
-export interface Glance {
+export interface CoreStatus {
   readonly role: "follower" | "candidate" | "leader";
   /** The ballot that it leads or prepares; 0 for a follower. */
   readonly ballot: Ballot;
@@ -20,9 +20,9 @@ export interface Glance {
   readonly learned: readonly ChosenEntry[];
 }
 
-export const NO_VOTES: Glance["votes"] = new Map();
+export const NO_VOTES: CoreStatus["votes"] = new Map();
 
-export function glanceAt(state: PaxosState): Glance {
+export function statusOf(state: PaxosState): CoreStatus {
   const { acceptor, learner, proposer, isLeading, noticedLeader } = state;
   const isCandidate = proposer.phase === "preparing";
   const isActive = isLeading || isCandidate;

@@ -2,7 +2,7 @@
 // cancelled read stops.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Budget, ReadTurns, SLICE } from "./read-turns.js";
+import { type Budget, ReadScheduler, SLICE } from "./read-scheduler.js";
 
 /** A read with a fixed total cost. */
 class Work {
@@ -42,20 +42,20 @@ class Work {
 /** The test decides when each turn of the event loop happens. */
 function make() {
   const waiting: (() => void)[] = [];
-  const turns = new ReadTurns(() => new Promise((resolve) => waiting.push(resolve)));
+  const scheduler = new ReadScheduler(() => new Promise((resolve) => waiting.push(resolve)));
   const next = async () => {
     for (const go of waiting.splice(0)) go();
     await new Promise(setImmediate);
   };
-  return { turns, next, isIdle: () => waiting.length === 0 };
+  return { scheduler, next, isIdle: () => waiting.length === 0 };
 }
 
 const spentBy = (works: readonly Work[]) => works.reduce((all, { spent }) => all + spent, 0);
 
 test("reads share a fixed part of each turn, only a few hold memory at a time, and all of them finish", async () => {
-  const { turns, next, isIdle } = make();
+  const { scheduler, next, isIdle } = make();
   const works = Array.from({ length: 40 }, (_, i) => new Work(`${i}`, 2.5 * SLICE));
-  const answers = Promise.all(works.map((work) => turns.run(work.begin, undefined)));
+  const answers = Promise.all(works.map((work) => scheduler.run(work.begin, undefined)));
   let isEnded = false;
   void answers.then(() => {
     isEnded = true;
@@ -75,32 +75,32 @@ test("reads share a fixed part of each turn, only a few hold memory at a time, a
 });
 
 test("a short read goes before long ones that arrived earlier", async () => {
-  const { turns, next } = make();
+  const { scheduler, next } = make();
   const long = Array.from({ length: 100 }, () => new Work("long", 100 * SLICE));
-  for (const work of long) void turns.run(work.begin, undefined);
+  for (const work of long) void scheduler.run(work.begin, undefined);
   while (long.some(({ steps }) => steps === 0)) await next();
-  const short = turns.run(new Work("short", 50).begin, undefined);
+  const short = scheduler.run(new Work("short", 50).begin, undefined);
   await next();
   assert.equal(await short, "short");
 });
 
 test("a steady stream of short reads does not keep a long one from finishing", async () => {
-  const { turns, next } = make();
+  const { scheduler, next } = make();
   const long = new Work("long", 3 * SLICE);
-  const answer = turns.run(long.begin, undefined);
+  const answer = scheduler.run(long.begin, undefined);
   for (let i = 0; i < 4; i += 1) {
-    for (let j = 0; j < 100; j += 1) void turns.run(new Work("short", 1_000).begin, undefined);
+    for (let j = 0; j < 100; j += 1) void scheduler.run(new Work("short", 1_000).begin, undefined);
     await next();
   }
   assert.equal(await answer, "long");
 });
 
 test("a cancelled read does not continue, wherever it waits, and holds no memory", async () => {
-  const { turns, next, isIdle } = make();
+  const { scheduler, next, isIdle } = make();
   const works = Array.from({ length: 30 }, () => new Work("", 10 * SLICE));
   const controllers = works.map(() => new AbortController());
   const ends = works.map((work, i) =>
-    assert.rejects(turns.run(work.begin, controllers[i]!.signal), /nobody waits/),
+    assert.rejects(scheduler.run(work.begin, controllers[i]!.signal), /nobody waits/),
   );
   for (let i = 0; i < 3; i += 1) await next();
   assert.ok(works.some(({ isHeld }) => isHeld) && works.some(({ steps }) => steps === 0));
@@ -114,17 +114,20 @@ test("a cancelled read does not continue, wherever it waits, and holds no memory
 });
 
 test("a read that was cancelled before it began never starts", async () => {
-  const { turns, next } = make();
+  const { scheduler, next } = make();
   const work = new Work("", 1);
-  await assert.rejects(turns.run(work.begin, AbortSignal.abort(new Error("nobody waits"))), /nobody waits/);
+  await assert.rejects(
+    scheduler.run(work.begin, AbortSignal.abort(new Error("nobody waits"))),
+    /nobody waits/,
+  );
   await next();
   assert.equal(work.steps, 0);
 });
 
 test("a read that fails does not affect the others", async () => {
-  const { turns, next } = make();
-  const good = turns.run(new Work("good", 5 * SLICE).begin, undefined);
-  const bad = turns.run(function* () {
+  const { scheduler, next } = make();
+  const good = scheduler.run(new Work("good", 5 * SLICE).begin, undefined);
+  const bad = scheduler.run(function* () {
     yield;
     throw new Error("damaged");
   }, undefined);
@@ -135,11 +138,11 @@ test("a read that fails does not affect the others", async () => {
 });
 
 test("stopping ends all waiting reads with the given error", async () => {
-  const { turns, next } = make();
+  const { scheduler, next } = make();
   const works = Array.from({ length: 20 }, () => new Work("", 5 * SLICE));
-  const ends = works.map((work) => assert.rejects(turns.run(work.begin, undefined), /closed/));
+  const ends = works.map((work) => assert.rejects(scheduler.run(work.begin, undefined), /closed/));
   await next();
-  turns.stop(new Error("closed"));
+  scheduler.stop(new Error("closed"));
   await Promise.all(ends);
   assert.ok(works.every(({ isHeld }) => !isHeld));
 });

@@ -2,7 +2,7 @@
 // its file descriptor may be reused for another file, which the operation would then change.
 import type { DiskCallback } from "./disk.js";
 
-export class UnderWay {
+export class InFlight {
   #steps: number;
   #waiting: (() => void)[];
 

@@ -26,17 +26,17 @@ interface Waiting {
   readonly reject: (error: unknown) => void;
 }
 
-export class ReadTurns {
-  readonly #turn: () => Promise<void>;
+export class ReadScheduler {
+  readonly #yieldToLoop: () => Promise<void>;
   readonly #budget: Budget = { left: 0 };
   readonly #untried = new Set<Waiting>();
   /** In order of arrival; only the first `LONG_AT_ONCE` have started. */
   readonly #long = new Set<Waiting>();
   #isScheduled = false;
 
-  /** `turn` resolves once other pending work has had a chance to run. */
-  constructor(turn: () => Promise<void>) {
-    this.#turn = turn;
+  /** `yieldToLoop` resolves once other pending work has had a chance to run. */
+  constructor(yieldToLoop: () => Promise<void>) {
+    this.#yieldToLoop = yieldToLoop;
   }
 
   /** Rejects with the signal's reason, or what the read throws. */
@@ -65,7 +65,7 @@ export class ReadTurns {
   #schedule(): void {
     if (this.#isScheduled || this.#untried.size + this.#long.size === 0) return;
     this.#isScheduled = true;
-    void this.#turn().then(() => {
+    void this.#yieldToLoop().then(() => {
       this.#isScheduled = false;
       this.#tryNew();
       this.#goOn();

@@ -8,14 +8,14 @@ import { afterRequest, type GoalRequest, type GoalsView } from "./goals.js";
 import type { Introductions } from "./introductions.js";
 import { MemberError } from "./member-error.js";
 import { completed } from "./member-status.js";
-import type { ClusterView, Settings, TakingPart } from "./ports.js";
+import type { ClusterView, RunningReplica, Settings } from "./ports.js";
 import { Progress } from "./progress.js";
 import { nextStep, type Step } from "./steps.js";
 
 /** How often to see whether the others have caught up. */
 const LOOK_MS = 200;
 /** How long a request waits for another change, or for a learner that is a little behind. */
-const PATIENCE_MS = 1500;
+const REQUEST_WAIT_MS = 1500;
 const AGAIN_MS = 50;
 
 export interface StewardPorts {
@@ -23,13 +23,13 @@ export interface StewardPorts {
   settings(): Settings;
   readonly introductions: Introductions;
   /** Null unless this replica leads. */
-  leading(): TakingPart | null;
+  leading(): RunningReplica | null;
   /** Resolves when everything that was answered before the call has been executed here. */
   catchUp(): Promise<void>;
   onFault(text: string, error: unknown): void;
 }
 
-export class Steward {
+export class MembershipReconciler {
   readonly #ports: StewardPorts;
   readonly #progress: Progress;
   /** Only one change at a time, so that each is decided on the outcome of the last one. */
@@ -44,7 +44,7 @@ export class Steward {
   }
 
   /** Call this when something has changed: the leader, the roster, the voters or the connections. */
-  look(): void {
+  reconcile(): void {
     const leading = this.#ports.leading();
     if (leading === null) {
       this.stop();
@@ -53,7 +53,7 @@ export class Steward {
     if (this.#isBusy) return;
     const step = this.#next(leading);
     if (step.kind === "save" || step.kind === "change") void this.#take(step, leading);
-    else if (step.kind === "wait") this.#lookAgain();
+    else if (step.kind === "wait") this.#reconcileLater();
   }
 
   stop(): void {
@@ -69,7 +69,7 @@ export class Steward {
    */
   async save(request: GoalRequest | QuorumsRequest): Promise<ReplicaId> {
     const { clock } = this.#ports;
-    const end = clock.now() + PATIENCE_MS;
+    const end = clock.now() + REQUEST_WAIT_MS;
     for (;;) {
       try {
         return await this.#alone(() => this.#save(request));
@@ -104,11 +104,11 @@ export class Steward {
     this.#isBusy = true;
     try {
       const done = await change();
-      this.#ports.clock.soon(() => this.look());
+      this.#ports.clock.soon(() => this.reconcile());
       return done;
     } finally {
       this.#isBusy = false;
-      if (this.#ports.leading() !== null) this.#lookAgain();
+      if (this.#ports.leading() !== null) this.#reconcileLater();
     }
   }
 
@@ -128,7 +128,7 @@ export class Steward {
     };
   }
 
-  #next(leading: TakingPart): Step {
+  #next(leading: RunningReplica): Step {
     const { introductions, clock } = this.#ports;
     const { roster, voters } = leading;
     const step = nextStep(this.#view(leading));
@@ -142,16 +142,16 @@ export class Steward {
     return isQuiet && introductions.dueAt === Number.POSITIVE_INFINITY ? step : { kind: "wait" };
   }
 
-  #lookAgain(): void {
+  #reconcileLater(): void {
     const { clock } = this.#ports;
     if (this.#timer !== null) return;
     this.#timer = clock.at(clock.now() + LOOK_MS, () => {
       this.#timer = null;
-      this.look();
+      this.reconcile();
     });
   }
 
-  async #take(step: Extract<Step, { kind: "save" | "change" }>, leading: TakingPart): Promise<void> {
+  async #take(step: Extract<Step, { kind: "save" | "change" }>, leading: RunningReplica): Promise<void> {
     try {
       await this.#alone(() =>
         step.kind === "save" ? leading.saveRoster(step.roster) : leading.changeMembers(step.voters),
