@@ -1,10 +1,8 @@
 // Bundles the program into `FOLDER/program`, because it starts faster from a few files than from several hundred. What
 // a command does not need stays in files that it does not load. Functions keep their names, and a comment above the
 // code of each module says where it comes from.
-import { mkdirSync, writeFileSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { resolve } from "node:path";
 import { build } from "esbuild";
-import { tuneBundle } from "./tune-bundle.js";
 
 /** The program starts the last two in processes of their own. */
 const PROGRAMS = ["src/cli/main.js", "src/server/lmdb/check.js", "src/server/inspect/store-child.js"];
@@ -28,7 +26,7 @@ const requiring = {
   },
 };
 
-const bundle = (entryPoints) =>
+const bundle = (entryPoints, write) =>
   build({
     absWorkingDir: resolve(process.argv[2]),
     entryPoints,
@@ -45,16 +43,11 @@ const bundle = (entryPoints) =>
     plugins: [requiring],
     logLevel: "warning",
     metafile: true,
-    write: false,
+    write,
   });
 
 // A running program loads some modules only when it needs them, perhaps after another build. As entry points, they have
 // the same name in every build.
-const { metafile } = await bundle(PROGRAMS);
-const { outputFiles } = await bundle(
-  Object.values(metafile.outputs).flatMap(({ entryPoint }) => entryPoint ?? []),
-);
-for (const { path, text } of outputFiles) {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, tuneBundle(path, text));
-}
+const { metafile } = await bundle(PROGRAMS, false);
+const entryPoints = Object.values(metafile.outputs).flatMap(({ entryPoint }) => entryPoint ?? []);
+await bundle(entryPoints, true);
