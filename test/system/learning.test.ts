@@ -24,9 +24,9 @@ const blocks = [...page.matchAll(/^```(\w+) ?(.*)\n([\s\S]*?)^```$/gm)].map(([, 
   text: text!,
 }));
 
-/** The program that a script in package.json starts: `exec node FILE`. */
+/** The program that a script in package.json starts: `exec node scripts/run.js FILE`. */
 function programOf(script: string): string {
-  const [, file] = /^exec node (\S+)$/.exec(scripts[script] ?? "") ?? [];
+  const [, file] = /^exec node scripts\/run\.js (\S+)$/.exec(scripts[script] ?? "") ?? [];
   assert.ok(file !== undefined, `the script ${script} runs a program`);
   return file;
 }

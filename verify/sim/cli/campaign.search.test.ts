@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
-const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "../../../verify/sim/cli/main.js");
+const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "./main.js");
 
 interface Ended {
   readonly status: number | null;

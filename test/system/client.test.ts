@@ -1,8 +1,8 @@
 // `synod/client` with a Synod cluster of three processes. `npm run test:etcd` runs the same cases with etcd.
 import { after, before, describe, test } from "node:test";
-import { Processes } from "../system/cluster/processes.js";
-import { CLIENT_CASES } from "./all-cases.js";
-import { runCase } from "./cases.js";
+import { CLIENT_CASES } from "../client/all-cases.js";
+import { runCase } from "../client/cases.js";
+import { Processes } from "./cluster/processes.js";
 
 describe("the client with Synod", () => {
   let cluster: Processes;
