@@ -147,6 +147,12 @@ export class SimNetwork {
     return this.#wires[wireOf(from, to)]!;
   }
 
+  /** How many bytes wait to pass a wire of limited speed. */
+  backlogBytes(from: ReplicaId, to: ReplicaId): number {
+    const ms = this.#freeAt[wireOf(from, to)]! - this.#queue.now;
+    return ms > 0 ? ms * this.wire(from, to).bytesPerMs : 0;
+  }
+
   isLinked(a: ReplicaId, b: ReplicaId): boolean {
     return this.#links[pairOf(a, b)] !== null;
   }

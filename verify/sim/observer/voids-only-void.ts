@@ -1,5 +1,5 @@
 // The invariant of A8: votes that a replica declares void do not count, and never will.
-import { describeBallot, LAST_SLOT, type ReplicaId } from "../../../src/paxos/terms/ballot.js";
+import { describeBallot, LAST_SLOT, type ReplicaId, replicaOf } from "../../../src/paxos/terms/ballot.js";
 import type { VoidRecord } from "../../../src/paxos/terms/outbox.js";
 import { type Ghost, type GhostReplica, InvariantBroken } from "./ghost.js";
 import { reportsOf } from "./invariants.js";
@@ -36,6 +36,13 @@ export function voidsOnlyVoid(
   }
   // Tests of a single replica know nothing about the promises of others.
   if (promises === undefined) return;
+  // A leader speaks only for slots whose voters it knows. Checking this finds a replica that believes it about later
+  // slots, even if the voters happen not to have changed.
+  const knownUpTo = (ghost.toldUpTo.get(ballot) ?? 0) + ghost.memberships.alpha;
+  for (const [slot, votes] of replicaOf(ballot) === id ? [] : replica.hidden) {
+    if (slot >= from && slot > knownUpTo && votes.size > 0)
+      throw broken(`it has a vote in slot ${slot}, and the leader knows the voters only up to ${knownUpTo}`);
+  }
   for (let slot = from; slot <= Math.min(last + 1, upTo); slot += 1) {
     const { voters, phase1 } = ghost.memberships.of(slot);
     const { none } = reportsOf(promises, slot, voters);

@@ -1,5 +1,6 @@
 // A busy cluster keeps its leader (E1, P7). In a separate world without failures, values are large, and a link, a disk
-// or a processor shared by all replicas is slow. The leader must not change, and every command must complete.
+// or a processor shared by all replicas is slow. The leader must not change, every command must complete, and
+// values must not pile up on the link to a slow follower.
 import { Random } from "../../../src/base/random.js";
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
 import type { Recorded } from "../observer/execution-order.js";
@@ -20,13 +21,15 @@ const LONG_BYTES = 12_000_000;
 const TAIL_BYTES = 64 << 20;
 /** Small, because a segment is prepared by a single write of zeros. */
 const SEGMENT_BYTES = 1 << 20;
+/** For a slow follower: a few values, or a chunk with which it catches up. Without pacing, it is 6 MB or more. */
+const MOST_BACKLOG_BYTES = 5_000_000;
 /** Far more time than needed: what is not done by then never will be. */
 const MOST_MS = 60_000;
 
 /** What is slow, with the range of its speed in bytes per millisecond. */
 export const BOTTLENECKS = {
-  links: [6_000, 20_000],
   "one link": [1_500, 10_000],
+  links: [6_000, 20_000],
   disks: [4_000, 12_000],
   "one disk": [1_500, 10_000],
   "shared processor": [15_000, 60_000],
@@ -43,7 +46,8 @@ export async function keepBusy(world: World): Promise<void> {
   if (seed % EVERY !== 3) return;
   const random = new Random(seed + 2 ** 37);
   const names = Object.keys(BOTTLENECKS) as Bottleneck[];
-  const bottleneck = names[random.below(names.length)]!;
+  // In rotation, so that even a short campaign has several.
+  const bottleneck = names[Math.floor(seed / EVERY) % names.length]!;
   world.absorb(await busyCluster({ ...options, seed: random.below(2 ** 32) }, bottleneck));
 }
 
@@ -69,7 +73,9 @@ export async function busyCluster(
   world.reach(`a busy cluster: ${bottleneck}`);
   const history: Recorded[] = [];
   const clients = Array.from({ length: CLIENTS }, (_, i) => new Client({ world, id: i + 1, history }));
+  let backlog = 0;
   const isOver = () => {
+    for (const to of world.ids) backlog = Math.max(backlog, world.network.backlogBytes(leading.id, to));
     if (!leader.isLeading || leader.ballot !== ballot) return true;
     for (const [i, client] of clients.entries())
       if (client.isIdle) askNext(world, client, i, history, bottleneck);
@@ -85,6 +91,8 @@ export async function busyCluster(
     world.violate(
       new InvariantBroken(`keepsLeader: ${done} of ${CLIENTS * COMMANDS} commands are done (${bottleneck})`),
     );
+  } else if (bottleneck === "one link" && backlog > MOST_BACKLOG_BYTES) {
+    world.violate(new InvariantBroken(`pacesFollowers: ${Math.round(backlog)} bytes wait for a slow link`));
   }
   world.checkAll();
   return world;
@@ -119,6 +127,10 @@ function slowDown({ network, hosts, ids, options }: World, bottleneck: Bottlenec
     if (bottleneck === "disks" || bottleneck === "one disk")
       hosts.get(id)!.disk.manners.bytesPerMs = bytesPerMs;
     if (bottleneck !== "links" && bottleneck !== "one link" && bottleneck !== LONG) continue;
-    for (const to of ids) if (to !== id) network.wire(id, to).bytesPerMs = bytesPerMs;
+    for (const other of ids) {
+      if (other === id) continue;
+      network.wire(id, other).bytesPerMs = bytesPerMs;
+      network.wire(other, id).bytesPerMs = bytesPerMs;
+    }
   }
 }
