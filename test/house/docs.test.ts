@@ -90,12 +90,12 @@ test("every check that verification.md names for an invariant exists in the simu
   for (const name of names) assert.match(code, new RegExp(`["\`(\\s]${name}["\`:(]`), `no check ${name}`);
 });
 
-test("the messages that docs/operations.md explains are those of the code", () => {
+test("the messages that docs/reference.md explains are those of the code", () => {
   const sources = readdirSync(join(ROOT, "src"), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts") && !name.endsWith(".test.ts"))
     // Long texts are put together of several literals.
     .map((name) => readFileSync(join(ROOT, "src", name), "utf8").replace(/["`] \+\s+["`]/g, ""));
-  const [, table] = readText("docs/operations.md").split("| message | cause | what to do |");
+  const [, table] = readText("docs/reference.md").split("| message | cause | what to do |");
   const rows = table!.split("\n\n")[0]!.split("\n").slice(2);
   const messages = rows.flatMap((row) =>
     [...row.split(" | ")[0]!.matchAll(/`([^`]+)`/g)].map(([, text]) => text!),

@@ -188,7 +188,7 @@ const GROUPS: readonly Group[] = [
   },
   {
     outcome: "noEffect",
-    reason: "Synod has no leases yet",
+    reason: "a new leader always gives every lease its full TTL again",
     settings: {
       "experimental-enable-lease-checkpoint": EITHER,
       "experimental-enable-lease-checkpoint-persist": EITHER,

@@ -15,7 +15,7 @@ const SERVE_HELP = `
 Without options, it runs a single-member cluster on localhost. Every option can also be set with an environment
 variable (SYNOD_DATA_DIR for --data-dir) or in the YAML file named by --config-file (data-dir: ...). Options
 override variables, and variables override the file. etcd's variables (ETCD_DATA_DIR) and its other settings
-are accepted too; docs/configuration.md describes how they are handled.
+are accepted too; docs/etcd.md describes how they are handled.
 
 SIGTERM and SIGINT shut the member down gracefully: it hands over leadership and finishes the requests in
 progress. A second SIGINT stops it immediately. Closing the terminal (SIGHUP) also shuts it down, unless its
