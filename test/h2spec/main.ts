@@ -14,10 +14,18 @@ const MODULE = "github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible";
 const CACHE = join(ROOT, "node_modules/.cache/h2spec");
 const RUN_MS = 120_000;
 /**
- * Many cases begin with a valid request and then make their mistake. Now and then the member has answered by that time,
- * and rightly ignores the rest. So a case fails only if it does so in each of this many runs.
+ * These cases send a valid request, and make their mistake in a later frame. Now and then the member has answered by
+ * that time, and rightly ignores the rest. So they have to pass in one of `TRIES` runs, and all others in the first.
  */
-const RUNS = 5;
+const RACING = [
+  "http2/6.9: Sends a WINDOW_UPDATE frame with a flow control window increment of 0 on a stream",
+  "http2/6.9.1: Sends multiple WINDOW_UPDATE frames increasing the flow control window to above 2^31-1 on a stream",
+  "http2/8.1: Sends a second HEADERS frame without the END_STREAM flag",
+  "http2/8.1.2.1: Sends a HEADERS frame that contains a pseudo-header field as trailers",
+  'http2/8.1.2.6: Sends a HEADERS frame with the "content-length" header field which does not equal the DATA frame payload length',
+  'http2/8.1.2.6: Sends a HEADERS frame with the "content-length" header field which does not equal the sum of the multiple DATA frames payload length',
+];
+const TRIES = 5;
 
 /** Cases that may fail, with the reason. */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
@@ -34,7 +42,6 @@ function findH2spec(): string {
   return built;
 }
 
-/** The result of every case, with a failure only if the case has never passed. */
 function runCases(program: string, port: number, report: string): Case[] {
   const runOnce = (): Case[] => {
     rmSync(report, { force: true });
@@ -42,12 +49,12 @@ function runCases(program: string, port: number, report: string): Case[] {
     return readReport(readFileSync(report, "utf8"));
   };
   let cases = runOnce();
-  for (let run = 2; run <= RUNS; run += 1) {
-    const open = cases.filter(({ name, failure }) => failure !== null && EXCEPTIONS[name] === undefined);
+  for (let run = 2; run <= TRIES; run += 1) {
+    const open = cases.filter(({ name, failure }) => failure !== null && RACING.includes(name));
     if (open.length === 0) break;
     for (const { name } of open) console.log(`trying again: ${name}`);
     const again = runOnce();
-    cases = cases.map((known, i) => (known.failure === null ? known : again[i]!));
+    cases = cases.map((known, i) => (open.includes(known) ? again[i]! : known));
   }
   return cases;
 }
