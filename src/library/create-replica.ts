@@ -13,7 +13,6 @@ import { embeddedStorage, type MachineSource } from "./node/embedded-storage.js"
 import { JoiningPlace } from "./node/joining-place.js";
 import { networkCounters, TcpNetwork } from "./node/network/tcp-network.js";
 import { NodeClock } from "./node/node-clock.js";
-import { warnOfFault } from "./node/process-warning.js";
 import { randomHex } from "./node/random-hex.js";
 import { checkOptions, parseAddress } from "./node/replica-options.js";
 import { GreetingNetwork } from "./replica/custom/greeting.js";
@@ -162,4 +161,9 @@ export function createReplica<Command, Result, Query, Answer>(
   }
   replica.start();
   return embed(replica, { measurements });
+}
+
+/** Warnings of Node.js: on stderr, unless the program handles them with `process.on("warning")`. */
+function warnOfFault(fault: string): void {
+  process.emitWarning(fault, "SynodWarning");
 }

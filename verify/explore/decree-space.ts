@@ -14,9 +14,9 @@ import {
   textOf,
   wishOf,
 } from "./decree-lives.js";
-import { guarded } from "./guarded.js";
 import { Interner, PairMap } from "./interner.js";
 import type { Space } from "./search.js";
+import { guarded } from "./search.js";
 import type { Fingerprint } from "./state-table.js";
 
 export interface DecreeConfiguration {

@@ -9,7 +9,6 @@ import type { PromiseMessage } from "../../src/paxos/terms/message.js";
 import type { QuorumSizes } from "../../src/paxos/terms/quorum-sizes.js";
 import { describeMessage } from "../sim/observer/describe-message.js";
 import { type Chosen, ChosenValues } from "./chosen-values.js";
-import { guarded } from "./guarded.js";
 import { Interner, PairMap } from "./interner.js";
 import { MessageSets } from "./message-sets.js";
 import {
@@ -21,6 +20,7 @@ import {
 } from "./replica-ghost.js";
 import { Act, changeTo, commandText, ReplicaLife } from "./replica-life.js";
 import type { Space } from "./search.js";
+import { guarded } from "./search.js";
 import { Fingerprint, StateTable } from "./state-table.js";
 
 export interface PaxosConfiguration {

@@ -1,6 +1,7 @@
 // Breadth-first search of all reachable states of a space, so the first counterexample is one of the shortest. States
 // are short vectors of numbers; only their fingerprints, parents and actions are kept.
-import { assert } from "../../src/base/assert.js";
+import { AssertionFailed, assert } from "../../src/base/assert.js";
+import { InvariantBroken } from "../sim/observer/ghost.js";
 import { Fingerprint, StateTable } from "./state-table.js";
 
 /** What is explored: states, as vectors of `width` numbers, and what can happen in each. */
@@ -165,4 +166,19 @@ function successor(space: Space, state: Int32Array, action: number): Int32Array 
   });
   assert(found !== null, "an action on the path leads on");
   return found;
+}
+
+/**
+ * Runs a part of an action. If it violates an invariant or an assertion of the core, the action is reported as
+ * `Broken`.
+ */
+export function guarded<T>(action: number, run: () => T): T {
+  try {
+    return run();
+  } catch (error) {
+    if (error instanceof InvariantBroken || error instanceof AssertionFailed) {
+      throw new Broken(action, error.message);
+    }
+    throw error;
+  }
 }

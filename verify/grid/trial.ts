@@ -2,11 +2,12 @@
 // If a part is lost for good, the replicas must stay safely unavailable: nothing takes its place, nothing is
 // acknowledged, and the loss is reported.
 import assert from "node:assert/strict";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import type { StateMachine } from "../../src/library/machine/machine.js";
 import { type DiskOperation, MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import type { ReplicaId, Slot } from "../../src/paxos/terms/ballot.js";
 import { MemoryCluster } from "../../test/support/memory-cluster.js";
 import { REPLICAS } from "./combination.js";
-import { type ListMachine, listMachine } from "./list-machine.js";
 
 /** Within this many virtual milliseconds, recoverable data must be back and all replicas must serve. */
 const RECOVERED_MS = 10_000;
@@ -176,4 +177,18 @@ export class Trial {
     }
     assert.ok(told > 0, `nobody says: ${expected[0]}`);
   }
+}
+
+/**
+ * A volatile machine whose state is the list of all executed commands, so that anything missing, duplicated or replaced
+ * shows.
+ */
+type ListMachine = StateMachine<string, number, "all", readonly string[]>;
+
+function listMachine(): ListMachine {
+  return jsonMachine({
+    initial: { texts: [] as string[] },
+    apply: (state, text: string) => state.texts.push(text),
+    query: (state, _query: "all") => [...state.texts],
+  });
 }

@@ -4,16 +4,15 @@ import type { Logger } from "pino";
 import { StateCorrupt } from "../../library/machine/machine.js";
 import { MemberRemoved } from "../../library/replica/members/member-removed.js";
 import { CommandFailed } from "../failures.js";
-import { compileEarly } from "./early-compiling.js";
 import type { Note } from "./foreign-settings.js";
 import { keepReturningFreedMemory } from "./freed-memory.js";
-import { keepHeapSmall } from "./heap-size.js";
 import { openLogger } from "./logger.js";
 import { mayHaveLostDisk, untilReplaced } from "./lost-disk.js";
 import type { ServePlan } from "./serve-plan.js";
 import { stopAsked } from "./signals.js";
 import { type RunningMember, removalOf, startMember } from "./start-member.js";
 import { Systemd } from "./systemd.js";
+import { compileEarly, keepHeapSmall } from "./v8-tuning.js";
 
 /** Sent to the parent process, if there is a channel to it. */
 export interface ReadyMessage {

@@ -1,6 +1,7 @@
 // `snapshot save`, `snapshot status` and `snapshot restore`, with etcdctl's flags and output, for Synod's backups.
 import { statSync } from "node:fs";
 import { Command } from "commander";
+import { unreachable } from "../../base/assert.js";
 import { hostPortText } from "../../base/host-port.js";
 import { isNoSpace } from "../../base/no-space.js";
 import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
@@ -10,9 +11,11 @@ import { type Backup, checkBackup } from "../../server/backup/backup-file.js";
 import { restoreBackup } from "../../server/backup/restore-backup.js";
 import { type ClientFlags, print } from "../client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
+import { formatSize } from "../format/byte-size.js";
+import { renderTable } from "../format/text-table.js";
+import type { Format } from "../print/formats.js";
 import { planServe } from "../serve/serve-plan.js";
 import type { Given, SettingName } from "../serve/settings.js";
-import { backupText } from "./backup-text.js";
 import { saveFromDirectory, saveFromServer } from "./save-backup.js";
 
 export function snapshot(): Command {
@@ -166,5 +169,24 @@ async function mended<T>(file: string, work: () => Promise<T>): Promise<T> {
     if (!isOfDisk) throw error;
     // Write errors do not name the file.
     throw new CommandFailed(error.message.includes(file) ? error.message : `${file}: ${error.message}`);
+  }
+}
+
+const HEAD = ["hash", "revision", "total keys", "total size"];
+
+/** Like etcdctl's `snapshot status`. */
+function backupText(format: Format, { snapshot, revision, keys, bytes }: Backup): string {
+  const row = [snapshot.sum.toString(16), String(revision), String(keys), formatSize(bytes)];
+  switch (format) {
+    case "simple":
+      return `${row.join(", ")}\n`;
+    case "table":
+      return renderTable(HEAD, [row]);
+    case "json":
+      return `${JSON.stringify({ hash: snapshot.sum, revision, totalKey: keys, totalSize: bytes })}\n`;
+    case "fields":
+      return `"Hash" : ${snapshot.sum}\n"Revision" : ${revision}\n"Keys" : ${keys}\n"Size" : ${bytes}\n`;
+    default:
+      return unreachable(format);
   }
 }

@@ -5,7 +5,6 @@ import { checkKnown } from "../../base/known-options.js";
 import { copyOf } from "../machine/copy.js";
 import type { Replica } from "../replica/replica.js";
 import type { ExecutionListener } from "../replica/state/executor.js";
-import { sizeOf } from "./size-of.js";
 import { waitUntil } from "./waiting.js";
 
 const MOST_COMMANDS = 10_000;
@@ -169,4 +168,29 @@ async function* commands<C, R, Q, A>(
       throw replica.failure;
     }
   }
+}
+
+/** How many bytes a result takes up, roughly: enough to limit how many are kept. */
+function sizeOf(value: unknown): number {
+  let bytes = sizeOfPart(value);
+  if (typeof value !== "object" || value === null) return bytes;
+  const parts = new Set<object>([value]);
+  const add = (part: unknown) => {
+    bytes += sizeOfPart(part);
+    if (typeof part === "object" && part !== null) parts.add(part);
+  };
+  // The set grows while it is iterated.
+  for (const part of parts) {
+    if (ArrayBuffer.isView(part)) bytes += part.byteLength;
+    else if (part instanceof Map) for (const [key, entry] of part) [key, entry].forEach(add);
+    else if (part instanceof Set || Array.isArray(part)) part.forEach(add);
+    else Object.values(part).forEach(add);
+  }
+  return bytes;
+}
+
+const POINTER = 8;
+
+function sizeOfPart(value: unknown): number {
+  return typeof value === "string" ? POINTER + value.length : POINTER;
 }

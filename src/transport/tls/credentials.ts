@@ -1,10 +1,10 @@
 // Keeps certificates up to date. Every new connection uses the current files. If they are broken, this is reported once
 // and the previous ones stay in use.
 import { CertificateError } from "./certificate-error.js";
+import type { Usage } from "./material.js";
 import { type Material, type ReadRevocations, readMaterial, type Sources } from "./material.js";
 import { versionOf } from "./pem-source.js";
 import type { ProtocolOptions } from "./protocol-options.js";
-import type { Usage } from "./usages.js";
 
 export interface CredentialOptions extends Sources {
   /** How the certificate will be used. */

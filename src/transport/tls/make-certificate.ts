@@ -12,7 +12,7 @@ import {
   GeneralNames,
   RelativeDistinguishedNames,
 } from "pkijs";
-import { USAGES, type Usage } from "./usages.js";
+import { USAGES, type Usage } from "./material.js";
 
 export interface CertificateWishes {
   readonly commonName: string;

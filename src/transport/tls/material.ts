@@ -6,7 +6,6 @@ import { CertificateError } from "./certificate-error.js";
 import type { PemSource } from "./peer-tls.js";
 import { nameOf, readSource } from "./pem-source.js";
 import type { ProtocolOptions } from "./protocol-options.js";
-import { mayServeAs, type Usage } from "./usages.js";
 
 export interface Sources {
   /** This side's certificate, with any intermediate CAs. Requires `key`. */
@@ -152,4 +151,20 @@ function revokedIn(source: PemSource, readRevocations: ReadRevocations): Readonl
     const name = nameOf("the list of revoked certificates", source);
     throw new CertificateError(`${name} is not a CRL in PEM or DER format${hintOf(bytes)}`, { cause: error });
   }
+}
+
+/** What a certificate may be used for, according to its "extended key usage". */
+export type Usage = "server" | "client";
+
+export const USAGES: Readonly<Record<Usage, string>> = {
+  server: "1.3.6.1.5.5.7.3.1",
+  client: "1.3.6.1.5.5.7.3.2",
+};
+const ANY = "2.5.29.37.0";
+
+/** `listed` are the object identifiers in the certificate. Without any, it may be used for everything. */
+export function mayServeAs(usage: Usage, listed: readonly string[] | undefined): boolean {
+  return (
+    listed === undefined || listed.length === 0 || listed.includes(USAGES[usage]) || listed.includes(ANY)
+  );
 }

@@ -1,7 +1,7 @@
 // Reads certificate revocation lists (CRLs). As in etcd, a certificate is revoked if its serial number is on the list.
 // This also holds for an outdated list, because one that nobody renewed must not lock everybody out.
 import { CertificateRevocationList } from "pkijs";
-import { serialText } from "./serial-text.js";
+import { serialText } from "./shown-certificate.js";
 
 /** Also matches a truncated block, so that reading it fails. */
 const BLOCK = /-----BEGIN X509 CRL-----([^-]*)/g;

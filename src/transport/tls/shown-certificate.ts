@@ -4,7 +4,6 @@ import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import type { Material } from "./material.js";
-import { serialText } from "./serial-text.js";
 
 export interface NameRules {
   /** The certificate must be valid for one of these hosts. */
@@ -84,4 +83,9 @@ function reasonOf(code: string, { issuer, validFrom, validTo }: X509Certificate)
     default:
       return `cannot be verified (${code})`;
   }
+}
+
+/** A serial number without leading zeros, so that each number has only one form. */
+export function serialText(hex: string): string {
+  return BigInt(`0x${hex}`).toString(16);
 }

@@ -15,7 +15,6 @@ import type { WatchService } from "../services/watch-service.js";
 import { addCallMetrics } from "./call-metrics.js";
 import { addDiskMetrics, addPeerMetrics } from "./disk-and-peer-metrics.js";
 import { type Delays, EventLoopDelay, NO_DELAYS } from "./event-loop-delay.js";
-import { addLeaseMetrics } from "./lease-metrics.js";
 import { addProcessMetrics } from "./process-metrics.js";
 import { ScrapedMetrics } from "./scraped-metrics.js";
 
@@ -229,4 +228,19 @@ export class Metrics {
     counter.reset();
     counter.inc(value);
   }
+}
+
+/** Metrics of leases, with etcd's names. */
+function addLeaseMetrics(metrics: ScrapedMetrics, leases: LeaseTimes): void {
+  const lease = "etcd_debugging_lease";
+  metrics.counter(`${lease}_granted_total`, "Leases granted.", () =>
+    leases.counts.ttls.counts.reduce((sum, count) => sum + count, 0),
+  );
+  metrics.counter(`${lease}_revoked_total`, "Leases revoked or expired.", () => leases.counts.ended);
+  metrics.counter(
+    `${lease}_renewed_total`,
+    "Leases renewed while this member was the leader.",
+    () => leases.counts.renewed,
+  );
+  metrics.histogram(`${lease}_ttl_total`, "TTLs of granted leases, in seconds.", () => leases.counts.ttls);
 }

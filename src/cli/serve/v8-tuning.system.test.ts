@@ -11,7 +11,7 @@ const SCHEDULE = ["--single-threaded-gc", "--no-incremental-marking"];
 /** Prints the largest size of each heap space while many objects are kept for a short time. */
 const LOAD = `
   import { getHeapSpaceStatistics } from "node:v8";
-  import { keepHeapSmall } from ${JSON.stringify(new URL("./heap-size.js", import.meta.url).href)};
+  import { keepHeapSmall } from ${JSON.stringify(new URL("./v8-tuning.js", import.meta.url).href)};
   keepHeapSmall();
   const most = {};
   const kept = new Array(20_000);
