@@ -46,9 +46,9 @@ export const LAYOUT: Layout = {
     "src/server/kv": words("machine.ts watch expiry requests persistence reads state records"),
     "src/client": words("coordination store calls connection api"),
     "src/library": words("api node replica wal wire machine"),
-    "src/library/node": words("directory network"),
+    "src/library/node": words("directory network node-clock.ts"),
     "src/library/replica": words(
-      "custom replica.ts engine members health snapshots state calls status.ts ports.ts own-place.ts",
+      "custom reception.ts replica.ts engine members health snapshots state calls status.ts ports.ts own-place.ts",
     ),
     "src/playground": words("page model"),
     "src/transport": words("sockets grpc http2 tls proto"),

@@ -1,15 +1,9 @@
 // A replica that the test plays by hand, frame by frame, against a TcpNetwork.
 import { connect, type Socket } from "node:net";
 import { identityOf } from "../../src/library/replica/network-contract.js";
-import {
-  FRAME_KINDS,
-  FrameParser,
-  MAX_FRAME_BYTES,
-  sealFrame,
-  startFrame,
-} from "../../src/library/wire/frame.js";
+import { FRAME_KINDS, FrameParser, MAX_FRAME_BYTES } from "../../src/library/wire/frame.js";
 import { decodeRefusal, encodeHello, type Hello } from "../../src/library/wire/handshake.js";
-import { encodeMessage } from "../../src/library/wire/message-codec.js";
+import { frameOf } from "../../src/library/wire/message-codec.js";
 import type { PeerMessage } from "../../src/library/wire/peer-message.js";
 import type { ReplicaId } from "../../src/paxos/terms/ballot.js";
 
@@ -45,9 +39,7 @@ export class RawPeer {
   }
 
   message(message: PeerMessage): this {
-    const writer = startFrame(FRAME_KINDS.message);
-    encodeMessage(message, writer);
-    return this.write(sealFrame(writer));
+    return this.write(frameOf(message));
   }
 
   has(kind: keyof typeof FRAME_KINDS): boolean {

@@ -91,8 +91,8 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     name: "F31",
     what: "a closed connection is an outage, before a reconnect was tried",
     file: "src/library/node/network/peer.ts",
-    find: "this.#startGrace();\n        if (this.#shortLives",
-    replace: "this.#reportDown();\n        if (this.#shortLives",
+    find: "this.presence.expect();\n        if (this.#shortLives",
+    replace: "this.presence.down();\n        if (this.#shortLives",
   },
   {
     name: "F32",

@@ -3,8 +3,7 @@
 import { hostPortText } from "../../base/host-port.js";
 import { sleep } from "../../client/connection/waiting.js";
 import { hasMember, memberMayHaveTakenPart } from "../../library/node/directory/whose-directory.js";
-import type { Reply } from "../../library/node/network/ask-member.js";
-import { askMembers } from "../../library/node/network/ask-members.js";
+import { askMembers, type Reply } from "../../library/node/network/ask-members.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
 import { openTls } from "./open-tls.js";
 import type { ServePlan } from "./serve-plan.js";

@@ -4,11 +4,11 @@ import { assert } from "../../base/assert.js";
 import { hostPortText } from "../../base/host-port.js";
 import { createReplica } from "../../library/create-replica.js";
 import { diskTimes } from "../../library/node/directory/disk-times.js";
-import { FaultLog } from "../../library/node/network/fault-log.js";
 import { ListenError } from "../../library/node/network/listen-error.js";
 import { NodeClock } from "../../library/node/node-clock.js";
 import { Unavailable } from "../../library/replica/calls/errors.js";
 import { MemberRemoved } from "../../library/replica/members/member-removed.js";
+import { FaultLog } from "../../library/replica/reception.js";
 import { Replica } from "../../library/replica/replica.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type EtcdServer, type ListenAddress, startEtcdServer } from "../../server/etcd/server.js";
@@ -108,7 +108,7 @@ export async function startMember(
       };
     }
     // A refused client usually tries again and again.
-    const refusals = new FaultLog(({ text }) => logger.warn({}, text));
+    const refusals = new FaultLog(new NodeClock(), ({ text }) => logger.warn({}, text));
     // The server needs more of it than the library offers.
     assert(replica instanceof Replica, "createReplica returns a Replica");
     const leases = leaseTimesOf(replica, state!, plan.electionMs);

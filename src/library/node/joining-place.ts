@@ -11,9 +11,7 @@ import type { Disk } from "../wal/disk.js";
 import { checkNew, handOver, type IdentityFile, readGenesis, readIdentity } from "../wal/identity.js";
 import { mayHaveTakenPart } from "../wal/open-log.js";
 import type { Place } from "../wire/newcomer.js";
-import type { Reply } from "./network/ask-member.js";
-import { askMembers } from "./network/ask-members.js";
-import { askOver } from "./network/ask-over.js";
+import { askMembers, askOver, type Reply } from "./network/ask-members.js";
 
 /** How long to ask. A member that was just added may not be known to all others yet. */
 const JOIN_TIMEOUT_MS = 5000;

@@ -167,6 +167,13 @@ export class FrameParser {
   }
 }
 
+/** The payload of a frame that has arrived in one piece; null if it is damaged. */
+export function payloadIn(frame: Uint8Array, limit: number): Uint8Array | null {
+  const parser = new FrameParser(limit);
+  parser.push(frame);
+  return parser.next();
+}
+
 function u32At(bytes: Uint8Array, at: number): number {
   return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
 }

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { ByteWriter } from "../../base/bytes.js";
 import { LAST_SLOT } from "../../paxos/terms/ballot.js";
-import { decodeMessage, encodeMessage } from "./message-codec.js";
+import { decodeMessage, encodeMessage, frameOf, memoryOf } from "./message-codec.js";
 import type { PeerMessage } from "./peer-message.js";
 
 // Plain objects like those of the decoder, for strict comparison.
@@ -156,3 +156,24 @@ test("a count that the bytes cannot hold is rejected before memory is allocated"
   for (const field of [5, 0, 2 ** 40]) writer.varint(field);
   assert.equal(decodeMessage(writer.finish()), null);
 });
+
+const longValues = Array.from({ length: 17 }, () => new Uint8Array(30_000));
+const commands = longValues.map((payload, i) => ({
+  origin: 1,
+  incarnation: 1,
+  number: i + 1,
+  settled: 0,
+  payload,
+}));
+const LONG_MESSAGES: readonly PeerMessage[] = [
+  { kind: "accept", ballot: 65537, firstSlot: 1, values: longValues, chosenUpTo: 0 },
+  { kind: "learned", entries: longValues.map((value, i) => ({ slot: i + 1, value })) },
+  { kind: "forward", commands, hops: 0 },
+];
+
+for (const message of LONG_MESSAGES) {
+  test(`the buffer for a long \`${message.kind}\` is not much longer than the message`, () => {
+    const frame = frameOf(message);
+    assert.ok(memoryOf(frame) < 1.01 * frame.length, `${memoryOf(frame)} bytes for ${frame.length}`);
+  });
+}

@@ -1,9 +1,11 @@
 // Encodes all messages between replicas: a kind byte, then the fields in order, with numbers as varints. Decoding never
 // throws. Invalid bytes give null, and the memory allocated is limited by the bytes received.
 import { unreachable } from "../../base/assert.js";
-import { ByteReader, type ByteWriter } from "../../base/bytes.js";
+import { ByteBlocks } from "../../base/byte-blocks.js";
+import { ByteReader, ByteWriter } from "../../base/bytes.js";
 import type { Message, MessageKind } from "../../paxos/terms/message.js";
 import { readCommands, writeCommands } from "../../paxos/terms/value.js";
+import { FRAME_KINDS, restartFrame, sealFrame } from "./frame.js";
 import {
   readAccepted,
   readBoolean,
@@ -319,4 +321,23 @@ function decodeNumbers(kind: Exclude<MessageKind, ListKind>, reader: ByteReader)
     default:
       return unreachable(kind);
   }
+}
+
+const SHORT_BYTES = 512;
+
+const blocks = new ByteBlocks(16 * SHORT_BYTES);
+let frameWriter = new ByteWriter(SHORT_BYTES);
+
+/** Most frames are a few bytes long, so they are encoded in the same place and then share blocks of memory. */
+export function frameOf(message: PeerMessage): Uint8Array {
+  encodeMessage(message, restartFrame(frameWriter, FRAME_KINDS.message));
+  const frame = sealFrame(frameWriter);
+  if (frame.length <= SHORT_BYTES) return blocks.copy(frame);
+  frameWriter = new ByteWriter(SHORT_BYTES);
+  return frame;
+}
+
+/** About how much memory it takes to keep a frame. */
+export function memoryOf(frame: Uint8Array): number {
+  return frame.length <= SHORT_BYTES ? SHORT_BYTES : frame.buffer.byteLength;
 }

@@ -1,30 +1,99 @@
-// Asks members of a cluster, at their peer ports, which place they have reserved for a new member.
-import { parseHostPort } from "../../../base/host-port.js";
+// Asks members of a cluster which place they have reserved for a new member: at their peer ports, or over the network
+// of a program. All are asked at once, and their replies come in the same order. See `wire/newcomer.ts`.
+import { connect, type Socket } from "node:net";
+import { type HostPort, parseHostPort } from "../../../base/host-port.js";
+import { isOfTls } from "../../../transport/tls/handshake-fault.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
-import type { Inquiry } from "../../wire/newcomer.js";
-import { askMember, type Reply } from "./ask-member.js";
+import type { ReplicaNetwork } from "../../replica/custom/network.js";
+import { FRAME_KINDS, FrameParser, payloadIn } from "../../wire/frame.js";
+import { decodeRefusal } from "../../wire/handshake.js";
+import {
+  type Answer,
+  decodeAnswer,
+  encodeInquiry,
+  type Inquiry,
+  MAX_ANSWER_BYTES,
+} from "../../wire/newcomer.js";
 import { SecureLinks } from "./secure-links.js";
 
-const HANDSHAKE_MS = 5000;
+/** How long to wait for the answer. */
+const ANSWER_MS = 2000;
+const NOT_A_MEMBER = "it is not the peer port of a member with this release";
 
-/**
- * Asks all `members`, given as `host:port`, at once. Returns their replies in the same order, or rejects with a
- * `CertificateError`.
- */
+/** `silence`: why there was no answer, such as an error code. */
+export type Reply = Answer | { readonly silence: string };
+
+/** `members` are given as `host:port`. Rejects with a `CertificateError`. */
 export async function askMembers(
   members: readonly string[],
   inquiry: Inquiry,
   tls: PeerTls | undefined,
 ): Promise<Reply[]> {
-  const secure = tls === undefined ? null : await openSecure(tls);
+  // For outgoing connections only. What it would report is reported by the network, which uses the same files.
+  const unused = { handshakeMs: ANSWER_MS, tell: () => {}, onConnection: () => {} };
+  const secure = tls === undefined ? null : await SecureLinks.open({ tls, ...unused });
   try {
-    return await Promise.all(members.map((member) => askMember(parseHostPort(member)!, inquiry, secure)));
+    return await Promise.all(members.map((member) => askAt(parseHostPort(member)!, inquiry, secure)));
   } finally {
     secure?.close();
   }
 }
 
-/** For outgoing connections only. What it would report is reported by the network, which uses the same files. */
-function openSecure(tls: PeerTls): Promise<SecureLinks> {
-  return SecureLinks.open({ tls, handshakeMs: HANDSHAKE_MS, tell: () => {}, onConnection: () => {} });
+/** The network has the method `ask`. */
+export function askOver(
+  network: ReplicaNetwork,
+  members: readonly string[],
+  inquiry: Inquiry,
+): Promise<Reply[]> {
+  const ask = (member: string) =>
+    inTime("no answer", (end) => {
+      network.ask!(member, encodeInquiry(inquiry)).then(
+        (answer) => end(replyIn(payloadIn(answer, MAX_ANSWER_BYTES)) ?? { silence: "the answer is damaged" }),
+        (error: unknown) => end({ silence: error instanceof Error ? error.message : String(error) }),
+      );
+    });
+  return Promise.all(members.map(ask));
+}
+
+/** `secure`: null without TLS. */
+async function askAt(address: HostPort, inquiry: Inquiry, secure: SecureLinks | null): Promise<Reply> {
+  let socket: Socket | undefined;
+  const reply = await inTime("ETIMEDOUT", (end) => {
+    const begin = (fault: string | null = null) => {
+      if (fault === null) socket?.write(encodeInquiry(inquiry));
+      else end({ silence: fault });
+    };
+    const parser = new FrameParser(MAX_ANSWER_BYTES);
+    socket = secure?.connect(0, address, begin) ?? connect(address, begin);
+    socket.on("data", (chunk: Uint8Array) => {
+      parser.push(chunk);
+      for (let payload = parser.next(); payload !== null; payload = parser.next()) {
+        const reply = replyIn(payload);
+        if (reply !== null) end(reply);
+      }
+      if (parser.fault !== null) end({ silence: NOT_A_MEMBER });
+    });
+    socket.on("error", ({ code, message }: NodeJS.ErrnoException) => end({ silence: code ?? message }));
+    socket.on("close", () => end({ silence: NOT_A_MEMBER }));
+  });
+  socket?.destroy();
+  // This member may not use TLS yet.
+  const isPlain = secure?.allowsPlaintext === true && "silence" in reply && isOfTls(reply.silence);
+  return isPlain ? askAt(address, inquiry, null) : reply;
+}
+
+/** Resolves with the first reply that `ask` gives, or with `silence` if that takes too long. */
+function inTime(silence: string, ask: (end: (reply: Reply) => void) => void): Promise<Reply> {
+  let timer: NodeJS.Timeout;
+  return new Promise<Reply>((resolve) => {
+    timer = setTimeout(() => resolve({ silence }), ANSWER_MS);
+    ask(resolve);
+  }).finally(() => clearTimeout(timer));
+}
+
+/** Null if more has to come: every connection begins with a hello. */
+function replyIn(payload: Uint8Array | null): Reply | null {
+  if (payload === null || payload[0] === FRAME_KINDS.hello) return null;
+  if (payload[0] === FRAME_KINDS.refusal) return { refusal: decodeRefusal(payload) };
+  return (payload[0] === FRAME_KINDS.answer ? decodeAnswer(payload) : null) ?? { silence: NOT_A_MEMBER };
 }

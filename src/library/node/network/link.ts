@@ -12,7 +12,7 @@ import {
   MAX_HELLO_FRAME_BYTES,
 } from "../../wire/frame.js";
 import { encodeBare, encodeRefusal, type Hello } from "../../wire/handshake.js";
-import { memoryOf } from "../../wire/message-frame.js";
+import { memoryOf } from "../../wire/message-codec.js";
 
 /** Maximum size of a write, and so the resolution with which progress on a slow connection is noticed. */
 const WRITE_BYTES = 256 * 1024;
@@ -54,55 +54,39 @@ export interface LinkOptions {
 export class Link {
   readonly dialled: ReplicaId;
   /** The other side's hello; null until it was accepted. */
-  hello: Hello | null;
+  hello: Hello | null = null;
   /** Assigned by the replica that decides for the pair; 0 until the link is established. */
-  number: number;
+  number = 0;
   /** When the oldest unanswered ping was sent (monotonic clock); null if there is none. */
-  #pingedAt: number | null;
+  #pingedAt: number | null = null;
   /** When the link was established (monotonic clock). */
-  upSince: number;
+  upSince = 0;
   readonly #socket: Socket;
   readonly #events: LinkEvents;
-  readonly #parser: FrameParser;
+  readonly #parser = new FrameParser(MAX_HELLO_FRAME_BYTES);
   readonly #queueBytes: number;
   readonly #handshakeTimer: NodeJS.Timeout;
-  #queue: Uint8Array[];
+  #queue: Uint8Array[] = [];
   /** Bytes of `#queue[0]` that were already written to the socket. */
-  #offset: number;
-  #queued: number;
-  #pumpPlanned: boolean;
-  #writing: boolean;
-  #progressAt: number;
+  #offset = 0;
+  #queued = 0;
+  #pumpPlanned = false;
+  #writing = false;
+  #progressAt = 0;
   /** Bytes received since the last complete frame, or since they were last reported. */
-  #partial: number;
+  #partial = 0;
   /** Whether anything was received since the last tick. */
-  #heard: boolean;
-  #silentTicks: number;
-  #dropped: boolean;
-  #lastFrameQueued: boolean;
+  #heard = false;
+  #silentTicks = 0;
+  #dropped = false;
+  #lastFrameQueued = false;
 
   constructor({ socket, dialled, queueBytes, handshakeMs, events }: LinkOptions) {
     this.dialled = dialled;
-    this.hello = null;
-    this.number = 0;
-    this.upSince = 0;
-    this.#pingedAt = null;
     this.#socket = socket;
     this.#events = events;
-    this.#parser = new FrameParser(MAX_HELLO_FRAME_BYTES);
     this.#queueBytes = queueBytes;
     this.#handshakeTimer = setTimeout(() => this.fail("ETIMEDOUT"), handshakeMs);
-    this.#queue = [];
-    this.#offset = 0;
-    this.#queued = 0;
-    this.#pumpPlanned = false;
-    this.#writing = false;
-    this.#progressAt = 0;
-    this.#partial = 0;
-    this.#heard = false;
-    this.#silentTicks = 0;
-    this.#dropped = false;
-    this.#lastFrameQueued = false;
     this.#listen();
   }
 
@@ -291,7 +275,6 @@ export class Link {
 
   /** Closes the link and tells the other side why. Nothing more is reported. */
   refuse(text: string): void {
-    if (this.#dropped) return;
     this.finish(encodeRefusal(text));
   }
 

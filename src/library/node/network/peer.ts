@@ -2,7 +2,7 @@
 // link when another connection of the same run arrives, it first asks over the new one whether the old one still works.
 // So simultaneous connections end in one link, and a half-open link blocks nobody.
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import type { Identity } from "../../replica/ports.js";
+import type { Presence } from "../../replica/reception.js";
 import { FRAME_KINDS } from "../../wire/frame.js";
 import { decodeNumber, encodeBare, encodeNumber } from "../../wire/handshake.js";
 import type { Link } from "./link.js";
@@ -14,58 +14,45 @@ const LONGEST_BACKOFF_MS = 1000;
 
 export interface PeerHost {
   readonly self: ReplicaId;
-  /** How long reconnecting may take before `onLinkDown` is called. */
-  readonly reconnectMs: number;
   /** Starts a new connection. Its events are passed to this peer. Null: there is no address to connect to. */
-  dial(peer: ReplicaId): Link | null;
+  dial(): Link | null;
   nextNumber(): number;
-  /** Returns whether the replica is accepted. */
-  onLinkUp(peer: Identity, link: Link): boolean;
-  onLinkDown(peer: ReplicaId): void;
+  /** `link` has become the link of its peer. */
+  onLink(link: Link): void;
 }
 
 export class Peer {
   readonly id: ReplicaId;
+  readonly presence: Presence;
   /** The current link, if any. */
-  link: Link | null;
+  link: Link | null = null;
   readonly #host: PeerHost;
   readonly #decides: boolean;
   /** Our own attempt to connect, until it has become the link or failed. */
-  #dialled: Link | null;
+  #dialled: Link | null = null;
   /** Connections that have said hello but are not the link. The deciding side has asked about them. */
-  readonly #waiting: Set<Link>;
-  /** `onLinkDown` was called, and there has been no link since. */
-  #down: boolean;
-  #graceTimer: NodeJS.Timeout | undefined;
+  readonly #waiting = new Set<Link>();
   #retryTimer: NodeJS.Timeout | undefined;
   /** Failed attempts since the last link. */
-  #failures: number;
+  #failures = 0;
   /** How many links in a row were lost early. */
-  #shortLives: number;
-  #stopped: boolean;
+  #shortLives = 0;
+  #stopped = false;
 
-  constructor(id: ReplicaId, host: PeerHost) {
+  constructor(id: ReplicaId, presence: Presence, host: PeerHost) {
     this.id = id;
-    this.link = null;
+    this.presence = presence;
     this.#host = host;
     this.#decides = host.self < id;
-    this.#dialled = null;
-    this.#waiting = new Set();
-    this.#down = false;
-    this.#graceTimer = undefined;
-    this.#retryTimer = undefined;
-    this.#failures = 0;
-    this.#shortLives = 0;
-    this.#stopped = false;
   }
 
   dial(): void {
     clearTimeout(this.#retryTimer);
     this.#retryTimer = undefined;
     if (this.#stopped || this.link !== null || this.#dialled !== null) return;
-    this.#dialled = this.#host.dial(this.id);
+    this.#dialled = this.#host.dial();
     // After a loss, the other replica gets some time to connect again.
-    if (this.#dialled === null && this.#graceTimer === undefined) this.#onFailed();
+    if (this.#dialled === null && !this.presence.isAwaited) this.#onFailed();
   }
 
   /** The hello of `link` was accepted. */
@@ -105,7 +92,7 @@ export class Peer {
     this.link?.drop();
     this.link = null;
     this.#dropOthers(link);
-    this.#startGrace();
+    this.presence.expect();
     link.tell(encodeBare(FRAME_KINDS.take));
   }
 
@@ -116,17 +103,14 @@ export class Peer {
     this.link = link;
     this.#forget(link);
     this.#dropOthers(link);
-    clearTimeout(this.#graceTimer);
     clearTimeout(this.#retryTimer);
-    this.#graceTimer = undefined;
     this.#retryTimer = undefined;
     link.settle(number, performance.now());
     if (this.#decides) link.tell(encodeNumber(FRAME_KINDS.welcome, number));
-    const { to: _, ...identity } = hello;
-    const { replica, diskId } = identity;
-    if (this.#host.onLinkUp(identity, link)) {
-      this.#down = false;
+    const { replica, diskId } = hello;
+    if (this.presence.up(hello)) {
       this.#failures = 0;
+      this.#host.onLink(link);
       return;
     }
     if (this.link !== link) return;
@@ -157,7 +141,7 @@ export class Peer {
   refuse(text: string): void {
     this.link?.refuse(text);
     this.link = null;
-    this.onRefused();
+    this.#onRefused();
   }
 
   /** `link`, which was the link of this peer or an attempt to connect to it, has closed. */
@@ -179,7 +163,7 @@ export class Peer {
       }
     }
     if (performance.now() - link.upSince >= SOUND_AFTER_MS) this.#shortLives = 0;
-    this.#startGrace();
+    this.presence.expect();
     if (this.#shortLives === 0) this.dial();
     else this.#retryAfter(this.#backoff());
     this.#shortLives += 1;
@@ -188,51 +172,30 @@ export class Peer {
   /** An attempt has failed. While another one is in progress, there is nothing to report. */
   #onFailed(): void {
     if (this.link !== null || this.#dialled !== null || this.#waiting.size > 0) return;
-    this.#reportDown();
+    this.presence.down();
     this.#failures += 1;
     this.#retryAfter(this.#backoff());
   }
 
   /** One side has refused the other, or the other side said goodbye, so reconnecting at once would be useless. */
-  onRefused(): void {
+  #onRefused(): void {
     if (this.#stopped || this.link !== null) return;
-    this.#reportDown();
+    this.presence.down();
     this.#retryAfter(LONGEST_BACKOFF_MS);
   }
 
   onRefusal(link: Link): void {
     if (this.link === link) this.link = null;
     this.#forget(link);
-    this.onRefused();
+    this.#onRefused();
   }
 
+  /** The other side has ended `link`, which is the current one. */
   onGoodbye(link: Link): void {
-    this.#forget(link);
-    if (this.link !== link) return;
+    link.drop();
     this.link = null;
-    this.#reportDown();
+    this.presence.down();
     this.#retryAfter(this.#backoff());
-  }
-
-  #startGrace(): void {
-    if (this.#down || this.#graceTimer !== undefined) return;
-    const planned = performance.now() + this.#host.reconnectMs;
-    this.#graceTimer = setTimeout(() => this.#onGraceOver(planned), this.#host.reconnectMs);
-  }
-
-  #onGraceOver(planned: number): void {
-    this.#graceTimer = undefined;
-    // If the timer is late, this process was suspended and the peer is not slow, so it gets the same time again.
-    if (performance.now() - planned > this.#host.reconnectMs / 2) this.#startGrace();
-    else this.#reportDown();
-  }
-
-  #reportDown(): void {
-    clearTimeout(this.#graceTimer);
-    this.#graceTimer = undefined;
-    if (this.#down || this.#stopped) return;
-    this.#down = true;
-    this.#host.onLinkDown(this.id);
   }
 
   #backoff(): number {
@@ -246,10 +209,9 @@ export class Peer {
     this.#retryTimer = setTimeout(() => this.dial(), ms);
   }
 
-  /** Says goodbye, and ends all timers and attempts. */
+  /** Says goodbye, and ends all attempts to connect. */
   stop(): void {
     this.#stopped = true;
-    clearTimeout(this.#graceTimer);
     clearTimeout(this.#retryTimer);
     this.link?.finish(encodeBare(FRAME_KINDS.goodbye));
     this.link = null;

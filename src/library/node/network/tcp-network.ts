@@ -1,5 +1,5 @@
-// Implements the Network port over TCP: a listener, one link to every other member (see `peer.ts`, F31), and the
-// handshake for incoming connections (see `reception.ts`, G2).
+// Implements the Network port over TCP: a listener, and one link to every other member (`peer.ts`). Who is accepted is
+// decided by `replica/reception.ts`. Invalid bytes are counted and reported, and close the connection.
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { assert } from "../../../base/assert.js";
 import { type HostPort, hostPortText, parseHostPort } from "../../../base/host-port.js";
@@ -7,16 +7,17 @@ import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
 import type { Identity, Network, NetworkHandlers } from "../../replica/ports.js";
+import { Presence, Reception } from "../../replica/reception.js";
 import type { PeerMeasurements } from "../../replica/status.js";
-import { encodeHello } from "../../wire/handshake.js";
-import { frameOf } from "../../wire/message-frame.js";
+import { FRAME_KINDS } from "../../wire/frame.js";
+import { decodeSighting, encodeBare, encodeSighting } from "../../wire/handshake.js";
+import { frameOf } from "../../wire/message-codec.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
+import { NodeClock } from "../node-clock.js";
 import { AddressBook } from "./address-book.js";
-import { FaultLog } from "./fault-log.js";
 import { Link, type LinkEvents } from "./link.js";
 import { ListenError } from "./listen-error.js";
-import { Peer, type PeerHost } from "./peer.js";
-import { type NetworkCounters, Reception } from "./reception.js";
+import { Peer } from "./peer.js";
 import { SecureLinks } from "./secure-links.js";
 import { Traffic } from "./traffic.js";
 
@@ -41,7 +42,15 @@ const PASSING_CODES = new Set([
   "EBADFRAME",
 ]);
 
-export type { NetworkCounters } from "./reception.js";
+/** Updated by the network, read by its owner. */
+export interface NetworkCounters {
+  /** Frames with an invalid checksum, length, kind or content. */
+  badFrames: number;
+  /** Messages dropped because the peer's queue was full. */
+  droppedMessages: number;
+  /** Hellos that this replica refused. */
+  refusedHellos: number;
+}
 
 export function networkCounters(): NetworkCounters {
   return { badFrames: 0, droppedMessages: 0, refusedHellos: 0 };
@@ -69,49 +78,39 @@ export interface TcpNetworkOptions {
 export class TcpNetwork implements Network {
   readonly #options: TcpNetworkOptions & { readonly stallMs: number; readonly silenceMs: number };
   readonly #server: Server;
-  readonly #peers: Map<ReplicaId, Peer>;
+  readonly #clock = new NodeClock();
+  readonly #peers = new Map<ReplicaId, Peer>();
   readonly #addresses: AddressBook;
   /** All connections whose socket is still open. */
-  readonly #links: Set<Link>;
+  readonly #links = new Set<Link>();
+  readonly #traffic = new Traffic(this.#links);
   readonly #events: LinkEvents;
-  #number: number;
-  #looks: number;
-  /** Set by `start`. */
-  #identity: Identity | null;
-  #reception: Reception | null;
-  #host: PeerHost | null;
-  #traffic: Traffic | null;
+  #number = 0;
+  #looks = 0;
+  /** Set by `start`, before there are any connections. */
+  #reception!: Reception<Link>;
   /** Set by `start` if TLS is used. */
-  #secure: SecureLinks | null;
+  #secure: SecureLinks | null = null;
+  /** Set when `start` has succeeded. */
   #lookTimer: NodeJS.Timeout | undefined;
-  #closing: Promise<void> | null;
-  #onEmpty: () => void;
+  #closing: Promise<void> | null = null;
+  #onEmpty: () => void = () => {};
 
   constructor(options: TcpNetworkOptions) {
     this.#options = { stallMs: 10_000, silenceMs: 5000, ...options };
     this.#server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS });
-    this.#peers = new Map();
     this.#addresses = new AddressBook(options.members);
-    this.#links = new Set();
     this.#events = {
-      onPayload: (link, payload) => this.#reception?.onPayload(link, payload),
-      onBadFrame: (link, fault) => this.#reception?.onBadFrame(link, `${fault} frame`),
-      onTls: (link) => this.#reception?.onTls(link),
+      onPayload: (link, payload) => this.#onPayload(link, payload),
+      onBadFrame: (link, fault) => this.#onBadFrame(link, `${fault} frame`),
+      onTls: (link) => this.#onTls(link),
       onClosed: (link, code) => this.#onClosed(link, code),
-      onCarrying: (link) => this.#reception?.onCarrying(link),
-      onRoundTrip: (link, ms) => this.#traffic?.roundTrip(link, ms),
+      onCarrying: (link) => {
+        if (this.#peers.get(link.peer)?.link === link) this.#reception.handlers.onCarrying(link.peer);
+      },
+      onRoundTrip: (link, ms) => this.#traffic.roundTrip(link, ms),
       onGone: (link) => this.#onGone(link),
     };
-    this.#number = 0;
-    this.#looks = 0;
-    this.#identity = null;
-    this.#reception = null;
-    this.#host = null;
-    this.#traffic = null;
-    this.#secure = null;
-    this.#lookTimer = undefined;
-    this.#closing = null;
-    this.#onEmpty = () => {};
   }
 
   /** The address on which it listens, with the actual port if 0 was requested. Only available after `start`. */
@@ -122,12 +121,29 @@ export class TcpNetwork implements Network {
 
   /** Measurements of each other member, since `start`. */
   get measured(): readonly PeerMeasurements[] {
-    return this.#traffic?.measured() ?? [];
+    return this.#traffic.measured();
   }
 
   /** Must be called only once. Rejects with a `ListenError` or a `CertificateError`. */
   async start(identity: Identity, handlers: NetworkHandlers): Promise<void> {
-    const secure = await this.#openSecure(handlers);
+    const addresses = this.#addresses;
+    this.#reception = new Reception<Link>(identity, handlers, {
+      clock: this.#clock,
+      counters: this.#options.counters,
+      isMember: (id) => id === identity.replica || this.#peers.has(id) || handlers.admits(id),
+      nameOf: (id) => {
+        const address = addresses.current(id);
+        return address === undefined ? null : `replica ${id} (${hostPortText(address)})`;
+      },
+      nameFault: (link, id) =>
+        link.dialled === 0 ? (this.#secure?.hostFaultOf(link, addresses.hostsOf(id)) ?? null) : null,
+      refuse: (link, text) => {
+        link.refuse(text);
+        this.#peers.get(link.dialled)?.onRefusal(link);
+      },
+      onBadFrame: (link, what) => this.#onBadFrame(link, what),
+    });
+    const secure = await this.#openSecure();
     try {
       if (this.#closing === null) await this.#listen();
     } catch (error) {
@@ -139,38 +155,23 @@ export class TcpNetwork implements Network {
       secure?.close();
       return;
     }
-    const { silenceMs } = this.#options;
-    const addresses = this.#addresses;
-    const reception = new Reception(identity, handlers, this.#peers, {
-      ...this.#options,
-      addressOf: (replica) => addresses.current(replica),
-      nameFault: (link, replica) =>
-        link.dialled === 0 ? (secure?.hostFaultOf(link, addresses.hostsOf(replica)) ?? null) : null,
-      onGuest: (replica) => this.#addPeer(replica),
-    });
-    this.#identity = identity;
-    this.#reception = reception;
     this.#secure = secure;
-    const host = this.#peerHost(identity, handlers, reception, secure);
-    this.#host = host;
-    this.#traffic = new Traffic(this.#links);
     for (const id of addresses.ids) if (id !== identity.replica) this.#addPeer(id);
     this.#server.on("connection", (socket) => this.#onConnection(socket));
     this.#server.on("error", (error) =>
-      reception.faults.tell(0, `cannot accept connections on the peer port: ${error.message}`),
+      this.#reception.faults.tell(0, `cannot accept connections on the peer port: ${error.message}`),
     );
-    this.#lookTimer = setInterval(() => this.#look(reception), silenceMs / LOOKS);
+    this.#lookTimer = setInterval(() => this.#look(), this.#options.silenceMs / LOOKS);
     for (const peer of this.#peers.values()) peer.dial();
   }
 
-  #openSecure(handlers: NetworkHandlers): Promise<SecureLinks> | null {
+  #openSecure(): Promise<SecureLinks> | null {
     const { tls, handshakeMs = HANDSHAKE_MS } = this.#options;
     if (tls === undefined) return null;
-    const faults = new FaultLog((fault) => handlers.onFault(fault));
     return SecureLinks.open({
       tls,
       handshakeMs,
-      tell: (text) => faults.tell(0, text),
+      tell: (text) => this.#reception.faults.tell(0, text),
       onConnection: (socket, fault) => this.#greet(this.#open(socket, 0), fault),
     });
   }
@@ -187,47 +188,31 @@ export class TcpNetwork implements Network {
     });
   }
 
-  #peerHost(
-    identity: Identity,
-    handlers: NetworkHandlers,
-    reception: Reception,
-    secure: SecureLinks | null,
-  ): PeerHost {
-    return {
-      self: identity.replica,
-      reconnectMs: this.#options.reconnectMs ?? 30,
-      dial: (peer) => this.#dial(peer),
-      nextNumber: () => {
-        this.#number += 1;
-        return this.#number;
-      },
-      onLinkUp: (peer, link) => {
-        if (link.dialled !== 0) this.#addresses.worked(peer.replica);
-        const taken = handlers.onLinkUp(peer);
-        if (taken) reception.shareSightings(peer, link);
-        if (secure !== null && link.secureSocket === null) {
-          const text = `the connection with replica ${peer.replica} (${link.address}) does not use TLS`;
-          reception.faults.tell(peer.replica, text);
-        }
-        return taken;
-      },
-      onLinkDown: (peer) => {
-        if (!this.#addresses.has(peer)) this.#removePeer(peer);
-        handlers.onLinkDown(peer);
-      },
+  #addPeer(id: ReplicaId): Peer {
+    const { self, handlers } = this.#reception;
+    const onLinkUp = (peer: Identity) => handlers.onLinkUp(peer);
+    const onLinkDown = () => {
+      // Nobody connects to a guest, so it is forgotten until it comes again.
+      if (!this.#addresses.has(id)) this.#removePeer(id);
+      handlers.onLinkDown(id);
     };
-  }
-
-  #addPeer(replica: ReplicaId): Peer {
-    const peer = new Peer(replica, this.#host!);
-    this.#peers.set(replica, peer);
-    this.#traffic?.add(replica);
+    const presence = new Presence(id, { onLinkUp, onLinkDown }, this.#clock, this.#options.reconnectMs);
+    const peer = new Peer(id, presence, {
+      self,
+      dial: () => this.#dial(id),
+      nextNumber: () => ++this.#number,
+      onLink: (link) => this.#onLink(link),
+    });
+    this.#peers.set(id, peer);
+    this.#traffic.add(id);
     return peer;
   }
 
-  #removePeer(replica: ReplicaId): void {
-    this.#peers.get(replica)?.stop();
-    this.#peers.delete(replica);
+  #removePeer(id: ReplicaId): void {
+    const peer = this.#peers.get(id);
+    this.#peers.delete(id);
+    peer?.stop();
+    peer?.presence.remove();
   }
 
   #dial(peer: ReplicaId): Link | null {
@@ -266,11 +251,10 @@ export class TcpNetwork implements Network {
   /** Both sides say hello at once or, with TLS, after accepting the other's certificate. */
   #greet(link: Link, fault: string | null): void {
     const { dialled, address } = link;
-    const [reception, identity] = [this.#reception, this.#identity];
-    if (reception === null || identity === null) return;
+    const reception = this.#reception;
     if (fault !== null) {
       const who = dialled === 0 ? `the replica at ${address}` : `replica ${dialled} (${address})`;
-      const text = `replica ${identity.replica} refuses ${who}: ${fault}`;
+      const text = `replica ${reception.self} refuses ${who}: ${fault}`;
       if (this.#secure?.allowsPlaintext !== true) {
         reception.refuse(link, dialled, text);
         return;
@@ -280,12 +264,88 @@ export class TcpNetwork implements Network {
         `${text}; it is accepted only because connections without TLS are allowed`,
       );
     }
-    link.tell(encodeHello({ ...identity, to: dialled }));
+    link.tell(reception.hello(dialled));
+  }
+
+  #onPayload(link: Link, payload: Uint8Array): void {
+    const kind = payload[0];
+    const id = link.peer || link.dialled;
+    const peer = this.#peers.get(id);
+    if (kind === FRAME_KINDS.refusal && (peer !== undefined || link.secureSocket !== null)) {
+      this.#reception.onRefusal(id, payload);
+      link.drop();
+      peer?.onRefusal(link);
+    } else if (link.hello === null) this.#onFirstPayload(link, payload);
+    else if (peer === undefined) link.drop();
+    else if (peer.link !== link) {
+      if (kind === FRAME_KINDS.goodbye) link.fail("");
+      else if (!peer.onHandshakeFrame(link, payload)) this.#onBadFrame(link, "misplaced frame");
+    } else if (kind === FRAME_KINDS.message) this.#reception.onMessage(link, id, payload);
+    else if (kind === FRAME_KINDS.sighting) this.#onSighting(link, payload);
+    else if (kind === FRAME_KINDS.goodbye) peer.onGoodbye(link);
+    else if (kind === FRAME_KINDS.ping) link.tell(encodeBare(FRAME_KINDS.pong));
+    else if (kind === FRAME_KINDS.pong) link.ponged();
+    else if (kind !== FRAME_KINDS.take) this.#onBadFrame(link, "misplaced frame");
+    // A `take` may arrive late, when the link that it refers to has already closed.
+  }
+
+  #onFirstPayload(link: Link, payload: Uint8Array): void {
+    if (link.dialled === 0 && payload[0] === FRAME_KINDS.inquiry) {
+      const answer = this.#reception.answer(payload);
+      if (answer === null) this.#onBadFrame(link, "malformed inquiry");
+      else link.finish(answer);
+      return;
+    }
+    link.hello = this.#reception.admit(link, payload);
+    if (link.hello !== null) (this.#peers.get(link.peer) ?? this.#addPeer(link.peer)).onHello(link);
+  }
+
+  /** Tells a new link about all known runs, and all other links about the new one. */
+  #onLink(link: Link): void {
+    const { admission, faults } = this.#reception;
+    const { peer, address } = link;
+    if (link.dialled !== 0) this.#addresses.worked(peer);
+    for (const seen of admission.sightings()) if (seen.replica !== peer) link.tell(encodeSighting(seen));
+    const sighting = encodeSighting(link.hello!);
+    for (const other of this.#peers.values()) if (other.id !== peer) other.link?.tell(sighting);
+    if (this.#secure !== null && link.secureSocket === null)
+      faults.tell(peer, `the connection with replica ${peer} (${address}) does not use TLS`);
+  }
+
+  #onSighting(link: Link, payload: Uint8Array): void {
+    const sighting = decodeSighting(payload);
+    if (sighting === null) {
+      this.#onBadFrame(link, "malformed sighting");
+      return;
+    }
+    const text = this.#reception.admission.told(sighting);
+    if (text === null) return;
+    this.#reception.faults.tell(sighting.replica, text);
+    const linked = this.#peers.get(sighting.replica);
+    if (linked?.link?.hello?.diskId === sighting.diskId) linked.refuse(text);
+  }
+
+  #onBadFrame(link: Link, what: string): void {
+    this.#options.counters.badFrames += 1;
+    const id = link.peer || link.dialled;
+    const text =
+      link.hello === null
+        ? `the process at ${link.address} does not speak Synod's peer protocol (${what}): use peer addresses between replicas, client addresses for clients, and TLS on both sides or on neither`
+        : `replica ${id} (${link.address}) sent a ${what}, so the connection was closed: if this repeats, check the network and the versions of both replicas`;
+    this.#reception.faults.tell(id, text);
+    link.fail("EBADFRAME");
+  }
+
+  /** A replica that allows connections without TLS tries again without it. For others, this one must use TLS too. */
+  #onTls(link: Link): void {
+    const text = `the replica at ${link.address} uses TLS, but this one does not: they can connect only if that one allows connections without TLS (--peer-allow-plaintext)`;
+    this.#reception.faults.tell(0, text);
+    link.fail("EBADFRAME");
   }
 
   #onGone(link: Link): void {
     this.#links.delete(link);
-    this.#traffic?.ended(link);
+    this.#traffic.ended(link);
     if (this.#links.size === 0) this.#onEmpty();
   }
 
@@ -296,24 +356,19 @@ export class TcpNetwork implements Network {
       const { host, port } = this.#addresses.current(dialled) ?? { host: link.address, port: 0 };
       const question = isOfTls(code) ? "does it use TLS?" : "is it running, and is this its peer address?";
       const text = `replica ${dialled} cannot be reached at ${hostPortText({ host, port })} (${code}): ${question}`;
-      this.#reception?.faults.tell(dialled, text);
+      this.#reception.faults.tell(dialled, text);
     }
-    this.#reception?.peerOf(link)?.onClosed(link);
+    this.#peers.get(link.peer || dialled)?.onClosed(link);
   }
 
   setPeers(peers: ReadonlyMap<ReplicaId, string>): void {
     if (this.#closing !== null) return;
     const before = this.#addresses.ids;
     this.#addresses.list(new Map([...peers].map(([id, text]) => [id, addressOf(id, text)])));
-    const host = this.#host;
-    if (host === null) return;
-    for (const id of before) {
-      if (peers.has(id) || id === host.self) continue;
-      const wasLinked = this.#peers.get(id)?.link != null;
-      this.#removePeer(id);
-      if (wasLinked) host.onLinkDown(id);
-    }
-    for (const id of peers.keys()) if (id !== host.self) (this.#peers.get(id) ?? this.#addPeer(id)).dial();
+    if (this.#lookTimer === undefined) return;
+    const { self } = this.#reception;
+    for (const id of before) if (!peers.has(id)) this.#removePeer(id);
+    for (const id of peers.keys()) if (id !== self) (this.#peers.get(id) ?? this.#addPeer(id)).dial();
   }
 
   send(to: readonly ReplicaId[], message: PeerMessage): void {
@@ -324,7 +379,7 @@ export class TcpNetwork implements Network {
       // transit.
       if (link === null || link.isFull) {
         if (link !== null) this.#options.counters.droppedMessages += 1;
-        this.#traffic?.notSent(id);
+        this.#traffic.notSent(id);
         continue;
       }
       frame ??= frameOf(message);
@@ -333,7 +388,8 @@ export class TcpNetwork implements Network {
   }
 
   /** Closes links that no longer work, and pings those that have been silent for a while. */
-  #look({ faults }: Reception): void {
+  #look(): void {
+    const { faults } = this.#reception;
     const { stallMs, silenceMs } = this.#options;
     const now = performance.now();
     this.#looks += 1;
@@ -360,7 +416,10 @@ export class TcpNetwork implements Network {
 
   async #close(): Promise<void> {
     clearInterval(this.#lookTimer);
-    for (const peer of this.#peers.values()) peer.stop();
+    for (const peer of this.#peers.values()) {
+      peer.presence.stop();
+      peer.stop();
+    }
     for (const link of this.#links) link.drop();
     this.#secure?.close();
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));

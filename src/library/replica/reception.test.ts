@@ -1,0 +1,30 @@
+// When a replica counts as down. The rest of the handshake is tested with each transport, by the contract of networks.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { VirtualClock } from "../../../test/support/virtual-clock.js";
+import { identityOf } from "./network-contract.js";
+import { Presence } from "./reception.js";
+
+function interrupted(clock: VirtualClock, down: number[]): Presence {
+  const presence = new Presence(2, { onLinkUp: () => true, onLinkDown: (id) => down.push(id) }, clock);
+  presence.up({ ...identityOf(2), to: 0 });
+  presence.expect();
+  return presence;
+}
+
+test("F31: the time during which this process is suspended does not count against a peer, but not for ever", async () => {
+  const clock = new VirtualClock();
+  const at = clock.at.bind(clock);
+  clock.at = (time, task) => at(time + 1000, task);
+  const down: number[] = [];
+  interrupted(clock, down);
+  await clock.until(() => clock.now() > 1000);
+  assert.deepEqual(down, []);
+  await clock.until(() => down.length === 1);
+});
+
+test("a peer that is removed during an interruption is reported as down", () => {
+  const down: number[] = [];
+  interrupted(new VirtualClock(), down).remove();
+  assert.deepEqual(down, [2]);
+});
