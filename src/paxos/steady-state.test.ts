@@ -2,7 +2,7 @@
 // sent one after the other.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { syncedUpTo } from "../../test/core/forge.js";
+import { syncedUpTo } from "../../verify/explore/proof.js";
 import { Paxos } from "./paxos.js";
 import type { Event } from "./terms/event.js";
 import { Memberships, majorityOf } from "./terms/membership.js";

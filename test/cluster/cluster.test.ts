@@ -46,14 +46,14 @@ test("a message that waits for the disk does not leave before a sync, and is los
 
 test("a disk recovers the last vote, the learned value above it, and slots that a watermark shows as chosen", () => {
   const disk = new TestDisk();
-  disk.append(1, LOW, [{ kind: "accepted", slot: 1, ballot: LOW, value: X }]);
-  disk.append(2, HIGH, [
+  disk.write({ promise: LOW, records: [{ kind: "accepted", slot: 1, ballot: LOW, value: X }] });
+  const records = [
     { kind: "accepted", slot: 2, ballot: HIGH, value: X },
     { kind: "learned", slot: 1, value: Y },
     { kind: "chosen", upTo: 1 },
     { kind: "learned", slot: 4, value: Y },
-  ]);
-  disk.sync(2);
+  ] as const;
+  disk.write({ promise: HIGH, records });
   const recovered = disk.recover();
   assert.deepEqual(disk.chosen(), [{ slot: 1, value: Y }]);
   assert.deepEqual(recovered.accepted, [{ slot: 2, ballot: HIGH, value: X }]);
@@ -64,12 +64,11 @@ test("a disk recovers the last vote, the learned value above it, and slots that 
 test("a crash keeps whole turns, then single records, in order", () => {
   const disk = new TestDisk();
   const vote = (slot: number, ballot: number) => ({ kind: "accepted", slot, ballot, value: X }) as const;
-  for (const turn of [1, 2]) disk.append(turn, LOW, [vote(turn * 2, LOW), vote(turn * 2 + 1, LOW)]);
-  disk.append(3, HIGH, []);
-  disk.crash({ turns: 1, records: 1, promise: false });
+  const votes = [2, 4].map((slot) => ({ promise: LOW, records: [vote(slot, LOW), vote(slot + 1, LOW)] }));
+  const promise = { promise: HIGH, records: [] };
+  disk.crash([...votes, promise], { turns: 1, records: 1, promise: false });
   assert.deepEqual([...disk.slots.keys()], [2, 3, 4]);
-  disk.append(4, HIGH, []);
-  disk.crash(LOSE_ALL);
+  disk.crash([promise], LOSE_ALL);
   assert.equal(disk.recover().promised, LOW);
 });
 

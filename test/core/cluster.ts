@@ -1,6 +1,7 @@
 // A world with time: runs for a number of virtual milliseconds, starts elections on demand, and answers what tests ask
 // about the outcome.
 import assert from "node:assert/strict";
+import { ELECTION_MS } from "../../src/paxos/teaching/host.js";
 import type { ReplicaId } from "../../src/paxos/terms/ballot.js";
 import type { Message } from "../../src/paxos/terms/message.js";
 import { commandsOf } from "../../src/paxos/terms/value.js";
@@ -18,16 +19,11 @@ export class Cluster extends World {
         else this.drop(next);
         continue;
       }
-      const unsynced = this.ids.find((id) => this.#mustSync(id));
+      const unsynced = this.ids.find((id) => this.replica(id).isWriting);
       if (unsynced === undefined) return;
       this.sync(unsynced);
     }
     assert.fail("the cluster does not settle");
-  }
-
-  #mustSync(id: ReplicaId): boolean {
-    const replica = this.replica(id);
-    return replica.core !== null && replica.waiting.some(({ outbox }) => outbox.isUrgent);
   }
 
   /** The next thing to happen in a timed run, and when. */
@@ -45,8 +41,9 @@ export class Cluster extends World {
         at = replica.core.deadline + replica.lag;
         run = () => this.step(id, { kind: "tick" });
       }
-      const first = replica.waiting.find(({ outbox }) => outbox.isUrgent);
-      const syncAt = first === undefined ? Number.POSITIVE_INFINITY : first.at + (this.options.syncMs ?? 1);
+      const first = replica.waiting.find((outbox) => outbox.isUrgent);
+      if (first === undefined) continue;
+      const syncAt = replica.writtenAt.get(first)! + (this.options.syncMs ?? 1);
       if (syncAt < at) {
         at = syncAt;
         run = () => this.sync(id);
@@ -82,7 +79,7 @@ export class Cluster extends World {
    * Makes `id` the leader. Before each attempt `ms` pass, but only for `id`, so that no other replica becomes a
    * candidate.
    */
-  elect(id: ReplicaId, ms = 2 * (this.options.electionMs ?? 500)): void {
+  elect(id: ReplicaId, ms = 2 * ELECTION_MS): void {
     for (let attempt = 0; attempt < 20; attempt += 1) {
       this.settle();
       if (this.core(id).isLeading) return;
@@ -95,7 +92,7 @@ export class Cluster extends World {
   /** Makes `id` the leader with the promises of `voters` only; no other messages are delivered. */
   electBy(id: ReplicaId, ...voters: readonly ReplicaId[]): void {
     for (let attempt = 0; attempt < 20 && !this.core(id).isLeading; attempt += 1) {
-      this.now += this.options.electionMs ?? 500;
+      this.now += ELECTION_MS;
       this.step(id, { kind: "tick" });
       for (const kind of ["canvass", "prepare"] as const) {
         for (const voter of voters) {

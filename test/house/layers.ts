@@ -52,7 +52,7 @@ export const LAYOUT: Layout = {
     ),
     "src/playground": words("page model"),
     "src/transport": words("sockets grpc http2 tls proto"),
-    "src/paxos": words("teaching steps roles cluster terms"),
+    "src/paxos": words("teaching paxos.ts describe.ts steps roles cluster terms"),
     "verify/sim": words("cli runs trials faults world observer history"),
   },
   packages: {

@@ -155,7 +155,11 @@ function matches(
 }
 
 /** These stand in for the log. */
-const OTHER_LOGS = ["src/paxos/teaching/memory-log.ts", "verify/explore/proof.ts", "test/core/forge.ts"];
+const OTHER_LOGS = [
+  "src/paxos/teaching/memory-log.ts",
+  "src/paxos/teaching/host.ts",
+  "verify/explore/proof.ts",
+];
 
 /** Proofs of a sync are created only in `src/library/wal/`, and where something else stands in for the log. */
 export function checkProofs(files: readonly SourceFile[]): Finding[] {

@@ -142,7 +142,7 @@ describe("tidy: how the checks fail", () => {
     const cast = "const proof = { turn: 1 } as Synced;";
     assert.equal(checkProofs([file("src/library/replica/a.ts", cast)]).length, 1);
     assert.equal(checkProofs([file("src/paxos/a.test.ts", cast)]).length, 1);
-    assert.equal(checkProofs([file("test/core/forge.ts", cast)]).length, 0);
+    assert.equal(checkProofs([file("verify/explore/proof.ts", cast)]).length, 0);
     assert.equal(checkProofs([file("src/library/wal/a.ts", cast)]).length, 0);
   });
 

@@ -15,7 +15,7 @@ test("S10: a command costs an accept and an accepted per follower, and one disk 
     // The accepts leave before the leader's own disk write is done (P8).
     for (const id of [2, 3]) cluster.pass(1, id, "accept");
     for (const id of cluster.ids) {
-      const urgent = cluster.replica(id).waiting.filter(({ outbox }) => outbox.isUrgent).length;
+      const urgent = cluster.replica(id).waiting.filter((outbox) => outbox.isUrgent).length;
       syncs.set(id, (syncs.get(id) ?? 0) + urgent);
       cluster.sync(id);
     }
@@ -39,7 +39,7 @@ test("S10: a batch costs as much as a single command", () => {
     (_, i) => ({ kind: "propose", number: i + 1, settled: 0, payload }) as const,
   );
   cluster.ghost.submitted.add(payloadKey(payload));
-  cluster.turn(1, events);
+  cluster.replica(1).turn(...events);
   cluster.settle();
   assert.equal(cluster.core(1).chosenUpTo, 1);
   assert.equal(cluster.executedAt(1).length, 500);

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ballotOf } from "../../src/paxos/terms/ballot.js";
 import { Outbox } from "../../src/paxos/terms/outbox.js";
+import { syncedUpTo } from "../../verify/explore/proof.js";
 import { Cluster } from "../core/cluster.js";
-import { syncedUpTo } from "../core/forge.js";
 
 test("S13: no prepare, promise or accepted leaves before what it vouches for is synced", () => {
   const cluster = new Cluster({ replicas: 3 });

@@ -196,7 +196,7 @@ test("F11: votes and promises leave in the order of their steps, each after ever
   cluster.elect(1);
   cluster.propose(1, "x");
   cluster.pass(1, 2, "accept");
-  const acceptTurn = cluster.replica(2).turn;
+  const acceptTurn = cluster.replica(2).lastTurn;
   const ballot = ballotOf(2, 3);
   cluster.step(2, { kind: "message", from: 3, message: { kind: "prepare", ballot, fromSlot: 1 } });
   assert.equal(cluster.find(2, 3, "promise").length, 0);

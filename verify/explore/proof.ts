@@ -1,5 +1,4 @@
-// Proof of a sync for the explorer: its disk is just a list, so whatever was written is there. Nothing else in `sim/`
-// creates such proofs, and a test lists this file as the exception.
+// Proofs of a sync for tests and the explorer, whose disks are lists or do not exist. A house rule names this file.
 import type { Synced } from "../../src/paxos/terms/outbox.js";
 
 export function syncedUpTo(turn: number): Synced {

@@ -38,7 +38,7 @@ export function kill(
   { cluster, random, log }: Pick<Healing, "cluster" | "random" | "log">,
   id: ReplicaId,
 ): void {
-  const pending = cluster.replica(id).disk.pending.length;
+  const pending = cluster.replica(id).waiting.length;
   const survivors = {
     turns: random.below(pending + 1),
     records: random.below(3),

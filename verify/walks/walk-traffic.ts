@@ -118,7 +118,7 @@ export class Traffic {
     const { cluster } = this;
     this.log(() => `huddle of ${members.join(", ")} without ${[...without].join(", ")}`);
     for (let i = 5 + this.random.below(30); i > 0; i -= 1) {
-      const id = members.find((at) => cluster.replica(at).waiting.some(({ outbox }) => outbox.isUrgent));
+      const id = members.find((at) => cluster.replica(at).isWriting);
       if (id !== undefined) {
         this.log(() => `sync ${id}`);
         cluster.sync(id);
@@ -149,7 +149,7 @@ export class Traffic {
     const events: Event[] = batch.map(({ from, message }) => ({ kind: "message", from, message }));
     for (const flying of batch) cluster.drop(flying);
     this.log(() => `one turn at ${id}: ${batch.map(textOf).join("; ")}`);
-    cluster.turn(id, events);
+    cluster.replica(id).turn(...events);
   }
 }
 

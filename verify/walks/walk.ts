@@ -153,9 +153,10 @@ class Walk {
     if (id === 0) return;
     const { waiting } = this.cluster.replica(id);
     if (waiting.length === 0) return;
-    const turn = waiting[this.random.next() < 0.7 ? waiting.length - 1 : this.random.below(waiting.length)]!;
-    this.log(() => `sync ${id} up to turn ${turn.outbox.turn}`);
-    this.cluster.sync(id, turn.outbox.turn);
+    const { turn } =
+      waiting[this.random.next() < 0.7 ? waiting.length - 1 : this.random.below(waiting.length)]!;
+    this.log(() => `sync ${id} up to turn ${turn}`);
+    this.cluster.sync(id, turn);
   }
 
   #burst(): void {

@@ -1,8 +1,8 @@
 // Tells what a message does to the replica that receives it.
 import type { Ballot, ReplicaId } from "../../paxos/terms/ballot.js";
 import type { AcceptedMessage, AcceptMessage, PromiseMessage } from "../../paxos/terms/message.js";
-import { textOf } from "./host.js";
 import { tellCandidacy } from "./move-story.js";
+import { textOf } from "./replica.js";
 import { cellAt, type Flight, majorityAt } from "./view.js";
 import {
   ballotText,

@@ -7,8 +7,8 @@ import { isPhase2Quorum, Memberships, majorityOf } from "../../paxos/terms/membe
 import { membershipsAfter } from "../../paxos/terms/membership-change.js";
 import type { Message } from "../../paxos/terms/message.js";
 import { encodeBatch, isNoop, sameValue, type Value } from "../../paxos/terms/value.js";
-import { Host, textOf } from "./host.js";
 import type { Bug, LinkState, Move } from "./moves.js";
+import { Replica, textOf } from "./replica.js";
 import {
   ALPHA,
   type Contradiction,
@@ -73,57 +73,43 @@ interface Votes {
 export class World {
   readonly #ids: readonly ReplicaId[];
   readonly #random: Random;
-  readonly #hosts: readonly Host[];
-  #now: number;
+  readonly #replicas: readonly Replica[];
+  #now = 0;
   #views: readonly ReplicaView[];
-  #flights: readonly Flight[];
-  #nextFlight: number;
-  #lastArrival: Map<string, number>;
-  #links: ReadonlyMap<string, LinkState>;
-  #votes: Map<string, Votes>;
-  #decisions: ReadonlyMap<Slot, Decision>;
-  #chosen: Map<Slot, Value>;
+  #flights: readonly Flight[] = [];
+  #nextFlight = 1;
+  readonly #lastArrival = new Map<string, number>();
+  #links: ReadonlyMap<string, LinkState> = new Map();
+  readonly #votes = new Map<string, Votes>();
+  #decisions: ReadonlyMap<Slot, Decision> = new Map();
+  readonly #chosen = new Map<Slot, Value>();
   /** Everything up to this slot is chosen, and has led to these memberships. */
   #chosenUpTo: Slot;
   #memberships: Memberships;
   #periods: readonly Period[];
-  #contradiction: Contradiction | null;
-  #bugs: readonly Bug[];
-  #sent: Flight[];
-  #ticks: number;
+  #contradiction: Contradiction | null = null;
+  #bugs: readonly Bug[] = [];
+  #sent: Flight[] = [];
+  #ticks = 0;
 
   constructor({ replicas, seed, filled, voters = replicas }: Setup) {
     this.#ids = Array.from({ length: replicas }, (_, i) => i + 1);
     this.#random = new Random(seed);
-    this.#now = 0;
-    this.#flights = [];
-    this.#nextFlight = 1;
-    this.#lastArrival = new Map();
-    this.#links = new Map();
-    this.#votes = new Map();
-    this.#decisions = new Map();
-    this.#chosen = new Map();
-    this.#contradiction = null;
-    this.#bugs = [];
-    this.#sent = [];
-    this.#ticks = 0;
     const memberships = new Memberships(majorityOf(this.#ids.slice(0, voters)), ALPHA);
     this.#chosenUpTo = filled;
     this.#memberships = memberships;
     this.#periods = periodsOf(memberships);
     const around = {
+      now: () => this.#now,
       send: (from: ReplicaId, to: readonly ReplicaId[], message: Message) => this.#send(from, to, message),
       voted: (id: ReplicaId, slot: Slot, ballot: Ballot, value: Value) =>
         this.#countVote(id, slot, ballot, value),
       hasBug: (bug: Bug) => this.#bugs.includes(bug),
     };
-    this.#hosts = this.#ids.map((id) => new Host(id, seed + id, memberships, around));
     const entries = Array.from({ length: filled }, (_, i) => ({ slot: i + 1, value: commandNumber(i + 1) }));
-    for (const host of this.#hosts) {
-      host.fill(entries);
-      host.start(0, this.#peersOf(host.id));
-    }
-    this.#views = this.#hosts.map((host) => host.view());
+    this.#replicas = this.#ids.map((id) => new Replica(id, seed + id, memberships, entries, around));
+    for (const replica of this.#replicas) replica.start(this.#peersOf(replica.id));
+    this.#views = this.#replicas.map((replica) => replica.view());
   }
 
   /** Everything that can be seen now. */
@@ -147,8 +133,8 @@ export class World {
     return sent;
   }
 
-  #host(id: ReplicaId): Host {
-    return this.#hosts[id - 1]!;
+  #replica(id: ReplicaId): Replica {
+    return this.#replicas[id - 1]!;
   }
 
   #peersOf(id: ReplicaId): ReplicaId[] {
@@ -168,14 +154,12 @@ export class World {
       if (at < (first?.at ?? NEVER)) first = { at, run };
     };
     for (const flight of this.#flights) consider(flight.arrivesAt, () => this.#arrive(flight));
-    for (const host of this.#hosts) {
-      if (host.life !== "up") continue;
-      const { id } = host;
-      consider(host.syncAt, () => this.#on(id, "disk", () => host.sync(this.#now)));
-      consider(host.flushAt, () => this.#on(id, "disk", () => host.flush()));
-      consider(host.core!.deadline, () =>
-        this.#on(id, "timer", () => host.turn(this.#now, { kind: "tick" })),
-      );
+    for (const replica of this.#replicas) {
+      if (replica.life !== "up") continue;
+      const { id } = replica;
+      consider(replica.syncAt, () => this.#on(id, "disk", () => replica.sync()));
+      consider(replica.flushAt, () => this.#on(id, "disk", () => replica.flush()));
+      consider(replica.core!.deadline, () => this.#on(id, "timer", () => replica.turn({ kind: "tick" })));
     }
     const due = first as Due | null;
     if (due === null) return null;
@@ -192,21 +176,21 @@ export class World {
   }
 
   #look(id: ReplicaId): void {
-    const view = this.#host(id).view();
+    const view = this.#replica(id).view();
     this.#views = this.#views.map((before) => (before.id === id ? view : before));
   }
 
   #arrive(flight: Flight): Cause {
     const { from, to } = flight;
-    const host = this.#host(to);
+    const replica = this.#replica(to);
     const isCut = linkOf({ links: this.#links }, from, to) === "cut";
-    if (host.life === "paused" && !isCut) {
+    if (replica.life === "paused" && !isCut) {
       this.#replace(flight, { ...flight, arrivesAt: NEVER });
       return { kind: "waits", flight };
     }
     this.#flights = this.#flights.filter((other) => other.id !== flight.id);
-    if (isCut || host.life === "down") return { kind: "lost", flight, isAsked: false };
-    host.receive(this.#now, from, flight.message);
+    if (isCut || replica.life === "down") return { kind: "lost", flight, isAsked: false };
+    replica.receive(from, flight.message);
     this.#look(to);
     return { kind: "message", flight };
   }
@@ -293,9 +277,9 @@ export class World {
         return { kind: "lost", flight, isAsked: true };
       }
       case "voters": {
-        const leader = this.#hosts.find(({ life, core }) => life === "up" && core!.isLeading);
+        const leader = this.#replicas.find(({ life, core }) => life === "up" && core!.isLeading);
         if (leader === undefined || move.ids.length === 0) break;
-        leader.changeVoters(this.#now, move.ids);
+        leader.turn({ kind: "changeMembers", membership: majorityOf(move.ids) });
         this.#look(leader.id);
         break;
       }
@@ -304,62 +288,61 @@ export class World {
         if (move.isOn) this.#bugs = [...this.#bugs, move.bug];
         break;
       default:
-        this.#moveReplica(move, this.#host(move.at));
+        this.#moveReplica(move, this.#replica(move.at));
         this.#look(move.at);
     }
     return { kind: "move", move };
   }
 
-  #moveReplica(move: ReplicaMove, host: Host): void {
-    const now = this.#now;
+  #moveReplica(move: ReplicaMove, replica: Replica): void {
     switch (move.kind) {
       case "propose":
-        if (host.life === "up") host.propose(now, move.text);
+        if (replica.life === "up") replica.propose(move.text);
         break;
       case "lead":
-        if (host.life === "up") host.lead(now);
+        if (replica.life === "up") replica.lead();
         break;
       case "crash":
         // What has arrived and was not read is lost as well.
-        this.#flights = this.#flights.filter(({ to, arrivesAt }) => to !== host.id || arrivesAt !== NEVER);
-        if (host.life !== "down") host.crash();
+        this.#flights = this.#flights.filter(({ to, arrivesAt }) => to !== replica.id || arrivesAt !== NEVER);
+        if (replica.life !== "down") replica.crash();
         break;
       case "restart":
-        if (host.life === "down") this.#restart(host);
+        if (replica.life === "down") this.#restart(replica);
         break;
       case "pause":
-        if (host.life === "up") host.pause(now);
+        if (replica.life === "up") replica.pause();
         break;
       case "resume":
-        if (host.life === "paused") this.#resume(host);
+        if (replica.life === "paused") this.#resume(replica);
         break;
       case "disk":
-        host.setDisk(now, move.state);
+        replica.setDisk(move.state);
         break;
       default:
         unreachable(move);
     }
   }
 
-  #restart(host: Host): void {
-    const peers = this.#peersOf(host.id).filter((peer) => this.#host(peer).life !== "down");
-    host.start(this.#now, peers);
-    for (const peer of peers) this.#connect(peer, host.id);
+  #restart(replica: Replica): void {
+    const peers = this.#peersOf(replica.id).filter((peer) => this.#replica(peer).life !== "down");
+    replica.start(peers);
+    for (const peer of peers) this.#connect(peer, replica.id);
   }
 
   #connect(id: ReplicaId, peer: ReplicaId): void {
-    const host = this.#host(id);
-    if (host.life !== "up") return;
-    host.turn(this.#now, { kind: "linkUp", peer });
+    const replica = this.#replica(id);
+    if (replica.life !== "up") return;
+    replica.turn({ kind: "linkUp", peer });
     this.#look(id);
   }
 
   /** First the replica notices how late it is, then it reads what has arrived meanwhile. */
-  #resume(host: Host): void {
-    host.resume(this.#now);
+  #resume(replica: Replica): void {
+    replica.resume();
     let arrivesAt = this.#now;
     this.#flights = this.#flights.map((flight) => {
-      if (flight.to !== host.id || flight.arrivesAt !== NEVER) return flight;
+      if (flight.to !== replica.id || flight.arrivesAt !== NEVER) return flight;
       arrivesAt += APART_MS;
       return { ...flight, arrivesAt };
     });
@@ -372,7 +355,7 @@ export class World {
     else links.set(linkKey(a, b), state);
     this.#links = links;
     if (before !== "cut" || state === "cut") return;
-    if (this.#host(a).life === "down" || this.#host(b).life === "down") return;
+    if (this.#replica(a).life === "down" || this.#replica(b).life === "down") return;
     this.#connect(a, b);
     this.#connect(b, a);
   }

@@ -1,6 +1,6 @@
 // Short names for messages in flight, and the phase that gives them their colour.
 import type { Message } from "../../paxos/terms/message.js";
-import { textOf } from "../model/host.js";
+import { textOf } from "../model/replica.js";
 import { ballotText } from "../model/wording.js";
 
 export type Tint = "phase1" | "phase2" | "refusal" | "news";

@@ -1,7 +1,7 @@
 // The order of a turn: `accept` before the own write, and nothing that speaks for the disk before its proof (S13, A7).
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { syncedUpTo } from "../../../../test/core/forge.js";
+import { syncedUpTo } from "../../../../verify/explore/proof.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import { Memberships, majorityOf } from "../../../paxos/terms/membership.js";
 import { Outbox } from "../../../paxos/terms/outbox.js";

@@ -1,10 +1,10 @@
 // The playground's state machine: a value that commands replace or calculate with.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EMPTY_REGISTER, execute } from "./register.js";
+import { calculate } from "./replica.js";
 
 test("commands calculate with the value or replace it", () => {
-  const after = (...commands: string[]): string => commands.reduce(execute, EMPTY_REGISTER);
+  const after = (...commands: string[]): string => commands.reduce(calculate, "");
   assert.equal(after("+1", "*2", "+3"), "5");
   assert.equal(after("7", "-10"), "-3");
   assert.equal(after("x", "+1"), "1", "a text counts as 0");
