@@ -58,8 +58,7 @@ export {
   type StorageFile,
   storageContract,
 } from "./library/replica/custom/storage.js";
-export { MemberError, type MemberErrorCode } from "./library/replica/members/member-error.js";
-export { MemberRemoved } from "./library/replica/members/member-removed.js";
+export { MemberError, type MemberErrorCode, MemberRemoved } from "./library/replica/members/member-error.js";
 export type { MemberStatus } from "./library/replica/members/member-status.js";
 export type { NewAddress, NewMember } from "./library/replica/members/requests.js";
 export type { ProposeOptions, ReadOptions, ReadyOptions } from "./library/replica/replica.js";

@@ -36,7 +36,7 @@ async function add(c: Cluster, id: number, times = 1): Promise<number> {
 }
 
 async function change(c: Cluster, ...voters: readonly number[]): Promise<void> {
-  await c.clock.settle(c.replica(await c.leader()).changeMembers(voters));
+  await c.clock.settle(c.replica(await c.leader()).reconciler!.changeMembers(voters));
 }
 
 test("a replica that joins gets the state without a vote; once it is a voter, it stands in for a dead one", async () => {
@@ -117,18 +117,18 @@ test("a change that cannot work is refused with its reason", async () => {
   await c.startAll();
   const leader = c.replica(await c.leader());
   const refused = async (voters: readonly number[], why: RegExp) => {
-    await assert.rejects(c.clock.settle(leader.changeMembers(voters)), (error: Error) => {
+    await assert.rejects(c.clock.settle(leader.reconciler!.changeMembers(voters)), (error: Error) => {
       assert.ok(error instanceof Unavailable);
       assert.match(error.message, why);
       return true;
     });
   };
   await refused([1, 2, 3, 4], /replica 4 cannot become a voter: it is not connected/);
-  const first = leader.changeMembers([1, 2]);
+  const first = leader.reconciler!.changeMembers([1, 2]);
   await refused([1, 2, 3], /another change/);
   await c.clock.settle(first);
   const follower = c.replica(await c.follower());
-  await assert.rejects(follower.changeMembers([1]), /only the leader/);
+  await assert.rejects(follower.reconciler!.changeMembers([1]), /only the leader/);
   await c.closeAll();
 });
 

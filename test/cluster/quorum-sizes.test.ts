@@ -43,7 +43,7 @@ test("the sizes stay when other voters take over", async () => {
   await c.startAll();
   for (const id of [4, 5]) await c.start(id);
   await c.level();
-  await c.clock.settle(c.replica(await c.leader()).changeMembers([2, 3, 4, 5]));
+  await c.clock.settle(c.replica(await c.leader()).reconciler!.changeMembers([2, 3, 4, 5]));
   const { accept, prepare } = c.replica(await c.leader()).status().quorums;
   assert.deepEqual([accept.size, prepare.size], [1, 4]);
   await c.closeAll();

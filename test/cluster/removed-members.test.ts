@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
-import { MemberRemoved } from "../../src/library/replica/members/member-removed.js";
+import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 function cluster() {

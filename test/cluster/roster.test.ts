@@ -21,7 +21,7 @@ type Cluster = ReturnType<typeof cluster>;
 async function save(c: Cluster, next: (roster: Roster) => Roster): Promise<Roster> {
   const leader = c.replica(await c.leader());
   const roster = next(leader.roster!);
-  await c.clock.settle(leader.saveRoster(roster));
+  await c.clock.settle(leader.reconciler!.saveRoster(roster));
   return roster;
 }
 
@@ -57,12 +57,12 @@ test("only the leader replaces it, one at a time", async () => {
   const leader = c.replica(await c.leader());
   const roster = { ...leader.roster!, nextId: 5 };
   const follower = c.replica(await c.follower());
-  await assert.rejects(follower.saveRoster(roster), (error) => {
+  await assert.rejects(follower.reconciler!.saveRoster(roster), (error) => {
     assert.ok(error instanceof Unavailable);
     return /only the leader/.test(error.message);
   });
-  const first = leader.saveRoster(roster);
-  await assert.rejects(leader.saveRoster(roster), /being changed/);
+  const first = leader.reconciler!.saveRoster(roster);
+  await assert.rejects(leader.reconciler!.saveRoster(roster), /being changed/);
   await c.clock.settle(first);
   assert.equal(leader.roster!.nextId, 5);
   await c.closeAll();

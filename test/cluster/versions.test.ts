@@ -101,7 +101,7 @@ test("a member that went back just before the version was raised stops there, an
   if ((await c.leader()) === 3) await c.clock.settle(c.replica(3).transferLeadership(1));
   const leader = c.replica(await c.leader());
   const { crashed } = c.replica(3);
-  await c.clock.settle(leader.saveRoster({ ...leader.roster!, version: NEXT }));
+  await c.clock.settle(leader.reconciler!.saveRoster({ ...leader.roster!, version: NEXT }));
   assert.match((await c.clock.settle(crashed)).message, TOO_OLD);
   await assert.rejects(c.start(3), TOO_OLD);
   assert.equal(await add(c, 1), 1);

@@ -97,7 +97,7 @@ test("a lost replica is replaced, and then the other one can fail", async () => 
   await add(c, 1, 1000);
   await c.start(4);
   await c.level([1, 4]);
-  await c.clock.settle(c.replica(1).changeMembers([1, WITNESS, 4]));
+  await c.clock.settle(c.replica(1).reconciler!.changeMembers([1, WITNESS, 4]));
   await wait(c, 5000);
   assert.ok(logBytes(c) < 3 * 4096, `the witness has dropped what both have: ${logBytes(c)}`);
   // It knows the new member even if nobody can tell it any more.

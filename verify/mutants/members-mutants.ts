@@ -99,9 +99,9 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     replace: "if (false)",
     also: [
       {
-        file: "src/library/replica/members/reconciler.ts",
-        find: "leading.changeMembers(step.voters)",
-        replace: "Promise.resolve(void leading.changeMembers(step.voters).catch(() => {}))",
+        file: "src/library/replica/engine/member-path.ts",
+        find: "this.changeMembers(step.voters)",
+        replace: "Promise.resolve(void this.changeMembers(step.voters).catch(() => {}))",
       },
     ],
   },

@@ -2,7 +2,7 @@
 // a supervisor: a damaged store, which any restart replaces, and another id in the cluster after its disk was lost.
 import type { Logger } from "pino";
 import { StateCorrupt } from "../../library/machine/machine.js";
-import { MemberRemoved } from "../../library/replica/members/member-removed.js";
+import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import { CommandFailed } from "../failures.js";
 import type { Note } from "./foreign-settings.js";
 import { keepReturningFreedMemory } from "./freed-memory.js";

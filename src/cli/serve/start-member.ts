@@ -7,7 +7,7 @@ import { diskTimes } from "../../library/node/directory/disk-times.js";
 import { ListenError } from "../../library/node/network/listen-error.js";
 import { NodeClock } from "../../library/node/node-clock.js";
 import { Unavailable } from "../../library/replica/calls/errors.js";
-import { MemberRemoved } from "../../library/replica/members/member-removed.js";
+import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import { FaultLog } from "../../library/replica/reception.js";
 import { Replica } from "../../library/replica/replica.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";

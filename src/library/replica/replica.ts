@@ -1,5 +1,6 @@
-// One replica as its embedder sees it: propose, read, status, transfer, close. Rule: after a failed write or a
-// failed assertion nothing is acknowledged any more; and "failed" is said only of what never has an effect (F17).
+// One replica, for the library and the server: propose, read, status, transfer, close. Embedding programs get only the
+// part that `api/embed.ts` passes on. Rule: after a failed write or a failed assertion nothing is acknowledged any
+// more; and "failed" is said only of what never has an effect (F17).
 
 import { assert } from "../../base/assert.js";
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
@@ -21,13 +22,14 @@ import { Stamps } from "./calls/stamps.js";
 import { Waiters } from "./calls/waiters.js";
 import { DueTimer } from "./engine/due-timer.js";
 import { Joining } from "./engine/joining.js";
+import * as memberPath from "./engine/member-path.js";
 import { Opening } from "./engine/opening.js";
 import type { EngineOptions } from "./engine/options.js";
 import type { Phase } from "./engine/phase.js";
+import { RosterWatch } from "./engine/roster-watch.js";
 import { Running } from "./engine/running.js";
 import { othersThan } from "./members/known-peers.js";
-import type { MemberStatus } from "./members/member-status.js";
-import { Members } from "./members/members.js";
+import { listMembers, type MemberStatus } from "./members/member-status.js";
 import type { NewAddress, NewMember } from "./members/requests.js";
 import type { Clock } from "./ports.js";
 import type { Execution, ExecutionListener } from "./state/executor.js";
@@ -84,19 +86,20 @@ const CLOSE_MS = 1000;
 type Stage = "starting" | "running" | "closing" | "closed" | "crashed";
 
 export class Replica<C, R, Q, A> {
-  readonly #options: ReplicaOptions<C, R, Q, A>;
+  readonly options: ReplicaOptions<C, R, Q, A>;
   readonly #proposals: Proposals<R>;
   readonly #reads: Reads<Q, A>;
   readonly #questions: Questions;
   readonly #stamps: Stamps;
-  readonly #members: Members;
   readonly #timer: DueTimer;
   readonly #opening: Opening<C, R, Q, A>;
   /** What the replica is doing, and can do: see `phase.ts`. */
   #phase: Phase<C, R, Q, A>;
+  /** Null until it takes part. */
+  #rosterWatch: RosterWatch<C, R, Q, A> | null;
   readonly #listeners: Listeners;
   /** Woken when the leader, the stage or the state changes. */
-  readonly #waiters: Waiters;
+  readonly waiters: Waiters;
   /** Null until the data directory is open. */
   #execution: Execution<R> | null;
   #executionListener: ExecutionListener<R> | null;
@@ -113,13 +116,13 @@ export class Replica<C, R, Q, A> {
   constructor(options: ReplicaOptions<C, R, Q, A>) {
     const { requestTimeoutMs } = options;
     // Changed by `#settle`.
-    this.#options = { ...options };
+    this.options = { ...options };
     const wake = () => this.#phase.wake();
     const explain = () => this.#phase.explain();
     this.#proposals = new Proposals(requestTimeoutMs, wake, options.clock, explain);
     this.#reads = new Reads((query, signal) => this.#query(query, signal), requestTimeoutMs, wake, explain);
     this.#questions = new Questions({
-      self: () => this.#options.id,
+      self: () => this.options.id,
       timeoutMs: requestTimeoutMs,
       firstId: () => Number.parseInt(options.randomHex(6), 16),
       send: (to, message) => options.network.send([to], message),
@@ -128,7 +131,7 @@ export class Replica<C, R, Q, A> {
     this.#stamps = new Stamps(options.clock, options.randomHex);
     this.#timer = new DueTimer(options.clock, [this.#proposals, this.#reads, this.#questions]);
     this.#opening = new Opening({
-      options: this.#options,
+      options: this.options,
       proposals: this.#proposals,
       reads: this.#reads,
       questions: this.#questions,
@@ -136,7 +139,7 @@ export class Replica<C, R, Q, A> {
       events: {
         onLeader: (leader, ballot) => this.#onLeader(leader, ballot),
         onLinks: () => this.#onLinks(),
-        onFault: (text) => this.#onFault(text),
+        onFault: (text, error) => this.#onFault(text, error),
         onWell: (text) => this.#onWell(text),
         onBroken: (error) => this.#crash(error),
       },
@@ -148,23 +151,9 @@ export class Replica<C, R, Q, A> {
     });
     this.#phase = this.#opening;
     this.#listeners = new Listeners(options.clock);
-    this.#waiters = new Waiters(options.clock);
-    this.#members = new Members({
-      settings: () => this.#options,
-      clock: options.clock,
-      timeoutMs: requestTimeoutMs,
-      waiters: this.#waiters,
-      isOpen: () => this.isOpen,
-      leader: () => this.#phase.leader,
-      running: () => (this.#phase instanceof Running ? this.#phase : null),
-      askLeader: (question, topic) => this.askLeader(question, { topic }),
-      answerQuestions: (answer, topic) => this.answerQuestions(answer, topic),
-      catchUp: () => this.#reads.catchUp(options.clock.now()),
-      setPeers: (peers) => this.setPeers(peers),
-      onFault: (text, error) => this.#onFault(text, error),
-      onRemoved: (error) => this.#crash(error),
-    });
-    this.#waiters.observe(() => this.#members.changed());
+    this.waiters = new Waiters(options.clock);
+    this.#rosterWatch = null;
+    this.waiters.observe(() => this.#rosterWatch?.changed());
     this.#execution = null;
     this.#executionListener = null;
     this.#stage = "starting";
@@ -179,7 +168,7 @@ export class Replica<C, R, Q, A> {
   }
 
   get clock(): Clock {
-    return this.#options.clock;
+    return this.options.clock;
   }
 
   /** Begins, once. What goes wrong is told by `started`, `ready` and `crashed`. */
@@ -201,7 +190,8 @@ export class Replica<C, R, Q, A> {
         await joining.join(() => {
           const running = new Running(joining);
           this.#phase = running;
-          running.subscribe(() => this.#waiters.wake());
+          this.#rosterWatch = new RosterWatch(this, joining, running);
+          running.subscribe(() => this.waiters.wake());
         });
       }
       if (this.#stage === "starting") this.#stage = "running";
@@ -210,15 +200,15 @@ export class Replica<C, R, Q, A> {
       if (this.#closing === null || !(isNoSpace(error) || error instanceof Closed))
         this.#crash(error instanceof Error ? error : new Error(String(error)));
     }
-    this.#waiters.wake();
+    this.waiters.wake();
   }
 
   /** A replica that joins a cluster finds out who it is. */
   async #settle(disk: Disk): Promise<void> {
-    const { placeFinder, network } = this.#options;
+    const { placeFinder, network } = this.options;
     if (placeFinder === undefined) return;
     const place = await placeFinder.find(disk);
-    Object.assign(this.#options, place);
+    Object.assign(this.options, place);
     network.setPeers(othersThan(place.id, place.cluster.members));
   }
 
@@ -227,7 +217,7 @@ export class Replica<C, R, Q, A> {
     checkKnown("ready", options, ["signal"]);
     const { signal } = options;
     checkSignal(signal);
-    const wake = () => this.#waiters.wake();
+    const wake = () => this.waiters.wake();
     signal?.addEventListener("abort", wake);
     try {
       await this.#ready(signal);
@@ -238,7 +228,7 @@ export class Replica<C, R, Q, A> {
 
   #ready(signal: CancelSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#waiters.wait(() => {
+      this.waiters.wait(() => {
         const phase = this.#phase;
         const isServing = phase.leader !== 0 && phase.unsoundReason === null;
         if (this.#stage === "running" && isServing) resolve();
@@ -256,7 +246,7 @@ export class Replica<C, R, Q, A> {
   #notReady(cause: unknown): Unavailable {
     const { unsoundReason } = this.#phase;
     const why = unsoundReason === null ? this.#phase.explain() : `: ${unsoundReason}`;
-    return new Unavailable(`replica ${this.#options.id} is not ready yet${why}`, { cause });
+    return new Unavailable(`replica ${this.options.id} is not ready yet${why}`, { cause });
   }
 
   /** As `EmbeddedReplica` says. */
@@ -300,8 +290,8 @@ export class Replica<C, R, Q, A> {
   #send(payload: Uint8Array, signal: CancelSignal | undefined): Promise<R> {
     // Others may have joined since the settings were written.
     const members = this.roster?.members ?? [];
-    checkCommandSize(payload.length, Math.max(members.length, this.#options.cluster.members.length));
-    return this.#proposals.propose(payload, this.#options.clock.now(), signal);
+    checkCommandSize(payload.length, Math.max(members.length, this.options.cluster.members.length));
+    return this.#proposals.propose(payload, this.options.clock.now(), signal);
   }
 
   /** Linearizable, unless `local`. Rejects with `Unavailable`, `Overloaded`, `Closed`, or what the query throws. */
@@ -314,7 +304,7 @@ export class Replica<C, R, Q, A> {
       // The caller may change it before it is answered.
       const asked = this.#phase.machine?.sharesNothing === true ? query : copyOf(query);
       if (options.local === true) return this.#readHere(asked, options.signal);
-      return this.#reads.read(asked, this.#options.clock.now(), options.signal);
+      return this.#reads.read(asked, this.options.clock.now(), options.signal);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -337,7 +327,7 @@ export class Replica<C, R, Q, A> {
     this.#checkOpen();
     const phase = this.#phase;
     if (!(phase instanceof Running))
-      throw new Unavailable(`replica ${this.#options.id} has not joined its cluster yet`);
+      throw new Unavailable(`replica ${this.options.id} has not joined its cluster yet`);
     this.#checkSound();
     const snapshot = await phase.snapshot();
     // What was found out meanwhile is true of what was written, too.
@@ -347,7 +337,7 @@ export class Replica<C, R, Q, A> {
   }
 
   status(): ReplicaStatus {
-    const { id, counters } = this.#options;
+    const { id, counters } = this.options;
     const status = this.#phase.status();
     const isOver = this.#stage === "closed" || this.#stage === "crashed";
     return {
@@ -356,45 +346,62 @@ export class Replica<C, R, Q, A> {
       ...(isOver && status.role === "leader" ? { role: "follower" } : {}),
       ...(isOver ? { leader: 0, isServing: false } : {}),
       round: roundOf(status.ballot),
-      members: this.#members.list().map(({ id, address, name }) => ({ id, address, ...(name && { name }) })),
+      members: this.members().map(({ id, address, name }) => ({ id, address, ...(name && { name }) })),
       counters: { ...status.counters, faults: this.#faults, ...counters?.() },
     };
   }
 
   /** The members of the cluster, as far as this replica knows. */
   members(): readonly MemberStatus[] {
-    return this.#members.list();
+    return listMembers(this.roster, this.voters, this.options.cluster.members);
+  }
+
+  /** Who belongs to the cluster, as far as this replica knows; null until it takes part. */
+  get roster(): Roster | null {
+    return this.#phase instanceof Running ? this.#phase.roster : null;
+  }
+
+  /** The newest voters; the members in the settings until it takes part. */
+  get voters(): readonly ReplicaId[] {
+    return this.#phase instanceof Running
+      ? this.#phase.voters
+      : this.options.cluster.members.map(({ id }) => id);
+  }
+
+  /** Null until it takes part. */
+  get reconciler(): memberPath.MembershipReconciler<C, R, Q, A> | null {
+    return this.#phase instanceof Running ? this.#phase.reconciler : null;
   }
 
   /** Whether it takes part without a vote. Cheaper than `members`. */
   get isLearner(): boolean {
-    return this.#phase instanceof Running && !this.#phase.voters.includes(this.#options.id);
+    return this.#phase instanceof Running && !this.#phase.voters.includes(this.options.id);
   }
 
   /** As `EmbeddedReplica` says, like the following ones. */
   async addMember(member: NewMember): Promise<MemberStatus> {
     this.#checkOpen();
-    return this.#members.calls.add(member);
+    return memberPath.addMember(this, member);
   }
 
   async promoteMember(id: number): Promise<void> {
     this.#checkOpen();
-    await this.#members.calls.promote(id);
+    await memberPath.promoteMember(this, id);
   }
 
   async removeMember(id: number): Promise<void> {
     this.#checkOpen();
-    await this.#members.calls.remove(id);
+    await memberPath.removeMember(this, id);
   }
 
   async updateMember(id: number, to: NewAddress): Promise<void> {
     this.#checkOpen();
-    await this.#members.calls.update(id, to);
+    await memberPath.updateMember(this, id, to);
   }
 
   async changeQuorums(quorums: GivenQuorums): Promise<void> {
     this.#checkOpen();
-    await this.#members.calls.changeQuorums(quorums);
+    await memberPath.changeQuorums(this, quorums);
   }
 
   /** The leader, as far as this replica knows; 0: none. */
@@ -414,7 +421,7 @@ export class Replica<C, R, Q, A> {
     return this.#questions.ask(
       options.topic ?? Topic.program,
       question,
-      this.#options.clock.now(),
+      this.options.clock.now(),
       options.signal,
     );
   }
@@ -427,9 +434,9 @@ export class Replica<C, R, Q, A> {
   /** To `to`, or to whom it suits best; rejects with `Unavailable` when it does not lead, or nobody takes over. */
   async transferLeadership(to = 0): Promise<void> {
     this.#checkOpen();
-    const { id, cluster, requestTimeoutMs } = this.#options;
+    const { id, requestTimeoutMs } = this.options;
     const phase = this.#phase;
-    const voters = phase instanceof Running ? phase.voters : cluster.members.map((member) => member.id);
+    const { voters } = this;
     if (to !== 0 && !voters.includes(to)) {
       throw new TypeError(
         `the cluster has no replica ${JSON.stringify(to)}: its members are ${voters.join(", ")}`,
@@ -466,7 +473,7 @@ export class Replica<C, R, Q, A> {
 
   /** Calls `listener` whenever something that `status` tells may have changed. Returns a function that ends this. */
   observe(listener: () => void): () => void {
-    return this.#waiters.observe(listener);
+    return this.waiters.observe(listener);
   }
 
   /** There can be one listener. Without it, the execution of commands costs nothing extra. */
@@ -505,39 +512,6 @@ export class Replica<C, R, Q, A> {
     this.#onFault(fault, error);
   }
 
-  /**
-   * Makes `voters`, all of them connected to this replica, the voters. Only the leader can. Resolves when the replicas
-   * that are no longer voters are not needed any more. Rejects with `Unavailable` if nothing was changed.
-   */
-  async changeMembers(voters: readonly ReplicaId[]): Promise<void> {
-    await this.#running.changeMembers(voters);
-  }
-
-  /** Who belongs to the cluster, as far as this replica knows; null until it takes part. */
-  get roster(): Roster | null {
-    return this.#phase instanceof Running ? this.#phase.roster : null;
-  }
-
-  /**
-   * Replaces the roster. Only the leader can. Rejects with `Unavailable` if it was not replaced, as when another change
-   * came first.
-   */
-  async saveRoster(roster: Roster): Promise<void> {
-    await this.#running.saveRoster(roster);
-  }
-
-  get #running(): Running<C, R, Q, A> {
-    this.#checkOpen();
-    const phase = this.#phase;
-    if (phase instanceof Running) return phase;
-    throw new Unavailable(`replica ${this.#options.id} has not joined yet`);
-  }
-
-  /** Replaces the other replicas that may connect, with their addresses. */
-  setPeers(peers: ReadonlyMap<ReplicaId, string>): void {
-    this.#options.network.setPeers(peers);
-  }
-
   on<Name extends keyof ReplicaEvents>(name: Name, listener: (event: ReplicaEvents[Name]) => void): this {
     this.#listeners.add(name, listener);
     return this;
@@ -568,7 +542,7 @@ export class Replica<C, R, Q, A> {
   /** Returns a promise only if the machine does: most reads are answered at once, and there are many. */
   #query(query: Q, signal: CancelSignal | undefined): A | Promise<A> {
     try {
-      const answer = answerOf(this.#machine, query, signal, this.#options.clock.wallNow());
+      const answer = answerOf(this.#machine, query, signal, this.options.clock.wallNow());
       return answer instanceof Promise ? answer.catch((error) => this.#failRead(error)) : answer;
     } catch (error) {
       return this.#failRead(error);
@@ -580,12 +554,12 @@ export class Replica<C, R, Q, A> {
     if (error instanceof StateClosed) throw this.#closed();
     if (!(error instanceof StateCorrupt)) throw error;
     this.#crash(error);
-    throw new Unavailable(`replica ${this.#options.id} has stopped, for its state is damaged`);
+    throw new Unavailable(`replica ${this.options.id} has stopped, for its state is damaged`);
   }
 
   #closed(): Closed {
     const what = this.#failure === null ? "is closed" : `has stopped: ${this.#failure.message}`;
-    return new Closed(`replica ${this.#options.id} ${what}`);
+    return new Closed(`replica ${this.options.id} ${what}`);
   }
 
   #checkOpen(): void {
@@ -600,17 +574,17 @@ export class Replica<C, R, Q, A> {
   }
 
   async #close(): Promise<void> {
-    const { id } = this.#options;
+    const { id } = this.options;
     this.#phase.endWaiting();
     await this.#started;
     const isOrderly = this.#stage === "running";
     if (this.#stage !== "crashed") {
       this.#stage = "closing";
-      this.#waiters.wake();
+      this.waiters.wake();
     }
     if (isOrderly) {
       await this.#leave();
-      await this.#waiters.within(CLOSE_MS, this.#proposals.idle());
+      await this.waiters.within(CLOSE_MS, this.#proposals.idle());
       // Another that stops may have handed leadership to this one.
       await this.#leave();
     }
@@ -621,7 +595,7 @@ export class Replica<C, R, Q, A> {
   }
 
   #stop(): void {
-    this.#members.stop();
+    this.#rosterWatch?.stop();
     this.#phase.stop();
     this.#timer.stop();
   }
@@ -637,10 +611,10 @@ export class Replica<C, R, Q, A> {
 
   /** Waits up to `ms` after `handOver`, unless those who are left can elect nobody; whether another leads then. */
   async #isTakenOver(phase: Running<C, R, Q, A>, ms: number, handOver: () => void): Promise<boolean> {
-    const isTaken = () => phase.leader !== 0 && phase.leader !== this.#options.id;
-    const end = this.#waiters.until(() => isTaken() || this.#stage === "crashed" || !phase.canBeReplaced);
+    const isTaken = () => phase.leader !== 0 && phase.leader !== this.options.id;
+    const end = this.waiters.until(() => isTaken() || this.#stage === "crashed" || !phase.canBeReplaced);
     handOver();
-    await this.#waiters.within(ms, end);
+    await this.waiters.within(ms, end);
     return isTaken();
   }
 
@@ -651,36 +625,36 @@ export class Replica<C, R, Q, A> {
   }
 
   #onLeader(leader: ReplicaId, ballot: number): void {
-    const { id, logger } = this.#options;
+    const { id, logger } = this.options;
     logger?.info({ replica: id, leader, ballot }, leader === 0 ? "no leader" : `replica ${leader} leads`);
     this.#questions.onLeader(leader);
     this.#listeners.emit("leader", { leader, ballot });
-    this.#waiters.wake();
+    this.waiters.wake();
   }
 
   #onLinks(): void {
-    this.#members.linksChanged();
-    this.#waiters.wake();
+    this.reconciler?.reconcile();
+    this.waiters.wake();
   }
 
   #onWell(text: string): void {
-    const { id, logger } = this.#options;
+    const { id, logger } = this.options;
     logger?.info({ replica: id }, text);
-    this.#waiters.wake();
+    this.waiters.wake();
   }
 
   #onFault(text: string, error?: unknown): void {
     this.#faults += 1;
     const thrown = error === undefined ? {} : { error };
-    this.#options.logger?.warn({ replica: this.#options.id, ...thrown }, text);
-    if (this.#options.logger === undefined && !this.#listeners.has("fault")) this.#options.onUnheard?.(text);
+    this.options.logger?.warn({ replica: this.options.id, ...thrown }, text);
+    if (this.options.logger === undefined && !this.#listeners.has("fault")) this.options.onUnheard?.(text);
     this.#listeners.emit("fault", { text, ...thrown });
-    this.#waiters.wake();
+    this.waiters.wake();
   }
 
   #crash(error: Error): void {
     if (this.#stage === "crashed" || this.#stage === "closed") return;
-    const { id, logger } = this.#options;
+    const { id, logger } = this.options;
     this.#stage = "crashed";
     this.#failure = error;
     this.#stop();

@@ -4,7 +4,7 @@ import { AssertionFailed } from "../../../src/base/assert.js";
 import { bytesEqual } from "../../../src/base/bytes.js";
 import { Random } from "../../../src/base/random.js";
 import { FENCE_NAME } from "../../../src/library/replica/health/fence-file.js";
-import { MemberRemoved } from "../../../src/library/replica/members/member-removed.js";
+import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
 import { Replica } from "../../../src/library/replica/replica.js";
 import { WitnessMachine } from "../../../src/library/replica/state/witness-machine.js";
 import { GENESIS_NAME } from "../../../src/library/wal/identity.js";

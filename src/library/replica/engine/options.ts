@@ -3,8 +3,7 @@
 import type { PaxosOptions } from "../../../paxos/roles/state.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { WalOptions } from "../../wal/wal-options.js";
-import type { CheckAddress } from "../members/check-requests.js";
-import type { About } from "../members/requests.js";
+import type { About, CheckAddress } from "../members/requests.js";
 import type { OwnPlace, PlaceFinder } from "../own-place.js";
 import type { Clock, FaultEvents, Network } from "../ports.js";
 import type { Core } from "./command-path.js";
@@ -39,9 +38,11 @@ export interface EngineOptions<C, R, Q, A> extends OwnPlace {
 }
 
 export interface EngineEvents extends FaultEvents {
+  /** `error` is what was thrown, if anything was. */
+  onFault(text: string, error?: unknown): void;
   onLeader(leader: ReplicaId, ballot: Ballot): void;
   /** A replica is linked, or is no more. */
   onLinks(): void;
-  /** A failed write, read or assertion: the replica must stop. */
+  /** A failed write, read or assertion, or its removal: the replica must stop. */
   onBroken(error: Error): void;
 }

@@ -17,7 +17,7 @@ import type { Answer, Inquiry } from "../../wire/newcomer.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
 import { isProgramMessage, type ProgramMessage } from "../../wire/question-messages.js";
 import { isSnapshotMessage, type SnapshotMessage } from "../../wire/snapshot-messages.js";
-import { MemberRemoved } from "../members/member-removed.js";
+import { MemberRemoved } from "../members/member-error.js";
 import type { Clock, Identity, Network, NetworkHandlers } from "../ports.js";
 import { newDiskText } from "./alarms.js";
 import type { Bootstrap, BootstrapStep } from "./bootstrap.js";

@@ -1,34 +1,28 @@
 // The third phase of a replica: it takes part in the protocol. `command-path.ts` shows what happens to a command. This
 // file connects the parts around it, and passes on what the core reports.
 
-import { type ClusterMember, membershipsOf } from "../../../paxos/cluster/genesis.js";
-import { firstRoster, type Roster, versionInForce, witnessAmong } from "../../../paxos/cluster/roster.js";
-import type { Ballot, ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
+import { membershipsOf } from "../../../paxos/cluster/genesis.js";
+import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
+import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
-import type { Membership } from "../../../paxos/terms/membership.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
-import type { QuorumSizes } from "../../../paxos/terms/quorum-sizes.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
-import { completed } from "../members/member-status.js";
 import type { StateSnapshot } from "../status.js";
 import { type AppliedListener, CommandPath, type Core } from "./command-path.js";
 import { Divergence } from "./divergence.js";
 import { admitted } from "./growth.js";
 import type { Joining } from "./joining.js";
 import { LogServer } from "./log-server.js";
-import { MemberChange } from "./member-change.js";
+import { MembershipReconciler } from "./member-path.js";
 import type { Phase, PhaseStatus } from "./phase.js";
 import { quorumsOf } from "./quorum-status.js";
-import { RosterChange } from "./roster-change.js";
 import { StateTransfer } from "./state-transfer.js";
 import { heldByAll, WitnessKeeper } from "./witness-keeper.js";
 
 const TAIL_SEGMENTS = 4;
 const NOTHING: readonly Event[] = [];
-/** How long to wait for the new voters to have everything. They are connected, and have caught up before. */
-const CHANGE_MS = 10_000;
 
 export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   readonly #joined: Joining<C, R, Q, A>;
@@ -39,12 +33,9 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   readonly #logServer: LogServer;
   /** Null unless this replica is a witness. */
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
-  readonly #change: MemberChange;
-  readonly #rosterChange: RosterChange;
+  readonly reconciler: MembershipReconciler<C, R, Q, A>;
   /** The roster until one is saved. */
   readonly #firstRoster: Roster;
-  /** The first slot of the newest voters that are known to have everything. */
-  #settledFrom: Slot;
   /** Whether the cluster knows the disk of this replica. */
   #isBound: boolean;
   /** The protocol version that the data directory has been raised to, or soon will be. */
@@ -57,7 +48,6 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     const { wal, executor } = opened;
     this.#joined = joined;
     this.#firstRoster = firstRoster(opened.bootstrap.genesis!);
-    this.#settledFrom = 0;
     this.#isBound = false;
     this.#core = makeCore(joined);
     const core = this.#core;
@@ -108,7 +98,9 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
             onDeadline: () => timer.rearm(),
             onBroken: (error) => events.onBroken(error),
           });
-    surroundings.questions.answerWith(Topic.witness, async () => heldByAll(core, opened, this.isSettled));
+    surroundings.questions.answerWith(Topic.witness, async () =>
+      heldByAll(core, opened, this.reconciler.isSettled),
+    );
     this.#transfer = new StateTransfer(opened, {
       clock,
       network,
@@ -130,23 +122,8 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
       readChosen: (fromSlot, maxBytes) => wal.readChosen(fromSlot, maxBytes),
       onFault: (text) => events.onFault(text),
     });
-    this.#change = new MemberChange({
-      clock,
-      timeoutMs: CHANGE_MS,
-      isLeading: () => core.isLeading,
-      state: () => core,
-      diskOf: (replica) => opened.bootstrap.diskOf(replica),
-      post: (event) => path.post(event),
-    });
-    this.#rosterChange = new RosterChange({
-      clock,
-      timeoutMs: CHANGE_MS,
-      isLeading: () => core.isLeading,
-      saved: () => executor.roster,
-      post: (event) => path.post(event),
-    });
+    this.reconciler = new MembershipReconciler(joined, core, path);
     this.#version = opened.version();
-    path.subscribe(() => this.#rosterChange.applied());
     path.subscribe(() => this.#noteVersion());
     opened.listen({
       onSynced: (proof) => {
@@ -209,13 +186,9 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     return this.#core.leader;
   }
 
-  get membership(): Membership {
-    return this.#core.memberships.newest.membership;
-  }
-
   /** The newest voters. */
   get voters(): readonly ReplicaId[] {
-    return this.membership.voters;
+    return this.#core.memberships.newest.membership.voters;
   }
 
   /** The ballot with which this replica leads; 0: it does not. */
@@ -225,30 +198,6 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
 
   get isLeading(): boolean {
     return this.#core.isLeading;
-  }
-
-  /** Whether the voters before the newest ones are not needed any more, as far as this leader knows. */
-  get isSettled(): boolean {
-    const { next } = this.#core.memberships;
-    return next === null || next.from === this.#settledFrom;
-  }
-
-  get chosenUpTo(): Slot {
-    return this.#core.chosenUpTo;
-  }
-
-  /** The replicas that are connected to this one. */
-  get linked(): readonly ReplicaId[] {
-    return this.#joined.peers.linked;
-  }
-
-  /** At the leader: what `replica` has on its disk. */
-  syncedUpTo(replica: ReplicaId): Slot {
-    return this.#core.syncedUpTo(replica);
-  }
-
-  get diskId(): string {
-    return this.#joined.opened.identity.diskId;
   }
 
   get isWitness(): boolean {
@@ -290,12 +239,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     this.#path.post({ kind: "transfer", to });
   }
 
-  /** Makes `voters` the voters. Resolves when they have everything, so that the former ones are no longer needed. */
-  changeMembers(voters: readonly ReplicaId[], quorums?: QuorumSizes): Promise<void> {
-    return this.#change.begin(voters, witnessAmong(this.roster, voters), quorums);
-  }
-
-  /** The roster after the commands executed here. */
+  /** The roster after the commands executed here. The same object until it changes. */
   get roster(): Roster {
     return this.#joined.opened.executor.roster?.roster ?? this.#firstRoster;
   }
@@ -307,38 +251,11 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   get #mayPropose(): boolean {
     if (this.#isBound) return true;
     const { id } = this.#joined.surroundings.options;
-    const { diskId } = this;
+    const { diskId } = this.#joined.opened.identity;
     this.#isBound =
       this.voters.includes(id) ||
       this.roster.members.some((member) => member.id === id && member.diskId === diskId);
     return this.#isBound;
-  }
-
-  /** The members, or what is known of them, have changed. */
-  knowMembers(members: Roster["members"]): void {
-    const { peers, opened, surroundings } = this.#joined;
-    peers.knowMembers(members);
-    const known = members.flatMap((member): ClusterMember[] => {
-      const { id, address, name } = completed(member, surroundings.options.cluster.members);
-      if (address === undefined) return [];
-      return [name === undefined ? { id, address } : { id, address, name }];
-    });
-    opened.saveMembers(known).catch((error: Error) => surroundings.events.onBroken(error));
-  }
-
-  /** The newest protocol version that `replica` knows; 0 if that is unknown. */
-  knownVersion(replica: ReplicaId): number {
-    const { identity } = this.#joined.opened;
-    return replica === identity.replica ? identity.knownVersion : this.#joined.peers.knownVersion(replica);
-  }
-
-  get isRosterSaved(): boolean {
-    return this.#joined.opened.executor.roster !== null;
-  }
-
-  /** Replaces the roster. Only the leader can. Resolves once that was executed here. */
-  saveRoster(roster: Roster): Promise<void> {
-    return this.#rosterChange.save(roster);
   }
 
   /** Hands leadership over, and does not run for it again. */
@@ -391,14 +308,13 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     switch (notice.kind) {
       case "memberships":
         this.#joined.peers.know(notice.memberships);
-        this.#change.changed(notice.memberships);
+        this.reconciler.onChosen(notice.memberships);
         return;
       case "settled":
-        this.#settledFrom = notice.from;
-        this.#change.settled(notice.from);
+        this.reconciler.onSettled(notice.from);
         return;
       case "leader":
-        if (!this.#core.isLeading) this.#giveUpChanges();
+        if (!this.#core.isLeading) this.reconciler.onDeposed();
         events.onLeader(notice.leader, notice.ballot);
         return;
       case "readReady":
@@ -432,13 +348,8 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     this.#joined.endWaiting();
   }
 
-  #giveUpChanges(): void {
-    this.#change.lost();
-    this.#rosterChange.lost();
-  }
-
   stop(): void {
-    this.#giveUpChanges();
+    this.reconciler.stop();
     this.#path.stop();
     this.#divergence.stop();
     this.#joined.stop();

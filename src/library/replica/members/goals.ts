@@ -2,11 +2,17 @@
 // cannot work, or would harm the cluster, is refused with its reason.
 import { unreachable } from "../../../base/assert.js";
 import { type Member, type Roster, witnessAmong } from "../../../paxos/cluster/roster.js";
-import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import { holdersOf, membershipAfter, spareVoters, withWitness } from "../../../paxos/terms/membership.js";
+import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
+import {
+  holdersOf,
+  type Membership,
+  membershipAfter,
+  spareVoters,
+  withWitness,
+} from "../../../paxos/terms/membership.js";
+import { type QuorumSizes, sizesRefusal } from "../../../paxos/terms/quorum-sizes.js";
 import { MemberError } from "./member-error.js";
-import type { ClusterView } from "./ports.js";
-import type { MemberRequest, NewMember } from "./requests.js";
+import type { ChangeRequest, NewMember } from "./requests.js";
 
 export interface Outcome {
   /** The same object if nothing changes. */
@@ -14,12 +20,26 @@ export interface Outcome {
   readonly id: ReplicaId;
 }
 
-export interface GoalsView extends ClusterView {
+/** What the leader knows about its cluster. */
+export interface GoalsView {
   readonly self: ReplicaId;
+  readonly roster: Roster;
+  /** The newest one, and its voters. */
+  readonly membership: Membership;
+  readonly voters: readonly ReplicaId[];
+  /** Whether the voters before them are not needed any more. */
+  readonly isSettled: boolean;
+  readonly chosenUpTo: Slot;
+  /** The other replicas that are connected to the leader. */
+  readonly linked: readonly ReplicaId[];
+  /** The slot up to which `replica` has said that it has everything. */
+  syncedUpTo(replica: ReplicaId): Slot;
+  /** The newest protocol version that `replica` knows; 0 if that is unknown. */
+  knownVersion(replica: ReplicaId): number;
   hasCaughtUp(replica: ReplicaId): boolean;
 }
 
-export type GoalRequest = Exclude<MemberRequest, { readonly kind: "introduce" | "quorums" }>;
+export type GoalRequest = Exclude<ChangeRequest, { readonly kind: "quorums" }>;
 
 /** The roster with what `request` asks for. Throws a `MemberError` if it is refused. */
 export function afterRequest(view: GoalsView, request: GoalRequest): Outcome {
@@ -141,6 +161,20 @@ function checkNeeded(view: GoalsView, id: ReplicaId, left: readonly ReplicaId[])
     "MEMBER_NEEDED",
     `member ${id} cannot be removed now: without it the cluster would stop, because the leader has no connection to ` +
       `member ${missing.join(" and ")}; start those first, or remove them`,
+  );
+}
+
+/** Throws a `MemberError` if the cluster cannot have such quorums, or could not work with them now. */
+export function checkQuorums(view: GoalsView, sizes: QuorumSizes): void {
+  const { voters } = view;
+  const refusal = sizesRefusal(voters.length, sizes);
+  if (refusal !== null) throw new MemberError("BAD_QUORUMS", refusal);
+  const needed = Math.max(sizes.accept, sizes.prepare);
+  const missing = voters.filter((voter) => !isConnected(view, voter));
+  if (voters.length - missing.length >= needed) return;
+  throw new MemberError(
+    "BAD_QUORUMS",
+    `quorums of ${needed} need more members than are running: start member ${missing.join(" and ")} first`,
   );
 }
 

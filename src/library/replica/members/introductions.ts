@@ -1,22 +1,22 @@
 // What members have said about themselves to this leader, until it is in the roster. At the first start of a cluster
 // all of them introduce themselves at once, and one value for all is enough.
 
+import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
 import type { Member, Roster } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { completed } from "./member-status.js";
-import type { Settings } from "./ports.js";
 import type { Introduction } from "./requests.js";
 
 /** How long to wait for the others. */
 const TOGETHER_MS = 200;
 
 export class Introductions {
-  readonly #settings: () => Settings;
+  readonly #settings: readonly ClusterMember[];
   readonly #pending: Map<ReplicaId, Introduction>;
   /** When to save them. */
   dueAt: number;
 
-  constructor(settings: () => Settings) {
+  constructor(settings: readonly ClusterMember[]) {
     this.#settings = settings;
     this.#pending = new Map();
     this.dueAt = Number.POSITIVE_INFINITY;
@@ -40,7 +40,7 @@ export class Introductions {
     };
     if (!roster.members.some(isNew)) return roster;
     const members = roster.members.map((member) => {
-      const known = this.#known(member);
+      const known = completed(member, this.#settings);
       return isNew(member) ? { ...known, ...this.#pending.get(member.id) } : known;
     });
     return { ...roster, members };
@@ -51,12 +51,8 @@ export class Introductions {
     this.dueAt = Number.POSITIVE_INFINITY;
   }
 
-  #known(member: Member): Member {
-    return completed(member, this.#settings().cluster.members);
-  }
-
   #isNews(member: Member, introduction: Introduction): boolean {
-    const known = this.#known(member);
+    const known = completed(member, this.#settings);
     // The id belongs to the first disk.
     if (known.diskId !== undefined && known.diskId !== introduction.diskId) return false;
     const told = Object.entries(introduction) as [keyof Introduction, unknown][];

@@ -12,8 +12,8 @@ function fixture() {
   const told: string[] = [];
   const peers = new KnownPeers({
     clock,
-    settings: () => settings,
-    setPeers: (map) => told.push([...map].map(([id, address]) => `${id}=${address}`).join(" ")),
+    ...settings,
+    network: { setPeers: (map) => told.push([...map].map(([id, address]) => `${id}=${address}`).join(" ")) },
   });
   const know = (nextId: number, ...members: readonly Partial<Member>[]) => {
     const all = members.map((member) => ({ goal: "voter", ...member }) as Member);

@@ -1,35 +1,35 @@
 // Tells the network which replicas may connect, and where they are: the roster says so, or else the settings of this
 // replica. A member with an id that the roster here does not know yet may have joined since, so it is kept.
 
+import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
 import type { Member, Roster } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import type { Clock } from "../ports.js";
+import type { Clock, Network } from "../ports.js";
 import { completed } from "./member-status.js";
-import type { Settings } from "./ports.js";
 
 /** How long a removed member stays connected, so that it learns of its removal. */
 const FAREWELL_MS = 2000;
 
-export interface KnownPeersPorts {
-  settings(): Settings;
+export interface KnownPeersOptions {
+  readonly id: ReplicaId;
+  readonly cluster: { readonly members: readonly ClusterMember[] };
   readonly clock: Clock;
-  setPeers(peers: ReadonlyMap<ReplicaId, string>): void;
+  readonly network: Pick<Network, "setPeers">;
 }
 
 export class KnownPeers {
-  readonly #ports: KnownPeersPorts;
+  readonly #options: KnownPeersOptions;
   #peers: ReadonlyMap<ReplicaId, string>;
   #farewell: unknown;
 
-  constructor(ports: KnownPeersPorts) {
-    this.#ports = ports;
+  constructor(options: KnownPeersOptions) {
+    this.#options = options;
     this.#peers = new Map();
     this.#farewell = null;
   }
 
   know({ members, nextId }: Roster): void {
-    const { settings, clock, setPeers } = this.#ports;
-    const { id: self, cluster } = settings();
+    const { id: self, cluster, clock, network } = this.#options;
     const known = members.map((member) => completed(member, cluster.members));
     const listed = othersThan(
       self,
@@ -43,16 +43,16 @@ export class KnownPeers {
     const next = new Map([...listed, ...later]);
     this.stop();
     this.#peers = next;
-    setPeers(new Map([...next, ...others]));
+    network.setPeers(new Map([...next, ...others]));
     if (later.length === others.length) return;
     this.#farewell = clock.at(clock.now() + FAREWELL_MS, () => {
       this.#farewell = null;
-      setPeers(next);
+      network.setPeers(next);
     });
   }
 
   stop(): void {
-    if (this.#farewell !== null) this.#ports.clock.cancel(this.#farewell);
+    if (this.#farewell !== null) this.#options.clock.cancel(this.#farewell);
     this.#farewell = null;
   }
 }

@@ -1,3 +1,5 @@
+// The errors about members: a change was refused, or this replica was removed.
+
 /** Why a change of the members was refused. Nothing was changed. */
 export type MemberErrorCode =
   /** The cluster has no member with this id. */
@@ -23,5 +25,21 @@ export class MemberError extends Error {
   constructor(code: MemberErrorCode, message: string) {
     super(message);
     this.code = code;
+  }
+}
+
+/**
+ * This replica was removed from its cluster, or replaced, so it has stopped. Its id is never used again: to bring it
+ * back, add it as a new member, with an empty data directory.
+ */
+export class MemberRemoved extends Error {
+  override readonly name = "MemberRemoved";
+  readonly code = "MEMBER_REMOVED";
+
+  constructor(id: number) {
+    super(
+      `member ${id} was removed from the cluster: to bring it back, add it as a new member and start it with an empty data ` +
+        "directory",
+    );
   }
 }

@@ -37,7 +37,17 @@ export function completed(member: Member, settings: readonly ClusterMember[]): M
   return { address, ...(name === undefined ? {} : { name }), ...member };
 }
 
-export function statusOf(member: Member, voters: readonly ReplicaId[]): MemberStatus {
+/** `roster`: null before anything is known of the cluster. */
+export function listMembers(
+  roster: Roster | null,
+  voters: readonly ReplicaId[],
+  settings: readonly ClusterMember[],
+): MemberStatus[] {
+  const members = roster?.members ?? settings.map(({ id }): Member => ({ id, goal: "voter" }));
+  return members.map((member) => statusOf(completed(member, settings), voters));
+}
+
+function statusOf(member: Member, voters: readonly ReplicaId[]): MemberStatus {
   const {
     id,
     goal,
@@ -55,9 +65,4 @@ export function statusOf(member: Member, voters: readonly ReplicaId[]): MemberSt
     ...(replaces === undefined ? {} : { replaces }),
     ...(isWitness === true ? { isWitness } : {}),
   };
-}
-
-/** The members in the settings, before anything is known of the cluster. */
-export function rosterOfSettings(settings: readonly ClusterMember[]): Pick<Roster, "members"> {
-  return { members: settings.map(({ id }) => ({ id, goal: "voter" })) };
 }

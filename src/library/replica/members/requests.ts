@@ -1,5 +1,6 @@
 // What members ask the leader about the membership, and its answers, as JSON: they are rare, and later releases can add
-// fields.
+// fields. What callers pass is checked first, and each error names the value and what was expected.
+import { checkKnown } from "../../../base/known-options.js";
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
 import type { Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
@@ -32,13 +33,14 @@ export type About = Omit<Introduction, "id" | "diskId">;
  * `again`: an earlier attempt may have had its effect, so that the request is not refused because of it. A member that
  * was added by it has an id from `again` on.
  */
-export type MemberRequest =
-  | { readonly kind: "introduce"; readonly member: Introduction }
+export type ChangeRequest =
   | { readonly kind: "add"; readonly member: NewMember; readonly again?: ReplicaId }
   | { readonly kind: "promote"; readonly id: ReplicaId; readonly again?: ReplicaId }
   | { readonly kind: "remove"; readonly id: ReplicaId; readonly again?: ReplicaId }
   | { readonly kind: "update"; readonly id: ReplicaId; readonly to: NewAddress }
   | { readonly kind: "quorums"; readonly sizes: QuorumSizes };
+
+export type MemberRequest = ChangeRequest | { readonly kind: "introduce"; readonly member: Introduction };
 
 /** `id`: the member that the request was about. For an introduction, it is 0 if the member has to repeat it. */
 export type MemberAnswer =
@@ -64,4 +66,38 @@ export function decodeAnswer(bytes: Uint8Array): ReplicaId {
   if (!("refusal" in answer)) return answer.id;
   const { refusal, message } = answer;
   throw refusal === "UNAVAILABLE" ? new Unavailable(message) : new MemberError(refusal, message);
+}
+
+/** Throws a `TypeError` if the replicas could not connect to such an address. */
+export type CheckAddress = (address: string) => void;
+
+export function checkNewMember(member: NewMember, checkAddress?: CheckAddress): void {
+  checkKnown("addMember", member, ["address", "name", "learner", "replaces", "peerUrls"]);
+  const { name = "", learner = false, replaces = 1 } = member;
+  checkPlace(member, checkAddress);
+  if (typeof name !== "string") throw new TypeError(`name must be a string, not ${JSON.stringify(name)}`);
+  if (typeof learner !== "boolean") {
+    throw new TypeError(`learner must be true or false, not ${JSON.stringify(learner)}`);
+  }
+  checkId(replaces, "replaces");
+}
+
+export function checkNewAddress(to: NewAddress, checkAddress?: CheckAddress): void {
+  checkKnown("updateMember", to, ["address", "peerUrls"]);
+  checkPlace(to, checkAddress);
+}
+
+function checkPlace({ address, peerUrls = [] }: NewAddress, checkAddress?: CheckAddress): void {
+  if (typeof address !== "string" || address === "") {
+    throw new TypeError(`address must be the address of the member, not ${JSON.stringify(address)}`);
+  }
+  checkAddress?.(address);
+  if (!Array.isArray(peerUrls) || peerUrls.some((url) => typeof url !== "string")) {
+    throw new TypeError(`peerUrls must be an array of URLs, not ${JSON.stringify(peerUrls)}`);
+  }
+}
+
+export function checkId(id: unknown, what: string): void {
+  if (Number.isSafeInteger(id)) return;
+  throw new TypeError(`${what} must be the id of a member, a number, not ${JSON.stringify(id)}`);
 }

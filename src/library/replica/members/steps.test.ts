@@ -20,7 +20,7 @@ function view(
   changed: Partial<GoalsView> = {},
 ): GoalsView {
   return {
-    ...{ self: 1, isRosterSaved: true, isSettled: true, chosenUpTo: 100 },
+    ...{ self: 1, isSettled: true, chosenUpTo: 100 },
     roster: { nextId: 9, version: VERSION, members },
     ...{ voters, membership: majorityOf(voters) },
     linked: members.map(({ id }) => id).filter((id) => id !== 1),

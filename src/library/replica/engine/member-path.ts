@@ -1,0 +1,472 @@
+// What happens to a change of the members, from top to bottom:
+//   1. `addMember`, ...  any replica takes the call, and checks its arguments
+//   2. `ask`             it asks the leader, and the next one if that dies
+//   3. `#answer`         the leader checks the request, saves it as a goal in the roster, and answers
+//   4. `reconcile`       whoever leads takes one step after the other towards the goals
+//   5. `saveRoster`, `changeMembers`  each step goes through the core, as one value in the log
+//   6. `untilDone`       the caller gets its result when the change shows in its own replica's state
+// Rules: a step follows from the present state alone, so the next leader goes on where this one stops (V5). A change of
+// the voters is done only when it is settled, because the former voters are needed until then (V3).
+import { bytesEqual } from "../../../base/bytes.js";
+import { checkKnown } from "../../../base/known-options.js";
+import { encodeRoster, type Roster, rosterAfter, witnessAmong } from "../../../paxos/cluster/roster.js";
+import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
+import {
+  type Membership,
+  type Memberships,
+  membershipAfter,
+  membershipOf,
+  withWitness,
+} from "../../../paxos/terms/membership.js";
+import {
+  type GivenQuorums,
+  majoritySizes,
+  type QuorumSizes,
+  ruleOf,
+} from "../../../paxos/terms/quorum-sizes.js";
+import { Closed, OutcomeUnknown, Unavailable } from "../calls/errors.js";
+import { Topic } from "../calls/questions.js";
+import type { Waiters } from "../calls/waiters.js";
+import { afterRequest, checkQuorums, type GoalsView } from "../members/goals.js";
+import { Introductions } from "../members/introductions.js";
+import { MemberError } from "../members/member-error.js";
+import { completed, type MemberStatus } from "../members/member-status.js";
+import { Progress } from "../members/progress.js";
+import {
+  type ChangeRequest,
+  type CheckAddress,
+  checkId,
+  checkNewAddress,
+  checkNewMember,
+  decodeAnswer,
+  decodeRequest,
+  encodeAnswer,
+  encodeRequest,
+  type Introduction,
+  type MemberAnswer,
+  type MemberRequest,
+  type NewAddress,
+  type NewMember,
+} from "../members/requests.js";
+import { nextStep, type Step } from "../members/steps.js";
+import type { Clock } from "../ports.js";
+import type { CommandPath, Core } from "./command-path.js";
+import type { Joining } from "./joining.js";
+
+/** How long a caller waits before it sends its request again. */
+const ASK_AGAIN_MS = 100;
+/** How long the leader lets a request wait for another change, or for a learner that is a little behind. */
+const REQUEST_WAIT_MS = 1500;
+const SAVE_AGAIN_MS = 50;
+/** How often the leader looks whether the others have caught up. */
+const LOOK_MS = 200;
+/** How long a step may take. New voters are connected, and have caught up before. */
+const STEP_MS = 10_000;
+
+/** The `Replica` that takes the call. It may still be starting. */
+export interface Caller {
+  readonly options: {
+    readonly clock: Clock;
+    readonly requestTimeoutMs: number;
+    readonly checkAddress?: CheckAddress | undefined;
+  };
+  readonly waiters: Waiters;
+  readonly isOpen: boolean;
+  readonly leader: ReplicaId;
+  readonly voters: readonly ReplicaId[];
+  readonly roster: Roster | null;
+  members(): readonly MemberStatus[];
+  askLeader(question: Uint8Array, options: { readonly topic: number }): Promise<Uint8Array>;
+}
+
+// 1. The calls, as `EmbeddedReplica` describes them.
+
+export async function addMember(here: Caller, member: NewMember): Promise<MemberStatus> {
+  checkNewMember(member, here.options.checkAddress);
+  const id = await ask(here, { kind: "add", member });
+  await untilDone(here, () => find(here, id) !== undefined);
+  return find(here, id)!;
+}
+
+export async function promoteMember(here: Caller, id: ReplicaId): Promise<void> {
+  checkId(id, "id");
+  await ask(here, { kind: "promote", id });
+  await untilDone(here, () => find(here, id)?.isVoter !== false);
+  if (find(here, id) !== undefined) return;
+  throw new MemberError("MEMBER_NOT_FOUND", `member ${id} was removed before it could vote`);
+}
+
+export async function removeMember(here: Caller, id: ReplicaId): Promise<void> {
+  checkId(id, "id");
+  await ask(here, { kind: "remove", id });
+  await untilDone(here, () => find(here, id) === undefined);
+}
+
+export async function updateMember(here: Caller, id: ReplicaId, to: NewAddress): Promise<void> {
+  checkId(id, "id");
+  checkNewAddress(to, here.options.checkAddress);
+  await ask(here, { kind: "update", id, to });
+}
+
+export async function changeQuorums(here: Caller, given: GivenQuorums): Promise<void> {
+  checkKnown("changeQuorums", given, ["accept", "prepare"]);
+  const voters = here.voters.length;
+  const rule = ruleOf(voters, given);
+  await ask(here, { kind: "quorums", sizes: rule === "majority" ? majoritySizes(voters) : rule });
+}
+
+// 2. The question to the leader, which may be this replica.
+
+/** Resolves with the id of the member that `request` is about. */
+async function ask(here: Caller, request: ChangeRequest): Promise<ReplicaId> {
+  const { clock, requestTimeoutMs } = here.options;
+  const end = clock.now() + requestTimeoutMs;
+  let nextId = 0;
+  let refusal = new Unavailable("there is no leader that could change the members");
+  let sent = request;
+  while (clock.now() < end) {
+    if (here.leader !== 0 || !here.isOpen) {
+      nextId ||= here.roster?.nextId ?? 0;
+      const answer = await here.askLeader(encodeRequest(sent), { topic: Topic.members }).catch((error) => {
+        if (!(error instanceof Unavailable) || !here.isOpen) throw error;
+        return null;
+      });
+      // Without an answer, the request may have had its effect.
+      if (answer === null) sent = { ...request, again: nextId } as ChangeRequest;
+      else {
+        try {
+          return decodeAnswer(answer);
+        } catch (error) {
+          if (!(error instanceof Unavailable)) throw error;
+          refusal = error;
+        }
+      }
+    }
+    await sleep(clock, ASK_AGAIN_MS);
+  }
+  if (sent === request) throw refusal;
+  throw new OutcomeUnknown("no leader has answered: list the members before you try again");
+}
+
+/** Steps 3 to 5. Every running replica has one, which acts only while that replica leads. */
+export class MembershipReconciler<C, R, Q, A> {
+  readonly #joined: Joining<C, R, Q, A>;
+  readonly #core: Core;
+  readonly #path: CommandPath;
+  readonly #clock: Clock;
+  readonly #progress: Progress;
+  readonly #introductions: Introductions;
+  /** `replaces`: the slot of the roster before. */
+  readonly #saving: InFlight<{ readonly replaces: Slot; readonly bytes: Uint8Array }>;
+  /** `replaces`: the first slot of the voters before. */
+  readonly #changing: InFlight<{ readonly replaces: Slot; readonly membership: Membership }>;
+  /** The first slot of the newest voters that are known to have everything. */
+  #settledFrom: Slot;
+  /** Only one request or step at a time, so that each is decided on the outcome of the last one. */
+  #isBusy: boolean;
+  #timer: unknown;
+
+  constructor(joined: Joining<C, R, Q, A>, core: Core, path: CommandPath) {
+    const { options, questions } = joined.surroundings;
+    const { clock, cluster } = options;
+    this.#joined = joined;
+    this.#core = core;
+    this.#path = path;
+    this.#clock = clock;
+    this.#progress = new Progress();
+    this.#introductions = new Introductions(cluster.members);
+    this.#saving = new InFlight(
+      clock,
+      "whether the members have changed is unknown: list them before you try again",
+    );
+    this.#changing = new InFlight(
+      clock,
+      "whether the voters have changed is unknown: see who they are before you try again",
+    );
+    this.#settledFrom = 0;
+    this.#isBusy = false;
+    this.#timer = null;
+    questions.answerWith(Topic.members, async (bytes) =>
+      encodeAnswer(await this.#answer(decodeRequest(bytes))),
+    );
+    path.subscribe(() => this.#onExecuted());
+  }
+
+  // 3. The leader checks the request and saves the goal. The rules are in `members/goals.ts`.
+
+  async #answer(request: MemberRequest): Promise<MemberAnswer> {
+    if (request.kind === "introduce") return { id: this.#hear(request.member) };
+    const end = this.#clock.now() + REQUEST_WAIT_MS;
+    for (;;) {
+      try {
+        return { id: await this.#alone(() => this.#saveGoal(request)) };
+      } catch (error) {
+        if (!(error instanceof MemberError || error instanceof Unavailable)) throw error;
+        const mayPass = error instanceof Unavailable || error.code === "MEMBER_BEHIND";
+        if (!mayPass || this.#clock.now() >= end) return { refusal: error.code, message: error.message };
+      }
+      await sleep(this.#clock, SAVE_AGAIN_MS);
+    }
+  }
+
+  async #saveGoal(request: ChangeRequest): Promise<ReplicaId> {
+    const { options, reads } = this.#joined.surroundings;
+    // A new leader may not have executed the last changes yet.
+    await reads.catchUp(this.#clock.now());
+    if (!this.#core.isLeading) throw new Unavailable("this replica does not lead any more");
+    const view = this.#view();
+    if (request.kind === "quorums") {
+      // This needs no goal, because it is a single step.
+      const { sizes } = request;
+      if (view.membership.phase2 === sizes.accept && view.membership.phase1 === sizes.prepare)
+        return view.self;
+      checkQuorums(view, sizes);
+      await this.changeMembers(view.voters, sizes);
+      return view.self;
+    }
+    const members = view.roster.members.map((member) => completed(member, options.cluster.members));
+    const roster = { ...view.roster, members };
+    const after = afterRequest({ ...view, roster }, request);
+    if (after.roster !== roster) await this.saveRoster(after.roster);
+    return after.id;
+  }
+
+  /** A member has started, and says who it is (`roster-watch.ts`). Returns 0 if it has to say so again. */
+  #hear(member: Introduction): ReplicaId {
+    if (!this.#core.isLeading) return 0;
+    const isKnown = this.#introductions.hear(this.#joined.roster!, member, this.#clock.now());
+    this.reconcile();
+    return isKnown ? member.id : 0;
+  }
+
+  async #alone<T>(change: () => Promise<T>): Promise<T> {
+    if (this.#isBusy) throw new Unavailable("the members are changing already: wait until that is done");
+    this.#isBusy = true;
+    try {
+      const done = await change();
+      this.#clock.soon(() => this.reconcile());
+      return done;
+    } finally {
+      this.#isBusy = false;
+      if (this.#core.isLeading) this.#reconcileLater();
+    }
+  }
+
+  /** Everything that the rules decide on. It also notes how far the learners have come. */
+  #view(): GoalsView {
+    const { surroundings, opened, peers } = this.#joined;
+    const { identity } = opened;
+    const core = this.#core;
+    const roster = this.#joined.roster!;
+    const { chosenUpTo } = core;
+    const { membership } = core.memberships.newest;
+    const { voters } = membership;
+    for (const { id } of roster.members) {
+      if (!voters.includes(id)) this.#progress.note(id, core.syncedUpTo(id), chosenUpTo, this.#clock.now());
+    }
+    return {
+      ...{ self: surroundings.options.id, roster, membership, voters, chosenUpTo },
+      isSettled: this.isSettled,
+      linked: peers.linked,
+      syncedUpTo: (id) => core.syncedUpTo(id),
+      knownVersion: (id) => (id === identity.replica ? identity.knownVersion : peers.knownVersion(id)),
+      hasCaughtUp: (id) => this.#progress.hasCaughtUp(id),
+    };
+  }
+
+  // 4. The leader takes the next step towards the goals. The rules are in `members/steps.ts`.
+
+  /** Call this when something has changed: the leader, the roster, the voters or the connections. */
+  reconcile(): void {
+    if (!this.#core.isLeading) {
+      this.#forget();
+      return;
+    }
+    if (this.#isBusy) return;
+    const step = this.#next();
+    if (step.kind === "save" || step.kind === "change") void this.#take(step);
+    else if (step.kind === "wait") this.#reconcileLater();
+  }
+
+  /** The goals come first, then what members have said about themselves. */
+  #next(): Step {
+    const introductions = this.#introductions;
+    const view = this.#view();
+    const { roster, voters } = view;
+    const step = nextStep(view);
+    if (step.kind === "save" || step.kind === "change") return step;
+    if (introductions.dueAt <= this.#clock.now()) {
+      const told = introductions.after(roster);
+      if (told !== roster) return { kind: "save", roster: told };
+      introductions.forget();
+    }
+    const isQuiet = roster.members.every(({ id }) => voters.includes(id));
+    return isQuiet && introductions.dueAt === Number.POSITIVE_INFINITY ? step : { kind: "wait" };
+  }
+
+  async #take(step: Extract<Step, { kind: "save" | "change" }>): Promise<void> {
+    try {
+      await this.#alone(() =>
+        step.kind === "save" ? this.saveRoster(step.roster) : this.changeMembers(step.voters),
+      );
+    } catch (error) {
+      // Whoever leads then looks again, and sees what has become of it.
+      if ([Unavailable, OutcomeUnknown, Closed].some((kind) => error instanceof kind)) return;
+      this.#joined.surroundings.events.onFault("cannot change the members", error);
+    }
+  }
+
+  #reconcileLater(): void {
+    this.#timer ??= this.#clock.at(this.#clock.now() + LOOK_MS, () => {
+      this.#timer = null;
+      this.reconcile();
+    });
+  }
+
+  /** What a leader has seen of the others may be out of date when it leads again. */
+  #forget(): void {
+    if (this.#timer !== null) this.#clock.cancel(this.#timer);
+    this.#timer = null;
+    this.#progress.forget();
+    this.#introductions.forget();
+  }
+
+  // 5. A step goes through the core. Neither kind checks whether it is a good one: that was decided above. Both reject
+  // with `Unavailable` if nothing was changed, and with `OutcomeUnknown`.
+
+  /** Resolves when the new roster has been executed here. */
+  async saveRoster(roster: Roster): Promise<void> {
+    if (!this.#core.isLeading) throw new Unavailable("only the leader changes the members: ask it");
+    if (this.#saving.step !== null) throw new Unavailable("the members are being changed: try again");
+    const saved = this.#joined.opened.executor.roster;
+    const replaces = saved?.slot ?? 0;
+    const value = encodeRoster(replaces, roster);
+    const { bytes } = rosterAfter(saved, replaces, value)!;
+    const outcome = this.#saving.begin({ replaces, bytes });
+    this.#path.post({ kind: "saveRoster", value });
+    await outcome;
+  }
+
+  #onExecuted(): void {
+    const { step } = this.#saving;
+    const saved = this.#joined.opened.executor.roster;
+    if (step === null || saved === null || saved.slot === step.replaces) return;
+    if (bytesEqual(saved.bytes, step.bytes)) this.#saving.end(null);
+    else this.#saving.end(new Unavailable("the members were not changed: another change came first"));
+  }
+
+  /** Resolves when the change is settled. Without `sizes`, the sizes of the quorums follow from the current ones. */
+  async changeMembers(voters: readonly ReplicaId[], sizes?: QuorumSizes): Promise<void> {
+    const { isLeading, memberships, chosenUpTo } = this.#core;
+    if (!isLeading) throw new Unavailable("only the leader changes the voters: ask it");
+    if (this.#changing.step !== null || memberships.isPending(chosenUpTo)) {
+      throw new Unavailable("another change of the voters is in progress: wait until it is done");
+    }
+    const { from, membership: before } = memberships.newest;
+    const changed = sizes === undefined ? membershipAfter(before, voters) : membershipOf(voters, sizes);
+    const disks = changed.voters.map((voter) => {
+      const disk = this.#joined.opened.bootstrap.diskOf(voter);
+      if (disk !== null) return disk;
+      throw new Unavailable(`replica ${voter} cannot become a voter: it is not connected to the leader`);
+    });
+    const membership = { ...withWitness(changed, witnessAmong(this.#joined.roster!, voters)), disks };
+    const outcome = this.#changing.begin({ replaces: from, membership });
+    this.#path.post({ kind: "changeMembers", membership });
+    await outcome;
+  }
+
+  /** A change of the voters was chosen, perhaps another one. */
+  onChosen({ newest, next, firstFrom }: Memberships): void {
+    const { step } = this.#changing;
+    if (step === null || newest.from <= step.replaces) return;
+    if (next !== null && firstFrom === step.replaces && isSame(next.membership, step.membership)) return;
+    this.#changing.end(new Unavailable("the voters were not changed: another change came first"));
+  }
+
+  /** The voters from slot `from` on have everything (`paxos/steps/changing.ts`). */
+  onSettled(from: Slot): void {
+    this.#settledFrom = from;
+    const { step } = this.#changing;
+    if (step !== null && from > step.replaces) this.#changing.end(null);
+  }
+
+  /** Whether the voters before the newest ones are not needed any more, as far as this leader knows. */
+  get isSettled(): boolean {
+    const { next } = this.#core.memberships;
+    return next === null || next.from === this.#settledFrom;
+  }
+
+  /** This replica does not lead any more, so it does not learn what becomes of its step. */
+  onDeposed(): void {
+    this.#changing.giveUp();
+    this.#saving.giveUp();
+  }
+
+  stop(): void {
+    this.#forget();
+    this.onDeposed();
+  }
+}
+
+/** A step that was given to the core, until its outcome is known or `STEP_MS` have passed. */
+class InFlight<Details> {
+  readonly #clock: Clock;
+  /** What to say if the outcome stays unknown. */
+  readonly #advice: string;
+  /** Null if none is in flight. */
+  step: Details | null;
+  #timer: unknown;
+  #settle: (error: Error | null) => void;
+
+  constructor(clock: Clock, advice: string) {
+    this.#clock = clock;
+    this.#advice = advice;
+    this.step = null;
+    this.#timer = null;
+    this.#settle = () => {};
+  }
+
+  begin(step: Details): Promise<void> {
+    this.step = step;
+    this.#timer = this.#clock.at(this.#clock.now() + STEP_MS, () => this.giveUp());
+    return new Promise((resolve, reject) => {
+      this.#settle = (error) => (error === null ? resolve() : reject(error));
+    });
+  }
+
+  /** `error`: null if the step has taken effect. */
+  end(error: Error | null): void {
+    this.step = null;
+    this.#clock.cancel(this.#timer);
+    this.#settle(error);
+  }
+
+  giveUp(): void {
+    if (this.step !== null) this.end(new OutcomeUnknown(this.#advice));
+  }
+}
+
+// 6. Back at the caller, which has had the leader's answer since step 3.
+
+async function untilDone(here: Caller, isDone: () => boolean): Promise<void> {
+  const { clock, requestTimeoutMs } = here.options;
+  const end = clock.now() + requestTimeoutMs;
+  const isOver = () => isDone() || !here.isOpen || clock.now() >= end;
+  await here.waiters.within(requestTimeoutMs, here.waiters.until(isOver));
+  if (isDone()) return;
+  if (!here.isOpen) throw new Closed("the replica was closed while the members were changing");
+  throw new OutcomeUnknown("the members are still changing: list them to see when that is done");
+}
+
+function find(here: Caller, id: ReplicaId): MemberStatus | undefined {
+  return here.members().find((member) => member.id === id);
+}
+
+function sleep(clock: Clock, ms: number): Promise<void> {
+  return new Promise((resolve) => void clock.at(clock.now() + ms, resolve));
+}
+
+function isSame(a: Membership, b: Membership): boolean {
+  if (a.phase1 !== b.phase1 || a.phase2 !== b.phase2) return false;
+  return String(a.voters) === String(b.voters) && String(a.disks) === String(b.disks);
+}

@@ -1,0 +1,105 @@
+// What every running replica does about the roster, whether it leads or not: it connects to the members in it, tells
+// the leader what is to be in it about itself, and stops once it has been removed.
+
+import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
+import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
+import { Topic } from "../calls/questions.js";
+import { KnownPeers } from "../members/known-peers.js";
+import { MemberRemoved } from "../members/member-error.js";
+import { completed } from "../members/member-status.js";
+import { decodeAnswer, encodeRequest } from "../members/requests.js";
+import type { Joining } from "./joining.js";
+import type { Caller } from "./member-path.js";
+import type { Running } from "./running.js";
+
+/** How long to wait before this replica introduces itself again, if the others do not know it yet. */
+const INTRODUCE_MS = 1000;
+/** How long a removed replica goes on, so that whoever asked it for the removal still gets an answer. */
+const DEPART_MS = 500;
+
+export class RosterWatch<C, R, Q, A> {
+  readonly #replica: Caller;
+  readonly #joined: Joining<C, R, Q, A>;
+  readonly #running: Running<C, R, Q, A>;
+  readonly #peers: KnownPeers;
+  /** What was seen last: nothing is to be done until one of them changes. */
+  #seen: readonly unknown[];
+  /**
+   * Whether the leader knows what this replica says about itself. Once that is in the roster, this replica does not
+   * repeat it in this run, so that `updateMember` has the last word.
+   */
+  #isIntroduced: boolean;
+  #introducing: unknown;
+  /** Not null once this replica was removed. */
+  #departing: unknown;
+
+  constructor(replica: Caller, joined: Joining<C, R, Q, A>, running: Running<C, R, Q, A>) {
+    this.#replica = replica;
+    this.#joined = joined;
+    this.#running = running;
+    this.#peers = new KnownPeers(joined.surroundings.options);
+    this.#seen = [];
+    this.#isIntroduced = false;
+    this.#introducing = null;
+    this.#departing = null;
+  }
+
+  /** Call this when the leader or the state may have changed. It is often called in vain. */
+  changed(): void {
+    const { roster, leader, voters, isLeading, reconciler } = this.#running;
+    const now = [roster, leader, voters, isLeading, reconciler.isSettled];
+    const before = this.#seen;
+    if (now.every((value, i) => value === before[i])) return;
+    this.#seen = now;
+    const isSaved = this.#joined.opened.executor.roster !== null;
+    if (isSaved && roster !== before[0]) this.#follow(roster);
+    // The next leader may have been started with other settings.
+    if (!isSaved && leader !== before[1]) this.#isIntroduced = false;
+    reconciler.reconcile();
+    void this.#introduce();
+  }
+
+  #follow(roster: Roster): void {
+    const { peers, opened, surroundings } = this.#joined;
+    const { options, events } = surroundings;
+    const { clock, cluster } = options;
+    peers.knowMembers(roster.members);
+    const known = roster.members.flatMap((member): ClusterMember[] => {
+      const { id, address, name } = completed(member, cluster.members);
+      if (address === undefined) return [];
+      return [name === undefined ? { id, address } : { id, address, name }];
+    });
+    opened.saveMembers(known).catch((error: Error) => events.onBroken(error));
+    this.#peers.know(roster);
+    if (!wasRemoved(roster, options.id)) return;
+    this.#departing ??= clock.at(clock.now() + DEPART_MS, () =>
+      events.onBroken(new MemberRemoved(options.id)),
+    );
+  }
+
+  async #introduce(): Promise<void> {
+    const replica = this.#replica;
+    if (this.#isIntroduced || this.#introducing !== null || replica.leader === 0 || !replica.isOpen) return;
+    const { id, cluster, about, clock } = this.#joined.surroundings.options;
+    this.#introducing = clock.at(clock.now() + INTRODUCE_MS, () => {
+      this.#introducing = null;
+      void this.#introduce();
+    });
+    const own = cluster.members.find((member) => member.id === id);
+    const clients = this.#running.isWitness ? { clientUrls: [] } : {};
+    const member = { ...own, ...about, ...clients, id, diskId: this.#joined.opened.identity.diskId };
+    try {
+      const question = encodeRequest({ kind: "introduce", member });
+      this.#isIntroduced = decodeAnswer(await replica.askLeader(question, { topic: Topic.members })) === id;
+    } catch {
+      // It introduces itself again soon.
+    }
+  }
+
+  stop(): void {
+    this.#peers.stop();
+    for (const timer of [this.#introducing, this.#departing]) {
+      if (timer !== null) this.#replica.options.clock.cancel(timer);
+    }
+  }
+}
