@@ -14,6 +14,7 @@ import {
   type EmbeddedReplica,
   jsonMachine,
   ListenError,
+  type NamedReplica,
   OutcomeUnknown,
   type PeerTls,
   type ReplicaMeasurements,
@@ -89,6 +90,32 @@ test("the syncs of the log and the members are measured", async () => {
     const [peer] = one.measurements().peers;
     assert.equal(peer!.id, 2);
     assert.ok(peer!.sentBytes > 0 && peer!.receivedBytes > 0);
+  } finally {
+    await cluster.end();
+  }
+});
+
+test("a replica has what its type declares and nothing else, and `on`, `once` and `off` return it", async () => {
+  // A name that the type does not declare would not compile here.
+  const declared = new Set<keyof NamedReplica<never, never>>([
+    ...(["started", "ready", "crashed", "close", Symbol.asyncDispose, "on", "once", "off"] as const),
+    ...(["propose", "proposeAll", "commands", "read", "queries", "watch", "applied", "snapshot"] as const),
+    ...(["status", "measurements", "lead", "transferLeadership", "changeQuorums"] as const),
+    ...(["members", "addMember", "promoteMember", "removeMember", "updateMember"] as const),
+  ]);
+  const cluster = await Cluster.make(1);
+  try {
+    const replica = cluster.start(1);
+    const found = new Set<string | symbol>();
+    for (let part: object = replica; part !== Object.prototype; part = Object.getPrototypeOf(part)) {
+      for (const key of Reflect.ownKeys(part)) found.add(key);
+    }
+    assert.deepEqual(found, declared);
+    for (const method of ["on", "once", "off"] as const)
+      assert.equal(
+        replica[method]("leader", () => {}),
+        replica,
+      );
   } finally {
     await cluster.end();
   }

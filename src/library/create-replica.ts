@@ -4,7 +4,7 @@ import { defaultConfig } from "../paxos/cluster/genesis.js";
 import { Paxos } from "../paxos/paxos.js";
 import type { GivenQuorums } from "../paxos/terms/quorum-sizes.js";
 import type { PeerTls } from "../transport/tls/peer-tls.js";
-import { type EmbeddedReplica, embed } from "./api/embed.js";
+import { type EmbeddedParts, type EmbeddedReplica, embed } from "./api/embed.js";
 import { checkRegistry, fillRegistry, type MetricsRegistry } from "./api/fill-registry.js";
 import type { ReplicaOf } from "./api/named.js";
 import type { StateMachine } from "./machine/machine.js";
@@ -114,6 +114,14 @@ export function createReplica<
 export function createReplica<Command, Result, Query, Answer>(
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
+  const replica = startReplica(options);
+  return embed(replica, { measurements: replica.measurements });
+}
+
+/** The replica itself, for the server, which needs more of it than embedding programs get. */
+export function startReplica<Command, Result, Query, Answer>(
+  options: CreateReplicaOptions<Command, Result, Query, Answer>,
+): Replica<Command, Result, Query, Answer> & EmbeddedParts {
   const { id, members, join, token, quorum, witness, tcp, ...checked } = checkOptions(options);
   const { heartbeatMs, electionMs, requestTimeoutMs } = checked;
   const { machine, logger, metrics, tls } = options;
@@ -160,7 +168,7 @@ export function createReplica<Command, Result, Query, Answer>(
     fillRegistry(metrics, { isOpen: () => replica.isOpen, status, measurements });
   }
   replica.start();
-  return embed(replica, { measurements });
+  return Object.assign(replica, { measurements });
 }
 
 /** Warnings of Node.js: on stderr, unless the program handles them with `process.on("warning")`. */

@@ -7,11 +7,11 @@ const measurements = () => {
 };
 
 export class EmbeddedCluster<C, R, Q, A> extends MemoryCluster<C, R, Q, A> {
+  readonly #embedded = new WeakMap<object, EmbeddedReplica<C, R, Q, A>>();
+
   embedded(id: number): EmbeddedReplica<C, R, Q, A> {
     const replica = this.replica(id);
-    const isEmbedded = "measurements" in replica;
-    return isEmbedded
-      ? (replica as unknown as EmbeddedReplica<C, R, Q, A>)
-      : embed(replica, { measurements });
+    if (!this.#embedded.has(replica)) this.#embedded.set(replica, embed(replica, { measurements }));
+    return this.#embedded.get(replica)!;
   }
 }

@@ -1,15 +1,13 @@
 // Starts a member: the store in its data directory, the replica, and etcd's API on top.
 import type { Logger } from "pino";
-import { assert } from "../../base/assert.js";
 import { hostPortText } from "../../base/host-port.js";
-import { createReplica } from "../../library/create-replica.js";
+import { startReplica } from "../../library/create-replica.js";
 import { diskTimes } from "../../library/node/directory/disk-times.js";
 import { ListenError } from "../../library/node/network/listen-error.js";
 import { NodeClock } from "../../library/node/node-clock.js";
 import { Unavailable } from "../../library/replica/calls/errors.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import { FaultLog } from "../../library/replica/reception.js";
-import { Replica } from "../../library/replica/replica.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type EtcdServer, type ListenAddress, startEtcdServer } from "../../server/etcd/server.js";
 import { type AskingReplica, LeaseTimes } from "../../server/kv/expiry/lease-times.js";
@@ -56,7 +54,7 @@ export async function startMember(
   const place = await placeIn(plan).catch((error) => {
     throw mendable(error, plan.dataDir);
   });
-  const replica = createReplica({
+  const replica = startReplica({
     ...place,
     listen: hostPortText(placeOf(plan.listenPeerUrl)),
     ...urlsOf(plan),
@@ -109,8 +107,6 @@ export async function startMember(
     }
     // A refused client usually tries again and again.
     const refusals = new FaultLog(new NodeClock(), ({ text }) => logger.warn({}, text));
-    // The server needs more of it than the library offers.
-    assert(replica instanceof Replica, "createReplica returns a Replica");
     const leases = leaseTimesOf(replica, state!, plan.electionMs);
     const server = await startEtcdServer({
       replica,

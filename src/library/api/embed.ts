@@ -124,32 +124,60 @@ export interface EmbeddedParts {
   readonly measurements: () => ReplicaMeasurements;
 }
 
-/** Adds the features for embedding programs to `replica`. */
+/**
+ * Call this once for a replica. The result is an object of its own, because `replica` has more methods than programs
+ * may use.
+ */
 export function embed<Command, Result, Query, Answer>(
   replica: Replica<Command, Result, Query, Answer>,
   { measurements }: EmbeddedParts,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
   let history: History<Result> | null = null;
   void keepVersion(replica);
-  return Object.assign(replica, {
-    measurements,
-    proposeAll: (commands: Iterable<Command> | AsyncIterable<Command>, options?: ProposeOptions) =>
-      proposeAll(replica, commands, options),
-    [Symbol.asyncDispose]: () => replica.close(),
-    watch: (query: Query, options?: WatchOptions) => watch(replica, query, options),
-    lead: (work: LeaderWork) => lead(replica, work),
-    applied: (options?: AppliedOptions) => {
+  const embedded: EmbeddedReplica<Command, Result, Query, Answer> = {
+    started: () => replica.started(),
+    ready: (options) => replica.ready(options),
+    crashed: replica.crashed,
+    propose: (command, options) => replica.propose(command, options),
+    proposeAll: (commands, options) => proposeAll(replica, commands, options),
+    read: (query, options) => replica.read(query, options),
+    snapshot: () => replica.snapshot(),
+    watch: (query, options) => watch(replica, query, options),
+    applied: (options) => {
       if (history === null) {
         history = new History();
         replica.listenToExecution(history);
       }
       return applied(replica, history, options);
     },
-    commands: methodsFor(replica, ["commands", "propose"], (command: Command, options?: ProposeOptions) =>
-      replica.propose(command, options),
-    ),
-    queries: methodsFor(replica, ["queries", "read"], (query: Query, options?: ReadOptions) =>
-      replica.read(query, options),
-    ),
+    lead: (work) => lead(replica, work),
+    status: () => replica.status(),
+    measurements,
+    transferLeadership: (to) => replica.transferLeadership(to),
+    members: () => replica.members(),
+    addMember: (member) => replica.addMember(member),
+    promoteMember: (id) => replica.promoteMember(id),
+    removeMember: (id) => replica.removeMember(id),
+    updateMember: (id, to) => replica.updateMember(id, to),
+    changeQuorums: (quorums) => replica.changeQuorums(quorums),
+    close: () => replica.close(),
+    [Symbol.asyncDispose]: () => replica.close(),
+    on: (name, listener) => {
+      replica.on(name, listener);
+      return embedded;
+    },
+    once: (name, listener) => {
+      replica.once(name, listener);
+      return embedded;
+    },
+    off: (name, listener) => {
+      replica.off(name, listener);
+      return embedded;
+    },
+  };
+  // `NamedReplica` declares these two.
+  return Object.assign(embedded, {
+    commands: methodsFor(replica, ["commands", "propose"], embedded.propose),
+    queries: methodsFor(replica, ["queries", "read"], embedded.read),
   });
 }
