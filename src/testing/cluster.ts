@@ -7,7 +7,7 @@ import { commandOf, digestOf, type Execution, Executions } from "./executions.js
 import { Host, type MakeMachine, type Running } from "./host.js";
 import { type Call, PassingTime } from "./passing-time.js";
 import type { Recorder } from "./recorder.js";
-import { GOOD_WIRE, SimNetwork } from "./virtual/network.js";
+import { GOOD_WIRE, SimNetwork, UNWATCHED } from "./virtual/network.js";
 
 export interface ClusterOptions {
   readonly replicas: number;
@@ -25,9 +25,6 @@ const SETTLING_MS = 60_000;
 /** How much of the history an error shows. */
 const HISTORY_LINES = 100;
 
-/** Watches the network if the run is not recorded. */
-const nobody = { onSend: () => {}, onDeliver: () => {}, reached: () => {} };
-
 export class Cluster {
   readonly time = new PassingTime();
   readonly ids: readonly number[];
@@ -42,7 +39,7 @@ export class Cluster {
   constructor({ replicas, machine, seed, recorder, onExecuted }: ClusterOptions) {
     this.ids = Array.from({ length: replicas }, (_, i) => i + 1);
     const { queue } = this.time;
-    this.#network = new SimNetwork(queue, new Random(seed), this.ids, recorder ?? nobody, false);
+    this.#network = new SimNetwork(queue, new Random(seed), this.ids, recorder ?? UNWATCHED, false);
     this.#recorder = recorder ?? null;
     const executions = new Executions({
       onExecuted: (execution) => {
@@ -114,7 +111,7 @@ export class Cluster {
   /** Lets time pass until a replica has answered. Rejects if it has crashed, or crashes before. */
   until<T>(running: Running, answer: Promise<T>, call: Call): Promise<T> {
     const error = this.failure ?? (this.host(call.replica).running === running ? null : usedAfterCrash(call));
-    if (error === null) return this.time.until(answer, call);
+    if (error === null) return this.time.answer(answer, call);
     answer.catch(() => {});
     return Promise.reject(error);
   }
@@ -183,7 +180,7 @@ export class Cluster {
       if (slot !== null && slot === before) break;
       before = slot ?? -1;
       if (queue.now >= until) throw this.#withHistory(new Error(this.#unsettled()));
-      await this.time.sleep(LOOK_MS);
+      await this.time.pass(LOOK_MS);
       this.check();
     }
     this.#compareStates();

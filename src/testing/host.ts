@@ -6,7 +6,6 @@ import { embed } from "../library/api/embed.js";
 import type { ReplicaOf } from "../library/api/named.js";
 import { elsewhere } from "../library/machine/another-time.js";
 import { checkMachine } from "../library/node/replica-options.js";
-import { Replica } from "../library/replica/replica.js";
 import type { ClusterConfig } from "../paxos/cluster/genesis.js";
 import { Paxos } from "../paxos/paxos.js";
 import type { Executions } from "./executions.js";
@@ -14,6 +13,7 @@ import type { Recorder } from "./recorder.js";
 import type { SomeMachine } from "./some-machine.js";
 import { VirtualDisk } from "./virtual/disk.js";
 import type { EventQueue } from "./virtual/event-queue.js";
+import { VirtualHost } from "./virtual/host.js";
 import type { SimNetwork } from "./virtual/network.js";
 import { EPOCH, ProcessLife } from "./virtual/process-life.js";
 
@@ -32,15 +32,8 @@ export interface HostOptions {
   readonly recorder: Recorder | null;
 }
 
-/** The settings of `createReplica`, except that files are small, so that short tests have snapshots, too. */
-const SETTINGS = {
-  heartbeatMs: 50,
-  electionMs: 500,
-  requestTimeoutMs: 6000,
-  segmentBytes: 8192,
-  tailBytes: 8192,
-  snapshotBytes: 2048,
-};
+/** Files are small, so that short tests have snapshots, too. */
+const SIZES = { segmentBytes: 8192, tailBytes: 8192, snapshotBytes: 2048 };
 
 /** In `apply`, the clock of each life of a replica is this much ahead or behind: another hour, day and year. */
 const APART_MS = 400 * 86_400_000 + 7 * 3_600_000 + 13 * 60_000 + 17_123;
@@ -61,6 +54,7 @@ const used = new WeakSet<object>();
 export class Host {
   readonly id: number;
   readonly #options: HostOptions;
+  readonly #host: VirtualHost;
   readonly #disk: VirtualDisk;
   #starts = 0;
   /** Null while it is down. */
@@ -69,28 +63,24 @@ export class Host {
   constructor(options: HostOptions) {
     this.id = options.id;
     this.#options = options;
+    this.#host = new VirtualHost(options.id, options.network, options.random);
     this.#disk = new VirtualDisk(options.queue, options.random);
   }
 
   start(): Running {
-    const { id, cluster, queue, network, random, recorder } = this.#options;
+    const { cluster, queue, random, recorder } = this.#options;
     this.#starts += 1;
     const reading = queue.now + random.below(SKEW_MS);
     const process = new ProcessLife(queue, new Random(random.below(2 ** 32)), 1, reading);
-    const engine = new Replica({
-      id,
+    const engine = this.#host.boot(process, {
       cluster,
       openStorage: async () => {
         const machine = await this.#openMachine(queue);
         running.machine = machine;
         return { disk: this.#disk.view(process), machine, release: async () => {} };
       },
-      network: network.port(id, process),
-      clock: process,
-      randomHex: (bytes) =>
-        Array.from({ length: bytes }, () => random.below(256).toString(16).padStart(2, "0")).join(""),
       makeCore: (options) => recorder?.makeCore(options) ?? new Paxos(options),
-      ...SETTINGS,
+      ...SIZES,
     });
     engine.start();
     const measurements = () => ({ logSyncs: new Histogram([]), peers: [] });
@@ -141,8 +131,7 @@ export class Host {
   }
 
   #end(): void {
-    this.running?.process.die();
+    this.#host.halt();
     this.running = null;
-    this.#options.network.gone(this.id);
   }
 }

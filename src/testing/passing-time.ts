@@ -1,7 +1,7 @@
 // Virtual time passes only while somebody waits for something that happens in it, such as the answer of a replica.
-
-import { yieldToLoop, yieldWhileIdle } from "./event-loop.js";
+import { setImmediate } from "node:timers";
 import { EventQueue } from "./virtual/event-queue.js";
+import { ProcessLife } from "./virtual/process-life.js";
 
 /** Promises get to run at least once in this many events, and in this much virtual time. */
 const EVENTS_PER_YIELD = 32;
@@ -27,14 +27,28 @@ interface Wait {
 
 const NO_CALL: Call = { replica: 0, name: "" };
 
-export class PassingTime {
-  readonly queue = new EventQueue();
+// `setImmediate` is imported, because test runners can replace the global one by one that never fires.
+const yieldToLoop = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
+/** For when nothing is left to do in virtual time: the process may end, unless something real is in progress. */
+const yieldWhileIdle = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve).unref());
+
+/** Also the life of the test itself, with a clock that shows true time. */
+export class PassingTime extends ProcessLife {
+  readonly queue: EventQueue;
   readonly #waits = new Set<Wait>();
+  /** Called whenever promises have run. */
+  readonly #conditions = new Set<() => void>();
   #isPassing = false;
   #nextLook = 0;
 
+  constructor(queue = new EventQueue()) {
+    super(queue);
+    this.queue = queue;
+    this.awaited = 1;
+  }
+
   /** Settles like `promise`, and lets time pass until then. */
-  until<T>(promise: Promise<T>, call = NO_CALL, timeoutMs = TIMEOUT_MS): Promise<T> {
+  answer<T>(promise: Promise<T>, call = NO_CALL, timeoutMs = TIMEOUT_MS): Promise<T> {
     return new Promise((resolve, reject) => {
       const wait: Wait = {
         call,
@@ -47,19 +61,45 @@ export class PassingTime {
       this.#waits.add(wait);
       const done = () => this.#waits.delete(wait);
       promise.then(resolve, reject).then(done, done);
-      void this.#pass();
+      void this.#run();
     });
   }
 
   /** Lets `ms` pass. */
-  sleep(ms: number): Promise<void> {
-    const over = new Promise<void>((resolve) => {
-      this.queue.after(ms, () => {
+  pass(ms: number): Promise<void> {
+    return this.answer(new Promise((resolve) => this.after(ms, () => resolve())), NO_CALL, Infinity);
+  }
+
+  /** Lets time pass until `isDone`, and no event further. Rejects after `ms`, even if nothing is left to happen. */
+  async until(isDone: () => boolean, ms = 60_000): Promise<void> {
+    if (isDone()) return;
+    let check = (): void => {};
+    let timer: unknown;
+    const done = new Promise<void>((resolve, reject) => {
+      timer = this.after(ms, () => reject(new Error(`what was waited for does not happen within ${ms} ms`)));
+      check = () => {
+        if (!isDone()) return;
         this.queue.isStirred = true;
         resolve();
-      });
+      };
     });
-    return this.until(over, NO_CALL, Number.POSITIVE_INFINITY);
+    this.#conditions.add(check);
+    await this.answer(done, NO_CALL, Infinity).finally(() => {
+      this.#conditions.delete(check);
+      this.cancel(timer);
+    });
+  }
+
+  /** Settles like `promise`, within `ms`, at the end of the turn in which listeners are told about it. */
+  async settle<T>(promise: Promise<T>, ms?: number): Promise<T> {
+    let isOver = false;
+    const end = () =>
+      this.soon(() => {
+        isOver = true;
+      });
+    promise.then(end, end);
+    await this.until(() => isOver, ms);
+    return promise;
   }
 
   /** Ends the waits for which `decide` returns an error. */
@@ -70,7 +110,7 @@ export class PassingTime {
     }
   }
 
-  async #pass(): Promise<void> {
+  async #run(): Promise<void> {
     if (this.#isPassing) return;
     this.#isPassing = true;
     const { queue } = this;
@@ -79,18 +119,19 @@ export class PassingTime {
     let events = 0;
     let yieldBy = 0;
     while (this.#waits.size > 0) {
-      if (queue.isStirred || events >= EVENTS_PER_YIELD || queue.next > yieldBy) {
-        events = 0;
-        queue.isStirred = false;
-        await yieldToLoop();
-        if (queue.next === Number.POSITIVE_INFINITY) await yieldWhileIdle();
-        yieldBy = queue.next + MS_PER_YIELD;
-        if (queue.now >= this.#nextLook) this.#endLate(queue.now);
-        continue;
-      }
-      events += 1;
       try {
-        queue.step();
+        if (queue.isStirred || events >= EVENTS_PER_YIELD || queue.next > yieldBy) {
+          events = 0;
+          queue.isStirred = false;
+          await yieldToLoop();
+          if (queue.next === Number.POSITIVE_INFINITY) await yieldWhileIdle();
+          yieldBy = queue.next + MS_PER_YIELD;
+          if (queue.now >= this.#nextLook) this.#endLate(queue.now);
+          for (const check of this.#conditions) check();
+        } else {
+          events += 1;
+          queue.step();
+        }
       } catch (error) {
         // For example from a listener of an event.
         this.endWaits(() => error as Error);

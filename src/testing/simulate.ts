@@ -170,7 +170,7 @@ async function run(
       ms += step.after ?? 0;
       cluster.time.queue.after(ms, () => begin(step));
     }
-    await cluster.time.sleep(ms);
+    await cluster.time.pass(ms);
     begin({ heal: true });
     for (const id of cluster.ids) begin({ restart: id });
     await Promise.all(answers);

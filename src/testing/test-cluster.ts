@@ -112,7 +112,7 @@ class World<Machine extends SomeMachine> implements TestCluster<Machine> {
 
   async sleep(ms: number): Promise<void> {
     this.#cluster.check();
-    await this.#cluster.time.sleep(ms);
+    await this.#cluster.time.pass(ms);
   }
 
   now(): number {

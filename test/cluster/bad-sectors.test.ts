@@ -55,7 +55,7 @@ test("whichever sector of one log is unreadable at startup, the replica heals an
   assert.ok(places.length > 20);
   let count = COMMANDS;
   for (const { name, at } of places) {
-    await c.crash(2);
+    c.crash(2);
     if (!c.disks.get(2)!.has(name) || c.disks.get(2)!.bytesOf(name).length <= at) {
       await c.start(2);
       continue;
@@ -68,7 +68,7 @@ test("whichever sector of one log is unreadable at startup, the replica heals an
     assert.equal(await textsAt(c, 2, true), expected(count), `${name}, ${at}`);
   }
   // Its votes count again: it forms a quorum with one other replica.
-  await c.crash(3);
+  c.crash(3);
   await c.clock.settle(c.replica(1).propose({ text: textOf(count) }), 30_000);
   assert.equal(await textsAt(c, 2), expected(count + 1));
   assert.deepEqual(c.replica(2).status().alarms, []);
@@ -76,11 +76,13 @@ test("whichever sector of one log is unreadable at startup, the replica heals an
 
 test("if the scrub finds a bad sector, the replica goes on, and one that is behind can still catch up", async () => {
   const c = await written();
-  await c.crash(3);
+  c.crash(3);
   for (let n = COMMANDS; n < COMMANDS + 4; n += 1) await put(c, 1, n);
   await c.level();
   for (const { name, at } of sectorsOf(c.disks.get(2)!)) c.disks.get(2)!.loseSectors(name, at, at + 1);
   await c.clock.until(() => c.replica(2).status().counters.damagedLogReads! > 0, 24 * 3_600_000);
+  // Listeners are told at the end of the turn.
+  await c.clock.pass(0);
   assert.ok(c.faults(2).some((text) => /slot/.test(text)));
   // The only other replica with all values may be the one that is away, so the state is sent instead.
   const leader = await c.leader();

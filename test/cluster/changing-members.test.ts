@@ -60,7 +60,7 @@ test("a new member gets the data, and then a vote by itself", async () => {
   assert.deepEqual(votersAt(c, follower), [1, 2, 3]);
   await c.start(4);
   await untilVoters(c, follower, [1, 2, 3, 4]);
-  await c.crash(1);
+  c.crash(1);
   assert.equal(await add(c, 4), 101);
   await c.closeAll();
 });
@@ -84,7 +84,7 @@ test("a learner waits until somebody promotes it", async () => {
 test("a dead member is replaced in one change, and its id is gone", async () => {
   const c = cluster(1);
   await c.startAll();
-  await c.crash(3);
+  c.crash(3);
   const asked = c.replica(await c.follower());
   const { id } = await c.clock.settle(asked.addMember({ address: "memory:4", replaces: 3 }));
   const changes = new Set<string>();
@@ -96,7 +96,7 @@ test("a dead member is replaced in one change, and its id is gone", async () => 
     asked.members().map((member) => member.id),
     [1, 2, 4],
   );
-  await c.crash(1);
+  c.crash(1);
   assert.equal(await add(c, 4), 1);
   await c.closeAll();
 });
@@ -107,7 +107,7 @@ test("members are removed, the leader too, until one is left", async () => {
   for (let left = 2; left > 0; left -= 1) {
     const leader = await c.leader();
     await c.clock.settle(c.replica(leader).removeMember(leader));
-    await c.crash(leader);
+    c.crash(leader);
     const next = await c.leader();
     await c.clock.until(() => c.replica(next).members().length === left);
     assert.equal(await add(c, next), 3 - left);
@@ -122,7 +122,7 @@ test("a member that the others need stays", async () => {
   await c.startAll();
   const leader = await c.leader();
   const [dead, other] = [1, 2, 3].filter((id) => id !== leader) as [number, number];
-  await c.crash(dead);
+  c.crash(dead);
   await c.clock.pass(1000);
   await refused(c, c.replica(other).removeMember(other), "MEMBER_NEEDED", /no connection to member/);
   await c.clock.settle(c.replica(other).removeMember(dead));
@@ -144,13 +144,13 @@ test("whenever the leader dies during a replacement, the next one goes on", asyn
     const isDone = () => String(votersAt(c, asked)) === "1,2,4" && c.replica(asked).members().length === 3;
     await c.clock.until(() => steps.size > step || isDone());
     isOver = isDone();
-    await c.crash(2);
+    c.crash(2);
     await c.clock.pass(1000);
     await c.start(2);
     assert.equal((await c.clock.settle(added)).id, 4);
     await c.clock.until(isDone);
     assert.equal(c.replica(asked).roster!.nextId, 5);
-    await c.crash(old);
+    c.crash(old);
     assert.equal(await add(c, 4), 1);
     await c.closeAll();
     assert.ok(step < 20);
@@ -168,7 +168,7 @@ test("members are told the address to which one has moved, and its own flags at 
   await refused(c, asked.addMember({ address: "memory:1" }), "MEMBER_EXISTS", /member 1 has/);
   await c.clock.pass(3000);
   assert.equal(addressAt(1), "elsewhere:2");
-  await c.crash(2);
+  c.crash(2);
   await c.start(2);
   await c.clock.until(() => [1, 2, 3].every((id) => addressAt(id) === "memory:2"));
   await c.closeAll();
@@ -197,7 +197,7 @@ test("a replica that lost its disk before it got its vote is refused under its o
   await c.start(4);
   await c.clock.until(() => asked.members()[3]!.hasStarted);
   assert.equal(await add(c, 4), 1);
-  await c.crash(4);
+  c.crash(4);
   c.disks.delete(4);
   await c.start(4);
   await c.clock.pass(2000);
@@ -209,7 +209,7 @@ test("a replica that lost its disk before it got its vote is refused under its o
 test("a member comes back although all others were replaced in the meantime", async () => {
   const c = cluster(2);
   await c.startAll();
-  await c.crash(3);
+  c.crash(3);
   for (const [id, old] of [
     [4, 1],
     [5, 2],
@@ -218,11 +218,11 @@ test("a member comes back although all others were replaced in the meantime", as
     await c.clock.settle(asked.addMember({ address: `memory:${id}`, replaces: old }));
     await c.start(id);
     await c.clock.until(() => c.replica(id).members().length === 3 && votersAt(c, id).includes(id));
-    await c.crash(old);
+    c.crash(old);
   }
   await c.start(3);
   await c.clock.until(() => String(votersAt(c, 3)) === "3,4,5");
-  await c.crash(4);
+  c.crash(4);
   assert.equal(await add(c, 3), 1);
   await c.closeAll();
 });

@@ -29,7 +29,8 @@ export class Chaos {
   readonly #down = new Set<number>();
   readonly #cuts = new Set<string>();
   readonly #acknowledged = new Set<number>();
-  readonly #outcomes: Promise<void>[] = [];
+  /** The calls that must end, and the replica of each. */
+  readonly #outcomes = new Map<Promise<void>, number>();
   #last = 0;
   #newestRead = 0;
 
@@ -66,10 +67,10 @@ export class Chaos {
   async #takeTurns(): Promise<void> {
     const { clock } = this.#cluster;
     const [first, second] = this.#serving as [number, number];
-    await this.#cluster.crash(first);
+    this.#crash(first);
     for (let i = 0; i < 20; i += 1) this.#propose(second);
     await clock.pass(3000);
-    await this.#cluster.crash(second);
+    this.#crash(second);
     await this.#cluster.start(first);
     await clock.pass(3000);
     this.#last += 1;
@@ -86,7 +87,7 @@ export class Chaos {
       if (this.#serving.includes(id)) for (let i = this.#random.below(30); i >= 0; i -= 1) this.#propose(id);
     } else if (kind === 5 && this.#down.size < 2) {
       this.#down.add(id);
-      await this.#cluster.crash(id);
+      this.#crash(id);
     } else if (kind === 6) {
       for (const stopped of this.#down) {
         this.#down.delete(stopped);
@@ -98,8 +99,13 @@ export class Chaos {
     } else if (kind === 8) {
       if (this.#serving.includes(id)) this.#read(id);
     } else if (kind === 9 && replica.status().role === "leader") {
-      this.#outcomes.push(replica.transferLeadership().catch(assertCode("UNAVAILABLE")));
+      this.#outcomes.set(replica.transferLeadership().catch(assertCode("UNAVAILABLE")), id);
     }
+  }
+
+  #crash(id: number): void {
+    this.#cluster.crash(id);
+    for (const [outcome, at] of this.#outcomes) if (at === id) this.#outcomes.delete(outcome);
   }
 
   #propose(id: number): void {
@@ -109,7 +115,7 @@ export class Chaos {
       .replica(id)
       .propose(command)
       .then(() => void this.#acknowledged.add(command), assertCode("OUTCOME_UNKNOWN", "UNAVAILABLE"));
-    this.#outcomes.push(outcome);
+    this.#outcomes.set(outcome, id);
   }
 
   #read(id: number): void {
@@ -121,23 +127,23 @@ export class Chaos {
         assert.ok(seen.length >= floor, `read ${seen.length} executed commands after ${floor}`);
         this.#newestRead = Math.max(this.#newestRead, seen.length);
       }, assertCode("UNAVAILABLE"));
-    this.#outcomes.push(outcome);
+    this.#outcomes.set(outcome, id);
   }
 
   #toggle(pair: string): void {
     const [a, b] = pair.split("-").map(Number) as [number, number];
     if (this.#cuts.delete(pair)) {
-      this.#cluster.hub.heal(a, b);
+      this.#cluster.network.heal(a, b);
     } else {
       this.#cuts.add(pair);
-      this.#cluster.hub.cut(a, b);
+      this.#cluster.network.cut(a, b);
     }
   }
 
   async #check(): Promise<void> {
     const { clock } = this.#cluster;
     const ids = this.#serving;
-    await clock.settle(Promise.all(this.#outcomes));
+    await clock.settle(Promise.all(this.#outcomes.keys()));
     await clock.settle(this.#cluster.replica(ids[0]!).propose(0));
     await this.#cluster.level(ids);
     const states = await Promise.all(ids.map((id) => this.#cluster.replica(id).read(null, { local: true })));

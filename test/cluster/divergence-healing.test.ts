@@ -27,14 +27,14 @@ test("a replica reports the same digests after a restart, even for slots that it
   const leader = await c.leader();
   const [bad, away] = c.ids.filter((id) => id !== leader);
   await put(c, leader, 20);
-  await c.crash(away!);
+  c.crash(away!);
   await rot(c, rotten, [bad!], leader);
   // From here on a snapshot contains the error, and the log is compacted up to it.
   for (let i = 0; i < 60; i += 1) {
     await c.clock.settle(c.replica(leader).propose({ key: 1000 + (i % 20), text: "x".repeat(20_000) }));
   }
   await c.clock.pass(500);
-  for (const id of [leader, bad!]) await c.crash(id);
+  for (const id of [leader, bad!]) c.crash(id);
   for (const id of [leader, bad!]) await c.start(id);
   await c.clock.until(() => [leader, bad!].every((id) => c.replica(id).status().alarms.length > 0), 10_000);
   for (const id of [leader, bad!]) assert.equal(fences(c, id), 0);
@@ -63,8 +63,11 @@ test("a fenced replica that crashes at any step stays fenced until it has the st
     return whole;
   });
   const steps = (whole as unknown as StoppingDisk).steps;
-  await first.c.clock.until(() => isFenced(first.c, 3));
-  const from = steps.length;
+  let from = steps.length;
+  await first.c.clock.until(() => {
+    if (!isFenced(first.c, 3)) from = steps.length;
+    return isFenced(first.c, 3);
+  });
   await first.c.clock.until(() => !isFenced(first.c, 3));
   await first.c.clock.pass(200);
   const to = steps.length;
@@ -88,7 +91,7 @@ test("a fenced replica that crashes at any step stays fenced until it has the st
       const where = `${tears ? "after" : "before"} ${steps[at - 1]}`;
       await c.clock.until(() => isStopped || fences(c, 3) === 1);
       await c.clock.until(() => isStopped || (!isFenced(c, 3) && fences(c, 3) === 1));
-      await c.crash(3, tears);
+      c.crash(3, tears);
       const isMarked = c.disks.get(3)!.names().includes("diverged");
       await c.start(3);
       if (isMarked) {
@@ -128,7 +131,7 @@ test("if the first source of the state dies, another replica of the majority sen
   const received = () => c.replica(bad).status().counters.snapshotBytesReceived ?? 0;
   await c.clock.until(() => received() > 300_000);
   const source = c.ids.find((id) => (c.replica(id).status().counters.snapshotPiecesSent ?? 0) > 0)!;
-  await c.crash(source);
+  c.crash(source);
   await c.clock.until(() => !isFenced(c, bad), 20_000);
   await c.start(source);
   await assertSame(c, c.ids);
@@ -142,22 +145,22 @@ test("a fenced replica sends its state to no other replica", async () => {
   const leader = await c.leader();
   const [bad, behind] = c.ids.filter((id) => id !== leader);
   await put(c, leader, 5);
-  await c.crash(behind!);
+  c.crash(behind!);
   for (let i = 0; i < 100; i += 1) {
     await c.clock.settle(c.replica(leader).propose({ key: 1000 + (i % 20), text: "x".repeat(20_000) }));
   }
   await rot(c, rotten, [bad!], leader);
   await c.clock.until(() => isFenced(c, bad!));
   // These two replicas are connected only to each other.
-  for (const id of c.ids) for (const other of [bad!, behind!]) if (id !== other) c.hub.cut(id, other);
-  c.hub.heal(bad!, behind!);
+  for (const id of c.ids) for (const other of [bad!, behind!]) if (id !== other) c.network.cut(id, other);
+  c.network.heal(bad!, behind!);
   const { appliedUpTo } = c.replica(bad!).status();
   await c.start(behind!);
   await c.clock.pass(5000);
   assert.ok(c.replica(behind!).status().appliedUpTo < appliedUpTo);
   assert.equal(c.replica(bad!).status().counters.snapshotPiecesSent, 0);
   assert.equal(isFenced(c, bad!), true);
-  for (const id of c.ids) for (const other of [bad!, behind!]) if (id !== other) c.hub.heal(id, other);
+  for (const id of c.ids) for (const other of [bad!, behind!]) if (id !== other) c.network.heal(id, other);
   await c.clock.until(() => !isFenced(c, bad!));
   await put(c, leader, 2 * INTERVAL);
   await assertSame(c, c.ids);
@@ -213,7 +216,7 @@ test("the replica's store is replaced as well, and a restart continues from the 
   const [first, second, third] = await hashes();
   assert.equal(first, second);
   assert.equal(first, third);
-  await c.crash(bad);
+  c.crash(bad);
   stores.get(bad)!.crash();
   await c.start(bad);
   await puts(2 * INTERVAL);

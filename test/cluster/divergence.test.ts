@@ -51,7 +51,7 @@ for (const which of ["follower", "leader"] as const) {
     assert.equal(fences(c, bad), 1);
     for (const id of good) assert.deepEqual([fences(c, id), c.faults(id)], [0, []]);
     assert.ok(!c.disks.get(bad)!.names().includes("diverged"));
-    await c.crash(bad);
+    c.crash(bad);
     await c.start(bad);
     await assertSame(c, c.ids);
     assert.equal(isFenced(c, bad), false);
@@ -143,7 +143,7 @@ test("if two of three differ while the third is away, they report it after a whi
   const leader = await c.leader();
   const [bad, away] = c.ids.filter((id) => id !== leader);
   await put(c, leader, 20);
-  await c.crash(away!);
+  c.crash(away!);
   await rot(c, rotten, [bad!], leader);
   await c.clock.pass(300);
   for (const id of [leader, bad!]) assert.deepEqual(c.replica(id).status().alarms, []);
@@ -165,7 +165,7 @@ test("two replicas that differ do not send their state to a third one that is be
   const leader = await c.leader();
   const [bad, behind] = c.ids.filter((id) => id !== leader);
   await put(c, leader, 5);
-  await c.crash(behind!);
+  c.crash(behind!);
   for (let i = 0; i < 100; i += 1) {
     await c.clock.settle(c.replica(leader).propose({ key: 1000 + (i % 20), text: "x".repeat(20_000) }));
   }

@@ -65,12 +65,10 @@ test("a command from any replica is executed once everywhere, and every replica 
 
 test("a replica whose network cannot be closed still closes its log", async () => {
   const c = cluster(1);
-  const network = c.hub.network(1);
-  const close = network.close.bind(network);
-  c.hub.network = () => network;
-  network.close = async () => {
-    await close();
-    throw new Error("no");
+  const port = c.network.port.bind(c.network);
+  c.network.port = (id, life) => {
+    const network = port(id, life);
+    return { ...network, close: () => network.close().then(() => Promise.reject(new Error("no"))) };
   };
   await c.startAll();
   await c.clock.settle(c.replica(1).propose({ add: 1 }));
@@ -122,7 +120,7 @@ test("a cluster of one serves at once, and has everything after a power failure"
   const c = cluster(1);
   await c.startAll();
   await c.clock.settle(Promise.all(Array.from({ length: 300 }, (_, i) => c.replica(1).propose({ add: i }))));
-  await c.crash(1);
+  c.crash(1);
   await c.startAll();
   assert.equal((await c.clock.settle(c.replica(1).read(null))).total, 44_850);
   await c.closeAll();
@@ -148,7 +146,7 @@ test("after a power failure everywhere, everything acknowledged is there", async
   await c.startAll();
   const all = Array.from({ length: 200 }, (_, i) => c.replica((i % 3) + 1).propose({ add: i }));
   await c.clock.settle(Promise.all(all));
-  for (const id of c.ids) await c.crash(id);
+  for (const id of c.ids) c.crash(id);
   await c.startAll();
   const { seen } = await c.clock.settle(c.replica(2).read(null));
   assert.deepEqual(
@@ -167,7 +165,7 @@ test("F13a: commands in flight when the leader dies are executed once each, incl
     const before = c.replica(follower).propose({ add: 1000 });
     const flights = Array.from({ length: 50 }, (_, i) => c.replica(follower).propose({ add: i }));
     await c.clock.until(() => c.replica(follower).status().counters.turns! % (seed + 1) === 0);
-    await c.crash(leader);
+    c.crash(leader);
     await c.clock.settle(Promise.all([before, ...flights]));
     await c.start(leader);
     const seen = await agreed(c, c.ids);
@@ -184,7 +182,7 @@ test("F13b: new commands of a restarted replica are not mistaken for those of it
   await c.startAll();
   const follower = await c.follower();
   for (const add of [1, 2, 3]) await c.clock.settle(c.replica(follower).propose({ add }));
-  await c.crash(follower);
+  c.crash(follower);
   await c.start(follower);
   await c.clock.settle(c.replica(follower).ready());
   for (const add of [4, 5]) await c.clock.settle(c.replica(follower).propose({ add }));
@@ -197,12 +195,12 @@ test("F17: a command that was forwarded but not answered is 'outcome unknown', a
   await c.startAll();
   const leader = await c.leader();
   const others = c.ids.filter((id) => id !== leader);
-  for (const id of others) c.hub.cut(leader, id);
+  for (const id of others) c.network.cut(leader, id);
   const lost = c.replica(leader).propose({ add: 7 });
   await assert.rejects(c.clock.settle(lost), OutcomeUnknown);
   await assert.rejects(c.clock.settle(c.replica(leader).read(null)), Unavailable);
   assert.equal((await c.replica(leader).read(null, { local: true })).total, 0);
-  for (const id of others) c.hub.heal(leader, id);
+  for (const id of others) c.network.heal(leader, id);
   assert.equal((await c.clock.settle(c.replica(others[0]!).propose({ add: 1 }))) % 7, 1);
   const seen = await agreed(c, c.ids);
   assert.ok(seen.filter((add) => add === 7).length <= 1);
@@ -217,7 +215,7 @@ test("F32: a command that makes the machine throw is refused, and all replicas g
   await assert.rejects(c.clock.settle(poison), CommandRefused);
   assert.equal(await c.clock.settle(c.replica(follower).propose({ add: 1 })), 1);
   assert.deepEqual(await agreed(c, c.ids), [1]);
-  for (const id of c.ids) await c.crash(id);
+  for (const id of c.ids) c.crash(id);
   await c.startAll();
   assert.deepEqual(await agreed(c, c.ids), [1]);
   await c.closeAll();
@@ -228,10 +226,10 @@ test("a follower that was away catches up from the logs of the others", async ()
   await c.startAll();
   const follower = await c.follower();
   const leader = await c.leader();
-  await c.crash(follower);
+  c.crash(follower);
   const large = Array.from({ length: 400 }, (_, i) => c.replica(leader).propose({ add: i }));
   await c.clock.settle(Promise.all(large));
-  for (const id of c.ids) if (id !== follower) await c.crash(id);
+  for (const id of c.ids) if (id !== follower) c.crash(id);
   for (const id of c.ids) await c.start(id);
   for (const id of c.ids) await c.clock.settle(c.replica(id).ready());
   await c.clock.settle(c.replica(follower).read(null));
@@ -275,9 +273,9 @@ test("a replica that shuts down but could not hand over never leads again in the
       });
     // The transfer message gets lost, and for a while no replica hears any other.
     const pairs = c.ids.flatMap((a) => c.ids.filter((b) => a < b).map((b) => [a, b] as const));
-    for (const [a, b] of pairs) c.hub.cut(a, b);
+    for (const [a, b] of pairs) c.network.cut(a, b);
     await c.clock.pass(300);
-    for (const [a, b] of pairs) c.hub.heal(a, b);
+    for (const [a, b] of pairs) c.network.heal(a, b);
     while (!isClosed) {
       await c.clock.pass(10);
       if (!isClosed && c.replica(leader).status().role === "leader") restless.push(seed);
@@ -295,7 +293,7 @@ test("F15: a replica that returns with an empty disk never votes, and both sides
   await c.startAll();
   const follower = await c.follower();
   await c.clock.settle(c.replica(follower).propose({ add: 1 }));
-  await c.crash(follower);
+  c.crash(follower);
   c.disks.delete(follower);
   const wiped = await c.start(follower);
   await assert.rejects(c.clock.settle(wiped.ready()), /neither votes nor serves/);
@@ -309,7 +307,7 @@ test("F15: a replica that returns with an empty disk never votes, and both sides
   assert.match(c.faults(other).join(), /another data directory .* and is ignored/);
   assert.equal(await c.clock.settle(c.replica(other).propose({ add: 1 })), 2);
   const third = c.ids.find((id) => id !== follower && id !== other)!;
-  await c.crash(third);
+  c.crash(third);
   await assert.rejects(c.clock.settle(c.replica(other).propose({ add: 1 })), OutcomeUnknown);
   await c.closeAll();
 });
@@ -339,7 +337,7 @@ test("a prepared start reads the log only once, and does not keep it in memory",
   const c = cluster(1);
   await c.startAll();
   await c.clock.settle(c.replica(1).propose({ add: 1 }));
-  await c.crash(1, false);
+  c.crash(1, false);
   const disk = c.disks.get(1)!;
   const read = disk.read.bind(disk);
   const logs: WeakRef<Uint8Array>[] = [];

@@ -89,7 +89,7 @@ test("a durable machine continues from its stored state, whatever was committed 
       sent.push(...commands);
       await c.clock.pass(seed * 23 * (round + 1));
       const victims = round % 2 === 0 ? [at] : c.ids;
-      for (const id of victims) await c.crash(id);
+      for (const id of victims) c.crash(id);
       for (const id of victims) await c.start(id);
       for (const id of c.ids) await c.clock.settle(c.replica(id).ready());
     }

@@ -48,7 +48,7 @@ test("a start that finds damage while it replays the log leaves no file open and
   await c.clock.settle(c.replica(1).propose({ add: 1 }));
   // Until the log records that the command is chosen.
   await c.clock.pass(1000);
-  await c.crash(1);
+  c.crash(1);
   disk.opened.clear();
   isDamaged = true;
   await assert.rejects(c.start(1), StateCorrupt);

@@ -48,7 +48,7 @@ test("damage to identity, genesis, both promises and a volatile machine's snapsh
       name,
     );
   const aside = disk.names().filter((name) => name.endsWith(".damaged"));
-  await c.crash(2);
+  c.crash(2);
   await c.start(2);
   await c.level();
   assert.equal(await c.clock.settle(c.replica(2).read("count")), 40);

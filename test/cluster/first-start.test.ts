@@ -75,7 +75,7 @@ test("a later start that waits for a majority reports it, and so does a replica 
   await cluster.start(3);
   await cluster.clock.settle(one.ready());
   assert.deepEqual(one.status().alarms, []);
-  await cluster.crash(3);
+  cluster.crash(3);
   await cluster.clock.pass(4000);
   assert.deepEqual(one.status().alarms, alarms);
   assert.equal(cluster.faults(1).length, told + 2);
@@ -89,10 +89,10 @@ test("a cluster that cannot lose another replica reports it, but not during a re
   const told = cluster.faults(1).length;
   const tolerated = () => one.status().toleratedFailures;
   assert.equal(tolerated(), 2);
-  await cluster.crash(4);
+  cluster.crash(4);
   await cluster.clock.pass(60_000);
   assert.deepEqual([tolerated(), one.status().alarms], [1, []]);
-  await cluster.crash(5);
+  cluster.crash(5);
   await cluster.clock.pass(25_000);
   assert.deepEqual([tolerated(), one.status().alarms], [0, []]);
   await cluster.clock.pass(10_000);
@@ -103,7 +103,7 @@ test("a cluster that cannot lose another replica reports it, but not during a re
   );
   assert.deepEqual(cluster.faults(1).slice(told), alarms);
   // Without a majority, there is only that to report.
-  await cluster.crash(3);
+  cluster.crash(3);
   await cluster.clock.pass(5000);
   assert.match(one.status().alarms.join(), /^this replica cannot reach a majority [^;]*; start those/);
   for (const id of [3, 4]) await cluster.start(id);
@@ -115,8 +115,8 @@ test("a cluster that cannot lose another replica reports it, but not during a re
 test("without a majority, the errors of callers name the missing replicas", async () => {
   const cluster = makeCluster(3);
   await cluster.startAll();
-  await cluster.crash(2);
-  await cluster.crash(3);
+  cluster.crash(2);
+  cluster.crash(3);
   const { clock } = cluster;
   await clock.pass(3000);
   const one = cluster.replica(1);

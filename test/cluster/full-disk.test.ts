@@ -90,7 +90,7 @@ test("if all disks are full, puts are refused, but deletes, reads and restarts w
     for (let key = 0; key < 5; key += 1) assert.equal(await propose(c, leader, key, null), taken + key + 1);
     assert.equal(await propose(c, leader, 9, VALUE), "NO_SPACE");
     assert.deepEqual(await stateAt(c, leader), { keys: {}, count: taken + 5 });
-    for (const id of c.ids) await c.crash(id);
+    for (const id of c.ids) c.crash(id);
     const starting = c.ids.map((id) => c.start(id));
     await Promise.all(starting);
     const next = await c.leader();
@@ -232,7 +232,7 @@ test("wherever one replica's disk fills up after its first start, it survives an
       }
     }
     if (left % 2 === 0) {
-      await c.crash(1);
+      c.crash(1);
       void c.start(1);
       await pass(c, 3000);
     }
@@ -273,7 +273,7 @@ test("a start that waits for disk space can be stopped", async () => {
   await c.startAll();
   assert.equal(await propose(c, 1, 0, VALUE), 1);
   await pass(c, 200);
-  await c.crash(1);
+  c.crash(1);
   const disk = c.disks.get(1)!;
   for (const name of disk.names()) if (name === "reserve") await disk.remove(name);
   disk.quota = 0;

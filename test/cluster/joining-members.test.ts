@@ -48,10 +48,10 @@ test("a replica that joins gets the state without a vote; once it is a voter, it
     await c.level();
     assert.equal(await c.replica(4).read(null, { local: true }), 150);
     await change(c, 1, 2, 3, 4);
-    await c.crash(1);
+    c.crash(1);
     assert.equal(await add(c, 4), 151);
     // After a restart of all it is still a voter: without it, two of four would be too few.
-    for (const id of [2, 3, 4]) await c.crash(id);
+    for (const id of [2, 3, 4]) c.crash(id);
     for (const id of [2, 3, 4]) await c.start(id);
     assert.equal(await add(c, 2), 152);
     await c.closeAll();
@@ -66,9 +66,9 @@ test("three members are replaced by three others, and the old ones can go", asyn
   for (const id of [4, 5, 6]) await c.start(id, clusterId);
   await c.level();
   await change(c, 4, 5, 6);
-  for (const id of [1, 2, 3]) await c.crash(id);
+  for (const id of [1, 2, 3]) c.crash(id);
   assert.equal(await add(c, 5, 100), 200);
-  for (const id of [4, 5, 6]) await c.crash(id);
+  for (const id of [4, 5, 6]) c.crash(id);
   for (const id of [4, 5, 6]) await c.start(id);
   assert.equal(await add(c, 6), 201);
   await c.closeAll();
@@ -81,10 +81,10 @@ test("a cluster of one grows to three, and its first member can go", async () =>
   for (const id of [2, 3]) await c.start(id);
   await c.level();
   await change(c, 1, 2, 3);
-  for (const id of [1, 2, 3]) await c.crash(id);
+  for (const id of [1, 2, 3]) c.crash(id);
   for (const id of [1, 2, 3]) await c.start(id);
   await c.clock.settle(c.replica(await c.leader()).transferLeadership(3));
-  await c.crash(1);
+  c.crash(1);
   assert.equal(await add(c, 3, 100), 200);
   await change(c, 2, 3);
   await c.closeAll();
@@ -95,7 +95,7 @@ test("a learner that lost its disk can come back; a voter cannot", async () => {
   await c.startAll();
   await add(c, 1, 10);
   const wipe = async () => {
-    await c.crash(4);
+    c.crash(4);
     c.disks.delete(4);
     await c.start(4);
   };
@@ -107,7 +107,7 @@ test("a learner that lost its disk can come back; a voter cannot", async () => {
   await c.clock.pass(3000);
   assert.ok(c.faults(1).some((text) => text.includes("replica 4 has another data directory")));
   assert.equal(await add(c, 1), 11);
-  await c.crash(2);
+  c.crash(2);
   await assert.rejects(add(c, 1), OutcomeUnknown, "with its vote there would be three of four");
   await c.closeAll();
 });

@@ -58,7 +58,7 @@ test("a cluster of one accepts longer ones, and executes them again after a rest
   await cluster.startAll();
   const length = MAX_COMMAND_BYTES + 1;
   assert.equal(await cluster.clock.settle(cluster.replica(1).propose(length)), length);
-  await cluster.crash(1);
+  cluster.crash(1);
   await cluster.start(1);
   assert.equal(await cluster.clock.settle(cluster.replica(1).read(null)), length);
   await cluster.closeAll();

@@ -24,7 +24,7 @@ async function endsLostAt(...bad: readonly number[]) {
   for (let i = 0; i < 3; i += 1) await c.clock.settle(c.replica(1).propose({ add: 1 }));
   await c.level();
   await c.clock.pass(1000);
-  for (const id of c.ids) await c.crash(id, false);
+  for (const id of c.ids) c.crash(id, false);
   for (const id of bad) ruinEnd(c.disks.get(id)!);
   return c;
 }

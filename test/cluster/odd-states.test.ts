@@ -64,12 +64,12 @@ test("values that JSON would change are the same after a restart, and on a repli
   await c.startAll();
   const leader = await c.leader();
   const [behind, other] = c.ids.filter((id) => id !== leader) as [number, number];
-  await c.crash(behind);
+  c.crash(behind);
   await propose(leader, { add: "ann" }, { add: "bob" }, { remove: "ann" }, ...PADS, ...PADS);
   await c.start(behind);
   await c.level();
   assert.equal(c.replica(behind).status().counters.snapshotsInstalled, 1);
-  await c.crash(other);
+  c.crash(other);
   await c.start(other);
   // Bob is referenced twice: as a user, and as the last one.
   await propose(leader, "score", ...PADS);
@@ -95,7 +95,7 @@ test("a state that cannot be written causes an alarm, and every replica rebuilds
     assert.match(c.replica(id).status().alarms.join(), /state\.run is a function/);
   }
   const other = await c.follower();
-  await c.crash(other);
+  c.crash(other);
   await c.start(other);
   await propose(leader, ...PADS, "score");
   const state = [["ann"], ["7 10"], 10, [["ann", Number.NaN]]];

@@ -2,19 +2,18 @@
 // silent.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kvCluster } from "../support/kv-cluster.js";
-import { slowPieces } from "../support/slow-pieces.js";
+import { kvCluster, slowPieces } from "../support/kv-cluster.js";
 
 const SNAPSHOT = /^snapshot-\d+$/;
 
 test("only one replica makes a snapshot for one that is behind; if it falls silent, the others are asked", async () => {
   for (const isSilent of [false, true]) {
     const { c, put } = kvCluster(5, 40_000);
-    const silent = slowPieces(c, 300);
+    const silent = slowPieces(c.network, 300);
     await c.startAll();
     const leader = await c.leader();
     const behind = c.ids.find((id) => id !== leader)!;
-    await c.crash(behind);
+    c.crash(behind);
     for (let i = 0; i < 100; i += 1) await c.clock.settle(put(leader, i));
     // Until the log is compacted.
     await c.clock.pass(3000);

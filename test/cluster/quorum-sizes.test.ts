@@ -24,10 +24,10 @@ test("with small quorums for commands, a leader and one follower are enough, but
   const { quorums } = c.replica(leader).status();
   assert.deepEqual(quorums, { accept: { size: 2, survives: 3 }, prepare: { size: 4, survives: 1 } });
   const others = c.ids.filter((id) => id !== leader);
-  for (const id of others.slice(1)) await c.crash(id);
+  for (const id of others.slice(1)) c.crash(id);
   assert.equal(await c.clock.settle(c.replica(leader).propose(1)), 1);
   assert.equal(await c.clock.settle(c.replica(leader).read(null)), 1);
-  await c.crash(leader);
+  c.crash(leader);
   for (const id of others.slice(1, 3)) await c.start(id);
   // Three of five have the command, or not: only a fourth can tell.
   const later = c.clock.now() + 5000;
@@ -68,7 +68,7 @@ test("any replica can change the sizes while the cluster works", async () => {
   await c.clock.settle(c.replica(follower).changeQuorums({}));
   await c.level();
   assert.deepEqual(sizes(), [2, 2]);
-  await c.crash(c.ids.find((id) => id !== follower)!);
+  c.crash(c.ids.find((id) => id !== follower)!);
   await assert.rejects(c.clock.settle(c.replica(follower).changeQuorums({ accept: 3 })), {
     message: /need more members than are running: start member \d first$/,
   });

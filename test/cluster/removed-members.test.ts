@@ -42,7 +42,7 @@ test("one that was away is told by the others when it comes back, and they do no
   await c.startAll();
   const away = await c.follower();
   const other = c.ids.find((id) => id !== away)!;
-  await c.crash(away);
+  c.crash(away);
   await c.clock.settle(c.replica(other).removeMember(away));
   await c.clock.pass(5000);
   const { round } = c.replica(other).status();
@@ -50,7 +50,7 @@ test("one that was away is told by the others when it comes back, and they do no
     if (isWiped) c.disks.delete(away);
     await c.start(away);
     await assertStops(c, away);
-    await c.crash(away);
+    c.crash(away);
   }
   assert.equal(c.replica(other).status().round, round, "the leader stays");
   assert.equal(await c.clock.settle(c.replica(other).propose(1)), 1);

@@ -13,8 +13,8 @@ import { Sessions } from "../../src/paxos/cluster/sessions.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
 import { put, range } from "../../src/server/kv/requests/requests-for-tests.js";
+import { PassingTime } from "../../src/testing/passing-time.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
-import { VirtualClock } from "../support/virtual-clock.js";
 
 const SUM = "ab".repeat(32);
 const SLOT = 9;
@@ -77,7 +77,7 @@ test("two of three members that have met wait until the third was there, even af
   // All three make the genesis durable, but none knows that the others did, so in its next life each is alone.
   await cluster.start(3);
   await cluster.clock.until(() => cluster.disks.get(1)!.has("genesis"));
-  for (const id of cluster.ids) await cluster.crash(id, false);
+  for (const id of cluster.ids) cluster.crash(id, false);
   const hasGenesis = cluster.ids.filter((id) => cluster.disks.get(id)!.has("genesis"));
   assert.ok(hasGenesis.includes(1), `${hasGenesis}`);
   await cluster.start(1);
@@ -104,7 +104,7 @@ test("a first start that dies before it has a log segment still records where th
   const open = disk.open.bind(disk);
   disk.open = (name, create) =>
     name.startsWith("log-") ? Promise.reject(new Error("the power fails")) : open(name, create);
-  const space = new DiskSpace(new VirtualClock());
+  const space = new DiskSpace(new PassingTime());
   const options = { segmentBytes: 4096, appliedUpTo: SLOT, space, onFailed: () => {} };
   await assert.rejects(openLog(disk, options), /the power fails/);
   const copies = await readPromises(disk, disk.names());

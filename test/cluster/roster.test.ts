@@ -40,7 +40,7 @@ test("all replicas know it, after a restart and a snapshot, too", async () => {
   for (let i = 0; i < 300; i += 1) await c.clock.settle(c.replica(1).propose(1));
   await c.start(4);
   await c.level();
-  for (const id of [1, 2, 3, 4]) await c.crash(id);
+  for (const id of [1, 2, 3, 4]) c.crash(id);
   for (const id of [1, 2, 3, 4]) await c.start(id);
   await c.leader();
   await c.level();

@@ -40,7 +40,7 @@ async function leaveBehind<C, R, Q, A>({ c, put }: Scene<C, R, Q, A>) {
   await c.startAll();
   const leader = await c.leader();
   const behind = c.ids.find((id) => id !== leader)!;
-  await c.crash(behind);
+  c.crash(behind);
   for (let i = 0; i < 150; i += 1) await c.clock.settle(put(leader, i));
   // Until the log is compacted.
   await c.clock.pass(3000);
@@ -72,7 +72,7 @@ test("a durable machine makes another snapshot of its state", async () => {
   const scene = kvCluster(3, LONG);
   const { c } = scene;
   const { leader, behind, third } = await leaveBehind(scene);
-  await c.crash(third);
+  c.crash(third);
   let rotten = 0;
   await c.start(behind);
   await c.clock.until(() => {
@@ -90,7 +90,7 @@ test("a volatile machine, which has only these files on disk, writes its state a
   // The newest snapshot is of the leader's current state, so nothing else would cause it to be written again.
   const isNewest = () => snapshotsOf(c, leader).includes(name(c.replica(leader).status().appliedUpTo));
   for (let i = 0; !isNewest(); i += 1) await c.clock.settle(put(leader, i));
-  await c.crash(third);
+  c.crash(third);
   assert.equal(rotAll(c, leader), 2);
   await c.start(behind);
   await assertHeals(c, leader, behind);
@@ -98,7 +98,7 @@ test("a volatile machine, which has only these files on disk, writes its state a
   await c.clock.settle(put(leader, 7));
   await c.level();
   const { appliedUpTo } = c.replica(leader).status();
-  await c.crash(leader);
+  c.crash(leader);
   await c.start(leader);
   await c.clock.until(() => c.replica(leader).status().appliedUpTo >= appliedUpTo);
   assert.equal(c.replica(leader).status().counters.snapshotsInstalled, 0);

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { slowPieces } from "../support/kv-cluster.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
-import { slowPieces } from "../support/slow-pieces.js";
 
 interface Put {
   readonly key: number;
@@ -62,7 +62,7 @@ async function leaveBehind(
   const leader = await c.leader();
   const behind = c.ids.find((id) => id !== leader)!;
   await put(c, leader, 5);
-  await c.crash(behind);
+  c.crash(behind);
   await put(c, leader, times, LONG, keys);
   return { leader, behind };
 }
@@ -75,7 +75,7 @@ test("the log of a volatile machine does not grow forever, and a start continues
   const written = 300 * LONG;
   for (const id of c.ids) assert.ok(c.replica(id).status().logBytes < written / 2, `the log of ${id}`);
   const before = await c.replica(leader).read("state", { local: true });
-  for (const id of c.ids) await c.crash(id);
+  for (const id of c.ids) c.crash(id);
   await c.startAll();
   await assertSame(c, c.ids);
   assert.equal(await c.replica(leader).read("state", { local: true }), before);
@@ -95,7 +95,7 @@ test("a follower that missed compacted slots receives a snapshot and goes on", a
     counter(c, leader, "snapshotPiecesSent") + counter(c, 6 - leader - behind, "snapshotPiecesSent") > 1,
   );
   // The installed state is durable: a restart begins with it.
-  await c.crash(behind);
+  c.crash(behind);
   await c.start(behind);
   await assertSame(c, c.ids);
   assert.equal(counter(c, behind, "snapshotsInstalled"), 0);
@@ -105,18 +105,19 @@ test("a follower that missed compacted slots receives a snapshot and goes on", a
 test("while a snapshot is installed, the status never shows more slots applied than chosen", async () => {
   const c = newCluster();
   const { behind } = await leaveBehind(c);
-  let looked = 0;
-  const soon = c.clock.soon.bind(c.clock);
-  c.clock.soon = (task) =>
-    soon(() => {
-      const { role, appliedUpTo, chosenUpTo } = c.replica(behind).status();
-      assert.ok(role === "starting" || appliedUpTo <= chosenUpTo, `${appliedUpTo} ${chosenUpTo}`);
-      looked += 1;
-      task();
-    });
-  await c.start(behind);
-  await c.level();
-  assert.ok(looked > 0 && counter(c, behind, "snapshotsInstalled") === 1);
+  let isLevel = false;
+  const catchUp = async () => {
+    await c.start(behind);
+    await c.level();
+    isLevel = true;
+  };
+  const look = () => {
+    const { role, appliedUpTo, chosenUpTo } = c.replica(behind).status();
+    assert.ok(role === "starting" || appliedUpTo <= chosenUpTo, `${appliedUpTo} ${chosenUpTo}`);
+    return isLevel;
+  };
+  await Promise.all([catchUp(), c.clock.until(look)]);
+  assert.equal(counter(c, behind, "snapshotsInstalled"), 1);
   await c.closeAll();
 });
 
@@ -127,7 +128,7 @@ test("a transfer that a crash interrupted starts again", async () => {
     await c.start(behind);
     await c.clock.until(() => counter(c, behind, "snapshotBytesReceived") > 2_300_000);
     assert.equal(counter(c, behind, "snapshotsInstalled"), 0);
-    await c.crash(behind, seed % 2 === 0);
+    c.crash(behind, seed % 2 === 0);
     await c.start(behind);
     await assertSame(c, c.ids);
     assert.equal(counter(c, behind, "snapshotsInstalled"), 1);
@@ -141,7 +142,7 @@ test("a transfer survives the death of its source", async () => {
   await c.start(behind);
   await c.clock.until(() => counter(c, behind, "snapshotBytesReceived") > 300_000);
   const source = c.ids.find((id) => id !== behind && counter(c, id, "snapshotPiecesSent") > 0)!;
-  await c.crash(source);
+  c.crash(source);
   await c.start(source);
   await assertSame(c, c.ids);
   assert.ok(counter(c, behind, "snapshotsInstalled") >= 1);
@@ -162,7 +163,7 @@ test("commands go on during a snapshot transfer, and requests to the replica tha
 
 test("a snapshot of a volatile machine arrives however many newer ones are written meanwhile", async () => {
   const c = newCluster();
-  slowPieces(c, 400);
+  slowPieces(c.network, 400);
   const { leader, behind } = await leaveBehind(c, 150, 300);
   await c.start(behind);
   const writtenAt = new Set<string>();

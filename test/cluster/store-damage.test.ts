@@ -150,7 +150,7 @@ test("after a power failure at any point of the rebuilding, it starts again or i
     lab.media.set(victim, new MemoryMedium());
     await lab.c.start(victim);
     await lab.c.clock.pass(ms);
-    await lab.c.crash(victim);
+    lab.c.crash(victim);
     await lab.c.start(victim);
     await lab.c.clock.settle(lab.c.replica(victim).ready());
     await lab.assertSame();
@@ -339,7 +339,7 @@ test("a fenced replica that also loses its store serves no requests until it has
     await lab.c.clock.settle(lab.c.replica(leader).propose(put("key-2", `${i}`)));
   }
   await lab.c.clock.until(() => lab.c.disks.get(bad)!.names().includes("diverged"));
-  await lab.c.crash(bad);
+  lab.c.crash(bad);
   lab.media.set(bad, new MemoryMedium());
   const replica = await lab.c.start(bad);
   const { isServing, isFenced, rebuildingUpTo, alarms } = replica.status();

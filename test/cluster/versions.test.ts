@@ -84,7 +84,7 @@ test("a member that was added does not delay an upgrade, and is refused if its r
   await c.start(4);
   await c.clock.pass(2000);
   for (const id of [1, 4]) assert.ok(c.faults(id).some((text) => TOO_OLD.test(text)));
-  await c.crash(4);
+  c.crash(4);
   known.set(4, NEXT);
   await c.start(4);
   await c.clock.until(() => c.replica(1).members()[3]!.isVoter);

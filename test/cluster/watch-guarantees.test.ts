@@ -133,16 +133,16 @@ async function faults(): Promise<{
     leaders.add(leader);
     const [behind, other] = c.ids.filter((id) => id !== leader) as [number, number];
     // It misses more than the others keep in their logs.
-    for (const id of [leader, other]) c.hub.cut(behind, id);
+    for (const id of [leader, other]) c.network.cut(behind, id);
     await write(other, 150);
-    for (const id of [leader, other]) c.hub.heal(behind, id);
+    for (const id of [leader, other]) c.network.heal(behind, id);
     await c.level();
     snapshots += c.replica(behind).status().counters.snapshotsInstalled ?? 0;
     await write(behind, 10);
     // The leader is gone, and its client waits until it is back.
     clients[leader - 1]!.disconnect();
     stores.get(leader)!.crash();
-    await c.crash(leader);
+    c.crash(leader);
     await write(other, 20);
     await c.start(leader);
     connect(leader);

@@ -65,7 +65,7 @@ for (const [name, outage] of [
     let total = await add(c, 1, 100);
     for (let turn = 0; turn < 3; turn += 1) {
       const [away, other] = turn % 2 === 0 ? [2, 1] : [1, 2];
-      await c.crash(away);
+      c.crash(away);
       for (let left = outage; left > 0; left -= 40) {
         total = await add(c, other, 40);
         await wait(c, 100);
@@ -73,12 +73,12 @@ for (const [name, outage] of [
       const { snapshotsInstalled } = c.replica(WITNESS).status().counters;
       assert.equal(snapshotsInstalled! > 0, outage > 100, "a snapshot takes the place of a long log");
       // The other one has every command of the outage, and so has the witness.
-      await c.crash(other);
+      c.crash(other);
       await c.start(away);
       assert.equal(await add(c, away), total + 1);
       total += 1;
       await c.start(other);
-      await c.crash(WITNESS);
+      c.crash(WITNESS);
       total = await add(c, other, 10);
       await c.start(WITNESS);
       await wait(c, 3000);
@@ -93,7 +93,7 @@ test("a lost replica is replaced, and then the other one can fail", async () => 
   const c = cluster(1);
   await c.startAll();
   await add(c, 1, 100);
-  await c.crash(2);
+  c.crash(2);
   await add(c, 1, 1000);
   await c.start(4);
   await c.level([1, 4]);
@@ -101,8 +101,8 @@ test("a lost replica is replaced, and then the other one can fail", async () => 
   await wait(c, 5000);
   assert.ok(logBytes(c) < 3 * 4096, `the witness has dropped what both have: ${logBytes(c)}`);
   // It knows the new member even if nobody can tell it any more.
-  await c.crash(WITNESS);
-  await c.crash(1);
+  c.crash(WITNESS);
+  c.crash(1);
   await c.start(WITNESS);
   assert.equal(await add(c, 4), 1101);
   await c.closeAll();

@@ -55,7 +55,7 @@ async function killed(): Promise<MemoryDisk> {
   await cluster.level();
   const id = await cluster.follower();
   const disk = cluster.disks.get(id)!;
-  await cluster.crash(id, false);
+  cluster.crash(id, false);
   const image = disk.copy();
   await cluster.closeAll();
   return image;
@@ -83,17 +83,30 @@ async function voided(): Promise<MemoryDisk> {
   await cluster.level();
   const id = await cluster.follower();
   const disk = cluster.disks.get(id)!;
-  await cluster.crash(id, false);
+  cluster.crash(id, false);
   const log = disk.bytesOf("log-0000000001");
   const end = Math.ceil((log.findLastIndex((byte) => byte !== 0) + 1) / 512) * 512;
   log.fill(0xd7, end - 512, end);
+  // The golden bytes have the lost value and the empty slots in one write, so a heartbeat must follow the value.
+  const port = cluster.network.port.bind(cluster.network);
+  cluster.network.port = (replica, life) => {
+    const made = port(replica, life);
+    const start: typeof made.start = (identity, handlers) => {
+      const deliver = handlers.onMessage.bind(handlers);
+      handlers.onMessage = (from, message) => {
+        if (message.kind !== "heartbeat") deliver(from, message);
+        else life.soon(() => life.soon(() => deliver(from, message)));
+      };
+      return made.start(identity, handlers);
+    };
+    return { ...made, start };
+  };
   await cluster.start(id);
-  const healed = cluster.clock.now() + HEALED_MS;
-  await cluster.clock.until(() => cluster.clock.now() >= healed);
+  await cluster.clock.pass(HEALED_MS);
   for (const note of ["two", "three"])
     await cluster.clock.settle(cluster.replica(await cluster.leader()).propose(note));
   await cluster.level();
-  await cluster.crash(id, false);
+  cluster.crash(id, false);
   const image = disk.copy();
   await cluster.closeAll();
   return image;

@@ -5,9 +5,9 @@ import { test } from "node:test";
 import { GreetingNetwork } from "../../src/library/replica/custom/greeting.js";
 import { numbered, startRecorder } from "../../src/library/replica/network-contract.js";
 import { encodeRefusal } from "../../src/library/wire/handshake.js";
+import { PassingTime } from "../../src/testing/passing-time.js";
 import { RawPeer } from "../support/raw-peer.js";
 import { TcpLab } from "../support/tcp-lab.js";
-import { VirtualClock } from "../support/virtual-clock.js";
 
 const FRAMES = {
   hello1:
@@ -83,7 +83,7 @@ test("the handshake over the network of a program", async () => {
   const sent: string[] = [];
   const nothing = async () => {};
   const send = (_: number, bytes: Uint8Array) => void sent.push(hex(bytes));
-  const clock = new VirtualClock();
+  const clock = new PassingTime();
   const network = new GreetingNetwork({
     network: { open: nothing, connect: nothing, disconnect: nothing, send, close: nothing },
     members: new Map([[2, "b"]]),

@@ -6,7 +6,7 @@ import type { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import { readPromises } from "../../src/library/wal/promise-file.js";
 import { Wal } from "../../src/library/wal/wal.js";
 import { decodeGenesis } from "../../src/paxos/cluster/genesis.js";
-import { VirtualClock } from "../support/virtual-clock.js";
+import { PassingTime } from "../../src/testing/passing-time.js";
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
@@ -40,7 +40,7 @@ export async function readDirectory(disk: MemoryDisk): Promise<string> {
 }
 
 async function readLog(disk: MemoryDisk, appliedUpTo: number): Promise<unknown[]> {
-  const clock = new VirtualClock();
+  const clock = new PassingTime();
   const opening = Wal.open(disk, {
     appliedUpTo,
     clock,

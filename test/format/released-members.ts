@@ -8,13 +8,15 @@ import { embeddedStorage } from "../../src/library/node/embedded-storage.js";
 import { NodeClock } from "../../src/library/node/node-clock.js";
 import { randomHex } from "../../src/library/node/random-hex.js";
 import type { MemberStatus } from "../../src/library/replica/members/member-status.js";
-import { MemoryHub } from "../../src/library/replica/memory-network.js";
 import { Replica } from "../../src/library/replica/replica.js";
 import { type ClusterMember, defaultConfig } from "../../src/paxos/cluster/genesis.js";
 import { Paxos } from "../../src/paxos/paxos.js";
 import { range } from "../../src/server/kv/requests/requests-for-tests.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../src/server/kv/state/commands.js";
 import { openKv } from "../../src/server/lmdb/kv-opening.js";
+import { EventQueue } from "../../src/testing/virtual/event-queue.js";
+import { idealNetwork } from "../../src/testing/virtual/network.js";
+import { ProcessLife } from "../../src/testing/virtual/process-life.js";
 import { GOLDEN } from "./golden-disk.js";
 
 /** The folder with the data of a release. */
@@ -48,6 +50,12 @@ export interface MemberOptions<C, R, Q, A> {
   readonly snapshotBytes?: number;
 }
 
+// Real disks need the real clock. Only the network is virtual, and its events run as they come.
+const queue = new EventQueue();
+setInterval(() => {
+  while (queue.step());
+}, 1).unref();
+
 /** Starts all members. Resolves when they serve. */
 export async function startMembers<C, R, Q, A>(
   options: MemberOptions<C, R, Q, A>,
@@ -55,8 +63,8 @@ export async function startMembers<C, R, Q, A>(
   const clock = new NodeClock();
   const { members, directories, machine } = options;
   const cluster = defaultConfig(TOKEN, members);
-  const hub = new MemoryHub(
-    clock,
+  const network = idealNetwork(
+    queue,
     members.map(({ id }) => id),
   );
   const replicas = members.flatMap(({ id }, i) => {
@@ -74,7 +82,7 @@ export async function startMembers<C, R, Q, A>(
         restore: null,
         faults: [],
       }),
-      network: hub.network(id),
+      network: network.port(id, new ProcessLife(queue)),
       clock,
       randomHex,
       makeCore: (core) => new Paxos(core),

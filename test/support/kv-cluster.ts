@@ -2,6 +2,7 @@
 // snapshot.
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { MemoryMedium, MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
+import type { SimNetwork } from "../../src/testing/virtual/network.js";
 import { MemoryCluster } from "./memory-cluster.js";
 
 /** `put(at, i)` writes one of 50 keys through replica `at`, with a value of `bytes` bytes. */
@@ -21,4 +22,21 @@ export function kvCluster(replicas: number, bytes: number) {
     });
   };
   return { c, put };
+}
+
+/** To be called before the replicas start. A piece of a snapshot takes `ms`; replicas in the returned set send none. */
+export function slowPieces(network: SimNetwork, ms: number): Set<number> {
+  const silent = new Set<number>();
+  const port = network.port.bind(network);
+  network.port = (id, life) => {
+    const made = port(id, life);
+    const send: typeof made.send = (to, message) => {
+      const isOfSnapshot = message.kind === "snapshotChunk" || message.kind === "snapshotOffer";
+      if (isOfSnapshot && silent.has(id)) return;
+      if (message.kind !== "snapshotChunk") made.send(to, message);
+      else life.after(ms, () => made.send(to, message));
+    };
+    return { ...made, send };
+  };
+  return silent;
 }

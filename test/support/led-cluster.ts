@@ -1,7 +1,7 @@
 // In-memory replicas with everything that embedding programs get, and a machine that knows which leader has begun.
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { NotLeading, type StateMachine } from "../../src/library/machine/machine.js";
-import { EmbeddedCluster } from "./embedded-cluster.js";
+import { MemoryCluster } from "./memory-cluster.js";
 
 export interface Add {
   readonly add: number;
@@ -37,7 +37,7 @@ export function ledMachine(version = 1): StateMachine<Add, number, Question, num
   };
 }
 
-export class LedCluster extends EmbeddedCluster<Add, number, Question, number> {
+export class LedCluster extends MemoryCluster<Add, number, Question, number> {
   constructor(replicas: number, versionOf: (id: number) => number = () => 1) {
     super({ replicas, machine: (id) => ledMachine(versionOf(id)) });
   }

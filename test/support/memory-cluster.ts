@@ -1,17 +1,21 @@
-// Replicas with real cores and logs in one process, with in-memory disks and a virtual clock.
+// Whole replicas in virtual time, for tests that script their faults. Nothing takes time unless the test says so, and
+// the disks are open to it.
+import assert from "node:assert/strict";
 import { Random } from "../../src/base/random.js";
+import { type EmbeddedReplica, embed } from "../../src/library/api/embed.js";
 import type { StateMachine } from "../../src/library/machine/machine.js";
 import { SNAPSHOT_BYTES } from "../../src/library/replica/engine/held-machine.js";
-import { MemoryHub } from "../../src/library/replica/memory-network.js";
-import type { Network } from "../../src/library/replica/ports.js";
-import { Replica } from "../../src/library/replica/replica.js";
+import type { Replica } from "../../src/library/replica/replica.js";
 import { WitnessMachine } from "../../src/library/replica/state/witness-machine.js";
 import type { Disk } from "../../src/library/wal/disk.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import { DEFAULT_ALPHA, DEFAULT_DIGEST_INTERVAL } from "../../src/paxos/cluster/genesis.js";
-import { Paxos } from "../../src/paxos/paxos.js";
 import type { QuorumRule } from "../../src/paxos/terms/quorum-sizes.js";
-import { VirtualClock } from "./virtual-clock.js";
+import { PassingTime } from "../../src/testing/passing-time.js";
+import { diskOf } from "../../src/testing/virtual/disk.js";
+import { VirtualHost } from "../../src/testing/virtual/host.js";
+import { idealNetwork, type SimNetwork } from "../../src/testing/virtual/network.js";
+import { ProcessLife } from "../../src/testing/virtual/process-life.js";
 
 export interface MemoryClusterOptions<C, R, Q, A> {
   readonly replicas: number;
@@ -35,16 +39,17 @@ export interface MemoryClusterOptions<C, R, Q, A> {
 
 interface Life<C, R, Q, A> {
   readonly replica: Replica<C, R, Q, A>;
-  readonly network: Network;
   readonly faults: string[];
+  embedded?: EmbeddedReplica<C, R, Q, A>;
 }
 
 export class MemoryCluster<C, R, Q, A> {
-  readonly clock = new VirtualClock();
+  readonly clock = new PassingTime();
   readonly ids: readonly number[];
-  readonly hub: MemoryHub;
+  readonly network: SimNetwork;
   readonly disks = new Map<number, MemoryDisk>();
   readonly #options: MemoryClusterOptions<C, R, Q, A>;
+  readonly #hosts: readonly VirtualHost[];
   readonly #lives = new Map<number, Life<C, R, Q, A>>();
   readonly #random: Random;
 
@@ -53,7 +58,8 @@ export class MemoryCluster<C, R, Q, A> {
     this.#random = new Random(options.seed ?? 1);
     this.ids = Array.from({ length: options.replicas }, (_, i) => i + 1);
     const all = Array.from({ length: options.replicas + (options.later ?? 0) }, (_, i) => i + 1);
-    this.hub = new MemoryHub(this.clock, all);
+    this.network = idealNetwork(this.clock.queue, all, options.seed);
+    this.#hosts = all.map((id) => new VirtualHost(id, this.network, this.#random));
   }
 
   /**
@@ -64,10 +70,11 @@ export class MemoryCluster<C, R, Q, A> {
     const place = clusterId === undefined ? "memory" : "moved";
     const disk = this.disks.get(id) ?? this.#options.makeDisk?.(id) ?? new MemoryDisk();
     this.disks.set(id, disk);
-    const network = this.hub.network(id);
+    const life = new ProcessLife(this.clock.queue);
+    // As in Node.js, promises run after every task.
+    life.awaited = 1;
     const { witness } = this.#options;
-    const replica = new Replica<C, R, Q, A>({
-      id,
+    const replica = this.#hosts[id - 1]!.boot<C, R, Q, A>(life, {
       cluster: {
         token: "test",
         members: this.ids.map((member) => ({ id: member, address: `${place}:${member}` })),
@@ -78,7 +85,7 @@ export class MemoryCluster<C, R, Q, A> {
       },
       clusterId,
       openStorage: async (prepare) => {
-        const view = this.#options.view?.(id, disk) ?? disk;
+        const view = diskOf(life, this.#options.view?.(id, disk) ?? disk);
         // If a new disk has no space, `io/directory/storage.ts` reports that.
         if (disk.names().includes("identity")) await prepare(view);
         return {
@@ -87,14 +94,6 @@ export class MemoryCluster<C, R, Q, A> {
           release: async () => {},
         };
       },
-      network,
-      clock: this.clock,
-      randomHex: (bytes) =>
-        Array.from({ length: bytes }, () => this.#random.below(256).toString(16).padStart(2, "0")).join(""),
-      makeCore: (core) => new Paxos(core),
-      heartbeatMs: 50,
-      electionMs: 500,
-      requestTimeoutMs: 6000,
       segmentBytes: this.#options.segmentBytes ?? 1 << 18,
       tailBytes: this.#options.tailBytes ?? 1 << 20,
       snapshotBytes: this.#options.snapshotBytes ?? SNAPSHOT_BYTES,
@@ -102,7 +101,7 @@ export class MemoryCluster<C, R, Q, A> {
     });
     const faults: string[] = [];
     replica.on("fault", ({ text }) => faults.push(text));
-    this.#lives.set(id, { replica, network, faults });
+    this.#lives.set(id, { replica, faults });
     replica.start();
     await this.clock.settle(replica.started());
     return replica;
@@ -115,6 +114,14 @@ export class MemoryCluster<C, R, Q, A> {
 
   replica(id: number): Replica<C, R, Q, A> {
     return this.#lives.get(id)!.replica;
+  }
+
+  /** The replica with everything that embedding programs get. */
+  embedded(id: number): EmbeddedReplica<C, R, Q, A> {
+    const life = this.#lives.get(id)!;
+    const measurements = () => assert.fail("in-memory replicas measure nothing");
+    life.embedded ??= embed(life.replica, { measurements });
+    return life.embedded;
   }
 
   faults(id: number): string[] {
@@ -137,9 +144,9 @@ export class MemoryCluster<C, R, Q, A> {
     return [...this.#lives.keys()].find((id) => id !== leader)!;
   }
 
-  /** Power failure at `id`. With `tears`, chance decides what is left of unsynced writes. */
-  async crash(id: number, tears = true): Promise<void> {
-    await this.#lives.get(id)!.network.close();
+  /** Power failure at `id`, whose calls never end. With `tears`, chance decides what is left of unsynced writes. */
+  crash(id: number, tears = true): void {
+    this.#hosts[id - 1]!.halt();
     this.#lives.delete(id);
     this.disks.get(id)!.crash(tears ? this.#random : null);
   }

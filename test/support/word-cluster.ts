@@ -1,14 +1,14 @@
 // In-memory replicas of a list of words, for tests of what embedding programs are told of changes.
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { StateCorrupt } from "../../src/library/machine/machine.js";
-import { EmbeddedCluster } from "./embedded-cluster.js";
+import { MemoryCluster } from "./memory-cluster.js";
 
 /** The machine rejects the first of these words, and the second one stops its replica. */
 export const REFUSED = "refused";
 export const FATAL = "fatal";
 
 /** Logs are so small that a replica which misses a few long words needs a snapshot. */
-export class WordCluster extends EmbeddedCluster<string, number, string, string> {
+export class WordCluster extends MemoryCluster<string, number, string, string> {
   /** How often the query "last" was answered. */
   queries = 0;
 
@@ -38,10 +38,10 @@ export class WordCluster extends EmbeddedCluster<string, number, string, string>
   /** While `id` is cut off, the others execute so much that it needs a snapshot. Then it is connected again. */
   async leaveBehind(id: number): Promise<void> {
     const others = this.ids.filter((other) => other !== id);
-    for (const other of others) this.hub.cut(id, other);
+    for (const other of others) this.network.cut(id, other);
     const helper = others[0]!;
     for (let i = 0; i < 100; i += 1) await this.propose(helper, `${i} `.padEnd(1000, "x"));
     await this.propose(helper, "latest");
-    for (const other of others) this.hub.heal(id, other);
+    for (const other of others) this.network.heal(id, other);
   }
 }

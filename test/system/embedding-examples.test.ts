@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { createReplica, jsonMachine } from "../../src/index.js";
 import { inScratch } from "../format/store.js";
 import { blocksOf } from "../support/document-examples.js";
-import { EmbeddedCluster } from "../support/embedded-cluster.js";
 import { freePorts } from "../support/free-port.js";
+import { MemoryCluster } from "../support/memory-cluster.js";
 
 type Example = (...values: unknown[]) => Promise<void>;
 
@@ -56,7 +56,7 @@ test("Adding and replacing replicas", () =>
   }));
 
 test("Reacting to changes", async () => {
-  const c = new EmbeddedCluster({ replicas: 1, machine });
+  const c = new MemoryCluster({ replicas: 1, machine });
   await c.startAll();
   const replica = c.embedded(1);
   const examples = blocksOf("docs/embedding.md", "ts", "## Reacting to changes");
@@ -86,7 +86,7 @@ test("Work for one process at a time", async () => {
       commands: { sent: (state, id: number) => void state.sent.push(id) },
       queries: { sent: (state) => state.sent },
     });
-  const c = new EmbeddedCluster({ replicas: 1, machine: reports });
+  const c = new MemoryCluster({ replicas: 1, machine: reports });
   await c.startAll();
   const replica = c.embedded(1);
   const nextReport = async (signal: AbortSignal) => {

@@ -103,7 +103,7 @@ async function apart(): Promise<Written> {
     await cluster.clock.settle(cluster.replica(leader).propose(entryOf(part)));
     await cluster.clock.pass(QUIET_MS);
   }
-  for (const id of REPLICAS) await cluster.crash(id, false);
+  for (const id of REPLICAS) cluster.crash(id, false);
   return { disks: cluster.disks, before: [] };
 }
 
@@ -123,7 +123,7 @@ async function together(endsAtOnce: boolean): Promise<Written> {
   }
   await cluster.clock.settle(Promise.all(results));
   await cluster.clock.pass(endsAtOnce ? 2 * SYNC_MS : QUIET_MS);
-  for (const id of REPLICAS) await cluster.crash(id, false);
+  for (const id of REPLICAS) cluster.crash(id, false);
   return { disks: cluster.disks, before: [BEFORE] };
 }
 

@@ -87,7 +87,7 @@ async function write(): Promise<Written> {
   const leader = await cluster.leader();
   for (const text of TEXTS) await cluster.clock.settle(cluster.replica(leader).propose(text));
   await cluster.clock.pass(QUIET_MS);
-  for (const id of REPLICAS) await cluster.crash(id, false);
+  for (const id of REPLICAS) cluster.crash(id, false);
   const disks = cluster.disks;
   const names = REPLICAS.flatMap((id) =>
     disks

@@ -1,7 +1,7 @@
 // `applied`: every command once and in order, and what happens to readers who cannot have that.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EmbeddedCluster } from "../../../test/support/embedded-cluster.js";
+import { MemoryCluster } from "../../../test/support/memory-cluster.js";
 import { REFUSED, WordCluster } from "../../../test/support/word-cluster.js";
 import { jsonMachine } from "../machine/json-machine.js";
 import { type AppliedCommand, CommandsMissed, History } from "./applied.js";
@@ -63,7 +63,7 @@ test("when the leader dies, the others show every command once, without a gap", 
   const readers = others.map((id) => c.embedded(id).applied());
   const outcomes = Array.from({ length: 300 }, (_, i) => c.replica(others[i % 2]!).propose(String(i)));
   const seen = await Promise.all(readers.map((reader) => take(c, reader, 1)));
-  await c.crash(leader);
+  c.crash(leader);
   await c.clock.settle(Promise.all(outcomes));
   for (const [i, reader] of readers.entries()) seen[i]!.push(...(await take(c, reader, 299)));
   assert.deepEqual(seen[1], seen[0]);
@@ -81,7 +81,7 @@ test("from: a reader goes on where another has stopped; a restarted replica show
   await first.return!();
   const second = c.embedded(1).applied({ from: b!.slot + 1 });
   assert.equal((await take(c, second, 1))[0]!.command, "c");
-  await c.crash(1, false);
+  c.crash(1, false);
   const starting = c.start(1);
   const third = c.embedded(1).applied({ from: a!.slot });
   await c.clock.settle(starting);
@@ -126,7 +126,7 @@ test("commands that the library proposes are left out", async () => {
       queries: {},
       version: 2,
     });
-  const c = new EmbeddedCluster({ replicas: 1, machine });
+  const c = new MemoryCluster({ replicas: 1, machine });
   const starting = c.start(1);
   const reader = c.embedded(1).applied({ from: 0 });
   await c.clock.settle(starting);

@@ -56,7 +56,7 @@ test("when the leader dies, the work goes on elsewhere", async () => {
   const runs = leadEverywhere(c);
   await c.clock.until(() => runs.length === 1);
   const dead = runs[0]!.id;
-  await c.crash(dead);
+  c.crash(dead);
   await c.clock.until(() => runs.some(({ id }) => id !== dead));
   assert.ok(runs.at(-1)!.ballot > runs[0]!.ballot);
   await c.closeAll();
@@ -67,11 +67,11 @@ test("a leader that is cut off is told to stop, and its commands with the old ba
   const runs = leadEverywhere(c);
   await c.clock.until(() => runs.length === 1);
   const { id, ballot, signal } = runs[0]!;
-  for (const other of c.ids) if (other !== id) c.hub.cut(id, other);
+  for (const other of c.ids) if (other !== id) c.network.cut(id, other);
   const late = assert.rejects(c.replica(id).propose({ add: 1 }, { ballot }), { code: "NOT_LEADING" });
   await c.clock.until(() => runs.length === 2);
   await c.clock.until(() => signal.aborted);
-  for (const other of c.ids) if (other !== id) c.hub.heal(id, other);
+  for (const other of c.ids) if (other !== id) c.network.heal(id, other);
   await c.clock.settle(late);
   assert.equal(await c.clock.settle(c.replica(id).read("total")), 0);
   // The new leader's have, and so have commands without a ballot.

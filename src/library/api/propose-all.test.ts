@@ -1,14 +1,14 @@
 // Many commands at a time: order, limits, errors, and what is left behind when the caller stops.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { VirtualClock } from "../../../test/support/virtual-clock.js";
+import { PassingTime } from "../../testing/passing-time.js";
 import { OutcomeUnknown, Overloaded } from "../replica/calls/errors.js";
 import type { ProposeOptions } from "../replica/replica.js";
 import { type Proposer, proposeAll } from "./propose-all.js";
 
 /** Executes every command after a second, and has room for `most` at a time. */
 class SlowReplica implements Proposer<number, string> {
-  readonly clock = new VirtualClock();
+  readonly clock = new PassingTime();
   readonly executed: number[] = [];
   inFlight = 0;
   highest = 0;

@@ -35,7 +35,7 @@ test("a member that is away delays the new version, even if it had reported it",
   const c = new LedCluster(3, (id) => versions[id]!);
   await startAll(c);
   await c.clock.pass(5000);
-  await c.crash(1);
+  c.crash(1);
   await c.clock.pass(10_000);
   // The last old program is replaced while another member, which had the new one, is down.
   versions[3] = 2;

@@ -28,7 +28,7 @@ test("a watch goes on when the leader dies", async () => {
   const answers = c.embedded(one!).watch("last");
   await c.clock.settle(answers.next());
   const next = answers.next();
-  await c.crash(leader);
+  c.crash(leader);
   await c.propose(two!, "a");
   assert.equal((await c.clock.settle(next)).value, "a");
   await c.closeAll();

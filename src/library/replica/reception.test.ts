@@ -1,11 +1,11 @@
 // When a replica counts as down. The rest of the handshake is tested with each transport, by the contract of networks.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { VirtualClock } from "../../../test/support/virtual-clock.js";
+import { PassingTime } from "../../testing/passing-time.js";
 import { identityOf } from "./network-contract.js";
 import { Presence } from "./reception.js";
 
-function interrupted(clock: VirtualClock, down: number[]): Presence {
+function interrupted(clock: PassingTime, down: number[]): Presence {
   const presence = new Presence(2, { onLinkUp: () => true, onLinkDown: (id) => down.push(id) }, clock);
   presence.up({ ...identityOf(2), to: 0 });
   presence.expect();
@@ -13,7 +13,7 @@ function interrupted(clock: VirtualClock, down: number[]): Presence {
 }
 
 test("F31: the time during which this process is suspended does not count against a peer, but not for ever", async () => {
-  const clock = new VirtualClock();
+  const clock = new PassingTime();
   const at = clock.at.bind(clock);
   clock.at = (time, task) => at(time + 1000, task);
   const down: number[] = [];
@@ -25,6 +25,6 @@ test("F31: the time during which this process is suspended does not count agains
 
 test("a peer that is removed during an interruption is reported as down", () => {
   const down: number[] = [];
-  interrupted(new VirtualClock(), down).remove();
+  interrupted(new PassingTime(), down).remove();
   assert.deepEqual(down, [2]);
 });

@@ -32,16 +32,7 @@ export class VirtualDisk {
   /** The disk as the process of `life` sees it. */
   view(life: ProcessLife): Disk {
     this.#life = life;
-    const memory = this.#memory;
-    const run = <T>(task: () => Promise<T>): Promise<T> => (life.isAlive ? task() : new Promise(() => {}));
-    return {
-      list: () => run(() => memory.list()),
-      read: (name) => run(() => memory.read(name)),
-      open: async (name, create) => guarded(life, await run(() => memory.open(name, create))),
-      rename: (from, to) => run(() => memory.rename(from, to)),
-      remove: (name) => run(() => memory.remove(name)),
-      syncDirectory: () => run(() => memory.syncDirectory()),
-    };
+    return diskOf(life, this.#memory);
   }
 
   /** The power fails: each write that was not synced is lost, or survives by chance. */
@@ -55,6 +46,19 @@ export class VirtualDisk {
     this.#life = null;
     this.#memory.kill();
   }
+}
+
+/** `disk` for as long as the process of `life` lives. */
+export function diskOf(life: ProcessLife, disk: Disk): Disk {
+  const run = <T>(task: () => Promise<T>): Promise<T> => (life.isAlive ? task() : new Promise(() => {}));
+  return {
+    list: () => run(() => disk.list()),
+    read: (name) => run(() => disk.read(name)),
+    open: async (name, create) => guarded(life, await run(() => disk.open(name, create))),
+    rename: (from, to) => run(() => disk.rename(from, to)),
+    remove: (name) => run(() => disk.remove(name)),
+    syncDirectory: () => run(() => disk.syncDirectory()),
+  };
 }
 
 function guarded(life: ProcessLife, file: DiskFile): DiskFile {

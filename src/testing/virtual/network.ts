@@ -2,14 +2,13 @@
 // pair. Links between processes connect, break and reconnect as over TCP.
 import { assert } from "../../base/assert.js";
 import { ByteWriter } from "../../base/bytes.js";
-import type { Random } from "../../base/random.js";
+import { Random } from "../../base/random.js";
 import type { Identity, Network, NetworkHandlers } from "../../library/replica/ports.js";
 import { Admission } from "../../library/wire/admission.js";
 import { decodeMessage, encodeMessage } from "../../library/wire/message-codec.js";
 import type { PeerMessage } from "../../library/wire/peer-message.js";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
 import type { EventQueue, Task } from "./event-queue.js";
-import { sizeOf } from "./message-size.js";
 import type { ProcessLife } from "./process-life.js";
 
 /** How messages travel in one direction between two replicas. */
@@ -55,6 +54,8 @@ const REPLAYED = 4096;
 const LATELY = 256;
 /** One message in this many is encoded and decoded, so that runs also test the codec. */
 const CODEC_EVERY = 16;
+/** What a message takes on the wire besides its payload, roughly. */
+const REST_BYTES = 64;
 
 /** A listening process. */
 interface Station {
@@ -88,6 +89,16 @@ export interface NetworkWatch {
   onDeliver(from: ReplicaId, to: ReplicaId, message: PeerMessage): void;
   /** Counts something that a campaign must have seen at least once. */
   reached(what: string): void;
+}
+
+export const UNWATCHED: NetworkWatch = { onSend: () => {}, onDeliver: () => {}, reached: () => {} };
+
+/** For tests that script their faults: messages arrive in order, and neither they nor dialing take time. */
+export function idealNetwork(queue: EventQueue, ids: readonly ReplicaId[], seed = 1): SimNetwork {
+  const network = new SimNetwork(queue, new Random(seed), ids, UNWATCHED, false);
+  for (const from of ids)
+    for (const to of ids) Object.assign(network.wire(from, to), { delay: 0, jitter: 0, dial: 0 });
+  return network;
 }
 
 export class SimNetwork {
@@ -170,6 +181,18 @@ export class SimNetwork {
     }
   }
 
+  /** Blocks both directions. Unlike after `changed`, both sides notice at once. */
+  cut(a: ReplicaId, b: ReplicaId): void {
+    this.wire(a, b).blocked = this.wire(b, a).blocked = true;
+    this.reset(a, b, true);
+  }
+
+  /** Ends a `cut`; they reconnect at once. */
+  heal(a: ReplicaId, b: ReplicaId): void {
+    this.wire(a, b).blocked = this.wire(b, a).blocked = false;
+    this.#queue.after(0, () => this.#connect(a, b));
+  }
+
   #isOpen(a: ReplicaId, b: ReplicaId): boolean {
     return !this.wire(a, b).blocked && !this.wire(b, a).blocked;
   }
@@ -211,7 +234,8 @@ export class SimNetwork {
     this.#stations.set(replica, station);
     for (const peer of this.#ids) {
       if (peer === replica) continue;
-      this.#queue.after(this.#between([0.2, this.wire(replica, peer).dial]), () => {
+      const { dial } = this.wire(replica, peer);
+      this.#queue.after(this.#between([Math.min(0.2, dial), dial]), () => {
         this.#connect(replica, peer);
         if (!this.isLinked(replica, peer)) this.#tellDown(replica, peer);
       });
@@ -435,6 +459,23 @@ export class SimNetwork {
   #deliver(target: Station, from: ReplicaId, to: ReplicaId, message: PeerMessage): void {
     this.#watch.onDeliver(from, to, message);
     target.handlers.onMessage(from, message);
+  }
+}
+
+function sizeOf(message: PeerMessage): number {
+  switch (message.kind) {
+    case "accept":
+      return message.values.reduce((sum, { length }) => sum + length, REST_BYTES);
+    case "promise":
+      return message.accepted.reduce((sum, { value }) => sum + value.length, REST_BYTES);
+    case "learned":
+      return message.entries.reduce((sum, { value }) => sum + value.length, REST_BYTES);
+    case "forward":
+      return message.commands.reduce((sum, { payload }) => sum + payload.length, REST_BYTES);
+    case "snapshotChunk":
+      return message.data.length + REST_BYTES;
+    default:
+      return REST_BYTES;
   }
 }
 

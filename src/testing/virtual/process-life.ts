@@ -16,7 +16,7 @@ export const EPOCH = 1_893_456_000_000;
 
 export class ProcessLife implements Clock, TaskOwner {
   readonly #queue: EventQueue;
-  readonly #random: Random;
+  readonly #random: Random | null;
   readonly #rate: number;
   readonly #bornAt: number;
   readonly #bornReading: number;
@@ -31,8 +31,11 @@ export class ProcessLife implements Clock, TaskOwner {
   /** Answers that clients await. While there are any, microtasks run after every event that may have produced one. */
   asked: number;
 
-  /** `rate`: local milliseconds per millisecond of true time. `reading`: what the clock shows at the start. */
-  constructor(queue: EventQueue, random: Random, rate: number, reading: number) {
+  /**
+   * `random`: null if `soon` never lets time pass. `rate`: local milliseconds per millisecond of true time. `reading`:
+   * what the clock shows at the start.
+   */
+  constructor(queue: EventQueue, random: Random | null = null, rate = 1, reading = queue.now) {
     this.#queue = queue;
     this.#random = random;
     this.#rate = rate;
@@ -69,7 +72,8 @@ export class ProcessLife implements Clock, TaskOwner {
 
   /** A turn takes no time, but sometimes includes events that arrive a little later. */
   soon(task: () => void): void {
-    if (this.#random.next() < LATER_CHANCE) this.after(LATER_MS * this.#random.next(), task);
+    if (this.#random === null) this.after(0, task);
+    else if (this.#random.next() < LATER_CHANCE) this.after(LATER_MS * this.#random.next(), task);
     else this.defer(task);
   }
 

@@ -5,7 +5,7 @@ import { bytesEqual } from "../../../src/base/bytes.js";
 import { Random } from "../../../src/base/random.js";
 import { FENCE_NAME } from "../../../src/library/replica/health/fence-file.js";
 import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
-import { Replica } from "../../../src/library/replica/replica.js";
+import type { Replica } from "../../../src/library/replica/replica.js";
 import { WitnessMachine } from "../../../src/library/replica/state/witness-machine.js";
 import { GENESIS_NAME } from "../../../src/library/wal/identity.js";
 import { type ClusterConfig, clusterIdOf } from "../../../src/paxos/cluster/genesis.js";
@@ -18,6 +18,7 @@ import { MemoryMedium, MemoryRecordStore } from "../../../src/server/kv/records/
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../../src/server/kv/state/commands.js";
 import type { Watches } from "../../../src/server/kv/watch/watches.js";
 import type { EventQueue } from "../../../src/testing/virtual/event-queue.js";
+import { VirtualHost } from "../../../src/testing/virtual/host.js";
 import type { SimNetwork } from "../../../src/testing/virtual/network.js";
 import { ProcessLife } from "../../../src/testing/virtual/process-life.js";
 import { CoreWatch } from "../observer/core-watch.js";
@@ -80,6 +81,7 @@ export class Host {
   readonly id: ReplicaId;
   readonly disk: SimDisk;
   readonly #options: HostOptions;
+  readonly #host: VirtualHost;
   #medium: MemoryMedium;
   #running: Running | null;
   #starts: number;
@@ -101,6 +103,7 @@ export class Host {
   constructor(id: ReplicaId, options: HostOptions) {
     this.id = id;
     this.#options = options;
+    this.#host = new VirtualHost(id, options.network, options.random);
     this.disk = new SimDisk(options.random, options.reached, options.queue);
     this.#medium = new MemoryMedium();
     this.#running = null;
@@ -180,7 +183,7 @@ export class Host {
 
   /** `differing`: settings that the operator got wrong. */
   start(differing: Partial<ClusterConfig> = {}): void {
-    const { cluster, queue, network, ghost, random, executions, rot } = this.#options;
+    const { cluster, queue, ghost, random, executions, rot } = this.#options;
     this.#starts += 1;
     this.isDownAfterIoError = false;
     const { release } = this.#options;
@@ -198,8 +201,7 @@ export class Host {
     const store = new MemoryRecordStore(medium, () => this.#turn(life));
     this.#guard(() => this.#options.storedStates.onStart(this.id, store));
     const own = { ...cluster, ...differing };
-    const replica: KvReplica = new Replica({
-      id: this.id,
+    const replica: KvReplica = this.#host.boot(life, {
       cluster: this.isWitness ? { ...own, witness: this.id } : own,
       clusterId: clusterIdOf(own),
       openStorage: async (prepare) => {
@@ -221,9 +223,6 @@ export class Host {
         running.watches = machine.watches;
         return { disk, machine: watched, release: async () => {} };
       },
-      network: network.port(this.id, life),
-      clock: life,
-      randomHex: (bytes) => this.#randomHex(bytes),
       makeCore: (options) => {
         this.#guard(() => staysOut(this));
         this.#guard(() => oneGenesis(ghost, this));
@@ -289,16 +288,6 @@ export class Host {
         resolve();
       });
     });
-  }
-
-  #randomHex(bytes: number): string {
-    const { random } = this.#options;
-    let text = "";
-    for (let i = 0; i < bytes; i += 1) {
-      const byte = random.below(256);
-      text += byte < 16 ? `0${byte.toString(16)}` : byte.toString(16);
-    }
-    return text;
   }
 
   /** The replica has stopped by itself: expected right after an injected fault, otherwise a violation. */
@@ -369,13 +358,12 @@ export class Host {
     if (running === null) return;
     this.#options.tell(this.id, `* ${how}`);
     this.#running = null;
-    running.life.die();
+    this.#host.halt();
     running.store.crash();
     if (this.disk.hasLiedUnseen) {
       this.isLost = true;
       this.#options.tell(this.id, "is lost: its disk has lied about the end of its log");
     }
-    this.#options.network.gone(this.id);
   }
 
   /**

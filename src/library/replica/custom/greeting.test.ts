@@ -1,6 +1,6 @@
 // Replicas that meet over the network of a program keep the contract of all networks.
 import { describe, test } from "node:test";
-import { VirtualClock } from "../../../../test/support/virtual-clock.js";
+import { PassingTime } from "../../../testing/passing-time.js";
 import { NETWORK_CONTRACT, type NetworkLab } from "../network-contract.js";
 import { networkContract } from "./contract.js";
 import { GreetingNetwork } from "./greeting.js";
@@ -88,7 +88,7 @@ function pairOf(a: number, b: number): string {
 }
 
 function makeLab(): NetworkLab {
-  const clock = new VirtualClock();
+  const clock = new PassingTime();
   const wires = new Wires((task) => clock.soon(task));
   const members = new Map([1, 2, 3].map((id) => [id, `place ${id}`]));
   return {

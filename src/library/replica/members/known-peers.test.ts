@@ -1,14 +1,14 @@
 // Whom the network may connect to, as the roster here changes.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { VirtualClock } from "../../../../test/support/virtual-clock.js";
 import type { Member } from "../../../paxos/cluster/roster.js";
+import { PassingTime } from "../../../testing/passing-time.js";
 import { KnownPeers } from "./known-peers.js";
 
 const settings = { id: 1, cluster: { members: [1, 2, 3].map((id) => ({ id, address: `a:${id}` })) } };
 
 function fixture() {
-  const clock = new VirtualClock();
+  const clock = new PassingTime();
   const told: string[] = [];
   const peers = new KnownPeers({
     clock,

@@ -2,7 +2,7 @@
 // every command arrived at once.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { VirtualClock } from "../../../../test/support/virtual-clock.js";
+import { PassingTime } from "../../../testing/passing-time.js";
 import { KvMachine } from "../machine.js";
 import { MemoryRecordStore } from "../records/memory-record-store.js";
 import { put } from "../requests/requests-for-tests.js";
@@ -10,7 +10,7 @@ import type { KvCommand, KvQuery } from "../state/commands.js";
 import { LeaseTimes } from "./lease-times.js";
 
 class World {
-  readonly clock = new VirtualClock();
+  readonly clock = new PassingTime();
   readonly members: Member[] = [];
   leader: Member | null = null;
   ballot = 0;
