@@ -1,28 +1,29 @@
 // Makes sure that the clusters of a benchmark end with it, whatever happens. Their processes are ended by their ids, at
 // the latest when the benchmark's time is over.
-import { Processes, type ProcessesOptions } from "../test/system/cluster/processes.js";
+
+import { type ClusterOptions, RealCluster } from "../test/support/real-cluster.js";
 import { findEtcd } from "./against/etcd-program.js";
 
 /** Measures a new cluster of three members of Synod, and then one of etcd if that is wanted. */
 export async function forEachSystem(
   withEtcd: boolean,
   minutes: number,
-  measure: (name: string, cluster: Processes) => Promise<void>,
+  measure: (name: string, cluster: RealCluster) => Promise<void>,
 ): Promise<void> {
-  const systems: [string, ProcessesOptions][] = [["Synod", {}]];
+  const systems: [string, ClusterOptions][] = [["Synod", {}]];
   if (withEtcd) {
     const { path, description } = findEtcd((line) => console.error(line));
     systems.push([description, { command: [path, "--logger", "zap", "--log-level", "error"] }]);
   }
   for (const [name, options] of systems) {
-    const cluster = await Processes.start(3, options);
+    const cluster = await RealCluster.start(3, options);
     await withClusters([cluster], minutes, () => measure(name, cluster));
   }
 }
 
 /** Closes the clusters after the work. Rejects if the work is interrupted, or takes longer than this many minutes. */
 export async function withClusters<Result>(
-  clusters: readonly Processes[],
+  clusters: readonly RealCluster[],
   minutes: number,
   work: () => Promise<Result>,
   wayOut = "",
@@ -35,16 +36,11 @@ export async function withClusters<Result>(
     timer = setTimeout(() => reject(new Error(text)), minutes * 60_000);
   });
   process.once("SIGINT", onSignal).once("SIGTERM", onSignal);
-  const onExit = (): void => {
-    for (const cluster of clusters) cluster.kill();
-  };
-  process.once("exit", onExit);
   try {
     return await Promise.race([work(), givenUp]);
   } finally {
     clearTimeout(timer);
     process.off("SIGINT", onSignal).off("SIGTERM", onSignal);
     for (const cluster of clusters) await cluster.close();
-    process.off("exit", onExit);
   }
 }

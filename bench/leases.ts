@@ -1,8 +1,10 @@
 // `npm run bench -- leases`: how fast a cluster of three ends many leases whose time is over at once, and what that
 // costs puts. Each lease has one key. All clients run in this process.
+
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { LeaseGrantRequest } from "../src/transport/proto/gen/rpc.js";
-import { type Processes, sleep } from "../test/system/cluster/processes.js";
+import type { RealCluster } from "../test/support/real-cluster.js";
 import { forEachSystem } from "./clusters.js";
 import { CONNECTIONS, channelTo, PUT, putOf, putsAtFullRate, STREAMS } from "./full-rate.js";
 
@@ -42,15 +44,8 @@ async function grantAll(endpoint: string, leases: number, putsPerSecond: number)
   return endsAt;
 }
 
-async function countEnded(cluster: Processes, member: number): Promise<number> {
-  const found = /^etcd_debugging_lease_revoked_total(?:\{[^}]*\})? ([\d.e+]+)$/m.exec(
-    await cluster.metrics(member),
-  );
-  return Number(found?.[1] ?? 0);
-}
-
-async function measure(name: string, cluster: Processes, { leases, seconds, limit }: Plan): Promise<void> {
-  const leader = await cluster.findLeader();
+async function measure(name: string, cluster: RealCluster, { leases, seconds, limit }: Plan): Promise<void> {
+  const leader = await cluster.leader();
   const endpoint = cluster.endpoint(leader);
   await putsAtFullRate(endpoint, 2);
   const before = await putsAtFullRate(endpoint, seconds);
@@ -64,7 +59,7 @@ async function measure(name: string, cluster: Processes, { leases, seconds, limi
     const passed = performance.now() - endsAt;
     const left = ended === 0 ? LOOK_EVERY_MS : (passed * (leases - ended)) / ended;
     await sleep(Math.min(LOOK_EVERY_MS, Math.max(LAST_LOOKS_MS, left)));
-    ended = await countEnded(cluster, leader);
+    ended = (await cluster.metric(leader, "etcd_debugging_lease_revoked_total")) || 0;
     if (isOver()) goneAfter = (performance.now() - endsAt) / 1000;
   }
   const { perSecond, p99 } = await during;

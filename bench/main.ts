@@ -1,9 +1,11 @@
 // `npm run bench`: puts per second over gRPC and through the embedding API with fsync on, memory, and how long puts to
 // a surviving replica stall when the leader is killed or stopped. Prints medians; asserts nothing. For its other forms
 // see `USAGE`.
+
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { helpIfAsked } from "../test/support/help.js";
-import { Processes, sleep } from "../test/system/cluster/processes.js";
+import { RealCluster } from "../test/support/real-cluster.js";
 import { connect, put } from "../test/system/cluster/unary.js";
 import { benchAgainst } from "./against/against.js";
 import { isComparison } from "./against/plan.js";
@@ -94,7 +96,7 @@ process.stdout.on("error", () => {
 const runs = (part: string): boolean => onlyPart === "" || onlyPart === part;
 
 /** Puts 256-byte values with `outstanding` requests at a time, spread over all replicas. Returns puts per second. */
-async function putsPerSecond(cluster: Processes, outstanding: number): Promise<number> {
+async function putsPerSecond(cluster: RealCluster, outstanding: number): Promise<number> {
   const clients = cluster.members.map((_, i) => connect(cluster.endpoint(i)));
   const value = new Uint8Array(256).fill(120);
   const end = performance.now() + seconds * 1000;
@@ -114,7 +116,7 @@ async function putsPerSecond(cluster: Processes, outstanding: number): Promise<n
 }
 
 async function benchPuts(): Promise<void> {
-  const cluster = await Processes.start(3);
+  const cluster = await RealCluster.start(3);
   try {
     await putsPerSecond(cluster, 100); // Warms up the compilers and the log's first segments.
     for (const outstanding of [1, 100, 1000]) {
@@ -124,7 +126,9 @@ async function benchPuts(): Promise<void> {
         `gRPC, ${outstanding} outstanding: ${Math.round(median(rates))} puts/s (median of 3, fsync on)`,
       );
     }
-    const memory = await Promise.all(cluster.members.map((_, i) => cluster.memory(i)));
+    const memory = await Promise.all(
+      cluster.members.map((_, i) => cluster.metric(i, "process_resident_memory_bytes")),
+    );
     console.log(
       `memory after it: ${memory.map((bytes) => `${Math.round(bytes / 2 ** 20)} MiB`).join(", ")} resident`,
     );
@@ -139,8 +143,8 @@ interface Stall {
 }
 
 /** The longest time between two answers to a client that sends puts to a surviving replica. */
-async function stallOf(cluster: Processes, signal: "SIGKILL" | "SIGTERM"): Promise<Stall> {
-  const leader = await cluster.findLeader();
+async function stallOf(cluster: RealCluster, signal: "SIGKILL" | "SIGTERM"): Promise<Stall> {
+  const leader = await cluster.leader();
   const client = connect(cluster.endpoint((leader + 1) % cluster.members.length));
   let longest = 0;
   let failed = 0;
@@ -164,14 +168,13 @@ async function stallOf(cluster: Processes, signal: "SIGKILL" | "SIGTERM"): Promi
   await load;
   await stopped;
   client.close();
-  cluster.launch(leader);
-  await cluster.ready();
+  await cluster.restart(leader);
   await sleep(300);
   return { ms: longest, failed };
 }
 
 async function benchFailover(): Promise<void> {
-  const cluster = await Processes.start(3);
+  const cluster = await RealCluster.start(3);
   try {
     for (const signal of ["SIGKILL", "SIGTERM"] as const) {
       const stalls: Stall[] = [];

@@ -1,9 +1,11 @@
 // `npm run bench -- replace`: three members are replaced by new ones, one after the other, while clients write to a
 // cluster with many keys. All clients run in this process, and go on at another member when one is gone.
+
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { type Client, ClientError, connect } from "../src/client/index.js";
+import { RealCluster } from "../test/support/real-cluster.js";
 import { isVoter, type ListedMember, listedBy } from "../test/system/cluster/member-list.js";
-import { Processes, sleep } from "../test/system/cluster/processes.js";
 import { withClusters } from "./clusters.js";
 
 const MINUTES = 5;
@@ -77,10 +79,10 @@ async function fill(client: Client, keys: number): Promise<void> {
 }
 
 /** From any member that answers. */
-async function listOf(cluster: Processes): Promise<readonly ListedMember[]> {
+async function listOf(cluster: RealCluster): Promise<readonly ListedMember[]> {
   for (;;) {
-    for (const [i, { process }] of cluster.members.entries()) {
-      const list = process === null ? null : await listedBy(cluster.endpoint(i));
+    for (const [i, { running }] of cluster.members.entries()) {
+      const list = running === null ? null : await listedBy(cluster.endpoint(i));
       if (list !== null) return list;
     }
     await sleep(POLL_MS);
@@ -88,7 +90,7 @@ async function listOf(cluster: Processes): Promise<readonly ListedMember[]> {
 }
 
 /** Resolves when member `next` votes instead of member `old`. */
-async function replace(cluster: Processes, old: number, next: number): Promise<void> {
+async function replace(cluster: RealCluster, old: number, next: number): Promise<void> {
   const { name } = cluster.members[next]!;
   const before = await listOf(cluster);
   const replaced = before.find((member) => member.name === cluster.members[old]!.name)!;
@@ -99,8 +101,7 @@ async function replace(cluster: Processes, old: number, next: number): Promise<v
   if (!response.ok) throw new Error(`a member could not be added: ${await response.text()}`);
   const all = [...before.map((member) => `${member.name}=${member.peerURLs[0]}`)];
   const known = [...all, `${name}=${cluster.peerUrl(next)}`].join(",");
-  cluster.members[next]!.cluster = ["--initial-cluster", known, "--initial-cluster-state", "existing"];
-  cluster.launch(next);
+  cluster.launch(next, { flags: ["--initial-cluster", known, "--initial-cluster-state", "existing"] });
   for (;;) {
     const list = await listOf(cluster);
     if (isVoter(list, name) && list.every(({ ID }) => ID !== replaced.ID)) break;
@@ -115,7 +116,7 @@ interface Plan {
   readonly seconds: number;
 }
 
-async function measure(cluster: Processes, { keys, clients, seconds }: Plan): Promise<void> {
+async function measure(cluster: RealCluster, { keys, clients, seconds }: Plan): Promise<void> {
   const client = connect({ endpoints: cluster.endpoints });
   await fill(client, keys);
   const writers = new Writers(client, clients, keys);
@@ -159,7 +160,7 @@ export async function benchReplace(args: string[]): Promise<number> {
     clients: Number(values.clients),
     seconds: Number(values.seconds),
   };
-  const cluster = await Processes.start(3, { spares: 3 });
+  const cluster = await RealCluster.start(3, { spares: 3 });
   await withClusters([cluster], MINUTES, () => measure(cluster, plan));
   return 0;
 }

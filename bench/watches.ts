@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import type { ClientCall } from "../src/transport/grpc/client-call.js";
 import { WatchRequest } from "../src/transport/proto/gen/rpc.js";
 import type { GrpcChannel } from "../src/transport/sockets/grpc-channel.js";
-import type { Processes } from "../test/system/cluster/processes.js";
+import type { RealCluster } from "../test/support/real-cluster.js";
 import { type Load, loadOf } from "./against/load.js";
 import { forEachSystem } from "./clusters.js";
 import { CONNECTIONS, channelTo, KEYS, PUT, putOf, putsAtFullRate } from "./full-rate.js";
@@ -89,8 +89,8 @@ async function deliver(endpoint: string, count: number, seconds: number): Promis
   return loadOf(Float64Array.from(times), (performance.now() - startedAt) / 1000);
 }
 
-async function measure(name: string, cluster: Processes, counts: readonly number[], seconds: number) {
-  const endpoint = cluster.endpoint(await cluster.findLeader());
+async function measure(name: string, cluster: RealCluster, counts: readonly number[], seconds: number) {
+  const endpoint = cluster.endpoint(await cluster.leader());
   await putsAtFullRate(endpoint, 2);
   for (const count of counts) {
     const { perSecond, p50, p99 } = await deliver(endpoint, count, seconds);

@@ -5,9 +5,10 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { makeCertificate } from "../../src/transport/tls/make-certificate.js";
 import { PROGRAM } from "../../test/support/checkout.js";
-import { Processes, sleep } from "../../test/system/cluster/processes.js";
+import { RealCluster } from "../../test/support/real-cluster.js";
 import { withClusters } from "../clusters.js";
 import { readMemory } from "../store/process-figures.js";
 import { chartOf } from "./chart.js";
@@ -84,7 +85,7 @@ async function runRound(
   rows: readonly RowInProgress[],
   round: number,
 ): Promise<void> {
-  const clusters: Processes[] = [];
+  const clusters: RealCluster[] = [];
   const minutes = STARTS_WITHIN_MINUTES + (rows.length * systems.length * (seconds + WARM_UP_SECONDS)) / 30;
   await withClusters(clusters, minutes, async () => {
     const certificate = await makeCertificate({
@@ -93,7 +94,7 @@ async function runRound(
       usages: ["server"],
       notAfter: new Date(Date.now() + DAY_MS),
     });
-    for (const { command } of systems) clusters.push(await Processes.start(3, { command, certificate }));
+    for (const { command } of systems) clusters.push(await RealCluster.start(3, { command, certificate }));
     for (const cluster of clusters) await FIRST_ROW.run(await leaderOf(cluster), WARM_UP_SECONDS);
     const turns = [...systems.keys()];
     if (round % 2 === 0) turns.reverse();
@@ -108,13 +109,13 @@ async function runRound(
   });
 }
 
-async function leaderOf(cluster: Processes): Promise<string> {
-  return cluster.endpoint(await cluster.findLeader());
+async function leaderOf(cluster: RealCluster): Promise<string> {
+  return cluster.endpoint(await cluster.leader());
 }
 
-async function measure(row: Row, cluster: Processes, seconds: number): Promise<Figures> {
-  const pids = cluster.members.flatMap(({ process: running }) => running?.pid ?? []);
-  const leader = await cluster.findLeader();
+async function measure(row: Row, cluster: RealCluster, seconds: number): Promise<Figures> {
+  const pids = cluster.members.flatMap(({ running }) => running?.pid ?? []);
+  const leader = await cluster.leader();
   const endpoint = row.isSecure ? cluster.secureEndpoint(leader) : cluster.endpoint(leader);
   await row.run(endpoint, WARM_UP_SECONDS);
   await sleep(SETTLE_MS);

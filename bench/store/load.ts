@@ -1,9 +1,10 @@
 // Load for a cluster with a large store: first all keys once, in transactions, then single puts to random keys, either
 // as many as possible or at a fixed rate.
+
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@grpc/grpc-js";
 import { Random } from "../../src/base/random.js";
 import { TxnRequest, TxnResponse } from "../../src/transport/proto/gen/rpc.js";
-import { sleep } from "../../test/system/cluster/processes.js";
 import { put, unary } from "../../test/system/cluster/unary.js";
 
 const PUTS_IN_TXN = 100;

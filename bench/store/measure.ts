@@ -1,9 +1,11 @@
 // Measures one system, starting with an empty folder: a member that misses the whole load, a backup while puts
 // continue, and kills. Synod and etcd get the same calls, so that their results can be compared as ratios.
+
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@grpc/grpc-js";
-import { type Processes, sleep } from "../../test/system/cluster/processes.js";
+import { metricOf, type RealCluster } from "../../test/support/real-cluster.js";
 import { fill, type PutFigures, type PutsOptions, putUntil } from "./load.js";
-import { clientOf, mark, metricOf, servesNewest, takeSnapshot } from "./member-calls.js";
+import { clientOf, mark, servesNewest, takeSnapshot } from "./member-calls.js";
 import type { StorePlan } from "./plan.js";
 import { diskBytes, type Memory, MemoryWatch, readDiskWritten, readMemory } from "./process-figures.js";
 
@@ -45,13 +47,13 @@ export interface StoreFigures {
 
 export class StoreMeasurement {
   readonly #plan: StorePlan;
-  readonly #cluster: Processes;
+  readonly #cluster: RealCluster;
   readonly #clients: readonly Client[];
   readonly #withinMs: number;
   readonly #say: (line: string) => void;
   #marks: number;
 
-  constructor(plan: StorePlan, cluster: Processes, say: (line: string) => void) {
+  constructor(plan: StorePlan, cluster: RealCluster, say: (line: string) => void) {
     this.#plan = plan;
     this.#cluster = cluster;
     this.#clients = cluster.endpoints.map(clientOf);
@@ -61,7 +63,7 @@ export class StoreMeasurement {
   }
 
   get #pids(): number[] {
-    return this.#cluster.members.flatMap(({ process: running }) => running?.pid ?? []);
+    return this.#cluster.members.flatMap(({ running }) => running?.pid ?? []);
   }
 
   async run(): Promise<StoreFigures> {
@@ -74,7 +76,7 @@ export class StoreMeasurement {
       await sleep(SETTLE_MS);
       const steady = await this.#memory();
       // The leader keeps the snapshots that it has sent for a minute, so another member is measured.
-      const other = ((await this.#cluster.findLeader()) + 1) % this.#cluster.members.length;
+      const other = ((await this.#cluster.leader()) + 1) % this.#cluster.members.length;
       const diskAtEnd = await diskBytes(this.#cluster.dataDir(other));
       const restartSeconds: number[] = [];
       for (const i of this.#cluster.members.keys()) restartSeconds.push(await this.#restart(i));
@@ -103,7 +105,7 @@ export class StoreMeasurement {
 
   async #fillWithoutOne() {
     const cluster = this.#cluster;
-    const away = ((await cluster.findLeader()) + 1) % cluster.members.length;
+    const away = ((await cluster.leader()) + 1) % cluster.members.length;
     await cluster.signal(away, "SIGTERM");
     const present = this.#clients.filter((_, i) => i !== away);
     let startedAt = performance.now();
@@ -151,7 +153,7 @@ export class StoreMeasurement {
     const cluster = this.#cluster;
     const { seconds } = this.#plan;
     const while_ = () => sleep(seconds * 1000);
-    const at = await cluster.findLeader();
+    const at = await cluster.leader();
     let snapshotBytes = 0;
     const snapshot = async (): Promise<void> => {
       snapshotBytes = await takeSnapshot(this.#clients[at]!);

@@ -1,9 +1,9 @@
 // Calls to single members: whether they serve the newest state, their state as a backup, and their metrics.
 import { once } from "node:events";
 import { connect as connectSocket } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@grpc/grpc-js";
 import { SnapshotRequest, SnapshotResponse } from "../../src/transport/proto/gen/rpc.js";
-import { sleep } from "../../test/system/cluster/processes.js";
 import { connect, put, range } from "../../test/system/cluster/unary.js";
 import { untilDone } from "./load.js";
 
@@ -73,14 +73,4 @@ export function takeSnapshot(client: Client): Promise<number> {
     call.on("end", () => resolve(bytes));
     call.on("error", reject);
   });
-}
-
-/** Returns the value of a metric, summed over its labels if it has any; NaN if it does not exist. */
-export function metricOf(metrics: string, name: string): number {
-  let sum = Number.NaN;
-  for (const line of metrics.split("\n")) {
-    const found = /^(\w+)(?:\{.*\})? (\S+)$/.exec(line);
-    if (found?.[1] === name) sum = (Number.isNaN(sum) ? 0 : sum) + Number(found[2]);
-  }
-  return sum;
 }

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
-import { metricOf } from "./member-calls.js";
+import { metricOf } from "../../test/support/real-cluster.js";
 import { readStorePlan } from "./plan.js";
 import { diskBytes, memoryOf, readMemory } from "./process-figures.js";
 

@@ -1,7 +1,8 @@
 // `npm run bench -- store`: measures a cluster of three processes with many keys, and optionally the same with etcd,
 // for ratios. Whatever happens, its folder is removed and its processes are ended, by their ids, at the latest when its
 // time is over.
-import { Processes, type ProcessesOptions } from "../../test/system/cluster/processes.js";
+
+import { type ClusterOptions, RealCluster } from "../../test/support/real-cluster.js";
 import { type EtcdProgram, findEtcd } from "../against/etcd-program.js";
 import { withClusters } from "../clusters.js";
 import { type StoreFigures, StoreMeasurement } from "./measure.js";
@@ -41,10 +42,10 @@ export async function benchStore(args: string[]): Promise<number> {
 async function measure(
   plan: StorePlan,
   system: "Synod" | "etcd",
-  options: ProcessesOptions,
+  options: ClusterOptions,
 ): Promise<StoreFigures> {
   const say = (line: string): void => console.error(`${system}: ${line}`);
-  const cluster = await Processes.start(3, { parent: plan.folder, ...options });
+  const cluster = await RealCluster.start(3, { parent: plan.folder, ...options });
   const work = (): Promise<StoreFigures> => new StoreMeasurement(plan, cluster, say).run();
   try {
     return await withClusters([cluster], plan.minutes, work, ": give it more with --minutes");

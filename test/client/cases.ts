@@ -2,15 +2,15 @@
 // namespace and leaves all members running.
 import assert from "node:assert/strict";
 import { type Client, connect } from "../../src/client/index.js";
-import type { Processes } from "../system/cluster/processes.js";
+import type { RealCluster } from "../support/real-cluster.js";
 
 export interface ClientCase {
   readonly name: string;
-  readonly run: (client: Client, cluster: Processes) => Promise<void>;
+  readonly run: (client: Client, cluster: RealCluster) => Promise<void>;
 }
 
 /** Runs a case with a client for its own namespace. */
-export async function runCase({ name, run }: ClientCase, cluster: Processes): Promise<void> {
+export async function runCase({ name, run }: ClientCase, cluster: RealCluster): Promise<void> {
   const client = connect({ endpoints: cluster.endpoints, timeoutMs: 30_000, connectTimeoutMs: 30_000 });
   try {
     await run(client.namespace(`${name}/`), cluster);

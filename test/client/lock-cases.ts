@@ -1,5 +1,6 @@
 // Leases, locks and elections.
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
 import {
   type Client,
   compare,
@@ -10,7 +11,6 @@ import {
   LockLost,
   op,
 } from "../../src/client/index.js";
-import { sleep } from "../system/cluster/processes.js";
 import type { ClientCase } from "./cases.js";
 
 /** Ends the lease of the only key with this prefix, as if its holder had lost contact. */

@@ -1,5 +1,6 @@
 // Reading and writing keys.
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
 import {
   type Client,
   Compacted,
@@ -10,7 +11,7 @@ import {
   op,
   Refused,
 } from "../../src/client/index.js";
-import { sleep } from "../system/cluster/processes.js";
+import { until } from "../support/until.js";
 import type { ClientCase } from "./cases.js";
 
 async function putNumbers(client: Client, count: number): Promise<void> {
@@ -186,7 +187,8 @@ export const STORE_CASES: readonly ClientCase[] = [
         await client.get("fixed");
         cluster.launch(i);
         await cluster.ready();
-        for (const before = written.length; written.length === before; ) await sleep(5);
+        const before = written.length;
+        await until(() => written.length > before);
       }
       isOver = true;
       await work;

@@ -3,7 +3,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { run, until } from "../../src/server/etcd/client-for-tests.js";
+import { run } from "../../src/server/etcd/client-for-tests.js";
+import { until } from "../support/until.js";
 import { assertSame, RECORDED, type Told, talk } from "./talk.js";
 
 const lines = readFileSync(join("test", "etcd-watches", "answers.jsonl"), "utf8")

@@ -18,7 +18,7 @@ export interface Told {
 }
 
 /** Resolves when the server has nothing left to send to its watches. */
-export type Settled = () => Promise<void>;
+export type Settled = () => Promise<unknown>;
 
 /** What answers.jsonl was recorded with. */
 export const RECORDED = { seed: 42, steps: 600 };

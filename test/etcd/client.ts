@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { builtEtcd } from "../../bench/against/etcd-program.js";
 import { CLIENT_CASES } from "../client/all-cases.js";
 import { runCase } from "../client/cases.js";
-import { Processes } from "../system/cluster/processes.js";
+import { RealCluster } from "../support/real-cluster.js";
 import { LOGIN_CASE } from "./login-case.js";
 import { Tally } from "./tally.js";
 
@@ -16,7 +16,7 @@ export async function runClientCases(): Promise<Tally> {
 
 async function runWith(program: string, tally: Tally): Promise<void> {
   const version = spawnSync(program, ["--version"], { encoding: "utf8" }).stdout.split("\n", 1)[0];
-  const cluster = await Processes.start(3, { command: [program] });
+  const cluster = await RealCluster.start(3, { command: [program] });
   try {
     for (const each of [...CLIENT_CASES, LOGIN_CASE]) {
       await tally.run(`synod/client with ${version}: ${each.name}`, () => runCase(each, cluster));

@@ -1,20 +1,25 @@
 // Runs the same commands with etcdctl against etcd, with etcdctl against Synod, and with `synod` against etcd. All
 // three must print the same.
-import { type Cluster, type Ran, runEtcdctl, runSynod, startEtcd, startSynod } from "./clusters.js";
+
+import { type ClusterOptions, RealCluster } from "../support/real-cluster.js";
+import { type Ran, runEtcdctl, runSynod } from "./command-lines.js";
 import { COMPARISONS, type Comparison } from "./commands.js";
 import { mask, maskOrder } from "./mask.js";
 import { Tally } from "./tally.js";
 
 type Client = (args: readonly string[], input: string) => Promise<Ran>;
 
-async function runAll(start: () => Promise<Cluster>, client: Client): Promise<Ran[]> {
-  const cluster = await start();
+const ETCD: ClusterOptions = { command: ["etcd"] };
+
+async function runAll(servers: ClusterOptions, client: Client): Promise<Ran[]> {
+  const cluster = await RealCluster.start(3, servers);
   try {
+    const leader = await cluster.leader();
+    const endpoints = [0, 1, 2].map((i) => cluster.endpoint((leader + i) % 3));
     const results: Ran[] = [];
     let lease = "";
     let member = "";
     for (const [number, { args, input, of }] of COMPARISONS.entries()) {
-      const { endpoints } = cluster;
       const asked = {
         all: endpoints.join(","),
         leader: endpoints[0],
@@ -28,7 +33,7 @@ async function runAll(start: () => Promise<Cluster>, client: Client): Promise<Ra
     }
     return results;
   } finally {
-    await cluster.stop();
+    await cluster.close();
   }
 }
 
@@ -36,7 +41,7 @@ let reference: Promise<Ran[]> | undefined;
 
 /** What etcdctl prints with etcd. */
 function expected(): Promise<Ran[]> {
-  reference ??= runAll(startEtcd, runEtcdctl);
+  reference ??= runAll(ETCD, runEtcdctl);
   return reference;
 }
 
@@ -45,7 +50,7 @@ function expected(): Promise<Ran[]> {
  * gives advice.
  */
 function asSynod(ran: Ran): Ran {
-  const isUsage = [3, 4, 128].includes(ran.status);
+  const isUsage = [3, 4, 128].includes(Number(ran.status));
   return { status: isUsage ? 2 : ran.status, output: ran.output.replace(/^(?:Usage|Hint): .*\n/gm, "") };
 }
 
@@ -75,12 +80,12 @@ function compare(
 }
 
 export async function compareServers(): Promise<Tally> {
-  const ran = await Promise.all([expected(), runAll(startSynod, runEtcdctl)]);
+  const ran = await Promise.all([expected(), runAll({}, runEtcdctl)]);
   return compare("etcdctl against Synod", ({ isOfClient }) => isOfClient !== true, ran);
 }
 
 export async function compareClients(): Promise<Tally> {
-  const [etcdctl, synod] = await Promise.all([expected(), runAll(startEtcd, runSynod)]);
+  const [etcdctl, synod] = await Promise.all([expected(), runAll(ETCD, runSynod)]);
   const ran = [etcdctl.map(asSynod), synod.map(asSynod)] as const;
   return compare("synod against etcd", ({ isOfServer }) => isOfServer !== true, ran);
 }

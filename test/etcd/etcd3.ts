@@ -1,6 +1,6 @@
 // Runs the cases of the npm package `etcd3` with three members of Synod, and of etcd.
 import { Etcd3 } from "etcd3";
-import { Processes, type ProcessesOptions } from "../system/cluster/processes.js";
+import { type ClusterOptions, RealCluster } from "../support/real-cluster.js";
 import { ETCD3_CASES } from "./etcd3-cases.js";
 import { Tally } from "./tally.js";
 
@@ -10,8 +10,8 @@ export async function runEtcd3Cases(): Promise<Tally> {
   return tally;
 }
 
-async function runWith(server: string, options: ProcessesOptions, tally: Tally): Promise<void> {
-  const cluster = await Processes.start(3, options);
+async function runWith(server: string, options: ClusterOptions, tally: Tally): Promise<void> {
+  const cluster = await RealCluster.start(3, options);
   // One member, because another may be a moment behind: watches and reads of a revision then get other answers, as from
   // etcd.
   const client = new Etcd3({ hosts: cluster.endpoint(0) });

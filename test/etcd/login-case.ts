@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { connect } from "../../src/client/index.js";
 import { type ClientCase, take } from "../client/cases.js";
-import { runEtcdctl } from "./clusters.js";
+import { runEtcdctl } from "./command-lines.js";
 
 const auth = { username: "root", password: "secret" };
 

@@ -3,11 +3,11 @@
 import { parseArgs } from "node:util";
 import { hasGo, runGoClient } from "../go-client/run.js";
 import { helpIfAsked } from "../support/help.js";
+import { growAndShrink, type MemberTool, replaceEach } from "../system/cluster/changing-members.js";
 import { runClientCases } from "./client.js";
-import { runEtcdctl } from "./clusters.js";
+import { runEtcdctl } from "./command-lines.js";
 import { compareClients, compareServers } from "./compare.js";
 import { runEtcd3Cases } from "./etcd3.js";
-import { testMembers } from "./members.js";
 import { Tally } from "./tally.js";
 import { testTools } from "./tools.js";
 import { testWatches } from "./watches.js";
@@ -19,6 +19,14 @@ interface Part {
   readonly isSlow?: true;
   /** Returns a string if the part cannot run: the reason. */
   readonly run: () => Promise<Pick<Tally, "passed" | "failed"> | string>;
+}
+
+async function testMembers(): Promise<Tally> {
+  const tool: MemberTool = { command: ["etcdctl"], canReplace: false };
+  const tally = new Tally();
+  await tally.run("etcdctl member: 1, 3, 5 and 3 members under load", () => growAndShrink(tool));
+  await tally.run("etcdctl member: each disk is lost and replaced under load", () => replaceEach(tool));
+  return tally;
 }
 
 /** The longest ones come first, because two run at a time. */
@@ -80,8 +88,8 @@ function chooseParts(): readonly Part[] {
 }
 
 async function run(parts: readonly Part[]): Promise<number> {
-  const version = await runEtcdctl(["version"]).catch(() => null);
-  if (!version?.output.includes("etcdctl version: 3.4")) {
+  const version = await runEtcdctl(["version"]);
+  if (!version.output.includes("etcdctl version: 3.4")) {
     console.error("test:etcd needs etcd and etcdctl 3.4: install Debian's etcd-server and etcd-client");
     return 1;
   }

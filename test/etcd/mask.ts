@@ -20,7 +20,7 @@ const MASKS: readonly (readonly [RegExp, string])[] = [
   [/^"Version" : "[\d.]+"$/gm, '"Version" : "V"'],
   [/^"Took" : [\d.]+[mµ]?s$/gm, '"Took" : T'],
   // Lines and tables.
-  [/(?<=lease |Member |cluster |^)[\da-f ][\da-f]{15}(?= |$)/gm, "ID"],
+  [/(?<=lease |Member |cluster |^)[\da-f ]{4}[\da-f]{12}(?= |$)/gm, "ID"],
   [/remaining\(\d+s\)/g, "remaining(N)"],
   [/"(ttl|id)":[1-9]\d*/g, '"$1":N'],
   [/^"(TTL)" : [1-9]\d*$/gm, '"$1" : N'],

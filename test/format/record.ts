@@ -21,8 +21,9 @@ import {
   txn,
 } from "../../src/server/kv/requests/requests-for-tests.js";
 import { PROGRAM } from "../support/checkout.js";
-import { freePort, freePorts } from "../support/free-port.js";
-import { type Running, start } from "../system/cli/processes.js";
+import { freePort } from "../support/free-port.js";
+import { startSynod } from "../support/process.js";
+import { RealCluster } from "../support/real-cluster.js";
 import { packDirectory, unpackDirectory } from "./packed-directory.js";
 import {
   type Expected,
@@ -124,31 +125,18 @@ async function recordAlone(scratch: string): Promise<void> {
 }
 
 /** Real `synod serve` processes. Those with the ids 1 to 3 found the cluster, and 4 can join it. */
-async function servers(scratch: string, cluster: string, flags: readonly string[] = []) {
-  const port = await freePorts([1, 2, 3, 4, 11, 12, 13, 14]);
-  const address = (id: number) => `127.0.0.1:${port + id}`;
-  const endpoint = (id: number) => `127.0.0.1:${port + 10 + id}`;
-  const dataDir = (id: number) => join(scratch, cluster, `${id}`);
-  const running = new Map<number, Running>();
-  const launch = async (id: number, members: readonly number[], more: readonly string[]) => {
-    const member = start(process.execPath, [
-      ...[PROGRAM, "serve", "--name", `r${id}`, "--data-dir", dataDir(id)],
-      ...["--listen-client-urls", `http://${endpoint(id)}`, ...more],
-      ...["--initial-cluster", members.map((each) => `r${each}=http://${address(each)}`).join(",")],
-    ]);
-    running.set(id, member);
-    process.once("exit", () => member.process.kill("SIGKILL"));
-    await member.line("ready");
-  };
-  await Promise.all([1, 2, 3].map((id) => launch(id, [1, 2, 3], flags)));
+async function servers(scratch: string, name: string, flags: readonly string[] = []) {
+  const cluster = await RealCluster.create(3, { parent: scratch, spares: 1, flags });
+  const address = (id: number) => new URL(cluster.peerUrl(id - 1)).host;
+  const endpoint = (id: number) => cluster.endpoint(id - 1);
+  await Promise.all([0, 1, 2].map((i) => cluster.launch(i).line("ready")));
   const synod = (...args: string[]) =>
     execFileSync(process.execPath, [PROGRAM, ...args, "--endpoints", endpoint(1)], { encoding: "utf8" });
   const stop = async (id: number, signal: NodeJS.Signals) => {
-    running.get(id)!.process.kill(signal);
-    await running.get(id)!.ended;
-    packDirectory(dataDir(id), join(RELEASED, cluster, `${id}`));
+    await cluster.signal(id - 1, signal);
+    packDirectory(cluster.dataDir(id - 1), join(RELEASED, name, `${id}`));
   };
-  return { address, endpoint, launch, synod, stop, ended: (id: number) => running.get(id)!.ended };
+  return { cluster, address, endpoint, synod, stop };
 }
 
 /** Saves what this release finds in the packed directories, when its members execute their logs from the start. */
@@ -168,7 +156,7 @@ async function saveCluster(scratch: string, name: string, members: { id: number;
 
 /** Leases, sessions, history and compaction, in a cluster whose third member was replaced; and its backup. */
 async function recordCluster(scratch: string): Promise<void> {
-  const { address, endpoint, launch, synod, stop, ended } = await servers(scratch, "cluster");
+  const { cluster, address, endpoint, synod, stop } = await servers(scratch, "cluster");
   const grant = (ttl: number) => BigInt(`0x${synod("lease", "grant", `${ttl}`).split(" ")[1]}`);
   const [held, revoked] = [grant(3600), grant(7200), grant(86_400)];
   const client = connect({ endpoints: endpoint(1) });
@@ -180,19 +168,24 @@ async function recordCluster(scratch: string): Promise<void> {
   for await (const _ of client.watch("leased/expired", { startRevision: 1, type: "delete" })) break;
   await client.compact(8);
 
-  const replacing = start(process.execPath, [
-    PROGRAM,
+  const replacing = startSynod([
     "member",
     "replace",
-    "r3",
+    "replica-3",
     `--peer-urls=http://${address(4)}`,
     "--endpoints",
     endpoint(1),
   ]);
   await replacing.line("Member ");
-  await launch(4, [1, 2, 4], ["--initial-cluster-state", "existing"]);
+  const flags = [
+    "--initial-cluster",
+    cluster.initialCluster([0, 1, 3]),
+    "--initial-cluster-state",
+    "existing",
+  ];
+  await cluster.launch(3, { flags }).line("ready");
   assert.equal(await replacing.ended, 0);
-  await ended(3);
+  await cluster.members[2]!.running!.ended;
 
   await client.revokeLease(revoked);
   await client
@@ -217,7 +210,7 @@ async function recordCluster(scratch: string): Promise<void> {
 
 /** Member 2 is down during the last writes, so only member 1 and the witness have them. */
 async function recordWitness(scratch: string): Promise<void> {
-  const { address, endpoint, stop } = await servers(scratch, "witness", ["--witness", "r3"]);
+  const { address, endpoint, stop } = await servers(scratch, "witness", ["--witness", "replica-3"]);
   const client = connect({ endpoints: endpoint(1) });
   for (let i = 0; i < 5; i += 1) await client.put(`both-${i % 3}`, `value ${i}`);
   await stop(2, "SIGTERM");

@@ -1,15 +1,15 @@
 // Runs the Go tests of this folder: etcd's Go client, with its packages for locks, elections and Kubernetes, against
 // three members that the tests kill and restart.
 
-import { spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { ROOT } from "../support/checkout.js";
-import { Processes } from "../system/cluster/processes.js";
+import { start } from "../support/process.js";
+import { RealCluster } from "../support/real-cluster.js";
 
 const TIME_LIMIT = "10m";
 /** So many tests wait for the same failover, however few cores there are. */
@@ -24,31 +24,24 @@ export async function runGoClient(
   program: string | null,
   options: readonly string[] = [],
 ): Promise<{ passed: number; failed: number }> {
-  const cluster = await Processes.start(3, program === null ? {} : { command: [program] });
+  const cluster = await RealCluster.start(3, program === null ? {} : { command: [program] });
   const orders = takeOrders(cluster);
   try {
     await once(orders, "listening");
     const { port } = orders.address() as AddressInfo;
     const env = {
-      ...process.env,
       ENDPOINTS: cluster.endpoints.join(","),
       ORDERS: `http://127.0.0.1:${port}`,
     };
     const limits = [`-timeout=${TIME_LIMIT}`, `-parallel=${MAX_PARALLEL}`];
     const args = ["test", "-count=1", "-v", ...limits, ...options, "."];
-    const go = spawn("go", args, {
-      cwd: join(ROOT, "test/go-client"),
-      env,
-      stdio: ["ignore", "pipe", "inherit"],
-    });
-    const ended = once(go, "close");
     const tally = { passed: 0, failed: 0 };
-    for await (const line of createInterface({ input: go.stdout })) {
+    const onLine = (line: string): void => {
       if (/^ *--- PASS/.test(line)) tally.passed += 1;
       else if (/^ *--- FAIL/.test(line)) tally.failed += 1;
       if (!/^ *(=== |--- PASS|PASS|ok)/.test(line)) console.log(line);
-    }
-    const [status] = await ended;
+    };
+    const status = await start("go", args, { cwd: join(ROOT, "test/go-client"), env, onLine }).ended;
     // It did not compile, or a test ended the program.
     if (status !== 0 && tally.failed === 0) tally.failed = 1;
     return tally;
@@ -59,15 +52,14 @@ export async function runGoClient(
 }
 
 /** Lets the tests ask for the leader's index (`leader`), and end and start members (`kill 1`, `start 1`). */
-function takeOrders(cluster: Processes): Server {
+function takeOrders(cluster: RealCluster): Server {
   const obey = async (order: string): Promise<string> => {
     const [verb, member] = order.split(" ");
-    if (verb === "leader") return String(await cluster.findLeader());
+    if (verb === "leader") return String(await cluster.leader());
     if (verb === "kill") {
       await cluster.signal(Number(member), "SIGKILL");
     } else {
-      cluster.launch(Number(member));
-      await cluster.ready();
+      await cluster.restart(Number(member));
     }
     return "";
   };

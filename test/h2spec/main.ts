@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PROGRAM, ROOT } from "../support/checkout.js";
 import { freePorts } from "../support/free-port.js";
-import { start } from "../system/cli/processes.js";
+import { start } from "../support/process.js";
 import { type Case, readReport } from "./report.js";
 
 const MODULE = "github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible";

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
+import { until } from "../support/until.js";
 
 const PROGRAM = process.env.CHROMIUM ?? "chromium";
 const POLL_MS = 20;
@@ -137,11 +138,11 @@ export class Browser {
   }
 
   async until(expression: string, timeoutMs = TIMEOUT_MS): Promise<void> {
-    const end = Date.now() + timeoutMs;
-    while (!(await this.value<boolean>(expression))) {
-      assert.ok(Date.now() < end, `still not true in the page: ${expression}`);
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    }
+    await until(
+      async () => Boolean(await this.value(expression)),
+      () => `in the page: ${expression}`,
+      { timeoutMs, everyMs: POLL_MS },
+    );
   }
 
   /** Clicks in the middle of the first element that `selector` finds, and that has this text. */

@@ -11,8 +11,8 @@ import { writeLink } from "../../src/playground/model/link.js";
 import { BUG_NAMES } from "../../src/playground/model/move-story.js";
 import { TOURS } from "../../src/playground/model/tours/all.js";
 import { simulate } from "../../src/testing/index.js";
-import { PROGRAM, ROOT } from "../support/checkout.js";
-import { start } from "../system/cli/processes.js";
+import { ROOT } from "../support/checkout.js";
+import { start, startSynod } from "../support/process.js";
 import { Browser } from "./browser.js";
 import { KeyboardStudent, MouseStudent, SCENES } from "./scenes.js";
 
@@ -234,8 +234,7 @@ test("the end of a simulated run, as `npm run sim` suggests for a seed that fail
   await browser.until(
     `document.querySelector(".trace [aria-current=true]").textContent !== ${JSON.stringify(last)}`,
   );
-  running.process.kill("SIGTERM");
-  assert.equal(await running.ended, 0);
+  assert.equal(await running.stop("SIGTERM"), 0);
 });
 
 test("a failing run of `simulate`, with the machine that failed", async (t) => {
@@ -260,7 +259,7 @@ test("a failing run of `simulate`, with the machine that failed", async (t) => {
     (error: Error) => error,
   );
   const [, file] = /^npx synod playground --run (\S+)$/m.exec(message)!;
-  const running = start(process.execPath, [PROGRAM, "playground", "--port", "0", "--run", file!]);
+  const running = startSynod(["playground", "--port", "0", "--run", file!]);
   t.after(() => running.process.kill("SIGKILL"));
   const [url] = /http:\S+/.exec(await running.line("the playground is at"))!;
   await browser.resize({ ...DESKTOP, isStill: true });
@@ -271,8 +270,7 @@ test("a failing run of `simulate`, with the machine that failed", async (t) => {
   for (let i = 0; i < 100; i += 1) await browser.press("ArrowLeft");
   assert.match(await textOf(".state"), /^\{ total: 0 \}$/);
   await browser.press("ArrowRight");
-  running.process.kill("SIGTERM");
-  assert.equal(await running.ended, 0);
+  assert.equal(await running.stop("SIGTERM"), 0);
 });
 
 // README shows the page as it is: `UPDATE=1 npm run test:playground` takes the picture again.

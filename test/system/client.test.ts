@@ -2,12 +2,12 @@
 import { after, before, describe, test } from "node:test";
 import { CLIENT_CASES } from "../client/all-cases.js";
 import { runCase } from "../client/cases.js";
-import { Processes } from "./cluster/processes.js";
+import { RealCluster } from "../support/real-cluster.js";
 
 describe("the client with Synod", () => {
-  let cluster: Processes;
+  let cluster: RealCluster;
   before(async () => {
-    cluster = await Processes.start(3);
+    cluster = await RealCluster.start(3);
   });
   after(() => cluster.close());
   for (const each of CLIENT_CASES) test(each.name, () => runCase(each, cluster));

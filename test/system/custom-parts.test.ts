@@ -19,6 +19,7 @@ import {
 } from "../../src/index.js";
 import { ROOT } from "../support/checkout.js";
 import { programsOf } from "../support/document-examples.js";
+import { until } from "../support/until.js";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-parts-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -115,9 +116,7 @@ test("a replica joins a running cluster over a network of the program, and other
     const { id } = await two!.addMember({ address, replaces });
     const joined = start({ join: ["one", "two"], address })(storage);
     await joined.ready();
-    while (!two!.members().every((member) => member.isVoter && member.id !== replaces)) {
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
+    await until(() => two!.members().every((member) => member.isVoter && member.id !== replaces));
     assert.equal(joined.status().id, id);
     return joined;
   };

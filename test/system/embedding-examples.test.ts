@@ -7,6 +7,7 @@ import { inScratch } from "../format/store.js";
 import { blocksOf } from "../support/document-examples.js";
 import { freePorts } from "../support/free-port.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
+import { until } from "../support/until.js";
 
 type Example = (...values: unknown[]) => Promise<void>;
 
@@ -47,7 +48,7 @@ test("Adding and replacing replicas", () =>
       await run(code, { replica, createReplica: start, counter: null });
     }
     assert.equal((await third!.crashed).name, "MemberRemoved");
-    while (fourth.members().length !== 3) await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(() => fourth.members().length === 3);
     assert.deepEqual(
       fourth.members().map(({ id, isVoter }) => [id, isVoter]),
       [1, 2, 4].map((id) => [id, true]),

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { ROOT } from "../support/checkout.js";
 import { freePorts } from "../support/free-port.js";
-import { type Running, start } from "./cli/processes.js";
+import { type Running, start, stopAll } from "../support/process.js";
 
 const IDS = [1, 2, 3];
 
@@ -34,7 +34,7 @@ class Example {
     writeFileSync(join(folder, `${name}.js`), moved);
     const example = new Example(folder, name);
     t.after(async () => {
-      for (const id of example.#running.keys()) await example.kill(id);
+      await stopAll();
       rmSync(folder, { recursive: true });
     });
     for (const id of IDS) example.launch(id);
@@ -42,14 +42,14 @@ class Example {
   }
 
   launch(id: number, ...args: readonly string[]): void {
-    const command = [this.#folder, process.execPath, `${this.#name}.js`, String(id), ...args];
-    this.#running.set(id, start("sh", ["-c", 'cd "$0" && exec "$@"', ...command]));
+    this.#running.set(
+      id,
+      start(process.execPath, [`${this.#name}.js`, String(id), ...args], { cwd: this.#folder }),
+    );
   }
 
   async kill(id: number): Promise<void> {
-    const { process, ended } = this.#running.get(id)!;
-    process.kill("SIGKILL");
-    await ended;
+    await this.#running.get(id)!.stop();
   }
 
   /** Resolves with the id of the first process that prints a line with this beginning. */

@@ -11,7 +11,7 @@ import { CertificateFolder } from "../../src/transport/tls/certificates-for-test
 import { ROOT } from "../support/checkout.js";
 import { blocksOf, programsOf } from "../support/document-examples.js";
 import { freePort, freePorts } from "../support/free-port.js";
-import { type Running, start } from "./cli/processes.js";
+import { type Running, start } from "../support/process.js";
 
 const QUIETLY = ["--no-audit", "--no-fund", "--prefer-offline"];
 
@@ -256,15 +256,13 @@ describe("npm pack", () => {
     const ids = commands.flatMap((line) => /^node replica\.ts (\d)$/.exec(line)?.[1] ?? []);
     assert.deepEqual(ids, ["1", "2", "3"]);
     const startAll = (): Running[] =>
-      ids.map((id) =>
-        start("sh", ["-c", 'cd "$0" && exec "$@"', project, process.execPath, "out/replica.js", id]),
-      );
+      ids.map((id) => start(process.execPath, ["out/replica.js", id], { cwd: project }));
     /** Each process adds 1 and prints the total. Returns these totals. */
     const totalsOf = async (replicas: readonly Running[]): Promise<number[]> => {
       const lines = await Promise.all(replicas.map((each) => each.line("added 1, total: ")));
       await Promise.all(replicas.map((each) => each.line("read: ")));
       for (const each of replicas) each.process.kill("SIGINT");
-      for (const each of replicas) assert.equal(await each.ended, 0, each.lines.join("\n"));
+      for (const each of replicas) await each.succeeded();
       return lines.map((line) => Number(line.split(": ")[1])).sort((a, b) => a - b);
     };
 

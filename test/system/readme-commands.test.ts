@@ -2,19 +2,18 @@
 // the cluster with TLS. `npm run test:etcd` compares the output of the etcdctl lines with a real etcd.
 
 import assert from "node:assert/strict";
-import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
+import { execFile, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
 import { CertificateFolder } from "../../src/transport/tls/certificates-for-tests.js";
 import { ROOT } from "../support/checkout.js";
 import { blocksOf } from "../support/document-examples.js";
 import { freePorts } from "../support/free-port.js";
-import { start } from "./cli/processes.js";
+import { type Running, start } from "../support/process.js";
+import { until } from "../support/until.js";
 
 const program = join(ROOT, "bin/synod.js");
 const runFile = promisify(execFile);
@@ -28,39 +27,24 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
 
 describe("README's commands", () => {
   const dataDir = mkdtempSync(join(tmpdir(), "synod-readme-"));
-  let dev: ChildProcess;
-  let output = "";
+  let dev: Running;
   let endpoints = "";
 
   before(async () => {
     const clientPort = await freePorts([0, 10_000, 20_000, 1, 10_001, 20_001]);
     const ports = ["--client-port", `${clientPort}`, "--peer-port", `${clientPort + 1}`];
     endpoints = [0, 10_000, 20_000].map((offset) => `127.0.0.1:${clientPort + offset}`).join(",");
-    dev = spawn(process.execPath, [program, "dev", "--data-dir", dataDir, ...ports], {
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-    await new Promise<void>((resolve, reject) => {
-      const onData = (chunk: Buffer): void => {
-        output += chunk.toString();
-        if (/\bready\b/.test(output)) resolve();
-      };
-      dev.stdout!.on("data", onData);
-      dev.stderr!.on("data", onData);
-      dev.on("error", reject);
-      dev.on("exit", (status) => reject(new Error(`synod dev ended with ${status}:\n${output}`)));
-    });
+    dev = start(process.execPath, [program, "dev", "--data-dir", dataDir, ...ports]);
+    await dev.line("ready");
   });
 
   after(async () => {
-    if (dev.exitCode === null && dev.signalCode === null) {
-      dev.kill("SIGINT");
-      await once(dev, "exit");
-    }
+    await dev.stop("SIGINT");
     rmSync(dataDir, { recursive: true, force: true });
   });
 
   test("the endpoints are printed when the cluster is ready", () => {
-    for (const endpoint of endpoints.split(",")) assert.ok(output.includes(endpoint), output);
+    for (const endpoint of endpoints.split(",")) assert.ok(dev.output.includes(endpoint), dev.output);
   });
 
   test("each line prints what it should", async () => {
@@ -93,22 +77,20 @@ test("README's cluster with TLS: what is written through one member can be read 
   );
   const folder = await CertificateFolder.make(t);
   const run = (commands: string) =>
-    start("bash", ["-ec", `cd "$0"; ${commands}`, folder.path], { NODE: process.execPath, PROGRAM: program });
+    start("bash", ["-ec", commands], { env: { NODE: process.execPath, PROGRAM: program }, cwd: folder.path });
   if (spawnSync("openssl", ["version"]).error === undefined) {
-    const made = run(certificates!);
-    assert.equal(await made.ended, 0, made.lines.join("\n"));
+    await run(certificates!).succeeded();
   } else await folder.issueFiles("member");
 
   const members = run(`${cluster!}trap 'kill %1 %2 %3' TERM; wait; wait`);
-  t.after(async () => {
-    members.process.kill();
-    await members.ended;
-  });
-  while (members.lines.filter((line) => line.startsWith("ready")).length < 3) {
-    assert.equal(members.process.exitCode, null, members.lines.join("\n"));
-    await setTimeout(50);
-  }
+  t.after(() => members.stop("SIGTERM"));
+  const ready = (): number => members.lines.filter((line) => line.startsWith("ready")).length;
+  await until(
+    () => ready() >= 3 || !members.isRunning,
+    () => members.output,
+  );
+  assert.ok(members.isRunning, members.output);
   const answers = run(client!);
-  assert.equal(await answers.ended, 0, answers.lines.join("\n"));
+  await answers.succeeded();
   assert.deepEqual(answers.lines, ["OK", "greeting", "hello"]);
 });

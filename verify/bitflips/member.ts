@@ -1,6 +1,7 @@
 // One member in its own process, which damage may end. The parent process sends it orders. Its log is short, so that it
 // no longer contains what a damaged store held. Like `synod serve`, the member starts again after damage.
 
+import { parseArgs } from "node:util";
 import { StateCorrupt } from "../../src/library/machine/machine.js";
 import { openStorage } from "../../src/library/node/directory/storage.js";
 import { networkCounters, TcpNetwork } from "../../src/library/node/network/tcp-network.js";
@@ -13,7 +14,7 @@ import { put, range } from "../../src/server/kv/requests/requests-for-tests.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../src/server/kv/state/commands.js";
 import { openKv } from "../../src/server/lmdb/kv-opening.js";
 
-export interface MemberPlan {
+interface MemberPlan {
   readonly id: number;
   readonly dataDir: string;
   /** The ports of replicas 1, 2, ... on this machine. */
@@ -134,4 +135,19 @@ async function live(plan: MemberPlan): Promise<void> {
   }
 }
 
-await live(JSON.parse(process.argv[2]!) as MemberPlan);
+/** From the flags of `synod serve`, of which it ignores the others. */
+function readPlan(): MemberPlan {
+  const text = { type: "string" } as const;
+  const { values } = parseArgs({
+    options: { name: text, "data-dir": text, "initial-cluster": text },
+    strict: false,
+  });
+  const members = String(values["initial-cluster"]).split(",");
+  return {
+    id: members.findIndex((member) => member.startsWith(`${values.name}=`)) + 1,
+    dataDir: String(values["data-dir"]),
+    ports: members.map((member) => Number(member.split(":").at(-1))),
+  };
+}
+
+await live(readPlan());

@@ -1,171 +1,93 @@
-// Three members as processes, with a supervisor that restarts them when they die. Every process is ended by its id.
+// Members as processes that take orders, with a supervisor that restarts them when they die.
 import assert from "node:assert/strict";
-import { type ChildProcess, fork } from "node:child_process";
-import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { freePort } from "../../test/support/free-port.js";
-import type { MemberPlan, Order, Report } from "./member.js";
+import { RealCluster } from "../../test/support/real-cluster.js";
+import type { Order, Report } from "./member.js";
 
 const PROGRAM = fileURLToPath(new URL("./member.js", import.meta.url));
 /** An order that takes longer than this has failed. */
 const ORDER_MS = 6_000;
 
-interface Waiter {
-  resolve(value: string): void;
-  reject(error: Error): void;
-}
-
-class Member {
-  readonly plan: MemberPlan;
-  process: ChildProcess | null;
-  isStopping: boolean;
-  /** What the member and its supervisor have reported since the last call of `said`. */
-  said: string[];
-  readonly waiting: Map<number, Waiter>;
-
-  constructor(plan: MemberPlan) {
-    this.plan = plan;
-    this.process = null;
-    this.isStopping = false;
-    this.said = [];
-    this.waiting = new Map();
-  }
-
-  launch(): void {
-    this.isStopping = false;
-    const child = fork(PROGRAM, [JSON.stringify(this.plan)], { stdio: ["ignore", "ignore", "pipe", "ipc"] });
-    this.process = child;
-    let complaint = "";
-    child.stderr!.on("data", (chunk: Buffer) => {
-      complaint = (complaint + chunk.toString()).slice(-1_000);
-    });
-    child.on("message", (report: Report) => this.#hear(report));
-    child.on("exit", (status, signal) => {
-      this.process = null;
-      for (const { reject } of this.waiting.values()) reject(new Error("the member has ended"));
-      this.waiting.clear();
-      if (this.isStopping) return;
-      this.said.push(`died of ${signal ?? `status ${status}: ${complaint}`}`);
-      this.launch();
-    });
-  }
-
-  #hear(report: Report): void {
-    if (report.kind === "fault") this.said.push(report.text);
-    if (report.kind !== "done" && report.kind !== "failed") return;
-    const waiter = this.waiting.get(report.number);
-    this.waiting.delete(report.number);
-    if (report.kind === "done") waiter?.resolve(report.value);
-    else waiter?.reject(new Error(`${report.name}: ${report.text}`));
-  }
-}
-
 export class Members {
-  readonly #folder: string;
-  readonly #members: readonly Member[];
-  #number: number;
+  readonly ids: readonly number[];
+  readonly #cluster: RealCluster;
+  /** The ids of those that are restarted when they die. */
+  readonly #supervised = new Set<number>();
+  readonly #said: string[][];
+  /** The orders without an answer, by number. */
+  readonly #waiting = new Map<number, { readonly id: number; end(answer: string | Error): void }>();
+  #number = 0;
 
-  private constructor(folder: string, members: readonly Member[]) {
-    this.#folder = folder;
-    this.#members = members;
-    this.#number = 0;
+  private constructor(cluster: RealCluster) {
+    this.#cluster = cluster;
+    this.ids = cluster.members.map((_, i) => i + 1);
+    this.#said = this.ids.map(() => []);
+    for (const id of this.ids) this.launch(id);
   }
 
   static async start(count: number): Promise<Members> {
-    const folder = await mkdtemp(join(tmpdir(), "synod-bitflips-"));
-    const ports: number[] = [];
-    while (ports.length < count) {
-      const port = await freePort();
-      if (!ports.includes(port)) ports.push(port);
-    }
-    const members = ports.map((_, i) => {
-      return new Member({ id: i + 1, dataDir: join(folder, `m${i + 1}`), ports });
-    });
-    for (const member of members) member.launch();
-    return new Members(folder, members);
-  }
-
-  get ids(): readonly number[] {
-    return this.#members.map(({ plan }) => plan.id);
+    return new Members(await RealCluster.create(count, { command: [process.execPath, PROGRAM], ipc: true }));
   }
 
   storeOf(id: number): string {
-    return join(this.#member(id).plan.dataDir, "store", "data.mdb");
+    return join(this.#cluster.dataDir(id - 1), "store", "data.mdb");
   }
 
-  #member(id: number): Member {
-    return this.#members[id - 1]!;
+  launch(id: number): void {
+    this.#supervised.add(id);
+    const running = this.#cluster.launch(id - 1);
+    const said = this.#said[id - 1]!;
+    running.process.on("message", (report: Report) => {
+      if (report.kind === "fault") said.push(report.text);
+      if (report.kind === "done") this.#waiting.get(report.number)?.end(report.value);
+      if (report.kind === "failed")
+        this.#waiting.get(report.number)?.end(new Error(`${report.name}: ${report.text}`));
+    });
+    void running.ended.then((how) => {
+      for (const order of this.#waiting.values())
+        if (order.id === id) order.end(new Error("the member has ended"));
+      if (!this.#supervised.has(id)) return;
+      said.push(
+        `died of ${typeof how === "string" ? how : `status ${how}: ${running.output.slice(-1_000)}`}`,
+      );
+      this.launch(id);
+    });
   }
 
   order(id: number, order: Order): Promise<string> {
-    const member = this.#member(id);
-    const { process } = member;
-    if (process?.connected !== true) return Promise.reject(new Error("the member is not there"));
+    const child = this.#cluster.members[id - 1]!.running?.process;
+    if (child?.connected !== true) return Promise.reject(new Error("the member is not there"));
     this.#number += 1;
     const number = this.#number;
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
-        member.waiting.delete(number);
-        reject(new Error("the order took too long"));
-      }, ORDER_MS);
-      const end = () => clearTimeout(timer);
-      member.waiting.set(number, {
-        resolve: (value) => {
-          end();
-          resolve(value);
-        },
-        reject: (error) => {
-          end();
-          reject(error);
-        },
-      });
-      process.send({ number, order }, (error) => {
-        if (error === null) return;
-        end();
-        reject(error);
-      });
+      const timer = setTimeout(() => end(new Error("the order took too long")), ORDER_MS);
+      const end = (answer: string | Error): void => {
+        clearTimeout(timer);
+        this.#waiting.delete(number);
+        if (typeof answer === "string") resolve(answer);
+        else reject(answer);
+      };
+      this.#waiting.set(number, { id, end });
+      child.send({ number, order }, (error) => error && end(error));
     });
   }
 
   /** What the member and its supervisor have reported since the last call. */
   said(id: number): string[] {
-    const member = this.#member(id);
-    const { said } = member;
-    member.said = [];
-    return said;
+    return this.#said[id - 1]!.splice(0);
   }
 
   async stop(id: number): Promise<void> {
-    const member = this.#member(id);
-    const child = member.process;
-    assert(child !== null, "the member runs");
-    member.isStopping = true;
-    const exit = once(child, "exit");
-    try {
-      await this.order(id, { kind: "stop" });
-    } catch {
-      // It found damage while stopping, so it is killed.
-      child.kill("SIGKILL");
-    }
-    await exit;
+    assert(this.#supervised.delete(id), "the member runs");
+    const running = this.#cluster.members[id - 1]!.running!;
+    // If it finds damage while stopping, it is killed.
+    await this.order(id, { kind: "stop" }).catch(() => running.stop());
+    await running.ended;
   }
 
-  launch(id: number): void {
-    this.#member(id).launch();
-  }
-
-  async close(): Promise<void> {
-    for (const member of this.#members) {
-      const child = member.process;
-      member.isStopping = true;
-      if (child === null) continue;
-      const exit = once(child, "exit");
-      child.kill("SIGKILL");
-      await exit;
-    }
-    await rm(this.#folder, { recursive: true });
+  close(): Promise<void> {
+    this.#supervised.clear();
+    return this.#cluster.close();
   }
 }

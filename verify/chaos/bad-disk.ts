@@ -61,7 +61,7 @@ export class BadDisk {
     this.#launchesThen = member.launches;
     this.#levelEnds = 0;
     this.#sectors += count;
-    return `${member.plan.name} cannot read ${spoilt.name} at sectors ${spoilt.sectors.join("+")}`;
+    return `${member.name} cannot read ${spoilt.name} at sectors ${spoilt.sectors.join("+")}`;
   }
 
   /** Called when all replicas are up to date. Returns how many reads failed in this cycle. */

@@ -1,7 +1,6 @@
 // The busy cycles: before anything is killed, all members share one processor, every sync is slow, and clients write
 // large values. Rule: a cluster in which nothing fails keeps its leader and answers every write, however busy it is.
-import { get } from "../../test/system/cluster/processes.js";
-import type { Member } from "./member.js";
+import type { RealCluster } from "../../test/support/real-cluster.js";
 
 /** One in so many cycles; in the half of `BadDisk`'s period in which no sectors go bad. */
 const PERIOD = 16;
@@ -26,10 +25,7 @@ export function isBusy(cycle: number): boolean {
 }
 
 /** The most that any of the members has seen since it started. */
-export async function leaderChanges(members: readonly Member[]): Promise<number> {
-  const texts = await Promise.all(
-    members.map(({ plan }) => get(`http://127.0.0.1:${plan.clientPort}/metrics`)),
-  );
-  const seen = texts.map((text) => /^etcd_server_leader_changes_seen_total (\d+)$/m.exec(text ?? "")?.[1]);
-  return Math.max(...seen.map((count) => Number(count ?? 0)));
+export async function leaderChanges(cluster: RealCluster): Promise<number> {
+  const seen = cluster.members.map((_, i) => cluster.metric(i, "etcd_server_leader_changes_seen_total"));
+  return Math.max(...(await Promise.all(seen)).map((count) => count || 0));
 }

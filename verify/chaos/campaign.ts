@@ -3,9 +3,10 @@
 // and unreadable sectors on one of the disks.
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "../../src/base/random.js";
-import { freePorts } from "../../test/support/free-port.js";
-import { sleep } from "../../test/system/cluster/processes.js";
+import { RealCluster } from "../../test/support/real-cluster.js";
+import { until } from "../../test/support/until.js";
 import { BadDisk } from "./bad-disk.js";
 import {
   BUSY_FAULTS,
@@ -17,8 +18,7 @@ import {
 } from "./busy-cycle.js";
 import { compare, level } from "./comparison.js";
 import { isOfCall, Load, WRITES_PER_CYCLE } from "./load.js";
-import { dataDirIn } from "./lossy-disk.js";
-import { Member } from "./member.js";
+import { Member, type MemberPlan } from "./member.js";
 import { Tally } from "./tally.js";
 
 const REPLICAS = 3;
@@ -26,13 +26,9 @@ const STEP_WITHIN_MS = 60_000;
 /** Each cycle compares the data of this many recent cycles; the end of the campaign compares all. */
 const COMPARED_CYCLES = 12;
 
-export interface CampaignPlan {
+export interface CampaignPlan extends MemberPlan {
   readonly cycles: number;
   readonly random: Random;
-  /** All files of the campaign are in this folder. */
-  readonly folder: string;
-  readonly program: string;
-  readonly library: string;
 }
 
 /** Something is wrong, so the campaign ends. */
@@ -42,6 +38,7 @@ export class Campaign {
   readonly tally: Tally;
   readonly #plan: CampaignPlan;
   readonly #random: Random;
+  readonly #cluster: RealCluster;
   readonly #members: readonly Member[];
   readonly #load: Load;
   readonly #badDisk: BadDisk;
@@ -50,10 +47,12 @@ export class Campaign {
   #cycle: number;
   #isEnding: boolean;
 
-  private constructor(plan: CampaignPlan, members: readonly Member[], onLine: (line: string) => void) {
+  private constructor(plan: CampaignPlan, cluster: RealCluster, onLine: (line: string) => void) {
+    const members = cluster.members.map((_, i) => new Member(plan, cluster, i));
     this.tally = new Tally();
     this.#plan = plan;
     this.#random = plan.random;
+    this.#cluster = cluster;
     this.#members = members;
     this.#onLine = onLine;
     this.#wrong = [];
@@ -68,20 +67,7 @@ export class Campaign {
   }
 
   static async open(plan: CampaignPlan, onLine: (line: string) => void): Promise<Campaign> {
-    const names = Array.from({ length: REPLICAS }, (_, i) => `r${i + 1}`);
-    const ports = await freePorts(Array.from({ length: 2 * REPLICAS }, (_, i) => i));
-    const url = (port: number): string => `http://127.0.0.1:${port}`;
-    const cluster = names.map((name, i) => `${name}=${url(ports + REPLICAS + i)}`).join(",");
-    const members = names.map((name, i) => {
-      const dataDir = dataDirIn(join(plan.folder, name));
-      const args = [
-        ...["--name", name, "--data-dir", dataDir, "--initial-cluster", cluster],
-        ...["--listen-client-urls", url(ports + i)],
-      ];
-      const { folder, program, library } = plan;
-      return new Member({ name, folder, program, library, clientPort: ports + i, args });
-    });
-    return new Campaign(plan, members, onLine);
+    return new Campaign(plan, await RealCluster.create(REPLICAS, { parent: plan.folder }), onLine);
   }
 
   /** Returns what is wrong, in sentences. Stops after the first cycle with a problem. */
@@ -120,10 +106,6 @@ export class Campaign {
   async kill(): Promise<void> {
     this.#isEnding = true;
     await Promise.all(this.#members.map((member) => member.kill()));
-  }
-
-  killNow(): void {
-    for (const member of this.#members) member.killNow();
   }
 
   async #runCycle(): Promise<void> {
@@ -165,13 +147,13 @@ export class Campaign {
     }
     for (const member of this.#members) member.launch(BUSY_FAULTS, true);
     await this.#compare({ from: this.#cycle, to: this.#cycle });
-    const before = await leaderChanges(this.#members);
+    const before = await leaderChanges(this.#cluster);
     load.begin(this.#cycle);
     await this.#until(
       `${LARGE_AWAITED} large values are answered`,
       () => load.inCycle + load.unknownInCycle >= LARGE_AWAITED,
     );
-    const changes = (await leaderChanges(this.#members)) - before;
+    const changes = (await leaderChanges(this.#cluster)) - before;
     const failed = load.unknownInCycle;
     this.tally.wasBusy(changes, failed);
     const text = `${changes} changes of leader and ${failed} failed puts while busy`;
@@ -194,7 +176,7 @@ export class Campaign {
       if (!isLossy) continue;
       const { sectors, entries } = victim.losePower(random);
       this.tally.lost(sectors, entries);
-      lost += ` ${victim.plan.name} lost ${sectors} sectors and ${entries} names`;
+      lost += ` ${victim.name} lost ${sectors} sectors and ${entries} names`;
     }
     this.tally.killed(victims.length, REPLICAS, isLossy);
     const spoilt = this.#badDisk.spoilAtRest(victims, this.#cycle);
@@ -202,7 +184,7 @@ export class Campaign {
       if (random.below(3) === 0) await sleep(random.below(100));
       this.#launch(victim, drawFaults(random));
     }
-    return `${victims.map(({ plan }) => plan.name).join("+")} killed${isLossy ? `, power lost:${lost}` : ""}${spoilt === "" ? "" : `, ${spoilt}`}`;
+    return `${victims.map(({ name }) => name).join("+")} killed${isLossy ? `, power lost:${lost}` : ""}${spoilt === "" ? "" : `, ${spoilt}`}`;
   }
 
   /**
@@ -215,7 +197,7 @@ export class Campaign {
     const error = faults.find((fault) => /^(sync-eio|write-eio|write-enospc) /.test(fault));
     if (error === undefined) {
       this.#wrong.push(
-        `${member.plan.name} ended by itself (${how}), and its disk had reported no error:\n${member.output()}`,
+        `${member.name} ended by itself (${how}), and its disk had reported no error:\n${member.output()}`,
       );
       return;
     }
@@ -226,7 +208,7 @@ export class Campaign {
       this.tally.lost(sectors, entries);
     }
     this.#say(
-      `cycle ${this.#cycle}: ${member.plan.name} ended (${how}) at ${error}${isLossy ? ", power lost" : ""}`,
+      `cycle ${this.#cycle}: ${member.name} ended (${how}) at ${error}${isLossy ? ", power lost" : ""}`,
     );
     this.#launch(member, []);
   }
@@ -240,15 +222,15 @@ export class Campaign {
   }
 
   async #until(what: string, isSo: () => boolean): Promise<void> {
-    const end = performance.now() + STEP_WITHIN_MS;
-    while (!isSo()) {
-      if (this.#wrong.length > 0) throw new Broken(`cycle ${this.#cycle} was given up`);
-      if (performance.now() > end) {
-        const outputs = this.#members.map((member) => `${member.plan.name}:\n${member.output()}`);
-        throw new Broken(`for ${STEP_WITHIN_MS / 1000} s it was not so that ${what}\n${outputs.join("\n")}`);
-      }
-      await sleep(2);
-    }
+    const outputs = (): string[] => this.#members.map((member) => `${member.name}:\n${member.output()}`);
+    const explain = (): string => [`it was not so that ${what}`, ...outputs()].join("\n");
+    await until(() => isSo() || this.#wrong.length > 0, explain, {
+      timeoutMs: STEP_WITHIN_MS,
+      everyMs: 2,
+    }).catch((error: Error) => {
+      throw new Broken(error.message);
+    });
+    if (!isSo()) throw new Broken(`cycle ${this.#cycle} was given up`);
   }
 
   /**

@@ -1,5 +1,7 @@
 // After a cycle, all replicas must be up to date with identical data, byte for byte, and every acknowledged write must
 // be there, at the revision that its client was told.
+
+import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, status } from "@grpc/grpc-js";
 import {
   RangeRequest,
@@ -7,7 +9,6 @@ import {
   StatusRequest,
   StatusResponse,
 } from "../../src/transport/proto/gen/rpc.js";
-import { sleep } from "../../test/system/cluster/processes.js";
 import { type Codec, unary } from "../../test/system/cluster/unary.js";
 import { isBusy, LARGE_WRITES } from "./busy-cycle.js";
 import { keyOf, type Load, valueUnder } from "./load.js";
@@ -44,7 +45,7 @@ async function ask(client: Client, { from, to, ...options }: Asked): Promise<Ans
 
 function clientOf(member: Member): Client {
   if (member.client === null) {
-    throw Object.assign(new Error(`${member.plan.name} does not run`), { code: status.UNAVAILABLE });
+    throw Object.assign(new Error(`${member.name} does not run`), { code: status.UNAVAILABLE });
   }
   return member.client;
 }
@@ -75,7 +76,7 @@ async function alarmsOf(members: readonly Member[]): Promise<string[]> {
   const answers = await Promise.all(
     members.map((member) => unary(clientOf(member), path, StatusRequest, StatusResponse, {})),
   );
-  return answers.flatMap(({ errors }, i) => errors.map((text) => `${members[i]!.plan.name}: ${text}`));
+  return answers.flatMap(({ errors }, i) => errors.map((text) => `${members[i]!.name}: ${text}`));
 }
 
 interface Cycles {
@@ -121,7 +122,7 @@ async function compareKeys(
   ]);
   const wrong = copies.flatMap(({ body }, i) => {
     const differs = !body.equals(truth!.body);
-    return differs ? [`${members[i]!.plan.name} holds other than ${reader.plan.name} answers`] : [];
+    return differs ? [`${members[i]!.name} holds other than ${reader.name} answers`] : [];
   });
   const { kvs } = RangeResponse.decode(truth!.body);
   const found = new Map(kvs.map((kv) => [Buffer.from(kv.key).toString(), kv]));

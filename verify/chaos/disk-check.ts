@@ -1,11 +1,10 @@
 // Runs before a campaign to check that the disk loses what it should and keeps what it must. A small program writes,
 // syncs and kills itself. What it synced must be there after every power failure; what it did not sync must sometimes
 // be lost, and sometimes in part.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Random } from "../../src/base/random.js";
+import { start } from "../../test/support/process.js";
 import { losePower, settledJournal } from "./crash-image.js";
 import { watchedEnvironment, watchedIn } from "./lossy-disk.js";
 
@@ -236,11 +235,6 @@ function readIfThere(path: string): Buffer | null {
 
 /** Returns null if the process killed itself, as it should. */
 async function run(program: string, env: NodeJS.ProcessEnv): Promise<string | null> {
-  const child = spawn(process.execPath, ["-e", program], { env, stdio: ["ignore", "ignore", "pipe"] });
-  let output = "";
-  child.stderr.on("data", (chunk: Buffer) => {
-    output += chunk.toString();
-  });
-  await once(child, "close");
-  return child.signalCode === "SIGKILL" ? null : output;
+  const running = start(process.execPath, ["-e", program], { env });
+  return (await running.ended) === "SIGKILL" ? null : running.output;
 }

@@ -1,8 +1,9 @@
 // Many concurrent puts of unique values under keys that are used only once, at every running replica, and what clients
 // were told about each: acknowledged at a revision, or unknown. Some are read back at once, at any replica.
+
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@grpc/grpc-js";
 import type { Random } from "../../src/base/random.js";
-import { sleep } from "../../test/system/cluster/processes.js";
 import { put, range } from "../../test/system/cluster/unary.js";
 import { isBusy, LARGE_BYTES, LARGE_WRITES } from "./busy-cycle.js";
 import type { Member } from "./member.js";
@@ -139,7 +140,7 @@ export class Load {
       const found = kvs[0] === undefined ? "nothing" : `revision ${kvs[0].modRevision}`;
       if (found !== `revision ${revision}`) {
         this.#onWrong(
-          `${kvs[0] === undefined ? "lost: " : ""}${key} was acknowledged at revision ${revision}; read after that at ${member!.plan.name}: ${found}`,
+          `${kvs[0] === undefined ? "lost: " : ""}${key} was acknowledged at revision ${revision}; read after that at ${member!.name}: ${found}`,
         );
       }
     } catch (error) {

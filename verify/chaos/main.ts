@@ -100,7 +100,6 @@ async function run(plan: Plan): Promise<number> {
 
 /** If interrupted, leaves no process and no file behind. */
 function endWith(campaign: Campaign, remove: () => void): void {
-  process.once("exit", () => campaign.killNow());
   const end = async (signal: string, status: number): Promise<void> => {
     console.log(`ended by ${signal}`);
     await campaign.kill();

@@ -1,28 +1,26 @@
 // One replica as a real process on a lossy disk, which can be launched and killed again and again. If it ends by
 // itself, `onEnded` is called. The output of all its lives is in a file.
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Client } from "@grpc/grpc-js";
 import type { Random } from "../../src/base/random.js";
+import type { Running } from "../../test/support/process.js";
+import type { RealCluster } from "../../test/support/real-cluster.js";
 import { connect } from "../../test/system/cluster/unary.js";
 import { BadSectors } from "./bad-sectors.js";
 import { type Loss, losePower, settledJournal, type WatchedDirectory } from "./crash-image.js";
-import { watchedEnvironment, watchedIn } from "./lossy-disk.js";
+import { dataDirIn, watchedEnvironment, watchedIn } from "./lossy-disk.js";
 
 const SHOWN_OUTPUT = 3_000;
 /** The next leader comes soon, so that a cycle is short. */
 const QUICK_TIMING = ["--heartbeat-interval", "20", "--election-timeout", "200"];
 
 export interface MemberPlan {
-  readonly name: string;
+  /** All files of the campaign are in this folder. */
   readonly folder: string;
   /** The path of the `synod` program. */
   readonly program: string;
   readonly library: string;
-  readonly clientPort: number;
-  readonly args: readonly string[];
 }
 
 /** Of those that this process may use. */
@@ -31,16 +29,18 @@ function firstProcessor(): string {
 }
 
 export class Member {
-  readonly plan: MemberPlan;
+  readonly name: string;
   readonly watched: WatchedDirectory;
   readonly badSectors: BadSectors;
   /** Null while no process runs. */
   client: Client | null;
   launches: number;
-  #child: ChildProcess | null;
+  readonly #plan: MemberPlan;
+  readonly #cluster: RealCluster;
+  readonly #index: number;
+  #running: Running | null;
   #isReady: boolean;
   #isKilled: boolean;
-  #launchedAt: number;
   /** How many faults in the journal were already reported. */
   #toldFaults: number;
   /** Called if the process has ended by itself, with a description. */
@@ -48,17 +48,19 @@ export class Member {
   /** Called with the milliseconds from the launch until the replica serves. */
   onReady: (ms: number) => void;
 
-  constructor(plan: MemberPlan) {
-    this.plan = plan;
-    this.watched = watchedIn(plan.folder, plan.name);
+  constructor(plan: MemberPlan, cluster: RealCluster, index: number) {
+    this.name = cluster.members[index]!.name;
+    this.#plan = plan;
+    this.#cluster = cluster;
+    this.#index = index;
+    this.watched = watchedIn(plan.folder, this.name);
     mkdirSync(this.watched.root);
     this.badSectors = new BadSectors(this.watched.bad);
     this.client = null;
     this.launches = 0;
-    this.#child = null;
+    this.#running = null;
     this.#isReady = false;
     this.#isKilled = false;
-    this.#launchedAt = 0;
     this.#toldFaults = 0;
     this.onEnded = () => {};
     this.onReady = () => {};
@@ -70,26 +72,26 @@ export class Member {
 
   /** `isCrowded`: on the one processor that all crowded members share, and with the timing of a plain `synod serve`. */
   launch(faults: readonly string[], isCrowded = false): void {
-    const { program, args, library, clientPort } = this.plan;
-    const env = watchedEnvironment(library, this.watched, faults);
-    this.#append(`launched with ${faults.join(",") || "no faults"}\n`);
-    const serve = [process.execPath, program, "serve", ...args];
-    const [command, ...rest] = isCrowded
-      ? ["taskset", "--cpu-list", firstProcessor(), ...serve]
-      : [...serve, ...QUICK_TIMING];
-    const child = spawn(command!, rest, { env, stdio: ["ignore", "pipe", "pipe"] });
-    this.#child = child;
+    const { folder, program, library } = this.#plan;
+    this.#append(`launched with ${faults.join(",") || "no faults"}`);
+    const serve = [process.execPath, program, "serve"] as const;
+    const launchedAt = performance.now();
     this.launches += 1;
     this.#isKilled = false;
-    this.#launchedAt = performance.now();
-    child.stdout.on("data", (chunk: Buffer) => {
-      this.#append(chunk.toString());
-      if (!this.#isReady && this.#child === child && /^ready: /m.test(chunk.toString())) this.#ready();
+    this.#running = this.#cluster.launch(this.#index, {
+      command: isCrowded ? ["taskset", "--cpu-list", firstProcessor(), ...serve] : serve,
+      flags: ["--data-dir", dataDirIn(join(folder, this.name)), ...(isCrowded ? [] : QUICK_TIMING)],
+      env: watchedEnvironment(library, this.watched, faults),
+      onLine: (line) => {
+        this.#append(line);
+        if (this.#isReady || !line.startsWith("ready: ")) return;
+        this.#isReady = true;
+        this.onReady(performance.now() - launchedAt);
+      },
     });
-    child.stderr.on("data", (chunk: Buffer) => this.#append(chunk.toString()));
-    child.once("exit", (status, signal) => this.#ended(`${signal ?? `status ${status}`}`));
+    void this.#running.ended.then((how) => this.#ended(typeof how === "string" ? how : `status ${how}`));
     // A separate connection: one shared with the previous life would wait before it reconnects.
-    this.client = connect(`127.0.0.1:${clientPort}`, {
+    this.client = connect(this.#cluster.endpoint(this.#index), {
       "grpc.use_local_subchannel_pool": 1,
       "grpc.max_receive_message_length": -1,
       "grpc.initial_reconnect_backoff_ms": 100,
@@ -97,14 +99,9 @@ export class Member {
     });
   }
 
-  #ready(): void {
-    this.#isReady = true;
-    this.onReady(performance.now() - this.#launchedAt);
-  }
-
   #ended(how: string): void {
-    this.#append(`ended: ${how}\n`);
-    this.#child = null;
+    this.#append(`ended: ${how}`);
+    this.#running = null;
     this.#isReady = false;
     this.client?.close();
     this.client = null;
@@ -113,17 +110,8 @@ export class Member {
 
   /** Kills the process, if there is one, and resolves when it is gone. */
   async kill(): Promise<void> {
-    const child = this.#child;
-    if (child === null) return;
     this.#isKilled = true;
-    child.kill("SIGKILL");
-    await once(child, "exit");
-  }
-
-  /** Kills it at once without waiting, for when this process ends. */
-  killNow(): void {
-    this.#isKilled = true;
-    this.#child?.kill("SIGKILL");
+    await this.#running?.stop();
   }
 
   /** Faults that happened since the last call. The process must be dead. */
@@ -139,16 +127,16 @@ export class Member {
   losePower(random: Random): Loss {
     this.#toldFaults = 0;
     const loss = losePower(this.watched, random);
-    this.#append(`power lost: ${loss.sectors} sectors, ${loss.entries} entries\n`);
+    this.#append(`power lost: ${loss.sectors} sectors, ${loss.entries} entries`);
     return loss;
   }
 
   get #logPath(): string {
-    return join(this.plan.folder, `${this.plan.name}.log`);
+    return join(this.#plan.folder, `${this.name}.log`);
   }
 
-  #append(text: string): void {
-    appendFileSync(this.#logPath, text);
+  #append(line: string): void {
+    appendFileSync(this.#logPath, `${line}\n`);
   }
 
   /** The end of its output. */

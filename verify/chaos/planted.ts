@@ -1,17 +1,7 @@
 // Temporary copies of the compiled program, with other limits or with a bug that a campaign must find.
 
-import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { ROOT } from "../../test/support/checkout.js";
-
-const SHIPPED = join(ROOT, "bin/synod.js");
-
-interface Edit {
-  /** Relative to dist/src. */
-  readonly file: string;
-  readonly find: string;
-  readonly replace: string;
-}
+import { PROGRAM } from "../../test/support/checkout.js";
+import { type Edit, patchedTree } from "../../test/support/patched-tree.js";
 
 interface Plant extends Edit {
   readonly what: string;
@@ -20,31 +10,31 @@ interface Plant extends Edit {
 export const PLANTS: Readonly<Record<string, Plant>> = {
   "no-sync": {
     what: "no file but the log is ever synced",
-    file: "library/node/directory/node-disk.js",
+    file: "src/library/node/directory/node-disk.ts",
     find: "fdatasync(this.#descriptor, done);",
     replace: "setImmediate(done, null);",
   },
   "no-directory-sync": {
     what: "directories are never synced",
-    file: "library/node/directory/make-directory.js",
+    file: "src/library/node/directory/make-directory.ts",
     find: "await directory.sync();",
     replace: "",
   },
   "no-birth-sync": {
     what: "the names of new directories are never synced",
-    file: "library/node/directory/make-directory.js",
+    file: "src/library/node/directory/make-directory.ts",
     find: "await syncWay(way);",
     replace: "void way;",
   },
   "no-log-sync": {
     what: "the log is never synced",
-    file: "library/node/directory/node-disk.js",
+    file: "src/library/node/directory/node-disk.ts",
     find: "constants.O_WRONLY | constants.O_DSYNC",
     replace: "constants.O_WRONLY",
   },
   "failed-read-ends": {
     what: "a read that fails ends the process",
-    file: "library/wal/unreadable.js",
+    file: "src/library/wal/unreadable.ts",
     find: "if (isIoError(error))\n            return null;",
     replace: "",
   },
@@ -53,20 +43,24 @@ export const PLANTS: Readonly<Record<string, Plant>> = {
 /** A log of 64 KiB files, two of which are kept: a replica that was away for a moment needs a snapshot. */
 const SMALL_LOG: readonly Edit[] = [
   {
-    file: "library/wal/wal.js",
+    file: "src/library/wal/wal.ts",
     find: "SEGMENT_BYTES = 16 * 1024 * 1024",
     replace: "SEGMENT_BYTES = 64 * 1024",
   },
-  { file: "library/replica/engine/running.js", find: "TAIL_SEGMENTS = 4", replace: "TAIL_SEGMENTS = 2" },
+  { file: "src/library/replica/engine/running.ts", find: "TAIL_SEGMENTS = 4", replace: "TAIL_SEGMENTS = 2" },
 ];
 
 /**
  * A scrub that reads everything every two seconds from the start on, so that damage is found while the replica runs.
  */
 const QUICK_SCRUB: readonly Edit[] = [
-  { file: "library/replica/health/scrubber.js", find: "PASS_MS = 12 * 3_600_000", replace: "PASS_MS = 2000" },
   {
-    file: "library/replica/health/scrubber.js",
+    file: "src/library/replica/health/scrubber.ts",
+    find: "PASS_MS = 12 * 3_600_000",
+    replace: "PASS_MS = 2000",
+  },
+  {
+    file: "src/library/replica/health/scrubber.ts",
     find: "FIRST_AFTER_MS = 60_000",
     replace: "FIRST_AFTER_MS = 300",
   },
@@ -86,18 +80,5 @@ export function programWith({ planted, hasSmallLog, hasQuickScrub }: Changes, fo
     ...(hasQuickScrub ? QUICK_SCRUB : []),
     ...(planted === null ? [] : [PLANTS[planted]!]),
   ];
-  if (edits.length === 0) return SHIPPED;
-  const copy = join(folder, "planted");
-  for (const part of ["dist/src", "package.json"]) {
-    cpSync(join(ROOT, part), join(copy, part), { recursive: true });
-  }
-  symlinkSync(join(ROOT, "node_modules"), join(copy, "node_modules"));
-  for (const { file, find, replace } of edits) {
-    const path = join(copy, "dist/src", file);
-    const pieces = readFileSync(path, "utf8").split(find);
-    if (pieces.length !== 2)
-      throw new Error(`${file}: "${find}" is there ${pieces.length - 1} times, must be once`);
-    writeFileSync(path, pieces.join(replace));
-  }
-  return join(copy, "dist/src/cli/main.js");
+  return edits.length === 0 ? PROGRAM : patchedTree(edits, folder).program;
 }

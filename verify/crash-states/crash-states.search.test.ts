@@ -1,7 +1,7 @@
 // A small part of what `npm run crash-states` does, and a check that it finds the bugs that it is meant to find.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { occurrences } from "../mutants/plant.js";
+import { occurrences } from "../../test/support/patched-tree.js";
 import { tryBug } from "./planted.js";
 import { PLANTED_BUGS } from "./planted-bugs.js";
 import { readSpot, spotText } from "./spot.js";

@@ -1,8 +1,8 @@
 // The list of planted bugs matches the code: each text to replace occurs exactly once, and each bug has its own name.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { occurrences } from "../../test/support/patched-tree.js";
 import { MUTANTS } from "./mutants.js";
-import { occurrences } from "./plant.js";
 import { QUICKEST } from "./quickest.js";
 import { SMALL_LIMITS } from "./small-limits.js";
 

@@ -5,12 +5,13 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import type { PatchedTree } from "../../test/support/patched-tree.js";
 import { invariantOf } from "../sim/runs/shrink.js";
 import { MUTANTS } from "./mutants.js";
-import { type Planted, plant } from "./plant.js";
+import { plant } from "./plant.js";
 
 function run(
-  { directory }: Planted,
+  { directory }: PatchedTree,
   program: string,
   ...args: string[]
 ): { status: number | null; out: string } {

@@ -1,7 +1,7 @@
 // Limits so small that a short run reaches them, in every copy, including the one without a bug (like FoundationDB's
 // knobs): promises in several parts, catching up in many chunks and from the log, snapshots in many pieces, many log
 // files, and a full window.
-import type { Edit } from "./mutant.js";
+import type { Edit } from "../../test/support/patched-tree.js";
 
 export const SMALL_LIMITS: readonly Edit[] = [
   { file: "src/paxos/roles/acceptor.ts", find: "PART_BYTES = 1 << 20", replace: "PART_BYTES = 1 << 6" },

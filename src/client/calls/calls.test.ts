@@ -4,6 +4,7 @@ import { createServer } from "node:net";
 import { type TestContext, test } from "node:test";
 import { answerKv, type ScriptedServer, serveScript } from "../../../test/client/scripted-server.js";
 import { freePort } from "../../../test/support/free-port.js";
+import { until } from "../../../test/support/until.js";
 import { GrpcCode } from "../../transport/grpc/codes.js";
 import type { ServerCall } from "../../transport/grpc/server-call.js";
 import type { Client } from "../index.js";
@@ -92,7 +93,7 @@ test("a call that takes too long or is canceled says whether it may have been ex
     const abort = new AbortController();
     const before = called.length;
     const outcome = call(abort.signal).catch((error: unknown) => error);
-    while (called.length === before) await new Promise((resolve) => setTimeout(resolve, 1));
+    await until(() => called.length !== before);
     abort.abort(reason);
     return outcome;
   };

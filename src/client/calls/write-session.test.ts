@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { answerKv, type ScriptedServer, serveScript } from "../../../test/client/scripted-server.js";
+import { until } from "../../../test/support/until.js";
 import { GrpcCode } from "../../transport/grpc/codes.js";
 import type { ServerCall } from "../../transport/grpc/server-call.js";
 import { encodeMessage } from "../../transport/proto/encode.js";
@@ -95,7 +96,7 @@ test("writes wait while too many are not answered, and confirm all answers witho
   const held: ServerCall[] = [];
   answers.push(...Array<Answer>(4).fill((call) => held.push(call)));
   const all = Array.from({ length: 6 }, (_, i) => client.put("a", `${i}`));
-  while (held.length < 4) await new Promise((resolve) => setTimeout(resolve, 1));
+  await until(() => held.length >= 4);
   await assert.rejects(client.put("a", "late", { timeoutMs: 20 }), {
     code: "TIMED_OUT",
     maybeExecuted: false,

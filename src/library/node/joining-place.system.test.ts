@@ -7,6 +7,7 @@ import { pipeline } from "node:stream/promises";
 import { test } from "node:test";
 import { inScratch } from "../../../test/format/store.js";
 import { freePorts } from "../../../test/support/free-port.js";
+import { until } from "../../../test/support/until.js";
 import { createReplica, jsonMachine } from "../../index.js";
 import { clusterIdOf, defaultConfig, encodeGenesis, makeGenesis } from "../../paxos/cluster/genesis.js";
 import { DataDirectory } from "../wal/identity.js";
@@ -42,10 +43,6 @@ function joining(scratch: string, name: string, port: number, ask: readonly numb
     dataDir: join(scratch, name),
     machine: counter(),
   });
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 10));
 }
 
 test("a new member learns its id and the cluster from the others, and its directory knows them after that", () =>

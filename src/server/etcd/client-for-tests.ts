@@ -108,12 +108,3 @@ export async function failureOfCall(outcome: Promise<unknown>): Promise<Failure>
   }
   throw new Error("the call succeeded");
 }
-
-/** Resolves when `isSo` returns true; rejects after 20 seconds. */
-export async function until(isSo: () => boolean): Promise<void> {
-  const end = performance.now() + 20_000;
-  while (!isSo()) {
-    if (performance.now() > end) throw new Error(`after 20 s this is still false: ${isSo}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}

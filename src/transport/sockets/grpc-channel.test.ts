@@ -3,8 +3,9 @@ import assert from "node:assert/strict";
 import { connect as connectSocket, createServer } from "node:net";
 import { type TestContext, test } from "node:test";
 import { Server, ServerCredentials, type ServerUnaryCall, type ServerWritableStream } from "@grpc/grpc-js";
+import { until } from "../../../test/support/until.js";
 import { GrpcError } from "../grpc/codes.js";
-import { MAX_MESSAGE_BYTES, serveCalls, until } from "./calls-for-tests.js";
+import { MAX_MESSAGE_BYTES, serveCalls } from "./calls-for-tests.js";
 import { connectGrpc, type GrpcChannel } from "./grpc-channel.js";
 
 const dial = (port: number, timeoutMs = 20_000): Promise<GrpcChannel> =>

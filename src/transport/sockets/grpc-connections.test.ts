@@ -4,7 +4,8 @@ import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { type TestContext, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
-import { MAX_MESSAGE_BYTES, serveCalls, until } from "./calls-for-tests.js";
+import { until } from "../../../test/support/until.js";
+import { MAX_MESSAGE_BYTES, serveCalls } from "./calls-for-tests.js";
 
 const same = (bytes: Buffer): Buffer => bytes;
 

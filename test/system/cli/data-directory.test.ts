@@ -6,11 +6,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { NEWER } from "../../format/newer-format.js";
-import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
-import { type Running, start } from "./processes.js";
+import { type Running, startSynod } from "../../support/process.js";
 
 let directory = "";
 let port = 0;
@@ -18,7 +16,7 @@ let port = 0;
 function serve(offset: number, ...args: string[]): Running {
   const url = (i: number): string => `http://127.0.0.1:${port + offset + i}`;
   const urls = ["--listen-client-urls", url(0), "--listen-peer-urls", url(1)];
-  return start(process.execPath, [PROGRAM, "serve", "--data-dir", join(directory, "data"), ...urls, ...args]);
+  return startSynod(["serve", "--data-dir", join(directory, "data"), ...urls, ...args]);
 }
 
 before(async () => {
@@ -26,8 +24,7 @@ before(async () => {
   port = await freePorts([0, 1, 2, 3]);
   const first = serve(0);
   await first.line("ready");
-  first.process.kill("SIGTERM");
-  assert.equal(await first.ended, 0);
+  assert.equal(await first.stop("SIGTERM"), 0);
 });
 
 after(() => rmSync(directory, { recursive: true }));
@@ -74,9 +71,8 @@ test("with damaged votes", async () => {
   const cluster = [`default=http://127.0.0.1:${port + 1}`, `b=http://127.0.0.1:${port + 3}`].join(",");
   const flags = ["--data-dir", damaged, "--initial-cluster", cluster];
   const first = serve(0, ...flags);
-  while (!first.lines.some((line) => line.includes("listening"))) await sleep(50);
-  first.process.kill("SIGTERM");
-  assert.equal(await first.ended, 0);
+  await first.line(/listening/);
+  assert.equal(await first.stop("SIGTERM"), 0);
   for (const name of ["promise-a", "promise-b"]) writeFileSync(join(damaged, name), "damaged");
   const files = everyByte(damaged);
   await refused(
@@ -94,12 +90,10 @@ test("in use by another process, and free again after it", async () => {
     serve(2),
     new RegExp(`^Error: --data-dir .*data is in use by process ${holder.pid}: stop that process, or use`),
   );
-  holder.process.kill("SIGTERM");
-  assert.equal(await holder.ended, 0);
+  assert.equal(await holder.stop("SIGTERM"), 0);
   const next = serve(0);
   await next.line("ready");
-  next.process.kill("SIGINT");
-  assert.equal(await next.ended, 0);
+  assert.equal(await next.stop("SIGINT"), 0);
 });
 
 for (const [what, leave, sentence] of NEWER) {
@@ -108,16 +102,15 @@ for (const [what, leave, sentence] of NEWER) {
     const first = serve(0, "--data-dir", newer);
     await first.line("ready");
     const endpoint = `127.0.0.1:${port}`;
-    const write = start(process.execPath, [PROGRAM, "put", "key", "value", "--endpoints", endpoint]);
+    const write = startSynod(["put", "key", "value", "--endpoints", endpoint]);
     assert.equal(await write.ended, 0);
-    first.process.kill("SIGKILL");
-    await first.ended;
+    await first.stop("SIGKILL");
     leave(newer);
     // The killed life left its lock file, which a start takes over.
     rmSync(join(newer, "lock"));
     const files = everyByte(newer);
     for (const command of ["check", "status"]) {
-      const look = start(process.execPath, [PROGRAM, command, newer]);
+      const look = startSynod([command, newer]);
       assert.equal(await look.ended, 1);
       assert.deepEqual(everyByte(newer), files, command);
     }
@@ -135,7 +128,7 @@ test("with only the store left", async () => {
     /^Error: --data-dir .*data: this data directory contains store, but the file "identity" is missing: restore it/;
   await refused(serve(0), sentence);
   assert.deepEqual(fingerprint(), files);
-  const check = start(process.execPath, [PROGRAM, "check", data]);
+  const check = startSynod(["check", data]);
   assert.equal(await check.ended, 1);
   assert.match(check.lines[0]!, /^identity: is missing; restore it; if it is lost/);
   assert.deepEqual(fingerprint(), files);

@@ -7,9 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import type { LiveMember } from "../../../src/playground/model/live.js";
-import { PROGRAM } from "../../support/checkout.js";
+import { ROOT } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
-import { allGone, processesWith, type Running, start } from "./processes.js";
+import { allGone, processesWith, type Running, start, startSynod } from "../../support/process.js";
+import { until } from "../../support/until.js";
 
 let dataDir = "";
 let ports: string[] = [];
@@ -31,18 +32,15 @@ afterEach(async () => {
 /** The environment is that of a shell set up for other servers: with these variables, no member would start. */
 function dev(): Running {
   const env = { ETCD_CERT_FILE: "/none", ETCD_NAME: "etcd0", SYNOD_ADVERTISE_CLIENT_URLS: "none" };
-  return start(process.execPath, [PROGRAM, "dev", "--data-dir", dataDir, ...ports], env);
+  return startSynod(["dev", "--data-dir", dataDir, ...ports], { env });
 }
 
 function npmStart(): Running {
-  return start("npm", ["start", "--silent", "--", "--data-dir", dataDir, ...ports]);
+  return start("npm", ["start", "--silent", "--", "--data-dir", dataDir, ...ports], { cwd: ROOT });
 }
 
-async function synod(...args: string[]): Promise<string> {
-  const running = start(process.execPath, [PROGRAM, `--endpoints=${endpoints}`, ...args]);
-  assert.equal(await running.ended, 0, running.lines.join("\n"));
-  return running.lines.join("\n");
-}
+const synod = (...args: string[]): Promise<string> =>
+  startSynod([`--endpoints=${endpoints}`, ...args]).succeeded();
 
 const members = (): number[] =>
   processesWith(dataDir)
@@ -66,14 +64,12 @@ test("SIGTERM to npm alone stops everything, and the data is there after a resta
   );
   assert.equal(live.filter(({ status }) => status?.isLeader).length, 1);
   await synod("put", "kept", "value");
-  first.process.kill("SIGTERM");
-  await first.ended;
+  await first.stop("SIGTERM");
   await allGone(dataDir);
   const second = npmStart();
   await second.line("ready");
   assert.equal(await synod("get", "kept"), "kept\nvalue");
-  second.process.kill("SIGKILL");
-  await second.ended;
+  await second.stop("SIGKILL");
   await allGone(dataDir);
 });
 
@@ -81,16 +77,14 @@ test("the members end when their parent dies", { timeout: 60_000 }, async () => 
   const running = dev();
   await running.line("ready");
   assert.equal(members().length, 3);
-  running.process.kill("SIGKILL");
-  assert.equal(await running.ended, "SIGKILL");
+  assert.equal(await running.stop("SIGKILL"), "SIGKILL");
   await allGone(dataDir);
 });
 
 test("Ctrl-C ends it with status 0, and a second one ends it at once", { timeout: 60_000 }, async () => {
   const once = dev();
   await once.line("ready");
-  once.process.kill("SIGINT");
-  assert.equal(await once.ended, 0);
+  assert.equal(await once.stop("SIGINT"), 0);
   await allGone(dataDir);
   const twice = dev();
   await twice.line("ready");
@@ -98,17 +92,15 @@ test("Ctrl-C ends it with status 0, and a second one ends it at once", { timeout
   process.kill(members()[0]!, "SIGSTOP");
   twice.process.kill("SIGINT");
   twice.process.kill("SIGINT");
-  await Promise.race([twice.ended, interruptUntilEnded(twice)]);
+  // Two signals sent at the same moment may arrive as one.
+  await until(
+    () => !twice.process.kill("SIGINT"),
+    () => twice.output,
+    { everyMs: 100 },
+  );
   assert.equal(await twice.ended, 130);
   await allGone(dataDir);
 });
-
-/** Two signals sent at the same moment may arrive as one. */
-async function interruptUntilEnded(running: Running): Promise<void> {
-  while (running.process.exitCode === null && running.process.kill("SIGINT")) {
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
-}
 
 test("when a member dies, the output says so, with the command that restarts it", {
   timeout: 60_000,
@@ -123,21 +115,18 @@ test("when a member dies, the output says so, with the command that restarts it"
   const again = start(process.execPath, command.slice(1));
   await again.line("ready: replica-");
   assert.equal(await synod("get", "a"), "a\nstill served");
-  again.process.kill("SIGTERM");
-  assert.equal(await again.ended, 0);
-  running.process.kill("SIGTERM");
-  assert.equal(await running.ended, 0);
+  assert.equal(await again.stop("SIGTERM"), 0);
+  assert.equal(await running.stop("SIGTERM"), 0);
 });
 
 test("the data of a cluster of another size is refused, with the way out", { timeout: 60_000 }, async () => {
-  const other = start(process.execPath, [PROGRAM, "dev", "--data-dir", dataDir, "--replicas", "1", ...ports]);
+  const other = startSynod(["dev", "--data-dir", dataDir, "--replicas", "1", ...ports]);
   await other.line("ready");
-  other.process.kill("SIGTERM");
-  await other.ended;
+  await other.stop("SIGTERM");
   const running = dev();
   assert.equal(await running.ended, 1);
   assert.match(
-    running.lines.join("\n"),
+    running.output,
     /has the data of a cluster created with 1: use --replicas 1, or another directory/,
   );
   await allGone(dataDir);
@@ -148,7 +137,7 @@ test("a member that cannot start stops the others, and its error is shown", { ti
   writeFileSync(join(dataDir, "replica-2", "identity"), "damaged");
   const running = dev();
   assert.equal(await running.ended, 1);
-  const shown = running.lines.join("\n");
+  const shown = running.output;
   assert.match(shown, /^replica-2 \| Error: .*"identity" of this data directory is damaged/m);
   assert.match(shown, /^Error: replica-2 failed to start \(exit status 1\), so the others were stopped$/m);
   await allGone(dataDir);

@@ -5,9 +5,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
-import { allGone, processesWith, type Running, start } from "./processes.js";
+import { allGone, processesWith, type Running, start, startSynod } from "../../support/process.js";
 
 let dataDir = "";
 let port = 0;
@@ -53,10 +54,10 @@ for (const [name, command] of [["synod serve", SERVE] as const, ["npm start", DE
     const servers = processesWith(dataDir).filter(({ command: line }) => line.includes("synod.js"));
     // Like a shell that loses its terminal: the signal goes to everything it has started, including npm.
     for (const { pid } of processesWith(dataDir)) process.kill(pid, "SIGHUP");
-    const client = start(process.execPath, [PROGRAM, `--endpoints=127.0.0.1:${port}`, "put", "a", "b"]);
-    assert.equal(await client.ended, 0, client.lines.join("\n"));
+    const client = startSynod([`--endpoints=127.0.0.1:${port}`, "put", "a", "b"]);
+    await client.succeeded();
     // Longer than `synod dev` needs to notice that npm is gone.
-    await new Promise((resolve) => setTimeout(resolve, 1500));
+    await sleep(1500);
     const left = processesWith(dataDir).map(({ pid }) => pid);
     assert.deepEqual(
       servers.filter(({ pid }) => !left.includes(pid)),

@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { CertificateFolder } from "../../../src/transport/tls/certificates-for-tests.js";
-import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
-import { type Running, start } from "./processes.js";
+import { type Running, startSynod, stopAll } from "../../support/process.js";
+import { until } from "../../support/until.js";
 
 interface ListedMember {
   readonly ID: string;
@@ -22,17 +22,14 @@ class Cluster {
   #port: number;
   readonly #flags: readonly string[];
   readonly #scheme: string;
-  readonly #running: Running[];
 
   constructor(t: TestContext, port: number, flags: readonly string[] = []) {
     this.#directory = mkdtempSync(join(tmpdir(), "synod-joining-"));
     this.#port = port;
     this.#flags = flags;
     this.#scheme = flags.length === 0 ? "http" : "https";
-    this.#running = [];
     t.after(async () => {
-      for (const { process } of this.#running) process.kill("SIGKILL");
-      await Promise.all(this.#running.map(({ ended }) => ended));
+      await stopAll();
       rmSync(this.#directory, { recursive: true });
     });
   }
@@ -50,14 +47,12 @@ class Cluster {
   start(member: number, state: "new" | "existing", others: readonly number[]): Running {
     const clientUrl = `http://127.0.0.1:${this.#port + 2 * member}`;
     const cluster = [member, ...others].map((each) => `n${each}=${this.peerUrl(each)}`).join(",");
-    const running = start(process.execPath, [
-      ...[PROGRAM, "serve", "--name", `n${member}`, "--data-dir", join(this.#directory, `n${member}`)],
+    return startSynod([
+      ...["serve", "--name", `n${member}`, "--data-dir", join(this.#directory, `n${member}`)],
       ...["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
       ...["--listen-peer-urls", this.peerUrl(member), "--initial-advertise-peer-urls", this.peerUrl(member)],
       ...["--initial-cluster", cluster, "--initial-cluster-state", state, ...this.#flags],
     ]);
-    this.#running.push(running);
-    return running;
   }
 
   loseDisk(member: number): void {
@@ -67,10 +62,7 @@ class Cluster {
   /** Runs `synod member replace`, which ends when the new member votes. */
   replace(asked: number, id: string): Running {
     const endpoint = `127.0.0.1:${this.#port + 2 * asked}`;
-    const command = [PROGRAM, "member", "replace", BigInt(id).toString(16), "--endpoints", endpoint];
-    const running = start(process.execPath, command);
-    this.#running.push(running);
-    return running;
+    return startSynod(["member", "replace", BigInt(id).toString(16), "--endpoints", endpoint]);
   }
 
   async ask(member: number, path: string, body: object): Promise<Record<string, unknown>> {
@@ -94,22 +86,12 @@ class Cluster {
 
   /** Waits until `asked` knows that the members with these names vote, and no others. */
   async untilVoters(asked: number, ...names: string[]): Promise<void> {
-    for (;;) {
+    await until(async () => {
       const members = await this.members(asked);
       const voters = members.filter(({ isLearner }) => isLearner !== true).map(({ name }) => name);
-      if (members.length === names.length && names.every((name) => voters.includes(name))) return;
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
+      return members.length === names.length && names.every((name) => voters.includes(name));
+    });
   }
-}
-
-async function untilSaid({ lines }: Running, text: string): Promise<void> {
-  while (!lines.some((line) => line.includes(text))) await new Promise((resolve) => setTimeout(resolve, 50));
-}
-
-async function kill({ process, ended }: Running): Promise<void> {
-  process.kill("SIGKILL");
-  await ended;
 }
 
 test("a lost disk is replaced, members are added and removed, and outdated settings do no harm", async (t) => {
@@ -122,7 +104,7 @@ test("a lost disk is replaced, members are added and removed, and outdated setti
   await c.ask(0, "kv/put", { key: "YQ==", value: "MQ==" });
   await c.untilVoters(0, "n0", "n1", "n2");
 
-  await kill(first[2]);
+  await first[2].stop();
   c.loseDisk(2);
   const wiped = c.start(2, "existing", [0, 1]);
   assert.equal(await wiped.ended, 1);
@@ -141,7 +123,7 @@ test("a lost disk is replaced, members are added and removed, and outdated setti
   await added.line("ready");
   await c.untilVoters(0, "n0", "n1", "n2", "n3");
 
-  await kill(first[1]);
+  await first[1].stop();
   await c.remove(0, "n1");
   const removed = c.start(1, "new", [0, 2]);
   assert.equal(await removed.ended, 3);
@@ -151,9 +133,9 @@ test("a lost disk is replaced, members are added and removed, and outdated setti
   );
 
   // In its settings, n0 still has a removed member, but not the new one; n3 has only itself.
-  await Promise.all([kill(first[0]), kill(added)]);
+  await Promise.all([first[0].stop(), added.stop()]);
   for (const again of [c.start(0, "new", [1, 2]), c.start(3, "existing", [])]) await again.line("ready");
-  await kill(replacement);
+  await replacement.stop();
   await c.ask(3, "kv/put", { key: "YQ==", value: "Mg==" });
   const { kvs } = await c.ask(0, "kv/range", { key: "YQ==" });
   assert.equal((kvs as { value: string }[])[0]!.value, "Mg==");
@@ -171,7 +153,7 @@ test("all members move at once after others have come and gone", async (t) => {
   await c.remove(1, "n0");
   assert.equal(await first[0].ended, 3);
   await c.untilVoters(2, "n1", "n2");
-  await Promise.all([kill(first[1]), kill(added)]);
+  await Promise.all([first[1].stop(), added.stop()]);
   c.move(port + 6);
   const moved = [c.start(1, "new", [2]), c.start(2, "new", [1])];
   for (const member of moved) await member.line("ready");
@@ -186,17 +168,17 @@ test("after a lost disk, `synod member replace` is enough for a member that rest
   const idNow = async () => (await c.members(0)).find(({ name }) => name === "n2")!.ID;
   const ids = [await idNow()];
 
-  await kill(first[2]);
+  await first[2].stop();
   c.loseDisk(2);
   const refused = c.start(2, "new", [0, 1]);
-  await untilSaid(refused, "synod member replace n2");
+  await refused.line(/synod member replace n2/);
   const replacing = c.replace(0, ids[0]!);
   await refused.line("ready");
   assert.equal(await replacing.ended, 0);
   ids.push(await idNow());
 
   // Now its old settings lead to the id that was replaced.
-  await kill(refused);
+  await refused.stop();
   c.loseDisk(2);
   const again = c.start(2, "new", [0, 1]);
   assert.equal(await again.ended, 1);

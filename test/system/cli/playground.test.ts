@@ -5,10 +5,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { PROGRAM } from "../../support/checkout.js";
-import { type Running, start } from "./processes.js";
+import { type Running, startSynod } from "../../support/process.js";
 
-const playground = (...args: string[]): Running => start(process.execPath, [PROGRAM, "playground", ...args]);
+const playground = (...args: string[]): Running => startSynod(["playground", ...args]);
 
 test("it serves the page and nothing else, until it is stopped", async () => {
   const running = playground("--port", "0");
@@ -23,9 +22,8 @@ test("it serves the page and nothing else, until it is stopped", async () => {
   assert.equal(await refused.text(), '"x" is not a seed: use a whole number\n');
   const taken = playground("--port", new URL(url!).port);
   assert.equal(await taken.ended, 1);
-  assert.match(taken.lines.join("\n"), /EADDRINUSE.*choose another port/);
-  running.process.kill("SIGINT");
-  assert.equal(await running.ended, 0);
+  assert.match(taken.output, /EADDRINUSE.*choose another port/);
+  assert.equal(await running.stop("SIGINT"), 0);
 });
 
 test("--run refuses files that are no recorded run", async (t) => {
@@ -38,7 +36,7 @@ test("--run refuses files that are no recorded run", async (t) => {
   ]) {
     const refused = playground("--run", file);
     assert.equal(await refused.ended, 1);
-    assert.match(refused.lines.join("\n"), reason);
+    assert.match(refused.output, reason);
     writeFileSync(file, "{}");
   }
 });
@@ -48,9 +46,9 @@ test("--export saves the page as one file", async (t) => {
   t.after(() => rmSync(folder, { recursive: true }));
   const file = join(folder, "paxos.html");
   const saved = playground("--export", file);
-  assert.equal(await saved.ended, 0, saved.lines.join("\n"));
+  await saved.succeeded();
   assert.doesNotMatch(readFileSync(file, "utf8"), /(?:src|href)="/, "it needs no other file");
   const failed = playground("--export", join(folder, "missing", "paxos.html"));
   assert.equal(await failed.ended, 1);
-  assert.match(failed.lines.join("\n"), /cannot write this file \(ENOENT\)/);
+  assert.match(failed.output, /cannot write this file \(ENOENT\)/);
 });

@@ -5,12 +5,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
-import { type Running, start } from "./processes.js";
+import { type Running, startSynod, stopAll } from "../../support/process.js";
 
-const run = (args: readonly string[], env: NodeJS.ProcessEnv = {}): Running =>
-  start(process.execPath, [PROGRAM, ...args], env);
+const run = (args: readonly string[], env: NodeJS.ProcessEnv = {}): Running => startSynod(args, { env });
 
 test("three members configured by ETCD_ variables form a cluster, and serve metrics at a separate address", async () => {
   const directory = mkdtempSync(join(tmpdir(), "synod-etcd-variables-"));
@@ -39,8 +37,7 @@ test("three members configured by ETCD_ variables form a cluster, and serve metr
     assert.deepEqual(await (await fetch(`${url(6)}/health`)).json(), { health: "true" });
     assert.match(await (await fetch(`${url(6)}/metrics`)).text(), /^etcd_server_has_leader 1$/m);
   } finally {
-    for (const member of members) member.process.kill("SIGKILL");
-    await Promise.all(members.map((member) => member.ended));
+    await stopAll();
     rmSync(directory, { recursive: true });
   }
 });

@@ -19,27 +19,17 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
-import { type Running, start } from "./processes.js";
+import { type Running, startSynod, stopAll } from "../../support/process.js";
 
 let directory = "";
 let port = 0;
-const running: Running[] = [];
 
 const url = (offset: number): string => `http://127.0.0.1:${port + offset}`;
 const CLIENTS = [0, 1, 2];
 
 function serve(i: number, dataDir: string, ...args: string[]): Running {
   const listen = ["--listen-client-urls", url(i), "--log-format", "json"];
-  const one = start(process.execPath, [
-    PROGRAM,
-    "serve",
-    "--data-dir",
-    join(directory, dataDir),
-    ...listen,
-    ...args,
-  ]);
-  running.push(one);
-  return one;
+  return startSynod(["serve", "--data-dir", join(directory, dataDir), ...listen, ...args]);
 }
 
 function synod(...args: string[]): { status: number | null; out: string; error: string } {
@@ -64,20 +54,6 @@ const told = (...args: string[]): string => {
   return `${status} ${error.split("\n")[0]}`;
 };
 
-async function ended(one: Running, signal: NodeJS.Signals): Promise<void> {
-  one.process.kill(signal);
-  await one.ended;
-}
-
-/** Resolves when the log has a line that matches. */
-async function said({ lines }: Running, sentence: RegExp): Promise<void> {
-  const end = performance.now() + 30_000;
-  while (!lines.some((line) => sentence.test(line))) {
-    assert.ok(performance.now() < end, `${sentence} is not in\n${lines.join("\n")}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
-
 before(async () => {
   directory = mkdtempSync(join(tmpdir(), "synod-snapshot-"));
   port = await freePorts([0, 1, 2, 3, 4, 5]);
@@ -94,11 +70,11 @@ before(async () => {
   assert.equal(done("snapshot", "save", "one.snap"), "Snapshot saved at one.snap\n");
   done("put", "later", "5");
   done("snapshot", "save", "two.snap");
-  await ended(first, "SIGTERM");
+  await first.stop("SIGTERM");
 });
 
 after(async () => {
-  for (const one of running) await ended(one, "SIGKILL");
+  await stopAll();
   rmSync(directory, { recursive: true });
 });
 
@@ -227,7 +203,7 @@ for (const [when, name] of [
     const member = serve(0, "killed", ...listen);
     await member.line("ready");
     assert.equal(done("get", "b"), "b\n3\n");
-    await ended(member, "SIGTERM");
+    await member.stop("SIGTERM");
     rmSync(dataDir, { recursive: true });
   });
 }
@@ -250,13 +226,12 @@ test("three members restored from one backup serve its data, and keep out a memb
   done("snapshot", "restore", "two.snap", "--data-dir", "other", ...flags(2));
   const first = [serve(0, "r0", ...flags(0)), serve(1, "r1", ...flags(1))];
   const other = serve(2, "other", ...flags(2));
-  await said(
-    first[0]!,
+  await first[0]!.line(
     /refuses replica 3 .*its cluster id is .*if you restore a snapshot, with the same one/,
   );
-  await said(first[1]!, /refuses replica 3 /);
+  await first[1]!.line(/refuses replica 3 /);
   assert.match(told("get", "b", "--command-timeout", "500ms"), /^1 Error: /);
-  await ended(other, "SIGTERM");
+  await other.stop("SIGTERM");
   const third = serve(2, "r2", ...flags(2));
   for (const one of [...first, third]) await one.line("ready");
   assert.equal(done("get", "", "--from-key"), "b\n3\nc\n4\n");
@@ -268,7 +243,7 @@ test("three members restored from one backup serve its data, and keep out a memb
   assert.ok(header.raft_term > 1e10, "the terms of the old cluster are lower");
   assert.deepEqual([kvs[0]!.create_revision, kvs[0]!.mod_revision, kvs[0]!.version], [3, 4, 2]);
   done("put", "d", "5");
-  for (const one of [...first, third]) await ended(one, "SIGKILL");
+  for (const one of [...first, third]) await one.stop("SIGKILL");
   for (const i of CLIENTS) assert.match(done("check", `r${i}`), /ok\n$/);
   const again = CLIENTS.map((i) => serve(i, `r${i}`, ...flags(i)));
   for (const one of again) await one.line("ready");

@@ -10,7 +10,7 @@ import ffi from "ffi-rs";
 import { Systemd } from "../../../src/cli/serve/systemd.js";
 import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
-import { start } from "./processes.js";
+import { start } from "../../support/process.js";
 
 const AF_UNIX = 1;
 const SOCK_DGRAM = 2;
@@ -64,7 +64,7 @@ for (const kind of ["in a directory", "in no directory"]) {
       ...["--listen-peer-urls", `http://127.0.0.1:${port + 1}`],
     ];
     const args = [PROGRAM, "serve", "--data-dir", join(directory, "data"), ...urls];
-    const server = start(process.execPath, args, { NOTIFY_SOCKET: isAbstract ? `@${path}` : path });
+    const server = start(process.execPath, args, { env: { NOTIFY_SOCKET: isAbstract ? `@${path}` : path } });
     assert.equal(await listener.next(), "READY=1");
     await server.line("ready");
     server.process.kill("SIGTERM");

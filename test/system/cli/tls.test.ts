@@ -1,7 +1,6 @@
 // A member with TLS on both ports, and the client commands: which clients get in, and which errors the others see.
 
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -10,19 +9,16 @@ import { type TestContext, test } from "node:test";
 import { CertificateFolder, makeAuthority } from "../../../src/transport/tls/certificates-for-tests.js";
 import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
-import { start } from "./processes.js";
+import { run, startSynod } from "../../support/process.js";
 
 interface Outcome {
   readonly output: string;
   readonly error: string;
 }
 
-function command(args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Outcome> {
-  return new Promise((resolve) => {
-    execFile(process.execPath, [PROGRAM, ...args], { env: { ...process.env, ...env } }, (_, output, error) =>
-      resolve({ output, error }),
-    );
-  });
+async function command(args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Outcome> {
+  const { stdout, stderr } = await run(process.execPath, [PROGRAM, ...args], { env });
+  return { output: stdout, error: stderr };
 }
 
 /** Returns `HOST:PORT` of its client port. */
@@ -36,10 +32,9 @@ async function serve(t: TestContext, flags: readonly string[], scheme = "https")
     "--initial-cluster",
     `default=${peerUrl}`,
   ];
-  const member = start(process.execPath, [PROGRAM, "serve", "--data-dir", dataDir, ...urls, ...flags]);
+  const member = startSynod(["serve", "--data-dir", dataDir, ...urls, ...flags]);
   t.after(async () => {
-    member.process.kill();
-    await member.ended;
+    await member.stop("SIGTERM");
     rmSync(dataDir, { recursive: true });
   });
   await member.line("ready");

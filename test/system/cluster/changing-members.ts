@@ -1,17 +1,17 @@
 // Members come and go under load, by the commands of `synod` or `etcdctl`, while processes are killed at random
 // moments. Everything acknowledged must be there in the end.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { rm } from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Random } from "../../../src/base/random.js";
 import { type Client, connect } from "../../../src/client/index.js";
+import { type Running, start } from "../../support/process.js";
+import { get, RealCluster } from "../../support/real-cluster.js";
+import { until } from "../../support/until.js";
 import { isVoter, type ListedMember, listedBy } from "./member-list.js";
-import { get, Processes, sleep } from "./processes.js";
 
-/** How long a change may take on a busy machine. */
-const WITHIN_MS = 90_000;
-const POLL_MS = 100;
+/** A change may take long on a busy machine. */
+const PATIENCE = { timeoutMs: 90_000, everyMs: 100 };
 
 /** The command line that changes the members. */
 export interface MemberTool {
@@ -54,7 +54,7 @@ class Writer {
 }
 
 class ChangingMembers {
-  readonly #cluster: Processes;
+  readonly #cluster: RealCluster;
   readonly #tool: MemberTool;
   readonly #random: Random;
   /** The members by index. */
@@ -65,7 +65,7 @@ class ChangingMembers {
   readonly #loops: Promise<unknown>;
   kills: number;
 
-  constructor(cluster: Processes, first: number, tool: MemberTool, seed: number) {
+  constructor(cluster: RealCluster, first: number, tool: MemberTool, seed: number) {
     this.#cluster = cluster;
     this.#tool = tool;
     this.#random = new Random(seed);
@@ -81,7 +81,7 @@ class ChangingMembers {
       await sleep(this.#random.below(3000));
       let victim = 0;
       await this.#alone(async () => {
-        const running = [...this.#current].filter((i) => this.#cluster.members[i]!.process !== null);
+        const running = [...this.#current].filter((i) => this.#cluster.members[i]!.running !== null);
         victim = running[this.#random.below(running.length)]!;
         await this.#cluster.signal(victim, "SIGKILL");
         this.kills += 1;
@@ -90,7 +90,7 @@ class ChangingMembers {
       });
       // On a busy machine, a start can take longer than the time between two kills.
       while (!this.#isOver && this.#current.has(victim) && !(await this.#isServing(victim))) {
-        await sleep(POLL_MS);
+        await sleep(PATIENCE.everyMs);
       }
     }
   }
@@ -98,7 +98,7 @@ class ChangingMembers {
   /** Restarts the member until it stays up, because a joining member exits if no other member answers. */
   async #restartEnded(): Promise<void> {
     while (!this.#isOver) {
-      await sleep(POLL_MS);
+      await sleep(PATIENCE.everyMs);
       await this.#alone(async () => this.#relaunchExited());
     }
   }
@@ -110,16 +110,16 @@ class ChangingMembers {
   /** The last victim may still be starting, for longer than a client waits for a connection. */
   async #untilServing(i: number): Promise<void> {
     const { name } = this.#cluster.members[i]!;
-    for (const end = Date.now() + WITHIN_MS; !(await this.#isServing(i)); await sleep(POLL_MS)) {
-      if (Date.now() > end) throw new Error(`${name} does not serve:\n${this.#outputs}`);
+    const serves = (): Promise<boolean> => {
       this.#relaunchExited();
-    }
+      return this.#isServing(i);
+    };
+    await until(serves, () => `${name} does not serve:\n${this.#cluster.outputs}`, PATIENCE);
   }
 
   #relaunchExited(): void {
     for (const i of this.#current) {
-      const { process: child } = this.#cluster.members[i]!;
-      if (child !== null && child.exitCode !== null) this.#cluster.launch(i);
+      if (typeof this.#cluster.members[i]!.running?.process.exitCode === "number") this.#cluster.launch(i);
     }
   }
 
@@ -137,13 +137,21 @@ class ChangingMembers {
     await this.#change(["member", "add", name, `--peer-urls=${url}`], isAdded);
     const all = (await this.#list()).map((member) => `${member.name || name}=${member.peerURLs[0]}`);
     await this.#join(i, ["--initial-cluster", all.join(","), "--initial-cluster-state", "existing"]);
-    await this.#until((list) => isVoter(list, name), `${name} votes`);
+    let list: readonly ListedMember[] = [];
+    const votes = async (): Promise<boolean> => {
+      list = await this.#list();
+      return isVoter(list, name);
+    };
+    await until(
+      votes,
+      () => `${name} is no voter in ${JSON.stringify(list)}\n${this.#cluster.outputs}`,
+      PATIENCE,
+    );
   }
 
   async #join(i: number, flags: readonly string[]): Promise<void> {
     await this.#alone(async () => {
-      this.#cluster.members[i]!.cluster = flags;
-      this.#cluster.launch(i);
+      this.#cluster.launch(i, { flags });
       this.#current.add(i);
     });
   }
@@ -158,7 +166,7 @@ class ChangingMembers {
   async #end(i: number): Promise<void> {
     await this.#alone(async () => {
       this.#current.delete(i);
-      if (this.#cluster.members[i]!.process !== null) await this.#cluster.signal(i, "SIGKILL");
+      if (this.#cluster.members[i]!.running !== null) await this.#cluster.signal(i, "SIGKILL");
     });
   }
 
@@ -181,69 +189,55 @@ class ChangingMembers {
   }
 
   /** Runs the tool again and again until it prints something. Then it is killed. */
-  async #untilItSays(args: readonly string[], wanted: RegExp): Promise<string> {
-    for (const end = Date.now() + WITHIN_MS; ; await sleep(POLL_MS)) {
-      const { output, found } = await this.#run(args, wanted);
-      if (found !== null) return found;
-      if (Date.now() > end) throw new Error(`${args.join(" ")} printed only ${output}\n${this.#outputs}`);
-    }
+  #untilItSays(args: readonly string[], wanted: RegExp): Promise<string> {
+    let tool: Running;
+    const says = async (): Promise<string | undefined> => {
+      tool = this.#start(args, (line) => wanted.test(line) && tool.process.kill("SIGKILL"));
+      await tool.ended;
+      return wanted.exec(tool.output)?.[1];
+    };
+    return until(
+      says,
+      () => `${args.join(" ")} printed only ${tool.output}\n${this.#cluster.outputs}`,
+      PATIENCE,
+    );
   }
 
-  async #run(args: readonly string[], wanted?: RegExp): Promise<{ output: string; found: string | null }> {
+  #start(args: readonly string[], onLine: (line: string) => void = () => {}): Running {
     const [program, ...first] = this.#tool.command;
     const endpoints = [...this.#current].map((i) => this.#cluster.endpoint(i)).join(",");
-    const child = spawn(program, [...first, `--endpoints=${endpoints}`, ...args], {
-      env: { ...process.env, ETCDCTL_API: "3" },
-      stdio: ["ignore", "pipe", "pipe"],
+    return start(program, [...first, `--endpoints=${endpoints}`, ...args], {
+      env: { ETCDCTL_API: "3" },
+      onLine,
     });
-    let output = "";
-    let found: string | null = null;
-    const take = (chunk: Buffer): void => {
-      output += chunk.toString();
-      found ??= wanted?.exec(output)?.[1] ?? null;
-      if (found !== null) child.kill("SIGKILL");
-    };
-    child.stdout.on("data", take);
-    child.stderr.on("data", take);
-    await once(child, "close");
-    return { output, found };
   }
 
   /** A command can fail because a process was killed just then, and may have had its effect all the same. */
   async #change(args: readonly string[], isDone: (list: readonly ListedMember[]) => boolean): Promise<void> {
-    let output = "";
-    for (const end = Date.now() + WITHIN_MS; !isDone(await this.#list()); await sleep(POLL_MS)) {
-      if (Date.now() > end) throw new Error(`${args.join(" ")} has no effect: ${output}`);
-      ({ output } = await this.#run(args));
-    }
+    let tool: Running;
+    const hasEffect = async (): Promise<boolean> => {
+      if (isDone(await this.#list())) return true;
+      tool = this.#start(args);
+      await tool.ended;
+      return false;
+    };
+    await until(hasEffect, () => `${args.join(" ")} has no effect: ${tool.output}`, PATIENCE);
   }
 
   async #idOf(name: string): Promise<string> {
     return (await this.#list()).find((member) => member.name === name)!.ID;
   }
 
-  async #until(isSo: (list: readonly ListedMember[]) => boolean, what: string): Promise<void> {
-    for (const end = Date.now() + WITHIN_MS; ; await sleep(POLL_MS)) {
-      const list = await this.#list();
-      if (isSo(list)) return;
-      if (Date.now() > end) throw new Error(`${what}: no; ${JSON.stringify(list)}\n${this.#outputs}`);
-    }
-  }
-
-  get #outputs(): string {
-    const members = [...this.#current].map((i) => this.#cluster.members[i]!);
-    return members.map(({ name, output }) => `${name}:\n${output.slice(-2000)}`).join("\n");
-  }
-
   /** From any member that answers. */
-  async #list(): Promise<readonly ListedMember[]> {
-    for (const end = Date.now() + WITHIN_MS; ; await sleep(POLL_MS)) {
+  #list(): Promise<readonly ListedMember[]> {
+    const ask = async (): Promise<readonly ListedMember[] | null> => {
       for (const i of this.#current) {
         const members = await listedBy(this.#cluster.endpoint(i));
         if (members !== null) return members;
       }
-      if (Date.now() > end) throw new Error(`no member answers:\n${this.#outputs}`);
-    }
+      return null;
+    };
+    return until(ask, () => `no member answers:\n${this.#cluster.outputs}`, PATIENCE);
   }
 
   /** Ends the faults, and checks that every member has everything that was acknowledged. */
@@ -254,7 +248,7 @@ class ChangingMembers {
     for (const i of this.#current) {
       await this.#untilServing(i);
       const client = connect({ endpoints: this.#cluster.endpoint(i) });
-      const { kvs } = await client.list({ prefix: "w/" }, { timeoutMs: WITHIN_MS });
+      const { kvs } = await client.list({ prefix: "w/" }, { timeoutMs: PATIENCE.timeoutMs });
       client.close();
       const held = new Set(kvs.map(({ key }) => key));
       const lost = acknowledged.filter((key) => !held.has(key));
@@ -276,7 +270,7 @@ async function underLoad(
   tool: MemberTool,
   work: (members: ChangingMembers) => Promise<void>,
 ): Promise<void> {
-  const cluster = await Processes.start(first, { spares });
+  const cluster = await RealCluster.start(first, { spares });
   const writer = new Writer(cluster.endpoints);
   const members = new ChangingMembers(cluster, first, tool, 1);
   try {

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { freePorts } from "../../support/free-port.js";
-import { type Running, start } from "../cli/processes.js";
+import { type Running, start, stopAll } from "../../support/process.js";
 
 const MEMBER = fileURLToPath(new URL("leading-member.js", import.meta.url));
 const IDS = [1, 2, 3];
@@ -36,8 +36,7 @@ test("work moves on when the leader is paused or killed; a paused one's commands
     const third = await Promise.race([begins(last, 1), begins(first.member, 2)]);
     assert.ok(third.ballot > second.ballot);
   } finally {
-    for (const { process: child } of all) child.kill("SIGKILL");
-    await Promise.all(all.map(({ ended }) => ended));
+    await stopAll();
     rmSync(folder, { recursive: true });
   }
 });

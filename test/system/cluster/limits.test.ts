@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Client, status } from "@grpc/grpc-js";
-import { Processes } from "./processes.js";
+import { RealCluster } from "../../support/real-cluster.js";
 import { connect, put, range } from "./unary.js";
 
-async function withCluster(task: (cluster: Processes) => Promise<void>): Promise<void> {
-  const cluster = await Processes.start(3);
+async function withCluster(task: (cluster: RealCluster) => Promise<void>): Promise<void> {
+  const cluster = await RealCluster.start(3);
   try {
     await task(cluster);
   } finally {
@@ -46,7 +46,7 @@ test("2,000 puts at once all succeed; what exceeds the memory limit is refused, 
     const codes = await burst(client, 150, 1024 * 1024);
     assert.ok(codes.has(status.OK) && codes.has(status.RESOURCE_EXHAUSTED), JSON.stringify([...codes]));
     for (const code of codes.keys()) assert.ok(ENDINGS.has(code), `code ${code}`);
-    const resident = await cluster.memory(0);
+    const resident = await cluster.metric(0, "process_resident_memory_bytes");
     assert.ok(resident < 1.5 * 2 ** 30, `${resident} bytes resident`);
     assert.ok(await goesOn(client), "after it puts are done again");
     client.close();

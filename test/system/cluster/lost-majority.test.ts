@@ -3,15 +3,17 @@
 
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@grpc/grpc-js";
 import { connect as connectClient } from "../../../src/client/index.js";
 import { PROGRAM } from "../../support/checkout.js";
 import { blocksOf } from "../../support/document-examples.js";
 import { freePorts } from "../../support/free-port.js";
-import { type Running, start } from "../cli/processes.js";
-import { Processes, sleep } from "./processes.js";
+import { type Running, start, stopAll } from "../../support/process.js";
+import { RealCluster } from "../../support/real-cluster.js";
+import { until } from "../../support/until.js";
 import { connect, put, range } from "./unary.js";
 
 const WRITERS = 30;
@@ -38,18 +40,16 @@ interface Load {
 /** Waits until this many more writes have been acknowledged. */
 async function goOn({ acknowledged }: Load, count: number): Promise<void> {
   const goal = acknowledged.length + count;
-  while (acknowledged.length < goal) await sleep(10);
+  await until(() => acknowledged.length >= goal);
 }
 
 test("a new cluster from the last member has every acknowledged write that this member had accepted", async (t) => {
-  const cluster = await Processes.start(3);
-  const started: Running[] = [];
+  const cluster = await RealCluster.start(3);
   t.after(async () => {
-    for (const one of started) one.process.kill("SIGKILL");
-    for (const one of started) await one.ended;
+    await stopAll();
     await cluster.close();
   });
-  const leader = await cluster.findLeader();
+  const leader = await cluster.leader();
   const [survivor, other] = [0, 1, 2].filter((i) => i !== leader);
   const client = connect(cluster.endpoint(leader));
   const load: Load = { isOver: false, acknowledged: [] };
@@ -60,7 +60,7 @@ test("a new cluster from the last member has every acknowledged write that this 
   // Once this read is answered, the survivor has everything that was acknowledged before. From now on, nothing is
   // acknowledged without it.
   const reader = connect(cluster.endpoint(survivor!));
-  while ((await range(reader, "w0/1").catch(() => null)) === null) await sleep(20);
+  await until(() => range(reader, "w0/1").catch(() => null));
   reader.close();
   await goOn(load, 300);
   await cluster.signal(leader, "SIGKILL");
@@ -70,7 +70,7 @@ test("a new cluster from the last member has every acknowledged write that this 
   client.close();
   await cluster.signal(survivor!, "SIGKILL");
 
-  const folder = dirname(cluster.dataDir(survivor!));
+  const { folder } = cluster;
   const port = await freePorts([0, 1, 2, 3, 4, 5]);
   const [save, create] = blocksOf("docs/operations.md", "sh", "## A majority is lost");
   const run = (commands: string, name: string): Running => {
@@ -82,17 +82,9 @@ test("a new cluster from the last member has every acknowledged write that this 
       .replaceAll(/^synod/gm, '"$NODE" "$PROGRAM"');
     const clients = `http://127.0.0.1:${port + 3 + NAMES.indexOf(name)}`;
     const env = { NODE: process.execPath, PROGRAM, SYNOD_LISTEN_CLIENT_URLS: clients };
-    const one = start(
-      "bash",
-      ["-ec", `cd "$0"; ${here.replace('"$NODE" "$PROGRAM" serve', "exec $&")}`, folder],
-      env,
-    );
-    started.push(one);
-    return one;
+    return start("bash", ["-ec", here.replace('"$NODE" "$PROGRAM" serve', "exec $&")], { env, cwd: folder });
   };
-  const saved = run(save!, "a");
-  assert.equal(await saved.ended, 0, saved.lines.join("\n"));
-  assert.ok(saved.lines.some((line) => /^accepted up to +slot \d+, ballot \d+ /.test(line)));
+  assert.match(await run(save!, "a").succeeded(), /^accepted up to +slot \d+, ballot \d+ /m);
   const members = NAMES.map((name) => run(create!, name));
   for (const one of members) await one.line("ready");
 

@@ -8,8 +8,8 @@ import { after, before, describe, test } from "node:test";
 import { PROGRAM } from "../../support/checkout.js";
 import { blocksOf } from "../../support/document-examples.js";
 import { freePorts } from "../../support/free-port.js";
-import { type Running, start } from "../cli/processes.js";
-import { sleep } from "./processes.js";
+import { type Running, start, stopAll } from "../../support/process.js";
+import { until } from "../../support/until.js";
 
 const MACHINES = 6;
 
@@ -34,19 +34,17 @@ describe("recipes", () => {
 
   const run = (commands: string): Running =>
     start("bash", ["-c", here(commands)], {
-      NODE: process.execPath,
-      PROGRAM: PROGRAM,
-      // For a busy machine.
-      SYNOD_DIAL_TIMEOUT: "60s",
-      SYNOD_COMMAND_TIMEOUT: "60s",
-      SYNOD_ENDPOINTS: [1, 2, 3, 4, 5, 6].map((machine) => urlOf(machine, "client")).join(","),
+      env: {
+        NODE: process.execPath,
+        PROGRAM: PROGRAM,
+        // For a busy machine.
+        SYNOD_DIAL_TIMEOUT: "60s",
+        SYNOD_COMMAND_TIMEOUT: "60s",
+        SYNOD_ENDPOINTS: [1, 2, 3, 4, 5, 6].map((machine) => urlOf(machine, "client")).join(","),
+      },
     });
 
-  async function output(commands: string): Promise<string> {
-    const running = run(commands);
-    assert.equal(await running.ended, 0, running.lines.join("\n"));
-    return running.lines.join("\n");
-  }
+  const output = (commands: string): Promise<string> => run(commands).succeeded();
 
   async function serve(name: string, commands: string): Promise<void> {
     const member = run(commands);
@@ -54,19 +52,16 @@ describe("recipes", () => {
     await member.line("ready: ");
   }
 
-  async function end(name: string): Promise<void> {
-    members.get(name)!.process.kill("SIGKILL");
-    await members.get(name)!.ended;
-  }
+  const end = (name: string) => members.get(name)!.stop();
 
   /** Waits until a line of `member list` looks like this. */
-  async function listed(line: RegExp): Promise<string> {
-    for (let i = 0; i < 100; i += 1) {
-      const found = line.exec(await output("synod member list"));
-      if (found !== null) return found[1]!;
-      await sleep(200);
-    }
-    throw new Error(`member list never had ${line}:\n${await output("synod member list")}`);
+  function listed(line: RegExp): Promise<string> {
+    let list = "";
+    const find = async (): Promise<string | undefined> => {
+      list = await output("synod member list");
+      return line.exec(list)?.[1];
+    };
+    return until(find, () => `${line} is not in\n${list}`, { everyMs: 200 });
   }
 
   const recipe = (heading: string): string[] => blocksOf("docs/operations.md", "sh", `### ${heading}`);
@@ -87,7 +82,7 @@ describe("recipes", () => {
   });
 
   after(async () => {
-    for (const name of members.keys()) await end(name);
+    await stopAll();
     rmSync(folder, { recursive: true });
   });
 
@@ -119,7 +114,7 @@ describe("recipes", () => {
     const replacing = run(recipe("Replace a machine or a disk")[0]!);
     const command = (await replacing.line("  synod serve ")).trim();
     await serve("c", `${command} --data-dir ${join(folder, "c")} --listen-client-urls ${urlOf(5, "client")}`);
-    assert.equal(await replacing.ended, 0, replacing.lines.join("\n"));
+    await replacing.succeeded();
     assert.match(replacing.lines.at(-1)!, /^Member \w+ has replaced member \w+\.$/);
     await listed(new RegExp(`^(\\w+), started, c, ${urlOf(5)}, ${urlOf(5, "client")}, false$`, "m"));
   });

@@ -5,30 +5,16 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
-import { type Running, start } from "../cli/processes.js";
+import { type Running, startSynod, stopAll } from "../../support/process.js";
 
 test("a backup is restored into a cluster with a witness, which then survives the death of a member", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "synod-restored-witness-"));
   const port = await freePorts([0, 1, 2, 3, 4, 5]);
-  const running: Running[] = [];
-  const synod = (...args: readonly string[]): Running => {
-    const process_ = start(process.execPath, [PROGRAM, ...args]);
-    running.push(process_);
-    return process_;
-  };
-  const kill = async (member: Running): Promise<void> => {
-    member.process.kill("SIGKILL");
-    await member.ended;
-  };
-  const output = async (...args: readonly string[]): Promise<string> => {
-    const done = synod(...args);
-    assert.equal(await done.ended, 0, done.lines.join("\n"));
-    return done.lines.join("\n");
-  };
+  const synod = (...args: readonly string[]): Running => startSynod(args);
+  const output = (...args: readonly string[]): Promise<string> => startSynod(args).succeeded();
   t.after(async () => {
-    for (const each of running) await kill(each);
+    await stopAll();
     rmSync(folder, { recursive: true, force: true });
   });
   const url = (at: number): string => `http://127.0.0.1:${port + at}`;
@@ -40,7 +26,7 @@ test("a backup is restored into a cluster with a witness, which then survives th
   await old.line("ready: ");
   await output("put", "color", "blue", "--endpoints", url(0), ...waiting);
   await output("snapshot", "save", file, "--endpoints", url(0));
-  await kill(old);
+  await old.stop();
 
   const cluster = [
     "--initial-cluster",
@@ -61,15 +47,12 @@ test("a backup is restored into a cluster with a witness, which then survives th
   await Promise.all([a, b].map((member) => member.line("ready: ")));
   await w.line("ready: w is a witness");
   assert.ok(!existsSync(join(folder, "w", "store")), "the witness has no store");
-  await kill(a);
+  await a.stop();
   await output("put", "shape", "round", "--endpoints", url(5), ...waiting);
   assert.equal(await output("get", "color", "--endpoints", url(5), ...waiting), "color\nblue");
 
-  await kill(w);
+  await w.stop();
   const saving = synod("snapshot", "save", join(folder, "w.snap"), "--data-dir", join(folder, "w"));
   assert.equal(await saving.ended, 1);
-  assert.match(
-    saving.lines.join("\n"),
-    /this member is a witness, which has no data; use that of another member/,
-  );
+  assert.match(saving.output, /this member is a witness, which has no data; use that of another member/);
 });

@@ -1,16 +1,18 @@
 // `synod serve` with stores that are damaged while it runs or is stopped: it never gives a wrong answer, and serves
 // again by itself.
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { open, readFile, stat, truncate } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Client } from "@grpc/grpc-js";
 import { Flips } from "../../../verify/bitflips/flips.js";
-import { Processes, sleep } from "./processes.js";
+import { RealCluster } from "../../support/real-cluster.js";
+import { until } from "../../support/until.js";
 import { connect, put, range } from "./unary.js";
 
 const KEYS = 400;
-const SERVES_WITHIN_MS = 20_000;
+const PATIENCE = { timeoutMs: 20_000, everyMs: 100 };
 const SET_ASIDE = /it has been set aside as store\.damaged-1/;
 
 function valueOfKey(i: number): string {
@@ -40,25 +42,23 @@ async function readAll(client: Client): Promise<number> {
  * Reads until the member has logged `notice` and answers everything, and restarts it if it has died. Answers alone are
  * not enough, because they come from memory until a commit has ended.
  */
-async function untilRecovered(cluster: Processes, i: number, notice: RegExp): Promise<void> {
-  const end = Date.now() + SERVES_WITHIN_MS;
-  while (true) {
-    const hasNoticed = notice.test(cluster.members[i]!.output);
+async function untilRecovered(cluster: RealCluster, i: number, notice: RegExp): Promise<void> {
+  const member = cluster.members[i]!;
+  let answered = 0;
+  const hasRecovered = async (): Promise<boolean> => {
+    if (member.running?.isRunning === false) cluster.launch(i);
+    const hasNoticed = notice.test(member.output);
     const client = connect(cluster.endpoint(i));
-    const answered = await readAll(client);
+    answered = await readAll(client);
     client.close();
-    if (hasNoticed && answered === KEYS) return;
-    assert.ok(
-      Date.now() < end,
-      `it answers ${answered} of ${KEYS} keys, and should have logged ${notice}:\n${cluster.members[i]!.output}`,
-    );
-    const { process } = cluster.members[i]!;
-    if (process !== null && (process.exitCode !== null || process.signalCode !== null)) cluster.launch(i);
-    await sleep(100);
-  }
+    return hasNoticed && answered === KEYS;
+  };
+  const explain = (): string =>
+    `it answers ${answered} of ${KEYS} keys, and should have logged ${notice}:\n${member.output}`;
+  await until(hasRecovered, explain, PATIENCE);
 }
 
-const storeOf = (cluster: Processes, i: number) => join(cluster.dataDir(i), "store", "data.mdb");
+const storeOf = (cluster: RealCluster, i: number) => join(cluster.dataDir(i), "store", "data.mdb");
 
 async function flip(path: string, needle: string): Promise<void> {
   const bytes = await readFile(path);
@@ -76,15 +76,16 @@ async function flip(path: string, needle: string): Promise<void> {
 
 /** A put is answered once it is in the log. It reaches the store's file some time later. */
 async function untilStored(path: string): Promise<void> {
-  for (const end = Date.now() + SERVES_WITHIN_MS; ; await sleep(100)) {
-    const stored = new Set((await readFile(path, "latin1")).match(/needle \d+\./g)).size;
-    if (stored === KEYS) return;
-    assert.ok(Date.now() < end, `${path} has ${stored} of ${KEYS} values`);
-  }
+  const stored = (): number => new Set(readFileSync(path, "latin1").match(/needle \d+\./g)).size;
+  await until(
+    () => stored() === KEYS,
+    () => `${path} has ${stored()} of ${KEYS} values`,
+    PATIENCE,
+  );
 }
 
-async function withCluster(count: number, run: (cluster: Processes) => Promise<void>): Promise<void> {
-  const cluster = await Processes.start(count);
+async function withCluster(count: number, run: (cluster: RealCluster) => Promise<void>): Promise<void> {
+  const cluster = await RealCluster.start(count);
   try {
     const client = connect(cluster.endpoint(0));
     await fill(client);
@@ -98,10 +99,10 @@ async function withCluster(count: number, run: (cluster: Processes) => Promise<v
 
 test("if a record is damaged while the member runs, it starts again in the same process and recovers", async () => {
   await withCluster(3, async (cluster) => {
-    const { pid } = cluster.members[1]!.process!;
+    const { pid } = cluster.members[1]!.running!;
     await flip(storeOf(cluster, 1), "needle 123.");
     await untilRecovered(cluster, 1, SET_ASIDE);
-    assert.equal(cluster.members[1]!.process!.pid, pid);
+    assert.equal(cluster.members[1]!.running!.pid, pid);
     assert.match(cluster.members[1]!.output, /the store is damaged; restarting this member/);
     assert.ok((await stat(join(cluster.dataDir(1), "store.damaged-1"))).isDirectory());
   });
@@ -119,8 +120,7 @@ test("if a single member's file is truncated while it is stopped, it is rebuilt 
     await cluster.signal(0, "SIGTERM");
     const { size } = await stat(storeOf(cluster, 0));
     await truncate(storeOf(cluster, 0), Math.floor(size / 2));
-    cluster.launch(0);
-    await cluster.ready();
+    await cluster.restart(0);
     await untilRecovered(cluster, 0, /rebuilds it from its log/);
   });
 });

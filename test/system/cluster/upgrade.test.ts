@@ -2,7 +2,6 @@
 // one to a release that pretends to be newer. That one computes digests differently and writes commands that this
 // release cannot read, but not before all members know them.
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,9 +9,10 @@ import { test } from "node:test";
 import { PROTOCOL_VERSION } from "../../../src/library/wire/handshake.js";
 import { CertificateFolder } from "../../../src/transport/tls/certificates-for-tests.js";
 import { PROGRAM } from "../../support/checkout.js";
+import { type Edit, patchedTree } from "../../support/patched-tree.js";
+import { RealCluster } from "../../support/real-cluster.js";
+import { until } from "../../support/until.js";
 import { earlierRelease } from "./earlier-release.js";
-import { type Patch, patchedRelease } from "./patched-release.js";
-import { Processes, sleep } from "./processes.js";
 import { Workload } from "./workload.js";
 
 const NOW = PROTOCOL_VERSION;
@@ -23,37 +23,49 @@ const LAST_RELEASE = { name: "0.2.0", commit: "c9bd82e03984d8d1aa469681a8761a81d
 /** How many slots apart the digests are: usually, and in the patched releases. */
 const USUAL_INTERVAL = 1024;
 const SHORT_INTERVAL = 16;
-const OFTEN: Patch = [
-  "paxos/cluster/genesis.js",
-  `DEFAULT_DIGEST_INTERVAL = ${USUAL_INTERVAL}`,
-  `DEFAULT_DIGEST_INTERVAL = ${SHORT_INTERVAL}`,
-];
+const OFTEN: Edit = {
+  file: "src/paxos/cluster/genesis.ts",
+  find: `DEFAULT_DIGEST_INTERVAL = ${USUAL_INTERVAL}`,
+  replace: `DEFAULT_DIGEST_INTERVAL = ${SHORT_INTERVAL}`,
+};
+
+/** The usual interval takes long on a busy machine. */
+const PATIENCE = { timeoutMs: 300_000, everyMs: 50 };
 
 const IS_RAISED = `globalThis.versionInForce() > ${NOW}`;
-const NEWER: readonly Patch[] = [
-  ["library/wire/handshake.js", `PROTOCOL_VERSION = ${NOW};`, `PROTOCOL_VERSION = ${NEXT};`],
-  [
-    "library/wire/handshake.js",
-    "const RELEASES = new Map([",
-    `const RELEASES = new Map([[${NEXT}, "Synod 99.0.0"],`,
-  ],
-  [
-    "library/replica/state/executor.js",
-    "this.checkVersion(options.roster);",
-    "this.checkVersion(options.roster); globalThis.versionInForce = () => versionInForce(this.roster);",
-  ],
-  [
-    "library/replica/state/executor.js",
-    "this.#noted = value;",
-    `if (${IS_RAISED}) value.digest = Math.floor(value.digest / 2); this.#noted = value;`,
-  ],
-  ["server/kv/requests/codec.js", "KINDS[kind];", `kind === "put" && ${IS_RAISED} ? 99 : KINDS[kind];`],
-  [
-    "server/kv/requests/codec.js",
-    "command.request, KIND_PUT)",
-    `command.request, ${IS_RAISED} ? 99 : KIND_PUT)`,
-  ],
-  ["server/kv/requests/codec.js", "case KIND_PUT:", "case 99: case KIND_PUT:"],
+const NEWER: readonly Edit[] = [
+  {
+    file: "src/library/wire/handshake.ts",
+    find: `PROTOCOL_VERSION = ${NOW};`,
+    replace: `PROTOCOL_VERSION = ${NEXT};`,
+  },
+  {
+    file: "src/library/wire/handshake.ts",
+    find: "const RELEASES = new Map([",
+    replace: `const RELEASES = new Map([[${NEXT}, "Synod 99.0.0"],`,
+  },
+  {
+    file: "src/library/replica/state/executor.ts",
+    find: "this.checkVersion(options.roster);",
+    replace:
+      "this.checkVersion(options.roster); globalThis.versionInForce = () => versionInForce(this.roster);",
+  },
+  {
+    file: "src/library/replica/state/executor.ts",
+    find: "this.#noted = value;",
+    replace: `if (${IS_RAISED}) value.digest = Math.floor(value.digest / 2); this.#noted = value;`,
+  },
+  {
+    file: "src/server/kv/requests/codec.ts",
+    find: "KINDS[kind];",
+    replace: `kind === "put" && ${IS_RAISED} ? 99 : KINDS[kind];`,
+  },
+  {
+    file: "src/server/kv/requests/codec.ts",
+    find: "command.request, KIND_PUT)",
+    replace: `command.request, ${IS_RAISED} ? 99 : KIND_PUT)`,
+  },
+  { file: "src/server/kv/requests/codec.ts", find: "case KIND_PUT:", replace: "case 99: case KIND_PUT:" },
 ];
 
 interface Release {
@@ -66,32 +78,28 @@ function releaseAt(program: string, version: number): Release {
   return { command: [process.execPath, program, "serve"], version };
 }
 
-async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  for (let waits = 0; !(await condition()); waits += 1) {
-    assert.ok(waits < 6000, `never: ${what}`);
-    await sleep(20);
-  }
-}
-
 /** The protocol version that the data directory of member `i` names. */
-function versionOf(cluster: Processes, i: number): number {
+function versionOf(cluster: RealCluster, i: number): number {
   const [line] = readFileSync(join(cluster.dataDir(i), "identity"), "utf8").split("\n");
   return (JSON.parse(line!) as { version: number }).version;
 }
 
-async function appliedBy(cluster: Processes, i: number): Promise<number> {
-  const found = /^etcd_server_proposals_applied_total(?:\{[^}]*\})? (\d+)$/m.exec(await cluster.metrics(i));
-  return Number(found?.[1] ?? 0);
+async function appliedBy(cluster: RealCluster, i: number): Promise<number> {
+  return (await cluster.metric(i, "etcd_server_proposals_applied_total")) || 0;
 }
 
 /** Waits until all members are past the next multiple of `interval`, and checks that none has found a difference. */
-async function compareStates(cluster: Processes, interval = SHORT_INTERVAL): Promise<void> {
+async function compareStates(cluster: RealCluster, interval = SHORT_INTERVAL): Promise<void> {
   await Promise.all(
     cluster.members.map(async (_, i) => {
       const next = (Math.floor((await appliedBy(cluster, i)) / interval) + 1) * interval;
       // Some more slots, during which the digests reach the others.
       const wanted = next + 50;
-      await until("enough commands are executed", async () => (await appliedBy(cluster, i)) >= wanted);
+      await until(
+        async () => (await appliedBy(cluster, i)) >= wanted,
+        () => cluster.outputs,
+        PATIENCE,
+      );
     }),
   );
   for (const { name, output } of cluster.members) assert.doesNotMatch(output, /differs? from/, name);
@@ -102,7 +110,7 @@ async function compareStates(cluster: Processes, interval = SHORT_INTERVAL): Pro
  * once for a digest at `interval`, while both releases run, because the usual interval takes long.
  */
 async function upgrade(
-  cluster: Processes,
+  cluster: RealCluster,
   workload: Workload,
   older: Release,
   newer: Release,
@@ -111,9 +119,8 @@ async function upgrade(
   const install = async (release: Release, i: number, signal: NodeJS.Signals) => {
     const earlier = workload.failures.map((failures) => failures.length);
     await cluster.signal(i, signal);
-    cluster.launch(i, release.command);
-    await cluster.ready();
-    await workload.servedBy(i);
+    await cluster.restart(i, { command: release.command });
+    await workload.servedBy([i]);
     for (const [other, failures] of workload.failures.entries()) {
       if (other !== i) assert.deepEqual(failures.slice(earlier[other]!), [], `puts at member ${other + 1}`);
     }
@@ -130,12 +137,12 @@ async function upgrade(
     for (const member of [0, 1, 2]) assert.equal(versionOf(cluster, member), older.version);
   }
   await install(newer, 2, "SIGKILL");
-  await until("the version is raised", () => [0, 1, 2].every((i) => versionOf(cluster, i) === newer.version));
+  await until(() => [0, 1, 2].every((i) => versionOf(cluster, i) === newer.version));
   await compareStates(cluster);
 }
 
 /** Afterwards, the cluster must have everything that it has acknowledged. */
-async function underLoad(cluster: Processes, work: (workload: Workload) => Promise<void>): Promise<void> {
+async function underLoad(cluster: RealCluster, work: (workload: Workload) => Promise<void>): Promise<void> {
   const workload = new Workload(cluster);
   try {
     await work(workload);
@@ -146,16 +153,16 @@ async function underLoad(cluster: Processes, work: (workload: Workload) => Promi
 }
 
 /** Restarts all members so that they use only TLS with each other. */
-async function restartWithTls(cluster: Processes, certificates: CertificateFolder): Promise<void> {
+async function restartWithTls(cluster: RealCluster, certificates: CertificateFolder): Promise<void> {
   const { cert, key } = await certificates.issueFiles("member");
   for (const i of cluster.members.keys()) await cluster.signal(i, "SIGTERM");
-  for (const [i, member] of cluster.members.entries()) {
-    member.cluster = [
-      ...member.cluster,
+  for (const i of cluster.members.keys()) {
+    const flags = [
+      ...["--initial-cluster", cluster.initialCluster()],
       ...["--listen-peer-urls", cluster.peerUrl(i), "--initial-advertise-peer-urls", cluster.peerUrl(i)],
       ...["--peer-cert-file", cert, "--peer-key-file", key, "--peer-trusted-ca-file", certificates.caFile],
     ].map((flag) => flag.replaceAll("http://", "https://"));
-    cluster.launch(i);
+    cluster.launch(i, { flags });
   }
   await cluster.ready();
 }
@@ -164,7 +171,7 @@ for (const transport of ["TCP", "TLS"]) {
   test(`members of ${LAST_RELEASE.name} are upgraded one after the other, and no put at the others fails: ${transport}`, async (t) => {
     const last = releaseAt(earlierRelease(LAST_RELEASE.commit), LAST_RELEASE.version);
     const present = releaseAt(PROGRAM, NOW);
-    const cluster = await Processes.start(3, { command: last.command });
+    const cluster = await RealCluster.start(3, { command: last.command });
     t.after(() => cluster.close());
     if (transport === "TLS") await restartWithTls(cluster, await CertificateFolder.make(t));
     await underLoad(cluster, async (workload) => {
@@ -179,21 +186,22 @@ for (const transport of ["TCP", "TLS"]) {
 test("members are upgraded to a newer protocol version in the same way, and then cannot go back", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "synod-releases-"));
   t.after(() => rmSync(folder, { recursive: true }));
-  const present = releaseAt(patchedRelease(join(folder, "present"), [OFTEN]), NOW);
-  const newer = releaseAt(patchedRelease(join(folder, "newer"), [OFTEN, ...NEWER]), NEXT);
-  const cluster = await Processes.start(3, { command: present.command });
+  const present = releaseAt(patchedTree([OFTEN], folder).program, NOW);
+  const newer = releaseAt(patchedTree([OFTEN, ...NEWER], folder).program, NEXT);
+  const cluster = await RealCluster.start(3, { command: present.command });
   t.after(() => cluster.close());
   await underLoad(cluster, async (workload) => {
     await upgrade(cluster, workload, present, newer);
 
     await cluster.signal(0, "SIGTERM");
-    cluster.launch(0, present.command);
-    const member = cluster.members[0]!;
-    await once(member.process!, "exit");
-    assert.match(member.output, /this release of Synod is too old .*: install Synod 99\.0\.0 or a later one/);
-    cluster.launch(0, newer.command);
-    await cluster.ready();
-    await workload.servedBy(0);
+    const refused = cluster.launch(0, { command: present.command });
+    await refused.ended;
+    assert.match(
+      refused.output,
+      /this release of Synod is too old .*: install Synod 99\.0\.0 or a later one/,
+    );
+    await cluster.restart(0, { command: newer.command });
+    await workload.servedBy([0]);
     await compareStates(cluster);
   });
 });

@@ -1,15 +1,17 @@
 // Watches of the npm package etcd3 on three real processes that are killed one after the other.
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Etcd3, type Watcher } from "etcd3";
-import { Processes, sleep } from "./processes.js";
+import { RealCluster } from "../../support/real-cluster.js";
+import { until } from "../../support/until.js";
 
 const KEYS = 10;
 
 /** Writes the numbers from 1 on to one key after the other, until `stop`, which returns the last number. */
-function writeNumbers(client: Etcd3): { stop: () => Promise<number> } {
+function writeNumbers(client: Etcd3): { goOn(): Promise<unknown>; stop(): Promise<number> } {
   let isStopped = false;
+  let number = 0;
   const written = (async () => {
-    let number = 0;
     while (!isStopped) {
       number += 1;
       // The number makes a repeated put harmless, but then the watches see it twice, too.
@@ -37,12 +39,12 @@ function writeNumbers(client: Etcd3): { stop: () => Promise<number> } {
     isStopped = true;
     return written;
   };
-  return { stop };
+  return { goOn: (goal = number + 50) => until(() => number >= goal), stop };
 }
 
 /** Throws unless each of the watches is told of every put exactly once. */
 export async function watchThroughKills(watches: number): Promise<void> {
-  const cluster = await Processes.start(3);
+  const cluster = await RealCluster.start(3);
   const client = new Etcd3({ hosts: cluster.endpoints.map((endpoint) => `http://${endpoint}`) });
   const others = cluster.endpoints.map((_, i) => {
     const hosts = cluster.endpoints.map((_, j) => `http://${cluster.endpoint((i + j) % 3)}`);
@@ -63,18 +65,21 @@ export async function watchThroughKills(watches: number): Promise<void> {
     }
     const numbers = writeNumbers(client);
     for (const i of [0, 1, 2]) {
-      await sleep(500);
+      await numbers.goOn();
       await cluster.signal(i, "SIGKILL");
-      await sleep(1000);
-      cluster.launch(i);
-      await cluster.ready();
+      await numbers.goOn();
+      await cluster.restart(i);
     }
     const last = await numbers.stop();
     assert.ok(last > 100, `only ${last} puts`);
     const expected = (i: number) =>
       Array.from({ length: last }, (_, n) => n + 1).filter((number) => number % KEYS === i % KEYS);
-    const end = Date.now() + 20_000;
-    while (seen.some((list, i) => list.length < expected(i).length) && Date.now() < end) await sleep(50);
+    const behind = (): number => seen.findIndex((list, i) => list.length < expected(i).length);
+    await until(
+      () => behind() < 0,
+      () => `of ${last} puts, watch ${behind()} saw ${seen[behind()]}`,
+      { timeoutMs: 20_000, everyMs: 50 },
+    );
     for (const [i, list] of seen.entries()) assert.deepEqual(list, expected(i), `watch ${i}`);
     await Promise.all(watchers.map((watcher) => watcher.cancel()));
   } finally {

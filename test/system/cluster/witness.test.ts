@@ -7,12 +7,13 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@grpc/grpc-js";
 import { PROGRAM } from "../../support/checkout.js";
 import { blocksOf } from "../../support/document-examples.js";
 import { freePorts } from "../../support/free-port.js";
-import { type Running, start } from "../cli/processes.js";
-import { sleep } from "./processes.js";
+import { type Running, start, stopAll } from "../../support/process.js";
+import { until } from "../../support/until.js";
 import { connect, put, range } from "./unary.js";
 
 const WRITERS = 10;
@@ -30,19 +31,15 @@ test("two members and a witness survive the death of any one, and lose no acknow
   const running = new Map<Name, Running>();
   const run = (beginning: string, end = ""): Running => {
     const command = commands.find((line) => line.startsWith(`synod ${beginning} `) && line.endsWith(end))!;
-    const script = `cd "$0"; ${commands[0]}; exec "$NODE" "$PROGRAM" ${command.slice("synod ".length)}`;
-    return start("bash", ["-ec", script, folder], { NODE: process.execPath, PROGRAM });
+    const script = `${commands[0]}; exec "$NODE" "$PROGRAM" ${command.slice("synod ".length)}`;
+    return start("bash", ["-ec", script], { env: { NODE: process.execPath, PROGRAM }, cwd: folder });
   };
   const launch = (name: Name, end = ""): Running => {
     const member = run(`serve --name ${name}`, end);
     running.set(name, member);
     return member;
   };
-  const kill = async (name: Name): Promise<void> => {
-    const member = running.get(name)!;
-    member.process.kill("SIGKILL");
-    await member.ended;
-  };
+  const kill = (name: Name) => running.get(name)!.stop();
   const clients: Readonly<Record<"a" | "b", Client>> = {
     a: connect(`127.0.0.1:${port + 11}`),
     b: connect(`127.0.0.1:${port + 12}`),
@@ -52,7 +49,7 @@ test("two members and a witness survive the death of any one, and lose no acknow
   t.after(async () => {
     isOver = true;
     for (const client of Object.values(clients)) client.close();
-    for (const name of running.keys()) await kill(name);
+    await stopAll();
     rmSync(folder, { recursive: true, force: true });
   });
   /** Each writer counts up under a key of its own, at whichever member answers. */
@@ -74,16 +71,15 @@ test("two members and a witness survive the death of any one, and lose no acknow
   };
   const goesOn = async (): Promise<void> => {
     const before = [...acknowledged];
-    const end = Date.now() + 60_000;
-    while (acknowledged.some((count, i) => count < before[i]! + 20)) {
-      assert.ok(Date.now() < end, `writes have stopped at ${acknowledged}`);
-      await sleep(50);
-    }
+    await until(
+      () => acknowledged.every((count, i) => count >= before[i]! + 20),
+      () => `writes have stopped at ${acknowledged}`,
+    );
   };
 
   for (const name of NAMES) launch(name);
   for (const name of NAMES) await running.get(name)!.line(`ready: ${name}`);
-  assert.match(running.get("w")!.lines.join("\n"), /w is a witness, and serves no clients/);
+  assert.match(running.get("w")!.output, /w is a witness, and serves no clients/);
   const writers = acknowledged.map((_, key) => write(key));
   await goesOn();
   for (const name of NAMES) {
@@ -98,7 +94,7 @@ test("two members and a witness survive the death of any one, and lose no acknow
   const replacing = run("member replace w");
   await replacing.line("Member ");
   await launch("w", " existing").line("ready: w is a witness");
-  assert.equal(await replacing.ended, 0, replacing.lines.join("\n"));
+  await replacing.succeeded();
   await kill("w");
   await launch("w").line("ready: w is a witness");
   // What is written while `a` is away is only at `b` and the witness.

@@ -4,9 +4,11 @@
 // replicas.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Etcd3 } from "etcd3";
 import type { Request } from "../../../verify/sim/history/operation.js";
-import { type Processes, sleep } from "./processes.js";
+import type { RealCluster } from "../../support/real-cluster.js";
+import { until } from "../../support/until.js";
 import { RecordedCalls } from "./recorded-calls.js";
 
 interface KeyHistory {
@@ -28,7 +30,7 @@ type Loop = "write" | "read" | "share" | "tick";
 const ONCE = { execute: (send: () => unknown) => send() } as never;
 
 export class Workload {
-  readonly #cluster: Processes;
+  readonly #cluster: RealCluster;
   readonly #clients: Record<Loop, Etcd3>[];
   readonly #keys = new Map<string, KeyHistory>();
   /** The highest value of the key `clock` that any client was told, by a put or a get. */
@@ -44,7 +46,7 @@ export class Workload {
   readonly #served: number[];
   reads = 0;
 
-  constructor(cluster: Processes) {
+  constructor(cluster: RealCluster) {
     this.#cluster = cluster;
     this.#clients = cluster.members.map((_, i) => {
       return {
@@ -78,16 +80,13 @@ export class Workload {
     }
   }
 
-  /**
-   * Waits until the writer at `replica` is served again, which means that its client has noticed that the replica is
-   * back.
-   */
-  async servedBy(replica: number): Promise<void> {
-    const before = this.#served[replica]!;
-    for (let waits = 0; this.#served[replica] === before; waits += 1) {
-      assert.ok(waits < 1000, `the writer at replica ${replica + 1} is served no more`);
-      await sleep(10);
-    }
+  /** Waits until each of these replicas has acknowledged more puts. Its client has then noticed that it is back. */
+  async servedBy(replicas: readonly number[], puts = 1): Promise<void> {
+    const goals = this.#served.map((count) => count + puts);
+    await until(
+      () => replicas.every((i) => this.#served[i]! >= goals[i]!),
+      () => `the writers at ${replicas} should reach ${goals}, and are at ${this.#served}`,
+    );
   }
 
   async #put(loop: Loop, client: number, key: string, number: number): Promise<boolean> {

@@ -4,6 +4,7 @@ import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp } from "node:net";
 import test from "node:test";
 import type { Client, ServiceError } from "@grpc/grpc-js";
+import { until } from "../../../../test/support/until.js";
 import { Closed, OutcomeUnknown, Overloaded } from "../../../library/replica/calls/errors.js";
 import type { GrpcError } from "../../../transport/grpc/codes.js";
 import {
@@ -23,7 +24,7 @@ import {
 } from "../../../transport/proto/gen/rpc.js";
 import { connectGrpc } from "../../../transport/sockets/grpc-channel.js";
 import { putRequest, range } from "../../kv/requests/requests-for-tests.js";
-import { CLUSTER_ID, call, callBytes, connect, failureOfCall, run, until } from "../client-for-tests.js";
+import { CLUSTER_ID, call, callBytes, connect, failureOfCall, run } from "../client-for-tests.js";
 import { memberIdOf } from "./member-id.js";
 
 const PUT = "/etcdserverpb.KV/Put";

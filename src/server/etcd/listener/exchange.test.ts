@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { connect, createServer } from "node:net";
 import test, { type TestContext } from "node:test";
+import { until } from "../../../../test/support/until.js";
 import type { ClientCall } from "../../../transport/grpc/client-call.js";
 import type { GrpcError } from "../../../transport/grpc/codes.js";
 import { SnapshotResponse } from "../../../transport/proto/gen/rpc.js";
@@ -11,7 +12,6 @@ import { LeaderLoss } from "../calls/leader-loss.js";
 import { DEFAULT_LIMITS } from "../calls/limits.js";
 import { type CallContext, type Exchange, exchange } from "../calls/service.js";
 import { SharedBudget } from "../calls/shared-budget.js";
-import { until } from "../client-for-tests.js";
 import { ReplicaForTests } from "../replica-for-tests.js";
 import { GrpcTransport } from "./grpc-transport.js";
 import { Routes } from "./routes.js";

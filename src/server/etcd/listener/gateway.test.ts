@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { connect as connectHttp2 } from "node:http2";
 import { test } from "node:test";
+import { until } from "../../../../test/support/until.js";
 import { type Running, run } from "../client-for-tests.js";
 
 interface Answer {
@@ -126,7 +127,7 @@ test("a watch sends a line for each response until its client has gone", async (
   };
   assert.equal(await watchers(), "1");
   controller.abort();
-  while ((await watchers()) !== "0") await new Promise((resolve) => setTimeout(resolve, 10));
+  await until(async () => (await watchers()) === "0");
 });
 
 test("a watch ends with a reason when the server closes", async (t) => {

@@ -3,9 +3,10 @@ import assert from "node:assert/strict";
 import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
 import test, { type TestContext } from "node:test";
+import { until } from "../../../../test/support/until.js";
 import { PutRequest, PutResponse } from "../../../transport/proto/gen/rpc.js";
 import { putRequest } from "../../kv/requests/requests-for-tests.js";
-import { call, LOOPBACK, type Running, run, until } from "../client-for-tests.js";
+import { call, LOOPBACK, type Running, run } from "../client-for-tests.js";
 import { DISK_FOR_TESTS } from "../replica-for-tests.js";
 import { startEtcdServer } from "../server.js";
 

@@ -1,10 +1,11 @@
 // The Lock and Election services as clients see them, which call most of it without streams.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../../../test/support/until.js";
 import * as election from "../../../transport/proto/gen/election.js";
 import * as locks from "../../../transport/proto/gen/lock.js";
 import * as rpc from "../../../transport/proto/gen/rpc.js";
-import { type CallOptions, call, failureOfCall, type Running, run, until } from "../client-for-tests.js";
+import { type CallOptions, call, failureOfCall, type Running, run } from "../client-for-tests.js";
 
 const bytes = (text: string) => Buffer.from(text);
 const NAME = bytes("jobs");
@@ -37,7 +38,7 @@ async function keysOf({ client }: Running): Promise<string[]> {
 }
 
 async function untilKeys(running: Running, count: number): Promise<void> {
-  while ((await keysOf(running)).length !== count) await new Promise((resolve) => setTimeout(resolve, 5));
+  await until(async () => (await keysOf(running)).length === count);
 }
 
 test("a lock goes to one after the other, in the order in which they came", async (t) => {

@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { connect, constants } from "node:http2";
 import { test } from "node:test";
+import { until } from "../../../../test/support/until.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -24,7 +25,7 @@ import {
   StatusResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import { decodeTrailer } from "../../kv/persistence/backup-format.js";
-import { CLUSTER_ID, call, failureOfCall, type Running, run, until } from "../client-for-tests.js";
+import { CLUSTER_ID, call, failureOfCall, type Running, run } from "../client-for-tests.js";
 
 const PATH = "/etcdserverpb.Maintenance/Snapshot";
 

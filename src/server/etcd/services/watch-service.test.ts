@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import test, { type TestContext } from "node:test";
+import { until } from "../../../../test/support/until.js";
 import type { ClientCall } from "../../../transport/grpc/client-call.js";
 import type { GrpcError } from "../../../transport/grpc/codes.js";
 import { WatchCreateRequest, WatchRequest, WatchResponse } from "../../../transport/proto/gen/rpc.js";
@@ -16,7 +17,7 @@ import {
   text,
   txn,
 } from "../../kv/requests/requests-for-tests.js";
-import { type Running, run, until } from "../client-for-tests.js";
+import { type Running, run } from "../client-for-tests.js";
 import type { EtcdServerOptions } from "../server.js";
 
 class Watcher {
