@@ -86,8 +86,6 @@ test("a call that takes too long or is canceled says whether it may have been ex
   const { endpoint, called } = await serveScript(t, silent);
   const client = connect({ endpoints: endpoint });
   t.after(() => client.close());
-  await assert.rejects(client.get("a", { timeoutMs: 50 }), TimedOut);
-  await assert.rejects(client.put("a", "1", { timeoutMs: 50 }), OutcomeUnknown);
   const reason = new Error("no longer needed");
   const canceled = async (call: (signal: AbortSignal) => Promise<unknown>): Promise<unknown> => {
     const abort = new AbortController();
@@ -101,6 +99,9 @@ test("a call that takes too long or is canceled says whether it may have been ex
   const write = await canceled((signal) => client.put("a", "1", { signal }));
   assert.ok(write instanceof OutcomeUnknown);
   assert.equal(write.cause, reason);
+  // By now there is a connection, which a busy machine may not open within this timeout.
+  await assert.rejects(client.get("a", { timeoutMs: 50 }), TimedOut);
+  await assert.rejects(client.put("a", "1", { timeoutMs: 50 }), OutcomeUnknown);
 });
 
 test("without a server, a call fails after `connectTimeoutMs`, or at once if waiting does not help", async (t) => {

@@ -19,22 +19,20 @@ function valueOfKey(i: number): string {
   return `needle ${i}.`.padEnd(2_000, "y");
 }
 
-async function fill(client: Client): Promise<void> {
-  for (let i = 0; i < KEYS; i += 50) {
-    const some = Array.from({ length: 50 }, (_, j) => i + j);
-    await Promise.all(some.map((key) => put(client, `key-${key}`, Buffer.from(valueOfKey(key)))));
-  }
+/** Calls `work` for 50 keys at a time, because one after the other takes too long on a busy machine. */
+async function forAllKeys(work: (i: number) => Promise<unknown>): Promise<void> {
+  for (let i = 0; i < KEYS; i += 50) await Promise.all(Array.from({ length: 50 }, (_, j) => work(i + j)));
 }
 
 /** Reads every key at a member once. Returns how many reads were answered, and checks the answers. */
 async function readAll(client: Client): Promise<number> {
   let answered = 0;
-  for (let i = 0; i < KEYS; i += 1) {
+  await forAllKeys(async (i) => {
     const found = await range(client, `key-${i}`).catch(() => null);
-    if (found === null) continue;
+    if (found === null) return;
     assert.equal(Buffer.from(found.kvs[0]?.value ?? []).toString(), valueOfKey(i), `key-${i}`);
     answered += 1;
-  }
+  });
   return answered;
 }
 
@@ -88,7 +86,7 @@ async function withCluster(count: number, run: (cluster: RealCluster) => Promise
   const cluster = await RealCluster.start(count);
   try {
     const client = connect(cluster.endpoint(0));
-    await fill(client);
+    await forAllKeys((i) => put(client, `key-${i}`, Buffer.from(valueOfKey(i))));
     client.close();
     for (let i = 0; i < count; i += 1) await untilStored(storeOf(cluster, i));
     await run(cluster);
