@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { NEWER } from "../../format/newer-format.js";
 import { freePorts } from "../../support/free-port.js";
-import { type Running, startSynod } from "../../support/process.js";
+import { type Running, startSynod, stopAll } from "../../support/process.js";
 
 let directory = "";
 let port = 0;
@@ -27,7 +27,10 @@ before(async () => {
   assert.equal(await first.stop("SIGTERM"), 0);
 });
 
-after(() => rmSync(directory, { recursive: true }));
+after(async () => {
+  await stopAll();
+  rmSync(directory, { recursive: true });
+});
 
 /** Covers every file except LMDB's table of readers, which holds no data. */
 function fingerprint(): string[] {

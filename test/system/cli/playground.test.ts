@@ -4,10 +4,12 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
-import { type Running, startSynod } from "../../support/process.js";
+import { after, test } from "node:test";
+import { type Running, startSynod, stopAll } from "../../support/process.js";
 
 const playground = (...args: string[]): Running => startSynod(["playground", ...args]);
+
+after(stopAll);
 
 test("it serves the page and nothing else, until it is stopped", async () => {
   const running = playground("--port", "0");
