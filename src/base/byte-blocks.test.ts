@@ -1,7 +1,7 @@
 // Byte arrays that share blocks of memory.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../test/support/seeded.js";
 import { ByteBlocks } from "./byte-blocks.js";
 
 test("arrays of any length start as zeros and never overlap", () => {

@@ -1,7 +1,7 @@
 // Compares the checksum with known values and with a simple bit-by-bit implementation.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../test/support/seeded.js";
 import { crc32 } from "./crc32.js";
 
 const ascii = (text: string) => Uint8Array.from(text, (c) => c.charCodeAt(0));

@@ -1,7 +1,7 @@
 // UTF-8: what stays the same, what is replaced, and what is rejected.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../test/support/seeded.js";
 import { decodeUtf8, encodeUtf8 } from "./utf8.js";
 
 test("lone surrogates are encoded as U+FFFD, and everything else unchanged", () => {

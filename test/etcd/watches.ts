@@ -1,10 +1,10 @@
 // Watches on a large scale, and compared with those of a recent etcd.
 
-import { randomInt } from "node:crypto";
 import { builtEtcd } from "../../bench/against/etcd-program.js";
 import { talkWithProcess } from "../etcd-watches/process.js";
 import { assertSame } from "../etcd-watches/talk.js";
 import { PROGRAM } from "../support/checkout.js";
+import { SEED } from "../support/seeded.js";
 import { watchThroughKills } from "../system/cluster/watched-kills.js";
 import { Tally } from "./tally.js";
 
@@ -19,8 +19,7 @@ export async function testWatches(): Promise<Tally> {
     console.log("watches were not compared with a recent etcd; `npm run bench -- --against etcd` builds it");
     return tally;
   }
-  const seed = randomInt(2 ** 31);
-  await tally.run(`watches after the steps from seed ${seed}`, () => compare(etcd, seed));
+  await tally.run(`watches after the steps from seed ${SEED}`, () => compare(etcd, SEED));
   return tally;
 }
 

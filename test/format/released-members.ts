@@ -1,4 +1,4 @@
-// The members with which `record.ts` creates data and `released.test.ts` opens it: complete replicas on the real disk
+// The members with which `record.ts` creates data and the tests open it: complete replicas on the real disk
 // that communicate within this process, so the addresses in the data need not be free on this machine.
 import { join } from "node:path";
 import { inspect } from "node:util";

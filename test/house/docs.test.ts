@@ -200,3 +200,10 @@ test("docs/internals/protocol.md names an existing test for each claim of the le
   for (const [claim, , path] of rows)
     assert.ok(readText(path!).includes(`test("${claim}: `), `${claim}: ${path}`);
 });
+
+test("CI runs every command of `npm run test:all`, and no search is smaller there", () => {
+  const { scripts } = manifest;
+  const commands = scripts["test:all"]!.replace("npm run test:search", scripts["test:search"]!).split(" && ");
+  const lines = readText(".ci/run").replace(/^#.*/gm, "");
+  for (const command of commands) assert.match(lines, new RegExp(`${command}(?: -- --quick| &&|'|$)`, "m"));
+});

@@ -1,16 +1,16 @@
 // `npm run mutants`: plants known bugs one at a time in scratch copies, and runs the same campaign on each. A bug is
 // caught if the campaign fails with it; without a bug it must pass. Exit status 0: all caught; 1: not all; 2: wrong
 // usage.
-//   --only M10,F4 or --quickest N     the second: the first N bugs in quickest.ts; default: all
-//   --seeds A-B      default 1-100, or 1-5 with --quickest
-//   --walks N        random walks of the core before the seeds; default 1500
+//   --only M10,F4    default: all    --quick    all but those in slow.ts
+//   --seeds A-B      default 1-100
+//   --walks N        random walks of the core between the seeds; default 1500
 //   --workers N      default: all cores    --limit S    seconds for each bug; default 300
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { helpIfAsked } from "../../test/support/help.js";
 import type { Mutant } from "./mutant.js";
 import { MUTANTS } from "./mutants.js";
-import { QUICKEST } from "./quickest.js";
+import { SLOW } from "./slow.js";
 import { type Campaign, tryOut, type Verdict } from "./trial.js";
 
 /** The rest of a violation is evidence, which replaying the seed shows. */
@@ -25,19 +25,18 @@ interface Plan {
 
 const only = { type: "string", default: "" } as const;
 const OPTIONS = {
-  seeds: { type: "string" },
+  seeds: { type: "string", default: "1-100" },
   walks: { type: "string", default: "1500" },
   workers: { type: "string", default: String(availableParallelism()) },
   only,
-  quickest: { type: "string", default: "0" },
+  quick: { type: "boolean", default: false },
   limit: { type: "string", default: "300" },
 } as const;
 
 /** Returns a sentence if the arguments are invalid. */
 function readPlan(): Plan | string {
   const { values } = parseArgs({ options: OPTIONS });
-  // The quickest bugs are caught by a walk, or by the first seeds.
-  const { seeds = Number(values.quickest) > 0 ? "1-5" : "1-100" } = values;
+  const { seeds } = values;
   const [, firstSeed, lastSeed] = (/^(\d{1,9})-(\d{1,9})$/.exec(seeds) ?? []).map(Number);
   if (firstSeed === undefined || lastSeed === undefined || lastSeed < firstSeed)
     return `--seeds ${seeds} is not a range of seeds such as 1-100`;
@@ -45,15 +44,12 @@ function readPlan(): Plan | string {
   if (!Number.isInteger(workers) || workers < 1) return `--workers ${values.workers} is not a number from 1`;
   if (!Number.isInteger(walks) || walks < 0) return `--walks ${values.walks} is not a number from 0`;
   if (!(limit > 0)) return `--limit ${values.limit} is not a number of seconds`;
-  const mutants = chosen(values.only, Number(values.quickest));
+  const mutants = values.quick ? MUTANTS.filter(({ name }) => !SLOW.includes(name)) : chosen(values.only);
   if (typeof mutants === "string") return mutants;
   return { campaign: { walks, firstSeed, lastSeed }, workers, limit, mutants };
 }
 
-function chosen(wanted: string, quickest: number): readonly Mutant[] | string {
-  if (!Number.isInteger(quickest) || quickest < 0 || quickest > QUICKEST.length)
-    return `--quickest takes a number up to ${QUICKEST.length}`;
-  if (quickest > 0) return MUTANTS.filter(({ name }) => QUICKEST.slice(0, quickest).includes(name));
+function chosen(wanted: string): readonly Mutant[] | string {
   const names = wanted.split(",").filter((name) => name !== "");
   // M13 selects M13 and all its variants.
   const isMeant = (name: string, mutant: string) => mutant === name || mutant.startsWith(`${name} `);
@@ -87,24 +83,30 @@ function inSeconds(seconds: number): string {
 /** Returns the exit status. */
 async function runAll({ campaign, workers, limit, mutants }: Plan): Promise<number> {
   const { walks, firstSeed, lastSeed } = campaign;
-  // Without a bug, the whole campaign runs to its end.
-  const sound = await tryOut(null, campaign, Math.max(limit, (lastSeed - firstSeed + 1) * 30));
-  if (sound.violation !== null || sound.trouble !== null) {
-    console.log(`without any planted bug: ${sound.trouble ?? shown(sound)}`);
-    return 1;
-  }
-  const all = `${walks} walks and seeds ${firstSeed}-${lastSeed}`;
-  console.log(`without any planted bug: ${all} pass, ${inSeconds(sound.seconds).trim()}`);
-  const waiting = [...mutants];
+  // Without a bug the whole campaign runs to its end, which takes longest, so that trial starts first.
+  const waiting = [null, ...mutants];
   const verdicts: Verdict[] = [];
+  let sound!: Verdict;
   const work = async (): Promise<void> => {
     for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
+      if (mutant === null) {
+        sound = await tryOut(null, campaign, Math.max(limit, (lastSeed - firstSeed + 1) * 30));
+        continue;
+      }
       const verdict = await tryOut(mutant, campaign, limit);
       verdicts.push(verdict);
       tell(mutant, verdict);
     }
   };
   await Promise.all(Array.from({ length: workers }, work));
+  if (sound.violation !== null || sound.trouble !== null) {
+    console.log(
+      `the campaign fails without any planted bug, so it has shown nothing: ${sound.trouble ?? shown(sound)}`,
+    );
+    return 1;
+  }
+  const all = `${walks} walks and seeds ${firstSeed}-${lastSeed}`;
+  console.log(`without any planted bug: ${all} pass, ${inSeconds(sound.seconds).trim()}`);
   const caught = verdicts.filter(({ violation }) => violation !== null).length;
   const times = verdicts.map(({ seconds }) => seconds).sort((a, b) => a - b);
   const median = times[Math.floor(times.length / 2)] ?? 0;
@@ -114,7 +116,7 @@ async function runAll({ campaign, workers, limit, mutants }: Plan): Promise<numb
 }
 
 const USAGE =
-  "npm run mutants -- [--only NAMES | --quickest N] [--seeds A-B] [--walks N] [--workers W] [--limit SECONDS]";
+  "npm run mutants -- [--only NAMES | --quick] [--seeds A-B] [--walks N] [--workers W] [--limit SECONDS]";
 
 helpIfAsked(USAGE);
 const plan = planOrUsage();

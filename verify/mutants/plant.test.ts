@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { occurrences } from "../../test/support/patched-tree.js";
 import { MUTANTS } from "./mutants.js";
-import { QUICKEST } from "./quickest.js";
+import { SLOW } from "./slow.js";
 import { SMALL_LIMITS } from "./small-limits.js";
 
 test("every text that a planted bug replaces occurs once in the compiled code", () => {
@@ -15,12 +15,12 @@ test("every text that a planted bug replaces occurs once in the compiled code", 
   );
 });
 
-test("the list of the quickest names planted bugs, each once", () => {
+test("the list of the slow ones names planted bugs, each once", () => {
   assert.deepEqual(
-    QUICKEST.filter((name) => !MUTANTS.some((mutant) => mutant.name === name)),
+    SLOW.filter((name) => !MUTANTS.some((mutant) => mutant.name === name)),
     [],
   );
-  assert.equal(new Set(QUICKEST).size, QUICKEST.length);
+  assert.equal(new Set(SLOW).size, SLOW.length);
 });
 
 test("every planted bug changes something and has its own name", () => {

@@ -1,7 +1,7 @@
-// The campaign, in a scratch copy; it does not know which bug is planted. It has three rounds and stops at the first
-// failure. Each has random walks over the bare core, which find races of the protocol fastest, and whole clusters in
-// the simulator. The network over TCP, which no simulation includes, is tested once. Arguments: walks, first seed, last
-// seed. The last line of the output is a `Found`.
+// The campaign, in a scratch copy; it does not know which bug is planted. It stops at the first failure. Each round has
+// random walks over the bare core, which find races of the protocol fastest, and one seed of the simulator. The network
+// over TCP, which no simulation includes, is tested once. Arguments: walks, first seed, last seed. The last line of the
+// output is a `Found`.
 
 import { NETWORK_CONTRACT } from "../../src/library/replica/network-contract.js";
 import { TcpLab } from "../../test/support/tcp-lab.js";
@@ -18,22 +18,23 @@ export interface Found {
 const [walks = 0, first = 1, last = 0] = process.argv.slice(2).map(Number);
 
 /** Each kind of run finds most of its bugs early, so no kind should wait until another has finished. */
-const ROUNDS = 3;
+const ROUNDS = last - first + 1;
+/** It waits for real timers, and finds few bugs. */
+const TCP_ROUND = Math.min(6, ROUNDS - 1);
 
 async function campaign(): Promise<Found> {
   for (let round = 0; round < ROUNDS; round += 1) {
     const found =
-      walkAll(shareOf(1, walks, round)) ??
-      (round === 0 ? await overTcp() : null) ??
-      (await simulateAll(shareOf(first, last, round)));
+      walkAll(walksOf(round)) ??
+      (await simulate(first + round)) ??
+      (round === TCP_ROUND ? await overTcp() : null);
     if (found !== null) return found;
   }
   return { by: null, violation: null };
 }
 
-/** The part of the numbers `from` to `to` that belongs to this round. */
-function shareOf(from: number, to: number, round: number): number[] {
-  const start = (of: number) => from + Math.floor(((to - from + 1) * of) / ROUNDS);
+function walksOf(round: number): number[] {
+  const start = (of: number) => 1 + Math.floor((walks * of) / ROUNDS);
   return Array.from({ length: start(round + 1) - start(round) }, (_, i) => start(round) + i);
 }
 
@@ -53,12 +54,9 @@ function walkAll(seeds: readonly number[]): Found | null {
   return null;
 }
 
-async function simulateAll(seeds: readonly number[]): Promise<Found | null> {
-  for (const seed of seeds) {
-    const { violation } = await runSeed(seed);
-    if (violation !== null) return { by: `seed ${seed}`, violation };
-  }
-  return null;
+async function simulate(seed: number): Promise<Found | null> {
+  const { violation } = await runSeed(seed);
+  return violation === null ? null : { by: `seed ${seed}`, violation };
 }
 
 async function overTcp(): Promise<Found | null> {

@@ -1,7 +1,7 @@
 // Go's formats, compared with the output of etcdctl 3.4.23.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import { formatSize } from "./byte-size.js";
 import { formatDuration, parseDuration } from "./go-duration.js";
 import { goJson } from "./go-json.js";

@@ -3,8 +3,8 @@
 // compacted.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { DyingDisk } from "../../../test/support/dying-disk.js";
+import { fc } from "../../../test/support/seeded.js";
 import { chosen, learned, quiet, text, vote, WalLife } from "../../../test/support/wal-life.js";
 import { checkPrefix, LogState, type Turn } from "../../../test/support/wal-model.js";
 import { Random } from "../../base/random.js";

@@ -1,7 +1,7 @@
 // Frames: payloads arrive intact however the stream is split, and invalid bytes neither throw nor produce a payload.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import { concatBytes } from "../../base/bytes.js";
 import {
   FRAME_HEADER_BYTES,

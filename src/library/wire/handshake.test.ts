@@ -1,7 +1,7 @@
 // The frames of the handshake survive encoding and decoding, and malformed ones are rejected.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import { FRAME_HEADER_BYTES, FRAME_KINDS, sealFrame, startFrame } from "./frame.js";
 import {
   decodeHello,

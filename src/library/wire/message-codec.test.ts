@@ -1,7 +1,7 @@
 // Encoding of messages between replicas: every message can be read back, and invalid bytes of any kind give null.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import { ByteWriter } from "../../base/bytes.js";
 import { LAST_SLOT } from "../../paxos/terms/ballot.js";
 import { decodeMessage, encodeMessage, frameOf, memoryOf } from "./message-codec.js";

@@ -1,7 +1,7 @@
 // Genesis: all replicas compute the same bytes, can read them back, and reject them if any byte is damaged.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import {
   type ClusterConfig,
   clusterIdOf,

@@ -1,7 +1,7 @@
 // The session table: a command takes effect at most once, however often and in whatever order it is chosen.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import type { Command } from "../terms/value.js";
 import { SESSION_WINDOW, Sessions } from "./sessions.js";
 

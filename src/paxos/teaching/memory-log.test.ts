@@ -2,7 +2,7 @@
 // disk.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import { LittleDisk } from "../../../verify/explore/little-disk.js";
 import { describeValue } from "../describe.js";
 import { Paxos } from "../paxos.js";

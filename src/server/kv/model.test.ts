@@ -2,7 +2,7 @@
 // runs without interruption, and one that commits, crashes, restarts, compacts and moves to another store by snapshot.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import type { KeyValue } from "../../transport/proto/gen/kv.js";
 import { KvMachine } from "./machine.js";
 import { MemoryMedium, MemoryRecordStore } from "./records/memory-record-store.js";

@@ -1,7 +1,7 @@
 // Entries expire when they are due and never early, in whatever order they were added.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import { Deadlines, Timed } from "./deadlines.js";
 
 class Entry extends Timed {

@@ -1,7 +1,7 @@
 // gRPC's text formats in header fields, encoded and decoded.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import {
   decodeBinary,
   decodeStatusText,

@@ -2,7 +2,7 @@
 // arrives.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import { GrpcError } from "./codes.js";
 import { MessageReader } from "./message-reader.js";
 

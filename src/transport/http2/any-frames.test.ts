@@ -2,7 +2,7 @@
 // hang or fill its memory.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import { ErrorCode, FrameKind, PREFACE } from "./codes.js";
 import { FrameWriter } from "./frame-writer.js";
 import { encodeHeaders } from "./header-encoder.js";

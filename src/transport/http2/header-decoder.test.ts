@@ -1,7 +1,7 @@
 // Header compression: the examples of RFC 7541, invalid blocks, and arbitrary bytes.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import { ConnectionFault } from "./codes.js";
 import { HeaderDecoder } from "./header-decoder.js";
 import { encodeHeaders } from "./header-encoder.js";

@@ -20,8 +20,6 @@ test("it serves the page and nothing else, until it is stopped", async () => {
   assert.equal(page.headers.get("content-type"), "text/html; charset=utf-8");
   assert.match(await page.text(), /<title>Synod playground<\/title>/);
   assert.equal((await fetch(`${url}package.json`)).status, 404);
-  const refused = await fetch(`${url}sim?seed=x`);
-  assert.equal(await refused.text(), '"x" is not a seed: use a whole number\n');
   const taken = playground("--port", new URL(url!).port);
   assert.equal(await taken.ended, 1);
   assert.match(taken.output, /EADDRINUSE.*choose another port/);

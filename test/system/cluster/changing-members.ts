@@ -11,7 +11,7 @@ import { until } from "../../support/until.js";
 import { isVoter, type ListedMember, listedBy } from "./member-list.js";
 
 /** A change may take long on a busy machine. */
-const PATIENCE = { timeoutMs: 90_000, everyMs: 100 };
+const WAIT = { timeoutMs: 90_000, everyMs: 100 };
 
 /** The command line that changes the members. */
 export interface MemberTool {
@@ -60,7 +60,7 @@ class ChangingMembers {
   /** The members by index. */
   readonly #current: Set<number>;
   /** Processes are started and ended by one at a time. */
-  #turn: Promise<unknown>;
+  #last: Promise<unknown>;
   #isOver: boolean;
   readonly #loops: Promise<unknown>;
   kills: number;
@@ -70,15 +70,17 @@ class ChangingMembers {
     this.#tool = tool;
     this.#random = new Random(seed);
     this.#current = new Set(Array.from({ length: first }, (_, i) => i));
-    this.#turn = Promise.resolve();
+    this.#last = Promise.resolve();
     this.#isOver = false;
     this.kills = 0;
     this.#loops = Promise.all([this.#killAtRandom(), this.#restartEnded()]);
   }
 
   async #killAtRandom(): Promise<void> {
+    let restartMs = 0;
     while (!this.#isOver) {
-      await sleep(this.#random.below(3000));
+      // The command line needs about as long to start as a member, and has to find one that is up.
+      await sleep(this.#random.next() * Math.max(3000, 2 * restartMs));
       let victim = 0;
       await this.#alone(async () => {
         const running = [...this.#current].filter((i) => this.#cluster.members[i]!.running !== null);
@@ -88,17 +90,18 @@ class ChangingMembers {
         await sleep(this.#random.below(500));
         this.#cluster.launch(victim);
       });
-      // On a busy machine, a start can take longer than the time between two kills.
+      const launchedAt = performance.now();
       while (!this.#isOver && this.#current.has(victim) && !(await this.#isServing(victim))) {
-        await sleep(PATIENCE.everyMs);
+        await sleep(WAIT.everyMs);
       }
+      restartMs = Math.min(performance.now() - launchedAt, 10_000);
     }
   }
 
   /** Restarts the member until it stays up, because a joining member exits if no other member answers. */
   async #restartEnded(): Promise<void> {
     while (!this.#isOver) {
-      await sleep(PATIENCE.everyMs);
+      await sleep(WAIT.everyMs);
       await this.#alone(async () => this.#relaunchExited());
     }
   }
@@ -114,7 +117,7 @@ class ChangingMembers {
       this.#relaunchExited();
       return this.#isServing(i);
     };
-    await until(serves, () => `${name} does not serve:\n${this.#cluster.outputs}`, PATIENCE);
+    await until(serves, () => `${name} does not serve:\n${this.#cluster.outputs}`, WAIT);
   }
 
   #relaunchExited(): void {
@@ -124,8 +127,8 @@ class ChangingMembers {
   }
 
   #alone(work: () => Promise<void>): Promise<void> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => {});
+    const done = this.#last.then(work);
+    this.#last = done.catch(() => {});
     return done;
   }
 
@@ -145,7 +148,7 @@ class ChangingMembers {
     await until(
       votes,
       () => `${name} is no voter in ${JSON.stringify(list)}\n${this.#cluster.outputs}`,
-      PATIENCE,
+      WAIT,
     );
   }
 
@@ -196,11 +199,7 @@ class ChangingMembers {
       await tool.ended;
       return wanted.exec(tool.output)?.[1];
     };
-    return until(
-      says,
-      () => `${args.join(" ")} printed only ${tool.output}\n${this.#cluster.outputs}`,
-      PATIENCE,
-    );
+    return until(says, () => `${args.join(" ")} printed only ${tool.output}\n${this.#cluster.outputs}`, WAIT);
   }
 
   #start(args: readonly string[], onLine: (line: string) => void = () => {}): Running {
@@ -221,7 +220,7 @@ class ChangingMembers {
       await tool.ended;
       return false;
     };
-    await until(hasEffect, () => `${args.join(" ")} has no effect: ${tool.output}`, PATIENCE);
+    await until(hasEffect, () => `${args.join(" ")} has no effect: ${tool.output}`, WAIT);
   }
 
   async #idOf(name: string): Promise<string> {
@@ -237,7 +236,7 @@ class ChangingMembers {
       }
       return null;
     };
-    return until(ask, () => `no member answers:\n${this.#cluster.outputs}`, PATIENCE);
+    return until(ask, () => `no member answers:\n${this.#cluster.outputs}`, WAIT);
   }
 
   /** Ends the faults, and checks that every member has everything that was acknowledged. */
@@ -248,7 +247,7 @@ class ChangingMembers {
     for (const i of this.#current) {
       await this.#untilServing(i);
       const client = connect({ endpoints: this.#cluster.endpoint(i) });
-      const { kvs } = await client.list({ prefix: "w/" }, { timeoutMs: PATIENCE.timeoutMs });
+      const { kvs } = await client.list({ prefix: "w/" }, { timeoutMs: WAIT.timeoutMs });
       client.close();
       const held = new Set(kvs.map(({ key }) => key));
       const lost = acknowledged.filter((key) => !held.has(key));

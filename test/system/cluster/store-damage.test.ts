@@ -12,7 +12,7 @@ import { until } from "../../support/until.js";
 import { connect, put, range } from "./unary.js";
 
 const KEYS = 400;
-const PATIENCE = { timeoutMs: 20_000, everyMs: 100 };
+const WAIT = { timeoutMs: 20_000, everyMs: 100 };
 const SET_ASIDE = /it has been set aside as store\.damaged-1/;
 
 function valueOfKey(i: number): string {
@@ -53,7 +53,7 @@ async function untilRecovered(cluster: RealCluster, i: number, notice: RegExp): 
   };
   const explain = (): string =>
     `it answers ${answered} of ${KEYS} keys, and should have logged ${notice}:\n${member.output}`;
-  await until(hasRecovered, explain, PATIENCE);
+  await until(hasRecovered, explain, WAIT);
 }
 
 const storeOf = (cluster: RealCluster, i: number) => join(cluster.dataDir(i), "store", "data.mdb");
@@ -78,7 +78,7 @@ async function untilStored(path: string): Promise<void> {
   await until(
     () => stored() === KEYS,
     () => `${path} has ${stored()} of ${KEYS} values`,
-    PATIENCE,
+    WAIT,
   );
 }
 

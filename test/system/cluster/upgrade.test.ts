@@ -30,7 +30,7 @@ const OFTEN: Edit = {
 };
 
 /** The usual interval takes long on a busy machine. */
-const PATIENCE = { timeoutMs: 300_000, everyMs: 50 };
+const WAIT = { timeoutMs: 300_000, everyMs: 50 };
 
 const IS_RAISED = `globalThis.versionInForce() > ${NOW}`;
 const NEWER: readonly Edit[] = [
@@ -98,7 +98,7 @@ async function compareStates(cluster: RealCluster, interval = SHORT_INTERVAL): P
       await until(
         async () => (await appliedBy(cluster, i)) >= wanted,
         () => cluster.outputs,
-        PATIENCE,
+        WAIT,
       );
     }),
   );

@@ -1,4 +1,5 @@
 // `npm run sim` as people use it: a seed as JSON, a trace in columns, a range of seeds in workers, and wrong usage.
+
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -7,6 +8,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { start } from "../../../test/support/process.js";
 
 const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "./main.js");
 
@@ -43,6 +45,15 @@ test("reading only a part of a trace, as `head` does, is not an error", async ()
   const [status] = await once(child, "close");
   assert.equal(err, "");
   assert.equal(status, 0);
+});
+
+test("--show serves a page for one seed, and refuses anything else", async (t) => {
+  const running = start(process.execPath, [PROGRAM, "--seed", "1", "--show"]);
+  t.after(() => running.stop());
+  const [, url] = /(http:\S+)#sim=1 /.exec(await running.line("the run is at"))!;
+  const refused = await fetch(`${url}sim?seed=x`);
+  assert.equal(await refused.text(), '"x" is not a seed: use a whole number\n');
+  assert.equal(sim("--seeds", "1-2", "--show").status, 2);
 });
 
 test("a saved history is found linearizable when it is read again, but not after a change", () => {

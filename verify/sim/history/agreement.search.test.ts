@@ -2,7 +2,7 @@
 // as trying every order.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import { isLinearizable, someOrder } from "./brute-force-for-tests.js";
 import { checkHistory } from "./check.js";
 import {

@@ -2,12 +2,12 @@
 // its undo.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { KvMachine } from "../../../src/server/kv/machine.js";
 import { MemoryRecordStore } from "../../../src/server/kv/records/memory-record-store.js";
 import * as kv from "../../../src/server/kv/requests/requests-for-tests.js";
 import type * as mvcc from "../../../src/transport/proto/gen/kv.js";
 import type { RequestOp, ResponseOp, Compare as StoreCompare } from "../../../src/transport/proto/gen/rpc.js";
+import { fc } from "../../../test/support/seeded.js";
 import { KeyTable } from "./key-table.js";
 import type { Compare, KeyValue, PlainRequest, PlainResponse, Request, Response } from "./operation.js";
 import { mayWrite } from "./operation.js";

@@ -1,7 +1,7 @@
 // Requests as text: parsing gives back what was written, and errors are explained in a sentence.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../test/support/seeded.js";
 import type { Compare, PlainRequest, Request } from "../history/operation.js";
 import { parseRequestText, RequestTextError, requestText } from "./request-text.js";
 

@@ -1,7 +1,7 @@
 // Snapshot files are written so that a crash at any step leaves the old or the new one, and are found again.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../../test/support/seeded.js";
 import {
   checkNewest,
   diskWith,

@@ -1,7 +1,7 @@
 // The responses for single keys, compared with the generated codecs.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../../test/support/seeded.js";
 import { PutResponse, RangeResponse } from "../../../transport/proto/gen/rpc.js";
 import { SingleKeyResponses } from "./single-key-response.js";
 

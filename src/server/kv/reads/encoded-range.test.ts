@@ -1,7 +1,7 @@
 // A range that is encoded in steps must give the same bytes as the generated code gives for the whole answer.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../../test/support/seeded.js";
 import { concatBytes } from "../../../base/bytes.js";
 import {
   RangeResponse,

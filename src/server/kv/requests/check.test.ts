@@ -1,7 +1,7 @@
 // Static checks and the codec: which requests are refused before they are proposed, and which bytes are not a command.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../../test/support/seeded.js";
 import { bytesOfLatin1, latin1OfBytes } from "../../../base/latin1.js";
 import { MemoryRecordStore } from "../records/memory-record-store.js";
 import { FRESH_DIGEST } from "../records/running-digest.js";

@@ -1,7 +1,7 @@
 // Tables of what the index finds at each revision and what a compaction drops, and tests of runs that grow and shrink.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../../test/support/seeded.js";
 import { KeyIndex, NO_KEY } from "./key-index.js";
 
 /** Changes of one key, ascending: [main, sub, isTombstone]. */
