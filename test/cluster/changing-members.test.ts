@@ -244,3 +244,13 @@ test("several members can be added at once, and two requests to replace one are 
   await untilVoters(c, follower === 2 ? 1 : follower, [1, 3, 4, 5, 6]);
   await c.closeAll();
 });
+
+test("a call ends when its replica is closed, also if that replica leads", async () => {
+  const c = cluster(0, 1);
+  await c.startAll();
+  await add(c, 1);
+  const moved = c.replica(1).updateMember(1, { address: "elsewhere:1" });
+  const ended = assert.rejects(moved, { code: "UNAVAILABLE" });
+  await c.clock.settle(c.replica(1).close());
+  await c.clock.settle(ended);
+});

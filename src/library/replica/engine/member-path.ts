@@ -164,6 +164,7 @@ export class MembershipReconciler<C, R, Q, A> {
   #settledFrom: Slot;
   /** Only one request or step at a time, so that each is decided on the outcome of the last one. */
   #isBusy: boolean;
+  #isStopped: boolean;
   #timer: unknown;
 
   constructor(joined: Joining<C, R, Q, A>, core: Core, path: CommandPath) {
@@ -185,6 +186,7 @@ export class MembershipReconciler<C, R, Q, A> {
     );
     this.#settledFrom = 0;
     this.#isBusy = false;
+    this.#isStopped = false;
     this.#timer = null;
     questions.answerWith(Topic.members, async (bytes) =>
       encodeAnswer(await this.#answer(decodeRequest(bytes))),
@@ -211,6 +213,8 @@ export class MembershipReconciler<C, R, Q, A> {
 
   async #saveGoal(request: ChangeRequest): Promise<ReplicaId> {
     const { options, reads } = this.#joined.surroundings;
+    // Nothing would answer the read any more.
+    if (this.#isStopped) throw new Closed("the replica was closed");
     // A new leader may not have executed the last changes yet.
     await reads.catchUp(this.#clock.now());
     if (!this.#core.isLeading) throw new Unavailable("this replica does not lead any more");
@@ -403,6 +407,7 @@ export class MembershipReconciler<C, R, Q, A> {
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#forget();
     this.onDeposed();
   }
