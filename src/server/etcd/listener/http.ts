@@ -68,9 +68,9 @@ export class HttpFace {
       if (this.#isClosing) socket.end();
       else if (!socket.destroyed) this.#awaitRequest(socket);
     });
+    // A health check may wait for a quorum, and a watch may be silent for long.
+    socket.setTimeout(0);
     if (this.#gateway !== null && isGatewayPath(url)) {
-      // Watches may be silent for long.
-      socket.setTimeout(0);
       response.once("close", () => socket.setTimeout(this.#headerTimeoutMs));
       if (this.#isClosing) response.setHeader("connection", "close");
       const exchange = new Http1Exchange(request, response, this.#stallTimeoutMs);
@@ -79,6 +79,7 @@ export class HttpFace {
     }
     this.#routes.reply(method, url).then(
       (reply) => {
+        socket.setTimeout(this.#headerTimeoutMs);
         // The request may have a body, which nobody reads, so the connection cannot be used again.
         const isLast = this.#isClosing || (method !== "GET" && method !== "HEAD");
         response.writeHead(reply.status, { ...fieldsOf(reply), ...(isLast ? { connection: "close" } : {}) });

@@ -72,6 +72,12 @@ test("a connection that sends nothing times out", async (t) => {
   await put(running);
 });
 
+test("an answer may take longer than a header may", async (t) => {
+  const running = await run(t, { limits: { headerTimeoutMs: 1000 }, requestTimeoutMs: 1500 });
+  running.replica.isHolding = true;
+  assert.match(await exchange(running, get("/health")), /^HTTP\/1\.1 503 /);
+});
+
 test("a header that arrives byte by byte times out too", async (t) => {
   const running = await run(t, { limits: { headerTimeoutMs: 300 } });
   const [start, end] = ["GET /health HTTP/1.1\r\nhost: ", "\r\nconnection: close\r\n\r\n"];
