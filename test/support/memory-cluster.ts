@@ -86,7 +86,7 @@ export class MemoryCluster<C, R, Q, A> {
       clusterId,
       openStorage: async (prepare) => {
         const view = diskOf(life, this.#options.view?.(id, disk) ?? disk);
-        // If a new disk has no space, `io/directory/storage.ts` reports that.
+        // If a new disk has no space, `node/directory/storage.ts` reports that.
         if (disk.names().includes("identity")) await prepare(view);
         return {
           disk: view,

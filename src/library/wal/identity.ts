@@ -25,7 +25,7 @@ const FORMAT = 2;
 const FIRST_FORMAT = 1;
 export const GENESIS_NAME = "genesis";
 const NEW_SUFFIX = ".new";
-/** Written by `io/directory/directory-lock.ts`. */
+/** Written by `node/directory/directory-lock.ts`. */
 export const LOCK_NAME = "lock";
 
 export interface DirectoryIdentity {

@@ -6,7 +6,7 @@ import type { SnapshotMessage } from "./snapshot-messages.js";
 /** The genesis of the cluster as this replica computed it (G1). */
 export interface GenesisMessage {
   readonly kind: "genesis";
-  /** The encoded genesis (`paxos/genesis.ts`). */
+  /** The encoded genesis (`cluster/genesis.ts`). */
   readonly bytes: Uint8Array;
 }
 

@@ -1,5 +1,5 @@
 // The sessions of clients, which make writes safe to repeat: the state keeps the answer of each write until its client
-// has confirmed it, and a repeat gets this answer instead of a second effect (X4). `paxos/sessions.ts` does the same
+// has confirmed it, and a repeat gets this answer instead of a second effect (X4). `cluster/sessions.ts` does the same
 // between replicas. Rule: what is kept is limited for each session and for all, by the same numbers on every replica.
 import type { Journaled } from "../records/journal.js";
 

@@ -45,7 +45,7 @@ export type KvCommand = (
 /** The commands that clients send; the leader proposes the others. */
 export type ClientCommand = Extract<KvCommand, { readonly request: unknown }>;
 
-/** Why a request was refused. `etcd/errors.ts` turns this into etcd's error codes and texts. */
+/** Why a request was refused. `etcd/calls/errors.ts` turns this into etcd's error codes and texts. */
 export type KvRefusal =
   | "emptyKey"
   | "keyNotFound"
