@@ -1,10 +1,12 @@
 // The benchmark of a large store: its arguments, and what it reads from the system and from metrics.
+
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
 import { metricOf } from "../../test/support/real-cluster.js";
+import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { readStorePlan } from "./plan.js";
 import { diskBytes, memoryOf, readMemory } from "./process-figures.js";
 
@@ -25,7 +27,7 @@ test("anonymous and file-backed memory are distinguished", async () => {
 });
 
 test("files count with the space that they take on the disk, by the first part of their path", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-bench-"));
+  const folder = scratchFolder();
   writeFileSync(join(folder, "a"), new Uint8Array(10_000));
   writeFileSync(join(folder, "b"), new Uint8Array(0));
   const bytes = await diskBytes(folder);

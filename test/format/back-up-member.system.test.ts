@@ -1,5 +1,6 @@
 // A backup from the data directory of a stopped member: what the member has accepted counts, and the directory stays as
 // it is.
+
 import assert from "node:assert/strict";
 import {
   mkdirSync,
@@ -10,9 +11,8 @@ import {
   truncateSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { before, test } from "node:test";
 import { NodeDisk } from "../../src/library/node/directory/node-disk.js";
 import { writeFence } from "../../src/library/replica/health/fence-file.js";
 import { ballotOf } from "../../src/paxos/terms/ballot.js";
@@ -23,6 +23,7 @@ import { KvMachine } from "../../src/server/kv/machine.js";
 import { encodeCommand } from "../../src/server/kv/requests/codec.js";
 import { compact, put, range } from "../../src/server/kv/requests/requests-for-tests.js";
 import { LmdbRecordStore } from "../../src/server/lmdb/record-store.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 import { chosen, vote, WalLife } from "../support/wal-life.js";
 import { copyGolden } from "./golden-disk.js";
 import { fingerprint, makeMember, replicaOn } from "./own-member.js";
@@ -30,10 +31,8 @@ import { fingerprint, makeMember, replicaOn } from "./own-member.js";
 let scratch = "";
 
 before(() => {
-  scratch = mkdtempSync(join(tmpdir(), "synod-member-"));
+  scratch = scratchFolder();
 });
-
-after(() => rmSync(scratch, { recursive: true }));
 
 const OTHER = 2;
 let number = 0;

@@ -1,10 +1,10 @@
 // Backups: damage to any byte is detected before anything is written, and what a crash leaves of a restored directory
 // is never mistaken for a member's.
+
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import {
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -13,9 +13,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { before, test } from "node:test";
 import { createReplica } from "../../src/index.js";
 import { SnapshotFiles } from "../../src/library/replica/snapshots/files.js";
 import { decodeMeta } from "../../src/library/replica/state/meta.js";
@@ -36,16 +35,15 @@ import { put } from "../../src/server/kv/requests/requests-for-tests.js";
 import { LmdbRecordStore } from "../../src/server/lmdb/record-store.js";
 import { metaAfterChanges } from "../support/changed-members.js";
 import { freePorts } from "../support/free-port.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 import { GOLDEN } from "./golden-disk.js";
 
 const BACKUP = join(GOLDEN, "backup");
 let scratch = "";
 
 before(() => {
-  scratch = mkdtempSync(join(tmpdir(), "synod-backup-"));
+  scratch = scratchFolder();
 });
-
-after(() => rmSync(scratch, { recursive: true }));
 
 function changed(change: (bytes: Buffer) => Buffer | undefined): string {
   const bytes = readFileSync(BACKUP);

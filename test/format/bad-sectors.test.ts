@@ -1,4 +1,5 @@
 // Offline inspection of a directory with bad sectors reports where they are and what they mean.
+
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,18 +7,18 @@ import { test } from "node:test";
 import { checkBackup } from "../../src/server/backup/backup-file.js";
 import { inspectDirectory } from "../../src/server/inspect/inspect-directory.js";
 import { withBadSector } from "../support/bad-sector.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 import { copyGolden, GOLDEN } from "./golden-disk.js";
-import { inScratch, writeStore } from "./store.js";
+import { writeStore } from "./store.js";
 
 test("each unreadable sector is reported with its meaning, and the rest is still inspected", async () => {
-  const bad = async (golden: string, file: string, from: number, to: number, times?: number) =>
-    inScratch(async (scratch) => {
-      const directory = copyGolden(golden, join(scratch, "data"));
-      const look = () => inspectDirectory(directory, true);
-      const found = await withBadSector(join(directory, file), [from, to], look, times);
-      const told = found.findings.map(({ file, offset, text }) => `${file} ${offset}: ${text.split(";")[0]}`);
-      return { told, log: found.log };
-    });
+  const bad = async (golden: string, file: string, from: number, to: number, times?: number) => {
+    const directory = copyGolden(golden, join(scratchFolder(), "data"));
+    const look = () => inspectDirectory(directory, true);
+    const found = await withBadSector(join(directory, file), [from, to], look, times);
+    const told = found.findings.map(({ file, offset, text }) => `${file} ${offset}: ${text.split(";")[0]}`);
+    return { told, log: found.log };
+  };
   const { log } = await bad("killed", "none", 0, 0);
   const eio = (bytes: number) => `the disk cannot read ${bytes} bytes from here on (EIO)`;
   assert.deepEqual(await bad("killed", "promise-a", 0, 512), {
@@ -42,48 +43,48 @@ test("each unreadable sector is reported with its meaning, and the rest is still
   }
 });
 
-test("in the store: its data, its damage mark and the mark of its scrub", () =>
-  inScratch(async (scratch) => {
-    const directory = copyGolden("killed", join(scratch, "data"));
-    await writeStore(join(directory, "store"));
-    const place = (name: string) => join(directory, "store", name);
-    writeFileSync(place("mark"), '{"state":"young","deaths":1,"reason":""}');
-    writeFileSync(place("scrub"), "1");
-    const look = () => inspectDirectory(directory, true);
-    const good = await look();
-    const bad = async (name: string, from: number, to: number, times?: number) => {
-      const { findings, notes, state } = await withBadSector(place(name), [from, to], look, times);
-      const told = findings
-        .filter(({ file }) => file.startsWith("store"))
-        .map(({ file, text }) => `${file} ${text}`);
-      return { told, notes: notes.length, state };
-    };
-    const whole = { told: [], notes: good.notes.length, state: good.state };
-    const eio = "the disk cannot read";
-    const sure = "check the disk";
-    for (const name of ["mark", "scrub"]) {
-      assert.deepEqual(await bad(name, 0, 1), {
-        told: [
-          `${join("store", name)} ${eio} it (EIO); the next start checks the store first, and writes this file again; ${sure}`,
-        ],
-        notes: whole.notes - 1,
-        state: good.state,
-      });
-      assert.deepEqual(await bad(name, 0, 1, 2), whole);
-    }
-    for (const from of [0, 8192]) {
-      const { told, state } = await bad("data.mdb", from, from + 512);
-      assert.deepEqual(told, [
-        `${join("store", "data.mdb")} ${eio} all of it (EIO); the next start or scrub sets the store aside and ` +
-          `rebuilds it: ${good.sourceOfState}; ${sure}`,
-      ]);
-      assert.equal(state, null);
-    }
-    assert.deepEqual(await bad("data.mdb", 0, 512, 2), whole);
-    // The file can be read, but not copied.
-    const copying = withBadSector(place("data.mdb"), [0, 0], look);
-    await assert.rejects(copying, { name: "DataDirectoryError", message: /set TMPDIR to a directory/ });
-  }));
+test("in the store: its data, its damage mark and the mark of its scrub", async () => {
+  const scratch = scratchFolder();
+  const directory = copyGolden("killed", join(scratch, "data"));
+  await writeStore(join(directory, "store"));
+  const place = (name: string) => join(directory, "store", name);
+  writeFileSync(place("mark"), '{"state":"young","deaths":1,"reason":""}');
+  writeFileSync(place("scrub"), "1");
+  const look = () => inspectDirectory(directory, true);
+  const good = await look();
+  const bad = async (name: string, from: number, to: number, times?: number) => {
+    const { findings, notes, state } = await withBadSector(place(name), [from, to], look, times);
+    const told = findings
+      .filter(({ file }) => file.startsWith("store"))
+      .map(({ file, text }) => `${file} ${text}`);
+    return { told, notes: notes.length, state };
+  };
+  const whole = { told: [], notes: good.notes.length, state: good.state };
+  const eio = "the disk cannot read";
+  const sure = "check the disk";
+  for (const name of ["mark", "scrub"]) {
+    assert.deepEqual(await bad(name, 0, 1), {
+      told: [
+        `${join("store", name)} ${eio} it (EIO); the next start checks the store first, and writes this file again; ${sure}`,
+      ],
+      notes: whole.notes - 1,
+      state: good.state,
+    });
+    assert.deepEqual(await bad(name, 0, 1, 2), whole);
+  }
+  for (const from of [0, 8192]) {
+    const { told, state } = await bad("data.mdb", from, from + 512);
+    assert.deepEqual(told, [
+      `${join("store", "data.mdb")} ${eio} all of it (EIO); the next start or scrub sets the store aside and ` +
+        `rebuilds it: ${good.sourceOfState}; ${sure}`,
+    ]);
+    assert.equal(state, null);
+  }
+  assert.deepEqual(await bad("data.mdb", 0, 512, 2), whole);
+  // The file can be read, but not copied.
+  const copying = withBadSector(place("data.mdb"), [0, 0], look);
+  await assert.rejects(copying, { name: "DataDirectoryError", message: /set TMPDIR to a directory/ });
+});
 
 test("a backup with a bad sector is refused with a sentence that names the file", async () => {
   const path = join(GOLDEN, "backup");

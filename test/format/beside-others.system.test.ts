@@ -1,5 +1,6 @@
 // Other files in a member's directory: unrelated ones are left alone, and the data of another system is refused by
 // every command and not changed.
+
 import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -8,9 +9,9 @@ import { checkMachine } from "../../src/cli/serve/preflight.js";
 import { planServe } from "../../src/cli/serve/serve-plan.js";
 import { restoreBackup } from "../../src/server/backup/restore-backup.js";
 import { inspectDirectory } from "../../src/server/inspect/inspect-directory.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 import { GOLDEN } from "./golden-disk.js";
 import { fingerprint, makeMember, refusal } from "./own-member.js";
-import { inScratch } from "./store.js";
 
 function file(dataDir: string, name: string): void {
   mkdirSync(dirname(join(dataDir, name)), { recursive: true });
@@ -54,26 +55,26 @@ const HARMLESS: Readonly<Record<string, (dataDir: string) => void>> = {
 };
 
 for (const [what, lay] of Object.entries(HARMLESS)) {
-  test(`${what} does not prevent a first start or a restore in the same directory, and stays there`, () =>
-    inScratch(async (scratch) => {
-      for (const begin of [makeMember, restore]) {
-        const dataDir = join(scratch, begin.name);
-        mkdirSync(dataDir);
-        lay(dataDir);
-        const theirs = fingerprint(dataDir);
-        assert.match((await preflight(dataDir, "existing")) ?? "", /has no data for default/);
-        assert.equal(await preflight(dataDir, "new"), null);
-        await assert.rejects(inspectDirectory(dataDir, true), /contains no data of a replica/);
-        await begin(dataDir);
-        const now = new Set(fingerprint(dataDir));
-        assert.deepEqual(
-          theirs.filter((line) => !now.has(line)),
-          [],
-        );
-        assert.equal(await preflight(dataDir, "existing"), null);
-        assert.deepEqual((await inspectDirectory(dataDir, true)).findings, []);
-      }
-    }));
+  test(`${what} does not prevent a first start or a restore in the same directory, and stays there`, async () => {
+    const scratch = scratchFolder();
+    for (const begin of [makeMember, restore]) {
+      const dataDir = join(scratch, begin.name);
+      mkdirSync(dataDir);
+      lay(dataDir);
+      const theirs = fingerprint(dataDir);
+      assert.match((await preflight(dataDir, "existing")) ?? "", /has no data for default/);
+      assert.equal(await preflight(dataDir, "new"), null);
+      await assert.rejects(inspectDirectory(dataDir, true), /contains no data of a replica/);
+      await begin(dataDir);
+      const now = new Set(fingerprint(dataDir));
+      assert.deepEqual(
+        theirs.filter((line) => !now.has(line)),
+        [],
+      );
+      assert.equal(await preflight(dataDir, "existing"), null);
+      assert.deepEqual((await inspectDirectory(dataDir, true)).findings, []);
+    }
+  });
 }
 
 const OTHERS: readonly (readonly [string, string])[] = [
@@ -86,39 +87,39 @@ const OTHERS: readonly (readonly [string, string])[] = [
 ];
 
 for (const [system, name] of OTHERS) {
-  test(`the data of ${system} (${name}) is refused by its name, and not changed`, () =>
-    inScratch(async (scratch) => {
-      const dataDir = join(scratch, "data");
-      file(dataDir, name);
-      const before = fingerprint(dataDir);
-      const sentence = new RegExp(`contains data of ${system} \\(.*: use another directory for Synod`);
-      assert.match(await refusal(dataDir), sentence);
-      for (const state of ["new", "existing"] as const) {
-        assert.match((await preflight(dataDir, state)) ?? "", sentence);
-      }
-      await assert.rejects(restore(dataDir), sentence);
-      await assert.rejects(inspectDirectory(dataDir, false), sentence);
-      assert.deepEqual(fingerprint(dataDir), before);
-    }));
+  test(`the data of ${system} (${name}) is refused by its name, and not changed`, async () => {
+    const scratch = scratchFolder();
+    const dataDir = join(scratch, "data");
+    file(dataDir, name);
+    const before = fingerprint(dataDir);
+    const sentence = new RegExp(`contains data of ${system} \\(.*: use another directory for Synod`);
+    assert.match(await refusal(dataDir), sentence);
+    for (const state of ["new", "existing"] as const) {
+      assert.match((await preflight(dataDir, state)) ?? "", sentence);
+    }
+    await assert.rejects(restore(dataDir), sentence);
+    await assert.rejects(inspectDirectory(dataDir, false), sentence);
+    assert.deepEqual(fingerprint(dataDir), before);
+  });
 }
 
-test("a member that was started beside etcd's data can continue", () =>
-  inScratch(async (scratch) => {
-    const dataDir = join(scratch, "data");
-    await makeMember(dataDir);
-    file(dataDir, "member/snap/db");
-    assert.equal(await preflight(dataDir, "existing"), null);
-    await makeMember(dataDir);
-  }));
+test("a member that was started beside etcd's data can continue", async () => {
+  const scratch = scratchFolder();
+  const dataDir = join(scratch, "data");
+  await makeMember(dataDir);
+  file(dataDir, "member/snap/db");
+  assert.equal(await preflight(dataDir, "existing"), null);
+  await makeMember(dataDir);
+});
 
 for (const kept of ["identity.bak", "genesis~", "log-0000000001.old", "store.damaged-1/data.mdb"]) {
-  test(`${kept} shows that there was a member, so no new one is created`, () =>
-    inScratch(async (scratch) => {
-      const dataDir = join(scratch, "data");
-      file(dataDir, kept);
-      const before = fingerprint(dataDir);
-      assert.match(await refusal(dataDir), /but the file "identity" is missing: restore it/);
-      await assert.rejects(restore(dataDir), /already contains data of a member/);
-      assert.deepEqual(fingerprint(dataDir), before);
-    }));
+  test(`${kept} shows that there was a member, so no new one is created`, async () => {
+    const scratch = scratchFolder();
+    const dataDir = join(scratch, "data");
+    file(dataDir, kept);
+    const before = fingerprint(dataDir);
+    assert.match(await refusal(dataDir), /but the file "identity" is missing: restore it/);
+    await assert.rejects(restore(dataDir), /already contains data of a member/);
+    assert.deepEqual(fingerprint(dataDir), before);
+  });
 }

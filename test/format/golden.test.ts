@@ -1,5 +1,6 @@
 // Frozen formats: for the data directories under test/golden/format, the current code must write and read exactly the
 // same bytes. To change a format, increase its number and keep the old directory, which must stay readable.
+
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,10 +8,11 @@ import { test } from "node:test";
 import { RESERVE_NAME } from "../../src/library/wal/disk-space.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import { checkBackup } from "../../src/server/backup/backup-file.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 import { clusterOf, DIRECTORIES, SEGMENT_BYTES } from "./directories.js";
 import { GOLDEN, goldenDisk } from "./golden-disk.js";
 import { readDirectory } from "./read-directory.js";
-import { dump, inScratch, load, readStore, writeBackup, writeStore } from "./store.js";
+import { dump, load, readStore, writeBackup, writeStore } from "./store.js";
 
 const UPDATE = process.env.UPDATE === "1";
 
@@ -70,30 +72,30 @@ function whoAndWhat(name: string): { replica: number; state: string } {
   return { replica: identity.replica, state };
 }
 
-test("the store is written with exactly the same contents", () =>
-  inScratch(async (directory) => {
-    await writeStore(directory);
-    const now = await dump(directory);
-    if (UPDATE) writeFileSync(join(GOLDEN, "store.hex"), now);
-    assert.equal(now, readFileSync(join(GOLDEN, "store.hex"), "utf8"));
-  }));
+test("the store is written with exactly the same contents", async () => {
+  const directory = scratchFolder();
+  await writeStore(directory);
+  const now = await dump(directory);
+  if (UPDATE) writeFileSync(join(GOLDEN, "store.hex"), now);
+  assert.equal(now, readFileSync(join(GOLDEN, "store.hex"), "utf8"));
+});
 
-test("the store is read completely", () =>
-  inScratch(async (directory) => {
-    await load(directory, readFileSync(join(GOLDEN, "store.hex"), "utf8"));
-    const now = await readStore(directory);
-    if (UPDATE) writeFileSync(join(GOLDEN, "store.jsonl"), now);
-    assert.equal(now, readFileSync(join(GOLDEN, "store.jsonl"), "utf8"));
-  }));
+test("the store is read completely", async () => {
+  const directory = scratchFolder();
+  await load(directory, readFileSync(join(GOLDEN, "store.hex"), "utf8"));
+  const now = await readStore(directory);
+  if (UPDATE) writeFileSync(join(GOLDEN, "store.jsonl"), now);
+  assert.equal(now, readFileSync(join(GOLDEN, "store.jsonl"), "utf8"));
+});
 
-test("a backup is written with exactly the same bytes, and read completely", () =>
-  inScratch(async (scratch) => {
-    const store = join(scratch, "store");
-    await load(store, readFileSync(join(GOLDEN, "store.hex"), "utf8"));
-    const now = await writeBackup(store);
-    if (UPDATE) writeFileSync(join(GOLDEN, "backup"), now);
-    assert.ok(readFileSync(join(GOLDEN, "backup")).equals(now));
-    const { path: _, ...backup } = await checkBackup(join(GOLDEN, "backup"));
-    if (UPDATE) writeFileSync(join(GOLDEN, "backup.json"), `${JSON.stringify(backup)}\n`);
-    assert.equal(`${JSON.stringify(backup)}\n`, readFileSync(join(GOLDEN, "backup.json"), "utf8"));
-  }));
+test("a backup is written with exactly the same bytes, and read completely", async () => {
+  const scratch = scratchFolder();
+  const store = join(scratch, "store");
+  await load(store, readFileSync(join(GOLDEN, "store.hex"), "utf8"));
+  const now = await writeBackup(store);
+  if (UPDATE) writeFileSync(join(GOLDEN, "backup"), now);
+  assert.ok(readFileSync(join(GOLDEN, "backup")).equals(now));
+  const { path: _, ...backup } = await checkBackup(join(GOLDEN, "backup"));
+  if (UPDATE) writeFileSync(join(GOLDEN, "backup.json"), `${JSON.stringify(backup)}\n`);
+  assert.equal(`${JSON.stringify(backup)}\n`, readFileSync(join(GOLDEN, "backup.json"), "utf8"));
+});

@@ -1,4 +1,5 @@
 // Offline inspection of a data directory reports all damage that affects what a replica reads, and changes nothing.
+
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -14,9 +15,10 @@ import { KvMachine } from "../../src/server/kv/machine.js";
 import { SEAL_BYTES, sealedCopy } from "../../src/server/kv/records/record-store.js";
 import { compact, put } from "../../src/server/kv/requests/requests-for-tests.js";
 import { LmdbRecordStore } from "../../src/server/lmdb/record-store.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 import { copyGolden, GOLDEN, goldenDisk } from "./golden-disk.js";
 import { readDirectory } from "./read-directory.js";
-import { inScratch, load, metaOf } from "./store.js";
+import { load, metaOf } from "./store.js";
 
 function fingerprint(directory: string): string[] {
   return readdirSync(directory, { recursive: true, withFileTypes: true })
@@ -33,17 +35,15 @@ const lines = (found: Inspection): string[] =>
   found.findings.map(({ file, offset, text }) => `${file} ${offset}: ${text}`);
 
 /** Inspects the golden directory after `harm` has changed it. */
-function inspected(name: string, harm: (directory: string) => unknown = () => {}): Promise<Inspection> {
-  return inScratch(async (scratch) => {
-    const directory = copyGolden(name, join(scratch, "data"));
-    await harm(directory);
-    const before = fingerprint(directory);
-    try {
-      return await inspectDirectory(directory, true);
-    } finally {
-      assert.deepEqual(fingerprint(directory), before);
-    }
-  });
+async function inspected(name: string, harm: (directory: string) => unknown = () => {}): Promise<Inspection> {
+  const directory = copyGolden(name, join(scratchFolder(), "data"));
+  await harm(directory);
+  const before = fingerprint(directory);
+  try {
+    return await inspectDirectory(directory, true);
+  } finally {
+    assert.deepEqual(fingerprint(directory), before);
+  }
 }
 
 test("an unreadable end of the log that a later life has declared void", async () => {
@@ -101,24 +101,23 @@ for (const name of ["compacted", "killed"]) {
     const whole = goldenDisk(name);
     const asItIs = await readDirectory(whole);
     let told = 0;
-    await inScratch(async (scratch) => {
-      const directory = copyGolden(name, join(scratch, "data"));
-      for (const file of whole.names()) {
-        const bytes = readFileSync(join(directory, file));
-        for (let at = 3; at < bytes.length; at += file.startsWith("log") ? 97 : 11) {
-          const harmed = Buffer.from(bytes);
-          harmed[at]! ^= 0x11;
-          const disk = whole.copy();
-          disk.put(file, new Uint8Array(harmed));
-          if ((await readOrRefusal(disk)) === asItIs) continue;
-          writeFileSync(join(directory, file), harmed);
-          const found = await inspectDirectory(directory, true);
-          assert.ok(found.findings.length > 0, `${file}, byte ${at}`);
-          told += 1;
-        }
-        writeFileSync(join(directory, file), bytes);
+    const scratch = scratchFolder();
+    const directory = copyGolden(name, join(scratch, "data"));
+    for (const file of whole.names()) {
+      const bytes = readFileSync(join(directory, file));
+      for (let at = 3; at < bytes.length; at += file.startsWith("log") ? 97 : 11) {
+        const harmed = Buffer.from(bytes);
+        harmed[at]! ^= 0x11;
+        const disk = whole.copy();
+        disk.put(file, new Uint8Array(harmed));
+        if ((await readOrRefusal(disk)) === asItIs) continue;
+        writeFileSync(join(directory, file), harmed);
+        const found = await inspectDirectory(directory, true);
+        assert.ok(found.findings.length > 0, `${file}, byte ${at}`);
+        told += 1;
       }
-    });
+      writeFileSync(join(directory, file), bytes);
+    }
     assert.ok(told > 50, `${told}`);
   });
 }
@@ -275,35 +274,31 @@ test("a store with nonsense in it, or none at all", async () => {
 });
 
 test("if the process that reads a store never finishes or dies from it, that is reported as damage", async () => {
-  await inScratch(async (scratch) => {
-    const endless = join(scratch, "endless.mjs");
-    writeFileSync(endless, "for (;;);");
-    assert.match(
-      (await ask(scratch, true, 300, endless)).faults[0]!,
-      /damaged: reading them never finishes$/,
-    );
-    const aborted = join(scratch, "aborted.mjs");
-    writeFileSync(aborted, "process.abort();");
-    assert.match(
-      (await ask(scratch, true, 60_000, aborted)).faults[0]!,
-      /damaged: reading them crashed the process/,
-    );
-    // If the process ends for another reason, that is not reported as damage to the store.
-    for (const [program, reason] of [
-      [
-        'process.kill(process.pid, "SIGKILL"); setInterval(() => {}, 9);',
-        /SIGKILL, perhaps because the machine/,
-      ],
-      ['process._rawDebug("JavaScript heap out of memory"); process.abort();', /ran out of memory/],
-      ['throw new Error("nothing to do with it");', /status 1: .*nothing to do with it/s],
-    ] as const) {
-      writeFileSync(aborted, program);
-      await assert.rejects(ask(scratch, true, 60_000, aborted), {
-        name: "DataDirectoryError",
-        message: reason,
-      });
-    }
-  });
+  const scratch = scratchFolder();
+  const endless = join(scratch, "endless.mjs");
+  writeFileSync(endless, "for (;;);");
+  assert.match((await ask(scratch, true, 300, endless)).faults[0]!, /damaged: reading them never finishes$/);
+  const aborted = join(scratch, "aborted.mjs");
+  writeFileSync(aborted, "process.abort();");
+  assert.match(
+    (await ask(scratch, true, 60_000, aborted)).faults[0]!,
+    /damaged: reading them crashed the process/,
+  );
+  // If the process ends for another reason, that is not reported as damage to the store.
+  for (const [program, reason] of [
+    [
+      'process.kill(process.pid, "SIGKILL"); setInterval(() => {}, 9);',
+      /SIGKILL, perhaps because the machine/,
+    ],
+    ['process._rawDebug("JavaScript heap out of memory"); process.abort();', /ran out of memory/],
+    ['throw new Error("nothing to do with it");', /status 1: .*nothing to do with it/s],
+  ] as const) {
+    writeFileSync(aborted, program);
+    await assert.rejects(ask(scratch, true, 60_000, aborted), {
+      name: "DataDirectoryError",
+      message: reason,
+    });
+  }
 });
 
 test("a store that is marked as damaged, and one that was set aside", async () => {
@@ -385,18 +380,18 @@ test("left-over files are named, and so are files that do not belong to Synod", 
   ]);
 });
 
-test("a directory in use, an empty one, and a parent directory", () =>
-  inScratch(async (scratch) => {
-    const directory = copyGolden("compacted", join(scratch, "data"));
-    await assert.rejects(inspectDirectory(scratch, true), {
-      code: "DATA_DIRECTORY",
-      message: /contains no data of a replica.*; there is one in .*data$/,
-    });
-    const lock = await lockDirectory(directory);
-    await assert.rejects(
-      inspectDirectory(directory, true),
-      /in use by another replica in this process: close it/,
-    );
-    await lock.release();
-    assert.deepEqual((await inspectDirectory(directory, true)).findings, []);
-  }));
+test("a directory in use, an empty one, and a parent directory", async () => {
+  const scratch = scratchFolder();
+  const directory = copyGolden("compacted", join(scratch, "data"));
+  await assert.rejects(inspectDirectory(scratch, true), {
+    code: "DATA_DIRECTORY",
+    message: /contains no data of a replica.*; there is one in .*data$/,
+  });
+  const lock = await lockDirectory(directory);
+  await assert.rejects(
+    inspectDirectory(directory, true),
+    /in use by another replica in this process: close it/,
+  );
+  await lock.release();
+  assert.deepEqual((await inspectDirectory(directory, true)).findings, []);
+});

@@ -1,5 +1,6 @@
 // Data that members of released versions have left on disk can be opened completely, and executing their logs again
 // gives the same results. `record.ts` created the data with the build of each release and recorded what was in it.
+
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -9,6 +10,7 @@ import type { ClusterMember } from "../../src/paxos/cluster/genesis.js";
 import { restoreBackup } from "../../src/server/backup/restore-backup.js";
 import { inspectDirectory } from "../../src/server/inspect/inspect-directory.js";
 import { put, text } from "../../src/server/kv/requests/requests-for-tests.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 import { unpackDirectory } from "./packed-directory.js";
 import {
   type Expected,
@@ -26,7 +28,6 @@ import {
   startMembers,
   TOKEN,
 } from "./released-members.js";
-import { inScratch } from "./store.js";
 
 /** The releases after the first one. `record.ts` has recorded the same kinds of data with each of them. */
 const LATER = ["0.2.0"];
@@ -104,109 +105,109 @@ for (const [version, name] of [
 ]) {
   const isAlone = name === "alone";
 
-  test(`key-value data of ${version} can be opened completely: ${name}`, () =>
-    inScratch(async (scratch) => {
-      const cluster = unpacked(scratch, version, name);
-      for (const directory of cluster.directories) await assertSound(directory);
-      await withMembers({ ...cluster, machine: (path) => kvMachine(path, isAlone, []) }, async (replicas) => {
-        await assertHolds(replicas, expected(version, name));
-        if (name === "cluster") await assertRemembersAnswer(replicas[0]!);
-        await assertTakesWrite(replicas[0]!);
-      });
-      // From now on, 0.1.0 refuses it, because it would misread what this release may have written.
-      for (const directory of cluster.directories) {
-        assert.equal((await inspectDirectory(directory, false)).identity!.format, 2);
-      }
-    }));
+  test(`key-value data of ${version} can be opened completely: ${name}`, async () => {
+    const scratch = scratchFolder();
+    const cluster = unpacked(scratch, version, name);
+    for (const directory of cluster.directories) await assertSound(directory);
+    await withMembers({ ...cluster, machine: (path) => kvMachine(path, isAlone, []) }, async (replicas) => {
+      await assertHolds(replicas, expected(version, name));
+      if (name === "cluster") await assertRemembersAnswer(replicas[0]!);
+      await assertTakesWrite(replicas[0]!);
+    });
+    // From now on, 0.1.0 refuses it, because it would misread what this release may have written.
+    for (const directory of cluster.directories) {
+      assert.equal((await inspectDirectory(directory, false)).identity!.format, 2);
+    }
+  });
 
-  test(`executing a log of ${version} again gives the same results and the same keys: ${name}`, () =>
-    inScratch(async (scratch) => {
-      const cluster = unpacked(scratch, version, name);
-      for (const path of cluster.directories) rmSync(join(path, "store"), { recursive: true, force: true });
-      const outcomes: Outcomes[] = [];
-      const machine = (path: string) => {
-        outcomes.push([]);
-        return kvMachine(path, isAlone, outcomes.at(-1)!);
-      };
-      await withMembers({ ...cluster, machine }, async (replicas) => {
-        await assertHolds(replicas, expected(version, name));
-        for (const told of outcomes) assert.deepEqual(told, expected(version, name).outcomes);
-      });
-    }));
+  test(`executing a log of ${version} again gives the same results and the same keys: ${name}`, async () => {
+    const scratch = scratchFolder();
+    const cluster = unpacked(scratch, version, name);
+    for (const path of cluster.directories) rmSync(join(path, "store"), { recursive: true, force: true });
+    const outcomes: Outcomes[] = [];
+    const machine = (path: string) => {
+      outcomes.push([]);
+      return kvMachine(path, isAlone, outcomes.at(-1)!);
+    };
+    await withMembers({ ...cluster, machine }, async (replicas) => {
+      await assertHolds(replicas, expected(version, name));
+      for (const told of outcomes) assert.deepEqual(told, expected(version, name).outcomes);
+    });
+  });
 }
 
-test("a cluster of 0.1.0 whose members have moved since can be opened completely, and keeps its id", () =>
-  inScratch(async (scratch) => {
-    const { directories } = unpacked(scratch, "0.1.0", "three");
-    const { identity } = await inspectDirectory(directories[0]!, false);
-    const members = numbered(["10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1"]);
-    await withMembers(
-      { members, directories, machine: (path) => kvMachine(path, false, []) },
-      async (replicas) => {
-        await assertHolds(replicas, expected("0.1.0", "three"));
-        for (const replica of replicas) assert.equal(replica.status().clusterId, identity!.clusterId);
-      },
-    );
-  }));
+test("a cluster of 0.1.0 whose members have moved since can be opened completely, and keeps its id", async () => {
+  const scratch = scratchFolder();
+  const { directories } = unpacked(scratch, "0.1.0", "three");
+  const { identity } = await inspectDirectory(directories[0]!, false);
+  const members = numbered(["10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1"]);
+  await withMembers(
+    { members, directories, machine: (path) => kvMachine(path, false, []) },
+    async (replicas) => {
+      await assertHolds(replicas, expected("0.1.0", "three"));
+      for (const replica of replicas) assert.equal(replica.status().clusterId, identity!.clusterId);
+    },
+  );
+});
 
 for (const version of ALL) {
-  test(`a backup of ${version} is restored completely`, () =>
-    inScratch(async (scratch) => {
-      const name = version === "0.1.0" ? "alone" : "cluster";
-      const dataDir = join(scratch, "restored");
-      // Another address, because the token and members of the original cluster are refused.
-      const members = numbered(["localhost:3380"]);
-      const file = join(released(version), `${name}.backup`);
-      await restoreBackup({ file, dataDir, token: TOKEN, members, replica: 1 });
-      const machine = (path: string) => kvMachine(path, true, []);
-      await withMembers({ members, directories: [dataDir], machine }, async ([replica]) => {
-        assert.deepEqual(await kvState(replica!), expected(version, name).state);
-        if (name === "cluster") await assertRemembersAnswer(replica!);
-        await assertTakesWrite(replica!);
-      });
-    }));
+  test(`a backup of ${version} is restored completely`, async () => {
+    const scratch = scratchFolder();
+    const name = version === "0.1.0" ? "alone" : "cluster";
+    const dataDir = join(scratch, "restored");
+    // Another address, because the token and members of the original cluster are refused.
+    const members = numbered(["localhost:3380"]);
+    const file = join(released(version), `${name}.backup`);
+    await restoreBackup({ file, dataDir, token: TOKEN, members, replica: 1 });
+    const machine = (path: string) => kvMachine(path, true, []);
+    await withMembers({ members, directories: [dataDir], machine }, async ([replica]) => {
+      assert.deepEqual(await kvState(replica!), expected(version, name).state);
+      if (name === "cluster") await assertRemembersAnswer(replica!);
+      await assertTakesWrite(replica!);
+    });
+  });
 
   for (const name of ["ledger", "ledger-snapshots"]) {
-    test(`an embedded machine of ${version} continues with its state: ${name}`, () =>
-      inScratch(async (scratch) => {
-        const cluster = unpacked(scratch, version, name);
-        await assertSound(cluster.directories[0]!);
-        const outcomes: Outcomes = [];
-        await withMembers({ ...cluster, machine: () => ledger(outcomes) }, async ([replica]) => {
-          assert.deepEqual([await replica!.read("all")], expected(version, name).state);
-          assert.deepEqual(outcomes, expected(version, name).outcomes);
-        });
-      }));
+    test(`an embedded machine of ${version} continues with its state: ${name}`, async () => {
+      const scratch = scratchFolder();
+      const cluster = unpacked(scratch, version, name);
+      await assertSound(cluster.directories[0]!);
+      const outcomes: Outcomes = [];
+      await withMembers({ ...cluster, machine: () => ledger(outcomes) }, async ([replica]) => {
+        assert.deepEqual([await replica!.read("all")], expected(version, name).state);
+        assert.deepEqual(outcomes, expected(version, name).outcomes);
+      });
+    });
   }
 }
 
 for (const version of LATER) {
-  test(`a witness of ${version} has the writes that a member has missed`, () =>
-    inScratch(async (scratch) => {
-      const { members, directories } = unpacked(scratch, version, "witness");
-      const machine = (path: string) => kvMachine(path, false, []);
-      await withMembers(
-        { members, directories: [null, ...directories.slice(1)], machine },
-        async (replicas) => {
-          await assertHolds(replicas, expected(version, "witness"));
-          await assertTakesWrite(replicas[0]!);
-        },
-      );
-    }));
+  test(`a witness of ${version} has the writes that a member has missed`, async () => {
+    const scratch = scratchFolder();
+    const { members, directories } = unpacked(scratch, version, "witness");
+    const machine = (path: string) => kvMachine(path, false, []);
+    await withMembers(
+      { members, directories: [null, ...directories.slice(1)], machine },
+      async (replicas) => {
+        await assertHolds(replicas, expected(version, "witness"));
+        await assertTakesWrite(replicas[0]!);
+      },
+    );
+  });
 
   for (const source of ["snapshot", "whole log"]) {
-    test(`named commands of ${version} keep their times and random numbers: from the ${source}`, () =>
-      inScratch(async (scratch) => {
-        const cluster = unpacked(scratch, version, "jobs");
-        const directory = cluster.directories[0]!;
-        await assertSound(directory);
-        const snapshots = readdirSync(directory).filter((name) => name.startsWith("snapshot-"));
-        assert.equal(snapshots.length, 1);
-        if (source === "whole log") rmSync(join(directory, snapshots[0]!));
-        await withMembers({ ...cluster, machine: jobs }, async ([replica]) => {
-          assert.deepEqual([shown(await replica!.read("all"))], expected(version, "jobs").state);
-          assert.equal(typeof (await replica!.propose({ add: "after the upgrade" })), "number");
-        });
-      }));
+    test(`named commands of ${version} keep their times and random numbers: from the ${source}`, async () => {
+      const scratch = scratchFolder();
+      const cluster = unpacked(scratch, version, "jobs");
+      const directory = cluster.directories[0]!;
+      await assertSound(directory);
+      const snapshots = readdirSync(directory).filter((name) => name.startsWith("snapshot-"));
+      assert.equal(snapshots.length, 1);
+      if (source === "whole log") rmSync(join(directory, snapshots[0]!));
+      await withMembers({ ...cluster, machine: jobs }, async ([replica]) => {
+        assert.deepEqual([shown(await replica!.read("all"))], expected(version, "jobs").state);
+        assert.equal(typeof (await replica!.propose({ add: "after the upgrade" })), "number");
+      });
+    });
   }
 }

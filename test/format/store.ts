@@ -1,9 +1,7 @@
 // A small KV store in the current format, always the same, as the keys and values that LMDB gets. LMDB's own pages are
 // left out, because their format is not ours.
+
 import { createHash } from "node:crypto";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { open } from "lmdb";
 import { SnapshotFiles } from "../../src/library/replica/snapshots/files.js";
@@ -21,15 +19,6 @@ import {
 import { LmdbRecordStore } from "../../src/server/lmdb/record-store.js";
 
 const PACE = { records: 4, keys: 100, keysPerRecord: 4, chunkKeys: 2 };
-
-export async function inScratch<T>(work: (directory: string) => Promise<T>): Promise<T> {
-  const directory = await mkdtemp(join(tmpdir(), "synod-format-"));
-  try {
-    return await work(directory);
-  } finally {
-    await rm(directory, { recursive: true });
-  }
-}
 
 /** In the format of `encodeMeta`: one origin that has executed `settled` commands, and the digest if one was noted. */
 export function metaOf(settled: number, notedSlot: number): Uint8Array {

@@ -1,5 +1,6 @@
 // A file of a newer version is refused and never skipped. The error names the file, its format and the known one, and
 // nothing on disk has changed by then.
+
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,11 +16,12 @@ import { encodeHeaderFrame, framesOf } from "../../src/server/kv/persistence/sna
 import { SEAL_BYTES, sealedCopy } from "../../src/server/kv/records/record-store.js";
 import { FRESH_DIGEST } from "../../src/server/kv/records/running-digest.js";
 import { LmdbRecordStore } from "../../src/server/lmdb/record-store.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 import { inChunks } from "../support/snapshot-samples.js";
 import { clusterOf } from "./directories.js";
 import { copyGolden, GOLDEN, goldenDisk } from "./golden-disk.js";
 import { flipRecord, flipSector, viewOf } from "./newer-format.js";
-import { inScratch, load } from "./store.js";
+import { load } from "./store.js";
 
 function flipIdentity(bytes: Uint8Array): Uint8Array {
   const line = Buffer.from(bytes).toString().split("\n")[0]!.replace('"format":2', '"format":9');
@@ -107,37 +109,37 @@ for (const [what, directory, flip, sentence] of CASES) {
   });
 }
 
-test("the head of a store with an unknown format", () =>
-  inScratch(async (directory) => {
-    const lines = readFileSync(join(GOLDEN, "store.hex"), "utf8").split("\n");
-    const facts = Buffer.from(lines[0]!.split(" ")[1]!, "hex").subarray(SEAL_BYTES);
-    facts[10] = 9;
-    lines[0] = `00 ${Buffer.from(sealedCopy(facts, 0, 0)).toString("hex")}`;
-    await load(directory, lines.join("\n"));
-    const records = await LmdbRecordStore.open(directory);
-    await assert.rejects(KvMachine.open(records), {
-      name: "UnknownStoreFormat",
-      message:
-        "the head of the store has format 9, but this version supports 2 to 4: start a version that supports it",
-    });
-    await records.close();
-  }));
+test("the head of a store with an unknown format", async () => {
+  const directory = scratchFolder();
+  const lines = readFileSync(join(GOLDEN, "store.hex"), "utf8").split("\n");
+  const facts = Buffer.from(lines[0]!.split(" ")[1]!, "hex").subarray(SEAL_BYTES);
+  facts[10] = 9;
+  lines[0] = `00 ${Buffer.from(sealedCopy(facts, 0, 0)).toString("hex")}`;
+  await load(directory, lines.join("\n"));
+  const records = await LmdbRecordStore.open(directory);
+  await assert.rejects(KvMachine.open(records), {
+    name: "UnknownStoreFormat",
+    message:
+      "the head of the store has format 9, but this version supports 2 to 4: start a version that supports it",
+  });
+  await records.close();
+});
 
-test("a store file written by another version of LMDB is reported as such, not as damage", () =>
-  inScratch(async (scratch) => {
-    const directory = copyGolden("killed", join(scratch, "data"));
-    mkdirSync(join(directory, "store"));
-    await load(join(directory, "store"), readFileSync(join(GOLDEN, "store.hex"), "utf8"));
-    const path = join(directory, "store", "data.mdb");
-    const bytes = readFileSync(path);
-    for (const page of [0, 4096]) bytes.writeUInt32LE(3, page + 28);
-    writeFileSync(path, bytes);
-    const told = (await inspectDirectory(directory, true)).findings.filter(({ file }) => /store/.test(file));
-    const sentence =
-      "the file of the store has lmdb format 3, but this version supports 2: start a version that supports it";
-    assert.deepEqual(told, [{ file: join("store", "data.mdb"), offset: null, text: sentence }]);
-    assert.deepEqual(readFileSync(path), bytes);
-  }));
+test("a store file written by another version of LMDB is reported as such, not as damage", async () => {
+  const scratch = scratchFolder();
+  const directory = copyGolden("killed", join(scratch, "data"));
+  mkdirSync(join(directory, "store"));
+  await load(join(directory, "store"), readFileSync(join(GOLDEN, "store.hex"), "utf8"));
+  const path = join(directory, "store", "data.mdb");
+  const bytes = readFileSync(path);
+  for (const page of [0, 4096]) bytes.writeUInt32LE(3, page + 28);
+  writeFileSync(path, bytes);
+  const told = (await inspectDirectory(directory, true)).findings.filter(({ file }) => /store/.test(file));
+  const sentence =
+    "the file of the store has lmdb format 3, but this version supports 2: start a version that supports it";
+  assert.deepEqual(told, [{ file: join("store", "data.mdb"), offset: null, text: sentence }]);
+  assert.deepEqual(readFileSync(path), bytes);
+});
 
 test("the state in a snapshot with an unknown format", async () => {
   const frame = encodeHeaderFrame(3, -1, FRESH_DIGEST);

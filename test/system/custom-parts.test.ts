@@ -2,10 +2,9 @@
 // cluster.
 
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { transformSync } from "esbuild";
 import {
@@ -19,10 +18,10 @@ import {
 } from "../../src/index.js";
 import { ROOT } from "../support/checkout.js";
 import { programsOf } from "../support/document-examples.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 import { until } from "../support/until.js";
 
-const folder = mkdtempSync(join(tmpdir(), "synod-parts-"));
-after(() => rmSync(folder, { recursive: true }));
+const folder = scratchFolder();
 mkdirSync(join(folder, "node_modules"));
 symlinkSync(ROOT, join(folder, "node_modules/synod"));
 writeFileSync(join(folder, "package.json"), '{ "type": "module" }');

@@ -1,12 +1,13 @@
 // The short examples of docs/embedding.md that use the variable `replica` run, most of them on an in-memory replica.
+
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createReplica, jsonMachine } from "../../src/index.js";
-import { inScratch } from "../format/store.js";
 import { blocksOf } from "../support/document-examples.js";
 import { freePorts } from "../support/free-port.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 import { until } from "../support/until.js";
 
 type Example = (...values: unknown[]) => Promise<void>;
@@ -30,31 +31,31 @@ const machine = () =>
     query: (state, _query: "total") => state.total,
   });
 
-test("Adding and replacing replicas", () =>
-  inScratch(async (scratch) => {
-    const port = await freePorts([1, 2, 3, 4]);
-    const members = Object.fromEntries([1, 2, 3].map((id) => [id, `127.0.0.1:${port + id}`]));
-    const replicas = [1, 2, 3].map((id) =>
-      createReplica({ id, members, dataDir: join(scratch, `${id}`), machine: machine() }),
-    );
-    const [replica, , third] = replicas;
-    await replica!.ready();
-    let fourth = replica!;
-    const start = (options: Parameters<typeof createReplica>[0]) => {
-      fourth = createReplica({ ...options, dataDir: join(scratch, "4"), machine: machine() });
-    };
-    for (const block of blocksOf("docs/embedding.md", "ts", "## Adding and replacing replicas")) {
-      const code = block.replaceAll(/:700(\d)/g, (_, digit) => `:${port + Number(digit)}`);
-      await run(code, { replica, createReplica: start, counter: null });
-    }
-    assert.equal((await third!.crashed).name, "MemberRemoved");
-    await until(() => fourth.members().length === 3);
-    assert.deepEqual(
-      fourth.members().map(({ id, isVoter }) => [id, isVoter]),
-      [1, 2, 4].map((id) => [id, true]),
-    );
-    await Promise.all([...replicas, fourth].map((each) => each.close()));
-  }));
+test("Adding and replacing replicas", async () => {
+  const scratch = scratchFolder();
+  const port = await freePorts([1, 2, 3, 4]);
+  const members = Object.fromEntries([1, 2, 3].map((id) => [id, `127.0.0.1:${port + id}`]));
+  const replicas = [1, 2, 3].map((id) =>
+    createReplica({ id, members, dataDir: join(scratch, `${id}`), machine: machine() }),
+  );
+  const [replica, , third] = replicas;
+  await replica!.ready();
+  let fourth = replica!;
+  const start = (options: Parameters<typeof createReplica>[0]) => {
+    fourth = createReplica({ ...options, dataDir: join(scratch, "4"), machine: machine() });
+  };
+  for (const block of blocksOf("docs/embedding.md", "ts", "## Adding and replacing replicas")) {
+    const code = block.replaceAll(/:700(\d)/g, (_, digit) => `:${port + Number(digit)}`);
+    await run(code, { replica, createReplica: start, counter: null });
+  }
+  assert.equal((await third!.crashed).name, "MemberRemoved");
+  await until(() => fourth.members().length === 3);
+  assert.deepEqual(
+    fourth.members().map(({ id, isVoter }) => [id, isVoter]),
+    [1, 2, 4].map((id) => [id, true]),
+  );
+  await Promise.all([...replicas, fourth].map((each) => each.close()));
+});
 
 test("Reacting to changes", async () => {
   const c = new MemoryCluster({ replicas: 1, machine });

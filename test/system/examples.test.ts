@@ -1,13 +1,13 @@
 // Runs the programs in examples/, each as three processes, of which each in turn is killed: so the leader dies as well.
 
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { ROOT } from "../support/checkout.js";
 import { freePorts } from "../support/free-port.js";
 import { type Running, start, stopAll } from "../support/process.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 
 const IDS = [1, 2, 3];
 
@@ -23,7 +23,7 @@ class Example {
   }
 
   static async start(t: TestContext, name: string): Promise<Example> {
-    const folder = mkdtempSync(join(tmpdir(), "synod-example-"));
+    const folder = scratchFolder();
     mkdirSync(join(folder, "node_modules"));
     symlinkSync(ROOT, join(folder, "node_modules/synod"));
     writeFileSync(join(folder, "package.json"), '{ "type": "module" }\n');
@@ -35,7 +35,6 @@ class Example {
     const example = new Example(folder, name);
     t.after(async () => {
       await stopAll();
-      rmSync(folder, { recursive: true });
     });
     for (const id of IDS) example.launch(id);
     return example;

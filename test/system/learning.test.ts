@@ -3,13 +3,13 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { MUTANTS } from "../../verify/mutants/mutants.js";
 import { plant } from "../../verify/mutants/plant.js";
 import { ROOT } from "../support/checkout.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 
 const PAGE = join(ROOT, "docs/learning.md");
 const page = readFileSync(PAGE, "utf8");
@@ -57,7 +57,7 @@ function patternOf(text: string): RegExp {
 }
 
 describe("docs/learning.md", () => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-learning-"));
+  const folder = scratchFolder();
   const printed = new Map<string, string>();
 
   before(() => {

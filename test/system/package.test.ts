@@ -3,15 +3,15 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { after, before, describe, test } from "node:test";
+import { before, describe, test } from "node:test";
 import { CertificateFolder } from "../../src/transport/tls/certificates-for-tests.js";
 import { ROOT } from "../support/checkout.js";
 import { blocksOf, programsOf } from "../support/document-examples.js";
 import { freePort, freePorts } from "../support/free-port.js";
 import { type Running, start } from "../support/process.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 
 const QUIETLY = ["--no-audit", "--no-fund", "--prefer-offline"];
 
@@ -43,7 +43,7 @@ function commitTree(repository: string, home: string): void {
 test("npm ci accepts the committed lock file on any platform, without asking a registry", () => {
   const lock = readFileSync(join(ROOT, "package-lock.json"), "utf8");
   assert.doesNotMatch(lock, /"(?:resolved|libc)":/, "`npm run build` takes these out");
-  const folder = mkdtempSync(join(tmpdir(), "synod-lock-"));
+  const folder = scratchFolder();
   for (const name of ["package.json", "package-lock.json"]) cpSync(join(ROOT, name), join(folder, name));
   const offline = ["ci", "--dry-run", "--ignore-scripts", "--offline", "--cache", join(folder, "cache")];
   for (const [os, cpu] of [
@@ -54,11 +54,10 @@ test("npm ci accepts the committed lock file on any platform, without asking a r
   ]) {
     assert.match(run(folder, "npm", ...offline, `--os=${os}`, `--cpu=${cpu}`), /added \d+ packages/);
   }
-  rmSync(folder, { recursive: true });
 });
 
 describe("npm pack", () => {
-  const project = mkdtempSync(join(tmpdir(), "synod-package-"));
+  const project = scratchFolder();
   let files: string[] = [];
   let archive = "";
   const tsc = (...args: string[]): string =>
@@ -77,7 +76,6 @@ describe("npm pack", () => {
     assert.ok(install.includes(` ../synod/${filename}\n`));
     run(project, "sh", "-ec", install.replace("../synod/", `${QUIETLY.join(" ")} ./`));
   });
-  after(() => rmSync(project, { recursive: true, force: true }));
 
   test("contains the program, the library and its documents, and nothing else", () => {
     const needed = ["bin/synod.js", "dist/src/index.js", "dist/src/index.d.ts", "README.md", "LICENSE"];
@@ -177,7 +175,7 @@ describe("npm pack", () => {
   });
 
   test("an installation from a git URL has the same files", () => {
-    const consumer = mkdtempSync(join(tmpdir(), "synod-git-"));
+    const consumer = scratchFolder();
     const repository = join(consumer, "synod.git");
     commitTree(repository, consumer);
     writeFileSync(join(consumer, "package.json"), '{ "private": true }\n');
@@ -189,7 +187,6 @@ describe("npm pack", () => {
       .filter((entry) => entry.isFile())
       .map((entry) => relative(join(consumer, "node_modules/synod"), join(entry.parentPath, entry.name)));
     assert.deepEqual(installed.sort(), [...files].sort());
-    rmSync(consumer, { recursive: true });
   });
 
   test("the program prints its version", () => {

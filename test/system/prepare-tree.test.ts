@@ -7,19 +7,18 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readFileSync,
   rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, describe, test } from "node:test";
+import { before, describe, test } from "node:test";
 import { ROOT } from "../support/checkout.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 
-const project = mkdtempSync(join(tmpdir(), "synod-prepare-"));
+const project = scratchFolder();
 const at = (path: string): string => join(project, path);
 
 interface Run {
@@ -51,7 +50,6 @@ before(() => {
   writeFileSync(at("src/kept.ts"), "export const kept = 1;\n");
   writeFileSync(at("src/gone.ts"), "export const gone = 1;\n");
 });
-after(() => rmSync(project, { recursive: true, force: true }));
 
 test("two that run at the same time build once, and a third has nothing to do", async () => {
   const both = await Promise.all([prepare(), prepare()]);

@@ -3,8 +3,6 @@
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
@@ -13,6 +11,7 @@ import { ROOT } from "../support/checkout.js";
 import { blocksOf } from "../support/document-examples.js";
 import { freePorts } from "../support/free-port.js";
 import { type Running, start } from "../support/process.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 import { until } from "../support/until.js";
 
 const program = join(ROOT, "bin/synod.js");
@@ -26,7 +25,7 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
 };
 
 describe("README's commands", () => {
-  const dataDir = mkdtempSync(join(tmpdir(), "synod-readme-"));
+  const dataDir = scratchFolder();
   let dev: Running;
   let endpoints = "";
 
@@ -40,7 +39,6 @@ describe("README's commands", () => {
 
   after(async () => {
     await dev.stop("SIGINT");
-    rmSync(dataDir, { recursive: true, force: true });
   });
 
   test("the endpoints are printed when the cluster is ready", () => {

@@ -1,10 +1,11 @@
 // What a power failure leaves, for handwritten journals: the same rules that `npm run chaos` tests with the library.
+
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Random } from "../../src/base/random.js";
+import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { losePower, settledJournal, type WatchedDirectory } from "./crash-image.js";
 import { watchedIn } from "./lossy-disk.js";
 
@@ -47,7 +48,7 @@ function seenAfter(
   const random = new Random(7);
   const seen = new Set<string>();
   for (let round = 0; round < ROUNDS; round += 1) {
-    const folder = mkdtempSync(join(tmpdir(), "synod-crash-image-"));
+    const folder = scratchFolder();
     const watched = watchedIn(folder, "data");
     mkdirSync(watched.root);
     const journal = new Journal();
@@ -57,7 +58,6 @@ function seenAfter(
     seen.add(see(watched.root));
     assert.deepEqual(readdirSync(watched.removed), [], "nothing is put aside any more");
     assert.deepEqual(settledJournal(watched), [], "all of it is durable");
-    rmSync(folder, { recursive: true });
   }
   return seen;
 }
@@ -152,11 +152,10 @@ test("a new directory with files may be missing with its contents, or empty", ()
 });
 
 test("the record that a process was writing when it died does not count", () => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-crash-image-"));
+  const folder = scratchFolder();
   const watched = watchedIn(folder, "data");
   const whole = record([8, 0], "write-eio f");
   writeFileSync(watched.journal, Buffer.concat([whole, record([8, 0], "sync-eio g").subarray(0, 60)]));
   assert.deepEqual(settledJournal(watched), [{ kind: "fault", text: "write-eio f" }]);
   assert.equal(statSync(watched.journal).size, whole.length);
-  rmSync(folder, { recursive: true });
 });

@@ -1,9 +1,10 @@
 // Members with data from version 0.1.0, which ignored ETCD_ variables and read some texts as numbers.
+
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, beforeEach, describe, test } from "node:test";
+import { beforeEach, describe, test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
 import { DataDirectory } from "../../library/wal/identity.js";
 import { clusterIdOf, defaultConfig, encodeGenesis, makeGenesis } from "../../paxos/cluster/genesis.js";
@@ -13,7 +14,7 @@ import { judgeForeign } from "./foreign-settings.js";
 import { identityOf } from "./serve-plan.js";
 import { gatherSettings } from "./settings-sources.js";
 
-const root = mkdtempSync(join(tmpdir(), "synod-choose-settings-"));
+const root = scratchFolder();
 const file = join(root, "synod.yaml");
 let directory = "";
 let count = 0;
@@ -21,7 +22,6 @@ beforeEach(() => {
   count += 1;
   directory = join(root, String(count));
 });
-after(() => rmSync(root, { recursive: true }));
 
 /** Creates the data directory of replica 1 in a cluster of `members`. `hasMet`: they have been in contact. */
 async function make(path: string, token: string, members: number, hasMet = true): Promise<void> {

@@ -1,9 +1,10 @@
 // Which settings take precedence, and what runs as a result.
+
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import type { Environment } from "../variables.js";
 import { planServe, type ServePlan } from "./serve-plan.js";
 import { gatherSettings } from "./settings-sources.js";
@@ -138,7 +139,7 @@ test("a single member can have any address; slower heartbeats raise the election
 });
 
 test("SYNOD_ variables take precedence over the file, and that over ETCD_ variables", () => {
-  const directory = mkdtempSync(join(tmpdir(), "synod-settings-"));
+  const directory = scratchFolder();
   const file = join(directory, "synod.yaml");
   writeFileSync(file, "name: from-file\ndata-dir: from-file\nlog-level:\n");
   const environment = {
@@ -152,11 +153,10 @@ test("SYNOD_ variables take precedence over the file, and that over ETCD_ variab
   };
   const { name, dataDir, logLevel, heartbeatMs } = plan({}, environment);
   assert.deepEqual([name, dataDir, logLevel, heartbeatMs], ["from-file", "from-synod", "debug", 20]);
-  rmSync(directory, { recursive: true });
 });
 
 test("flags take precedence over the environment, that over the file, and that over the defaults", () => {
-  const directory = mkdtempSync(join(tmpdir(), "synod-settings-"));
+  const directory = scratchFolder();
   const file = join(directory, "synod.yaml");
   writeFileSync(
     file,
@@ -181,5 +181,4 @@ log-level:
     ["from-flag", "env-dir", 20, "info", [1, 2]],
   );
   assert.equal(plan({}, { SYNOD_CONFIG_FILE: file }).name, "from-file");
-  rmSync(directory, { recursive: true });
 });

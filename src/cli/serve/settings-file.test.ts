@@ -1,14 +1,14 @@
 // Variations of the --config-file that people, editors and other systems write.
+
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, describe, test } from "node:test";
+import { describe, test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { readSettingsFile } from "./settings-file.js";
 
-const directory = mkdtempSync(join(tmpdir(), "synod-settings-file-"));
+const directory = scratchFolder();
 const path = join(directory, "synod.yaml");
-after(() => rmSync(directory, { recursive: true }));
 
 function read(content: string | Uint8Array): Record<string, string> {
   writeFileSync(path, content);

@@ -1,9 +1,10 @@
 // How TLS settings are applied, and errors for combinations that do not work.
+
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { planServe } from "./serve-plan.js";
 import { gatherSettings } from "./settings-sources.js";
 import { unusedCertificates } from "./tls-plan.js";
@@ -70,7 +71,7 @@ test("the error for an invalid combination says what to do", () => {
 });
 
 test("the sections of etcd's configuration file work like the flags", () => {
-  const directory = mkdtempSync(join(tmpdir(), "synod-settings-"));
+  const directory = scratchFolder();
   const file = join(directory, "etcd.yaml");
   const read = (text: string) => {
     writeFileSync(file, text);
@@ -92,5 +93,4 @@ peer-transport-security:
     source: `cert-file of peer-transport-security in ${file}`,
   });
   assert.ok(settings.has("peer-transport-security.typo"), "which is refused as an unknown setting");
-  rmSync(directory, { recursive: true });
 });

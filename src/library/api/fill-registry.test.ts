@@ -1,11 +1,11 @@
 // The metrics of embedded replicas, read through a real registry of prom-client.
+
 import assert from "node:assert/strict";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Gauge, Registry } from "prom-client";
 import { freePorts } from "../../../test/support/free-port.js";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { createReplica, jsonMachine } from "../../index.js";
 import { COUNTERS } from "./fill-registry.js";
 
@@ -14,7 +14,7 @@ async function withReplicas(
   metrics: Registry,
   run: (replicas: readonly ReturnType<typeof start>[]) => Promise<void>,
 ): Promise<void> {
-  const root = await mkdtemp(join(tmpdir(), "synod-metrics-"));
+  const root = scratchFolder();
   const port = await freePorts(ids);
   const members = Object.fromEntries(ids.map((id) => [id, `127.0.0.1:${port + id}`]));
   const replicas = ids.map((id) => start(id, members, join(root, String(id)), metrics));
@@ -23,7 +23,6 @@ async function withReplicas(
     await run(replicas);
   } finally {
     await Promise.all(replicas.map((replica) => replica.close()));
-    await rm(root, { recursive: true });
   }
 }
 

@@ -1,19 +1,19 @@
 // Runs the tests for `Disk` on the implementations in memory and with node:fs, and checks what the disk in memory keeps
 // after a crash.
+
 import assert from "node:assert/strict";
-import { mkdtemp, rm, stat, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { withBadSector } from "../../../test/support/bad-sector.js";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { Random } from "../../base/random.js";
 import { NodeDisk } from "../node/directory/node-disk.js";
 import { DISK_CONTRACT } from "./contract.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { settled } from "./promise-file.js";
 
-const root = await mkdtemp(join(tmpdir(), "synod-disk-"));
-after(() => rm(root, { recursive: true }));
+const root = scratchFolder();
 let directories = 0;
 
 for (const { name, run } of DISK_CONTRACT) {

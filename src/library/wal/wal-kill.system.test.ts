@@ -1,16 +1,14 @@
 // A real process appends to a log on a real disk and is killed with SIGKILL. Everything it reported as proven is there.
+
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { quiet, readAll, WalLife } from "../../../test/support/wal-life.js";
 import { NodeDisk } from "../node/directory/node-disk.js";
 
-const path = await mkdtemp(join(tmpdir(), "synod-kill-"));
-after(() => rm(path, { recursive: true }));
+const path = scratchFolder();
 
 /** Appends slot after slot, starting at `argv[2]`, with two turns in progress, and prints each proven turn. */
 const program = `

@@ -1,11 +1,12 @@
 // Damage that lmdb detects while writing is reported as damage if possible. The process must neither hang nor crash
 // before it has set the store aside. Each test uses a separate process, because lmdb may crash it.
+
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 
 const SCRIPT = `
 import { open } from "node:fs/promises";
@@ -37,7 +38,7 @@ process.exit(0);
 
 for (const fill of [0, 255]) {
   test(`a commit to pages full of ${fill} reports damage or ends the process`, async () => {
-    const directory = await mkdtemp(join(tmpdir(), "synod-lmdb-"));
+    const directory = scratchFolder();
     const arguments_ = ["--input-type=module", "-e", SCRIPT, join(directory, "store"), String(fill)];
     const { stdout, stderr, status, signal } = spawnSync(process.execPath, arguments_, { timeout: 20_000 });
     await rm(directory, { recursive: true });

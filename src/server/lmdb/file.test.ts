@@ -1,9 +1,10 @@
 // A store file of another lmdb version is not damaged. It must be refused and kept, not set aside.
+
 import assert from "node:assert/strict";
-import { mkdtemp, open, readdir, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { open, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { sealedCopy } from "../kv/records/record-store.js";
 import { put } from "../kv/requests/requests-for-tests.js";
 import { assertIsLmdb } from "./file.js";
@@ -17,16 +18,12 @@ const DATA = join("store", "data.mdb");
 
 /** A data directory with a store that was closed properly. */
 async function withStore(run: (dataDir: string) => Promise<void>): Promise<void> {
-  const dataDir = await mkdtemp(join(tmpdir(), "synod-lmdb-file-"));
-  try {
-    const machine = await openKv(dataDir, { isAlone: false, tell: () => {} });
-    machine.apply(put("key", "value"));
-    await machine.commit(1, new Uint8Array(0));
-    await machine.close();
-    await run(dataDir);
-  } finally {
-    await rm(dataDir, { recursive: true });
-  }
+  const dataDir = scratchFolder();
+  const machine = await openKv(dataDir, { isAlone: false, tell: () => {} });
+  machine.apply(put("key", "value"));
+  await machine.commit(1, new Uint8Array(0));
+  await machine.close();
+  await run(dataDir);
 }
 
 /** Writes a number at `at` in each of the first two pages. Null leaves the page unchanged. */

@@ -1,14 +1,13 @@
 // A process that commits to lmdb is killed with SIGKILL again and again. Afterwards the store must have exactly the
 // state of the slot that it names, and no reported commit may be missing.
+
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { KvMachine } from "../kv/machine.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";
 import { compact, del, put } from "../kv/requests/requests-for-tests.js";
@@ -60,7 +59,7 @@ if (process.argv[2] === "work") {
   await work(process.argv[3]!);
 } else {
   test("kill -9 during commits loses nothing that was committed, and leaves nothing incomplete", async () => {
-    const directory = await mkdtemp(join(tmpdir(), "synod-kill-"));
+    const directory = scratchFolder();
     const expected = await KvMachine.open(new MemoryRecordStore());
     let applied = 0;
     for (let kill = 1; kill <= KILLS; kill += 1) {
@@ -76,6 +75,5 @@ if (process.argv[2] === "work") {
       assert.deepEqual(await hashOf(machine), await hashOf(expected));
       await machine.close();
     }
-    await rm(directory, { recursive: true });
   });
 }

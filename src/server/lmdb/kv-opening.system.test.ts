@@ -1,12 +1,13 @@
 // A damaged store is set aside and replaced by an empty one, even if the damage crashes the process, or the power fails
 // meanwhile.
+
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, open, readdir, readFile, rename, rm, truncate, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, open, readdir, readFile, rename, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
 import { createLog } from "../../library/wal/open-log.js";
 import { encodePromise } from "../../library/wal/promise-file.js";
@@ -33,7 +34,7 @@ interface Lab {
 
 /** A data directory with a store of many records, closed properly. */
 async function withLab(run: (lab: Lab) => Promise<void>): Promise<void> {
-  const dataDir = await mkdtemp(join(tmpdir(), "synod-store-"));
+  const dataDir = scratchFolder();
   const faults: string[] = [];
   const lab: Lab = {
     dataDir,
@@ -43,13 +44,9 @@ async function withLab(run: (lab: Lab) => Promise<void>): Promise<void> {
     open: (isAlone = false) => openKv(dataDir, { isAlone, pace: PACE, tell: (fault) => faults.push(fault) }),
     stores: async () => (await readdir(dataDir)).filter((name) => name.startsWith("store")).sort(),
   };
-  try {
-    await createLog(await NodeDisk.open(dataDir));
-    await fill(lab);
-    await run(lab);
-  } finally {
-    await rm(dataDir, { recursive: true });
-  }
+  await createLog(await NodeDisk.open(dataDir));
+  await fill(lab);
+  await run(lab);
 }
 
 async function fill(lab: Lab): Promise<void> {
@@ -286,18 +283,17 @@ describe("a store that crashes the process that opens it", () => {
   ];
   for (const [program, expected] of programs) {
     test(`the result of the checking process is understood: ${program}`, async () => {
-      const folder = await mkdtemp(join(tmpdir(), "synod-check-"));
+      const folder = scratchFolder();
       const path = join(folder, "check.mjs");
       await writeFile(path, program);
       const found = await checkInChild(folder, path, program === endless ? 1_000 : 60_000);
       if (expected instanceof RegExp) assert.match(found ?? "", expected);
       else assert.equal(found, expected);
-      await rm(folder, { recursive: true });
     });
   }
 
   test("if the check fails for another reason, the store does not count as damaged", async () => {
-    const folder = await mkdtemp(join(tmpdir(), "synod-check-"));
+    const folder = scratchFolder();
     const path = join(folder, "check.mjs");
     for (const program of [
       'throw new Error("no memory")',
@@ -309,11 +305,10 @@ describe("a store that crashes the process that opens it", () => {
       await writeFile(path, program);
       await assert.rejects(checkInChild(folder, path), /start again/);
     }
-    await rm(folder, { recursive: true });
   });
 
   test("a check that makes progress is not aborted because this process was suspended", async () => {
-    const folder = await mkdtemp(join(tmpdir(), "synod-check-"));
+    const folder = scratchFolder();
     const path = join(folder, "check.mjs");
     await writeFile(
       path,
@@ -323,11 +318,10 @@ describe("a store that crashes the process that opens it", () => {
     await new Promise(setImmediate);
     for (const until = performance.now() + 700; performance.now() < until; );
     assert.equal(await checked, null);
-    await rm(folder, { recursive: true });
   });
 
   test("the checking process may use as much memory as this one", async () => {
-    const folder = await mkdtemp(join(tmpdir(), "synod-check-"));
+    const folder = scratchFolder();
     const path = join(folder, "check.mjs");
     await writeFile(
       path,
@@ -342,7 +336,6 @@ describe("a store that crashes the process that opens it", () => {
     };
     assert.ok(limitWith(9_000) >= 9_000 * 2 ** 20);
     assert.ok(limitWith(300) < 400 * 2 ** 20);
-    await rm(folder, { recursive: true });
   });
 });
 

@@ -1,9 +1,8 @@
 // Snapshots of a store in lmdb reuse the same memory for all chunks, without any effect on the result.
+
 import assert from "node:assert/strict";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { SnapshotFiles } from "../../library/replica/snapshots/files.js";
 import type { DiskCallback } from "../../library/wal/disk.js";
 import { MemoryDisk } from "../../library/wal/memory-disk.js";
@@ -13,11 +12,10 @@ import { LmdbRecordStore } from "./record-store.js";
 
 /** A machine with thousands of records, the last of which are not committed. */
 async function machineWithRecords(t: TestContext): Promise<KvMachine> {
-  const directory = await mkdtemp(join(tmpdir(), "synod-snapshots-"));
+  const directory = scratchFolder();
   const machine = await KvMachine.open(await LmdbRecordStore.open(directory));
   t.after(async () => {
     await machine.close();
-    await rm(directory, { recursive: true });
   });
   for (let i = 0; i < 3_000; i += 1) machine.apply(put(`key-${i % 1_700}`, `${i}`.repeat(1 + (i % 90))));
   for (let i = 0; i < 3; i += 1) machine.apply(put(`large-${i}`, `${i}`.repeat(700_000)));

@@ -1,11 +1,12 @@
 // The record store on lmdb fulfils the contract of record stores, even if its process is killed.
+
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { open } from "lmdb";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { KvMachine } from "../kv/machine.js";
 import { type RecordStore, seal } from "../kv/records/record-store.js";
 import { type RecordStoreUnderTest, recordStoreContract } from "../kv/records/record-store-contract.js";
@@ -16,7 +17,7 @@ import { UNWATCHED } from "./store-watch.js";
 
 /** A crash is simulated by copying the files. Data that lmdb has not flushed does not count there (`safeRestore`). */
 async function make(): Promise<RecordStoreUnderTest> {
-  const root = await mkdtemp(join(tmpdir(), "synod-lmdb-"));
+  const root = scratchFolder();
   let directory = join(root, "0");
   let life = 0;
   let current = await LmdbRecordStore.open(directory);
@@ -69,7 +70,6 @@ async function make(): Promise<RecordStoreUnderTest> {
     },
     async dispose() {
       await Promise.all([...closed, current.close()]);
-      await rm(root, { recursive: true });
     },
   };
 }
@@ -91,19 +91,18 @@ describe("lmdb record store", () => {
     ["a store truncated after its first page", (store: Buffer) => store.subarray(0, 4096)],
   ] as const) {
     test(`${name}: refused without changing anything`, async () => {
-      const directory = await mkdtemp(join(tmpdir(), "synod-lmdb-"));
+      const directory = scratchFolder();
       await (await LmdbRecordStore.open(directory)).close();
       const file = join(directory, "data.mdb");
       const bytes = damage(await readFile(file));
       await writeFile(file, bytes);
       await assert.rejects(LmdbRecordStore.open(directory), { name: "StoreCorrupt", message: /data\.mdb/ });
       assert.deepEqual(await readFile(file), bytes);
-      await rm(directory, { recursive: true });
     });
   }
 
   test("an invalid key among the records is reported as damage by visits and scans", async () => {
-    const directory = await mkdtemp(join(tmpdir(), "synod-lmdb-"));
+    const directory = scratchFolder();
     await (await LmdbRecordStore.open(directory)).close();
     const db = open<Buffer, Uint8Array>({ path: directory, encoding: "binary", keyEncoding: "binary" });
     // After the lowest valid key, and before the first one above the head.
@@ -117,12 +116,11 @@ describe("lmdb record store", () => {
     assert.throws(() => store.visit(0, 0, () => true), { name: "StoreCorrupt" });
     assert.throws(() => [...store.everything()], { name: "StoreCorrupt" });
     await store.close();
-    await rm(directory, { recursive: true });
   });
 });
 
 test("an error thrown by a visitor is not reported as damage, and the store stays usable", async () => {
-  const directory = await mkdtemp(join(tmpdir(), "synod-lmdb-"));
+  const directory = scratchFolder();
   const store = await LmdbRecordStore.open(directory);
   const machine = await KvMachine.open(store);
   for (let i = 0; i < 5; i += 1) machine.apply(put(`key-${i}`, `${i}`));
@@ -146,11 +144,10 @@ test("an error thrown by a visitor is not reported as damage, and the store stay
   assert.equal(places.size, 1, "visited records are not copied");
   assert.deepEqual(bodies, copies, "scanned records are copied");
   await machine.close();
-  await rm(directory, { recursive: true });
 });
 
 test("a visit that ends early releases old pages for reuse", async () => {
-  const directory = await mkdtemp(join(tmpdir(), "synod-lmdb-"));
+  const directory = scratchFolder();
   const store = await LmdbRecordStore.open(directory);
   const write = async (round: number) => {
     const of = (n: number) => Array.from({ length: 100 }, (_, i) => ({ main: n * 100 + i + 1, sub: 0 }));
@@ -168,11 +165,10 @@ test("a visit that ends early releases old pages for reuse", async () => {
   }
   assert.ok(store.size().total < 2 * before, `${store.size().total} bytes, ${before} before`);
   await store.close();
-  await rm(directory, { recursive: true });
 });
 
 test("the watcher is called for each slice while remains of a crash are removed and records are loaded", async () => {
-  const directory = await mkdtemp(join(tmpdir(), "synod-lmdb-"));
+  const directory = scratchFolder();
   const machine = await KvMachine.open(await LmdbRecordStore.open(directory));
   for (let i = 0; i < 1_600; i += 1) machine.apply(put(`key-${i}`, ""));
   await machine.commit(1, new Uint8Array(0));
@@ -189,11 +185,10 @@ test("the watcher is called for each slice while remains of a crash are removed 
   assert.equal(slices, 4);
   await (await KvMachine.open(again)).close();
   assert.equal(slices, 8);
-  await rm(directory, { recursive: true });
 });
 
 test("the watcher is told how long the disk took for each commit", async () => {
-  const directory = await mkdtemp(join(tmpdir(), "synod-lmdb-"));
+  const directory = scratchFolder();
   const times: number[] = [];
   const committed = (ms: number) => times.push(ms);
   const machine = await KvMachine.open(await LmdbRecordStore.open(directory, { ...UNWATCHED, committed }));
@@ -204,5 +199,4 @@ test("the watcher is told how long the disk took for each commit", async () => {
   }
   assert.ok(times.every((ms) => ms > 0));
   await machine.close();
-  await rm(directory, { recursive: true });
 });

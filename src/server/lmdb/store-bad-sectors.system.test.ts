@@ -1,11 +1,12 @@
 // If a start finds that the disk cannot read a sector of the store, the store counts as damaged. Otherwise every start
 // would fail, although the log and the peers have all data.
+
 import assert from "node:assert/strict";
-import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { withBadSector } from "../../../test/support/bad-sector.js";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import type { KvMachine } from "../kv/machine.js";
 import { put } from "../kv/requests/requests-for-tests.js";
 import { openKv } from "./kv-opening.js";
@@ -20,18 +21,14 @@ interface Lab {
 
 /** A store with one record, closed properly. */
 async function withStore(run: (lab: Lab) => Promise<void>): Promise<void> {
-  const dataDir = await mkdtemp(join(tmpdir(), "synod-sectors-"));
+  const dataDir = scratchFolder();
   const faults: string[] = [];
   const start = () => openKv(dataDir, { isAlone: false, tell: (fault) => faults.push(fault) });
-  try {
-    const machine = await start();
-    machine.apply(put("key", "value"));
-    await machine.commit(1, new Uint8Array(0));
-    await machine.close();
-    await run({ store: join(dataDir, "store"), faults, start });
-  } finally {
-    await rm(dataDir, { recursive: true });
-  }
+  const machine = await start();
+  machine.apply(put("key", "value"));
+  await machine.commit(1, new Uint8Array(0));
+  await machine.close();
+  await run({ store: join(dataDir, "store"), faults, start });
 }
 
 /** Starts with a bad sector. Returns the slot of the store afterwards. */

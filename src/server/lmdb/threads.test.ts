@@ -1,9 +1,8 @@
 // A store may only be closed once lmdb's threads have ended, because the process could crash otherwise.
+
 import assert from "node:assert/strict";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { openDatabase, threadsOf } from "./database.js";
 import { type NativeEnvironment, WriteThreads } from "./threads.js";
 import { ValueCopies } from "./values.js";
@@ -50,7 +49,7 @@ test("a thread that could not be started is not awaited", async () => {
 });
 
 test("threads of the real lmdb are counted", async () => {
-  const directory = await mkdtemp(join(tmpdir(), "synod-lmdb-"));
+  const directory = scratchFolder();
   const database = openDatabase(directory, new ValueCopies());
   const threads = threadsOf(database);
   const written = database.put(Buffer.of(1), Buffer.of(1));
@@ -61,5 +60,4 @@ test("threads of the real lmdb are counted", async () => {
   await written;
   assert.equal(threads.running, 0);
   await database.close();
-  await rm(directory, { recursive: true });
 });

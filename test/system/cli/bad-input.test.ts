@@ -3,12 +3,12 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { PROGRAM } from "../../support/checkout.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 
 let directory = "";
 const taken = createServer();
@@ -16,7 +16,7 @@ let takenPort = 0;
 let freePort = 0;
 
 before(async () => {
-  directory = mkdtempSync(join(tmpdir(), "synod-bad-input-"));
+  directory = scratchFolder();
   writeFileSync(join(directory, "unknown.yaml"), "name: a\nsnapshot: 1\n");
   writeFileSync(join(directory, "misspelled.yaml"), "election-timout: 3000\n");
   writeFileSync(join(directory, "utf16.yaml"), "\ufeffname: a\n", "utf16le");
@@ -41,7 +41,6 @@ before(async () => {
 
 after(() => {
   taken.close();
-  rmSync(directory, { recursive: true });
 });
 
 interface Row {

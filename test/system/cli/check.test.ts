@@ -2,22 +2,20 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { before, test } from "node:test";
 import { lockDirectory } from "../../../src/library/node/directory/directory-lock.js";
 import { copyGolden } from "../../format/golden-disk.js";
 import { PROGRAM } from "../../support/checkout.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 
 let directory = "";
 
 before(() => {
-  directory = mkdtempSync(join(tmpdir(), "synod-check-"));
+  directory = scratchFolder();
   copyGolden("killed", join(directory, "data"));
 });
-
-after(() => rmSync(directory, { recursive: true }));
 
 function synod(...args: string[]): { status: number | null; out: string; error: string } {
   const { status, stdout, stderr } = spawnSync(process.execPath, [PROGRAM, ...args], {

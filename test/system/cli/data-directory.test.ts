@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { NEWER } from "../../format/newer-format.js";
 import { freePorts } from "../../support/free-port.js";
 import { type Running, startSynod, stopAll } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 
 let directory = "";
 let port = 0;
@@ -20,7 +20,7 @@ function serve(offset: number, ...args: string[]): Running {
 }
 
 before(async () => {
-  directory = mkdtempSync(join(tmpdir(), "synod-data-directory-"));
+  directory = scratchFolder();
   port = await freePorts([0, 1, 2, 3]);
   const first = serve(0);
   await first.line("ready");
@@ -29,7 +29,6 @@ before(async () => {
 
 after(async () => {
   await stopAll();
-  rmSync(directory, { recursive: true });
 });
 
 /** Covers every file except LMDB's table of readers, which holds no data. */

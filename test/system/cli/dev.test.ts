@@ -2,14 +2,14 @@
 // there after a restart.
 
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import type { LiveMember } from "../../../src/playground/model/live.js";
 import { ROOT } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
 import { allGone, processesWith, type Running, start, startSynod } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
 
 let dataDir = "";
@@ -17,7 +17,7 @@ let ports: string[] = [];
 let endpoints = "";
 
 beforeEach(async () => {
-  dataDir = mkdtempSync(join(tmpdir(), "synod-dev-"));
+  dataDir = scratchFolder();
   const port = await freePorts([0, 1, 10_000, 10_001, 20_000, 20_001]);
   ports = ["--client-port", String(port), "--peer-port", String(port + 1)];
   endpoints = [0, 1, 2].map((i) => `127.0.0.1:${port + 10_000 * i}`).join(",");
@@ -26,7 +26,6 @@ beforeEach(async () => {
 afterEach(async () => {
   for (const { pid } of processesWith(dataDir)) process.kill(pid, "SIGKILL");
   await allGone(dataDir);
-  rmSync(dataDir, { recursive: true });
 });
 
 /** The environment is that of a shell set up for other servers: with these variables, no member would start. */

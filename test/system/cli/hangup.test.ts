@@ -1,27 +1,25 @@
 // When a terminal closes (SIGHUP), everything that runs in it stops, except what was detached from it.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
 import { allGone, processesWith, type Running, start, startSynod } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 
 let dataDir = "";
 let port = 0;
 
 beforeEach(async () => {
-  dataDir = mkdtempSync(join(tmpdir(), "synod-hangup-"));
+  dataDir = scratchFolder();
   port = await freePorts([0, 1, 2, 3, 4, 5]);
 });
 
 afterEach(async () => {
   for (const { pid } of processesWith(dataDir)) process.kill(pid, "SIGKILL");
   await allGone(dataDir);
-  rmSync(dataDir, { recursive: true });
 });
 
 const SERVE = (): string[] => {

@@ -2,13 +2,13 @@
 // removed, and the others restart with settings that are out of date.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { CertificateFolder } from "../../../src/transport/tls/certificates-for-tests.js";
 import { freePorts } from "../../support/free-port.js";
 import { type Running, startSynod, stopAll } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
 
 interface ListedMember {
@@ -24,13 +24,12 @@ class Cluster {
   readonly #scheme: string;
 
   constructor(t: TestContext, port: number, flags: readonly string[] = []) {
-    this.#directory = mkdtempSync(join(tmpdir(), "synod-joining-"));
+    this.#directory = scratchFolder();
     this.#port = port;
     this.#flags = flags;
     this.#scheme = flags.length === 0 ? "http" : "https";
     t.after(async () => {
       await stopAll();
-      rmSync(this.#directory, { recursive: true });
     });
   }
 

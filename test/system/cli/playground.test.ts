@@ -1,11 +1,11 @@
 // `synod playground`: serves the page, saves it, and says what is wrong.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { type Running, startSynod, stopAll } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 
 const playground = (...args: string[]): Running => startSynod(["playground", ...args]);
 
@@ -26,9 +26,8 @@ test("it serves the page and nothing else, until it is stopped", async () => {
   assert.equal(await running.stop("SIGINT"), 0);
 });
 
-test("--run refuses files that are no recorded run", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-playground-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+test("--run refuses files that are no recorded run", async () => {
+  const folder = scratchFolder();
   const file = join(folder, "run.json");
   for (const reason of [
     /cannot read this file \(ENOENT\)/,
@@ -41,9 +40,8 @@ test("--run refuses files that are no recorded run", async (t) => {
   }
 });
 
-test("--export saves the page as one file", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-playground-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+test("--export saves the page as one file", async () => {
+  const folder = scratchFolder();
   const file = join(folder, "paxos.html");
   const saved = playground("--export", file);
   await saved.succeeded();

@@ -1,17 +1,16 @@
 // Settings as users pass them to real processes: etcd's environment variables, and the endpoints of a client.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../../support/free-port.js";
 import { type Running, startSynod, stopAll } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 
 const run = (args: readonly string[], env: NodeJS.ProcessEnv = {}): Running => startSynod(args, { env });
 
 test("three members configured by ETCD_ variables form a cluster, and serve metrics at a separate address", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "synod-etcd-variables-"));
+  const directory = scratchFolder();
   const port = await freePorts([0, 1, 2, 3, 4, 5, 6]);
   const url = (offset: number): string => `http://127.0.0.1:${port + offset}`;
   const members = [0, 1, 2].map((i) =>
@@ -38,7 +37,6 @@ test("three members configured by ETCD_ variables form a cluster, and serve metr
     assert.match(await (await fetch(`${url(6)}/metrics`)).text(), /^etcd_server_has_leader 1$/m);
   } finally {
     await stopAll();
-    rmSync(directory, { recursive: true });
   }
 });
 

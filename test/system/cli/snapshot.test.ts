@@ -7,19 +7,18 @@ import {
   copyFileSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
 import { type Running, startSynod, stopAll } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 
 let directory = "";
 let port = 0;
@@ -55,7 +54,7 @@ const told = (...args: string[]): string => {
 };
 
 before(async () => {
-  directory = mkdtempSync(join(tmpdir(), "synod-snapshot-"));
+  directory = scratchFolder();
   port = await freePorts([0, 1, 2, 3, 4, 5]);
   const first = serve(0, "first", "--listen-peer-urls", url(3));
   await first.line("ready");
@@ -75,7 +74,6 @@ before(async () => {
 
 after(async () => {
   await stopAll();
-  rmSync(directory, { recursive: true });
 });
 
 test("the status of a backup, in every format", () => {

@@ -1,7 +1,7 @@
 // What `synod serve` reports to a service manager at the socket that NOTIFY_SOCKET names.
 
 import assert from "node:assert/strict";
-import { close, mkdtempSync, read, rmSync } from "node:fs";
+import { close, read } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -11,6 +11,7 @@ import { Systemd } from "../../../src/cli/serve/systemd.js";
 import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
 import { start } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 
 const AF_UNIX = 1;
 const SOCK_DGRAM = 2;
@@ -54,7 +55,7 @@ function listenAt(name: string): { next(): Promise<string>; close(): Promise<voi
 
 for (const kind of ["in a directory", "in no directory"]) {
   test(`READY=1 and STOPPING=1 arrive at a socket ${kind}`, { timeout: 120_000 }, async () => {
-    const directory = mkdtempSync(join(tmpdir(), "synod-systemd-"));
+    const directory = scratchFolder();
     const path = join(directory, "notify");
     const isAbstract = kind === "in no directory";
     const listener = listenAt(isAbstract ? `\0${path}` : path);
@@ -71,7 +72,6 @@ for (const kind of ["in a directory", "in no directory"]) {
     assert.equal(await listener.next(), "STOPPING=1");
     assert.equal(await server.ended, 0);
     await listener.close();
-    rmSync(directory, { recursive: true });
   });
 }
 

@@ -1,15 +1,13 @@
 // A member with TLS on both ports, and the client commands: which clients get in, and which errors the others see.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { CertificateFolder, makeAuthority } from "../../../src/transport/tls/certificates-for-tests.js";
 import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
 import { run, startSynod } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 
 interface Outcome {
   readonly output: string;
@@ -23,7 +21,7 @@ async function command(args: readonly string[], env: NodeJS.ProcessEnv = {}): Pr
 
 /** Returns `HOST:PORT` of its client port. */
 async function serve(t: TestContext, flags: readonly string[], scheme = "https"): Promise<string> {
-  const dataDir = mkdtempSync(join(tmpdir(), "synod-tls-"));
+  const dataDir = scratchFolder();
   const port = await freePorts([0, 1]);
   const peerUrl = `https://127.0.0.1:${port + 1}`;
   const urls = [
@@ -35,7 +33,6 @@ async function serve(t: TestContext, flags: readonly string[], scheme = "https")
   const member = startSynod(["serve", "--data-dir", dataDir, ...urls, ...flags]);
   t.after(async () => {
     await member.stop("SIGTERM");
-    rmSync(dataDir, { recursive: true });
   });
   await member.line("ready");
   return `127.0.0.1:${port}`;

@@ -1,12 +1,12 @@
 // Work for one process at a time, in real processes: the leader is paused, and the next one killed.
+
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { freePorts } from "../../support/free-port.js";
 import { type Running, start, stopAll } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 
 const MEMBER = fileURLToPath(new URL("leading-member.js", import.meta.url));
 const IDS = [1, 2, 3];
@@ -15,7 +15,7 @@ const ballotIn = (line: string): number => Number(line.split(" ").at(-1));
 
 test("work moves on when the leader is paused or killed; a paused one's commands have no effect after that", async () => {
   const port = await freePorts(IDS);
-  const folder = mkdtempSync(join(tmpdir(), "synod-leading-"));
+  const folder = scratchFolder();
   const members = JSON.stringify(Object.fromEntries(IDS.map((id) => [id, `127.0.0.1:${port + id}`])));
   const all = IDS.map((id) =>
     start(process.execPath, [MEMBER, String(id), members, join(folder, String(id))]),
@@ -37,6 +37,5 @@ test("work moves on when the leader is paused or killed; a paused one's commands
     assert.ok(third.ballot > second.ballot);
   } finally {
     await stopAll();
-    rmSync(folder, { recursive: true });
   }
 });

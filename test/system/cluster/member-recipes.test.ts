@@ -1,20 +1,20 @@
 // Runs the recipes for changing the members in docs/operations.md, with other addresses and data directories.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { PROGRAM } from "../../support/checkout.js";
 import { blocksOf } from "../../support/document-examples.js";
 import { freePorts } from "../../support/free-port.js";
 import { type Running, start, stopAll } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
 
 const MACHINES = 6;
 
 describe("recipes", () => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-recipes-"));
+  const folder = scratchFolder();
   const members = new Map<string, Running>();
   let port = 0;
 
@@ -83,7 +83,6 @@ describe("recipes", () => {
 
   after(async () => {
     await stopAll();
-    rmSync(folder, { recursive: true });
   });
 
   test("add a member", async () => {

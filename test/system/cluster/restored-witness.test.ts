@@ -1,21 +1,20 @@
 // A backup becomes a new cluster of two members and a witness, with real processes. Either member can then fail.
 
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../../support/free-port.js";
 import { type Running, startSynod, stopAll } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 
 test("a backup is restored into a cluster with a witness, which then survives the death of a member", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-restored-witness-"));
+  const folder = scratchFolder();
   const port = await freePorts([0, 1, 2, 3, 4, 5]);
   const synod = (...args: readonly string[]): Running => startSynod(args);
   const output = (...args: readonly string[]): Promise<string> => startSynod(args).succeeded();
   t.after(async () => {
     await stopAll();
-    rmSync(folder, { recursive: true, force: true });
   });
   const url = (at: number): string => `http://127.0.0.1:${port + at}`;
   const waiting = ["--dial-timeout", "60s", "--command-timeout", "60s"];

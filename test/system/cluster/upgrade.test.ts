@@ -1,9 +1,9 @@
 // Three real processes under load are upgraded, one after the other: from the last release to this one, and from this
 // one to a release that pretends to be newer. That one computes digests differently and writes commands that this
 // release cannot read, but not before all members know them.
+
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { PROTOCOL_VERSION } from "../../../src/library/wire/handshake.js";
@@ -11,6 +11,7 @@ import { CertificateFolder } from "../../../src/transport/tls/certificates-for-t
 import { PROGRAM } from "../../support/checkout.js";
 import { type Edit, patchedTree } from "../../support/patched-tree.js";
 import { RealCluster } from "../../support/real-cluster.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
 import { earlierRelease } from "./earlier-release.js";
 import { Workload } from "./workload.js";
@@ -184,8 +185,7 @@ for (const transport of ["TCP", "TLS"]) {
 }
 
 test("members are upgraded to a newer protocol version in the same way, and then cannot go back", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-releases-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = scratchFolder();
   const present = releaseAt(patchedTree([OFTEN], folder).program, NOW);
   const newer = releaseAt(patchedTree([OFTEN, ...NEWER], folder).program, NEXT);
   const cluster = await RealCluster.start(3, { command: present.command });

@@ -3,8 +3,7 @@
 // on from what the new witness has.
 
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,6 +12,7 @@ import { PROGRAM } from "../../support/checkout.js";
 import { blocksOf } from "../../support/document-examples.js";
 import { freePorts } from "../../support/free-port.js";
 import { type Running, start, stopAll } from "../../support/process.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
 import { connect, put, range } from "./unary.js";
 
@@ -21,7 +21,7 @@ const NAMES = ["a", "b", "w"] as const;
 type Name = (typeof NAMES)[number];
 
 test("two members and a witness survive the death of any one, and lose no acknowledged write", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-witness-"));
+  const folder = scratchFolder();
   const port = await freePorts([1, 2, 3, 11, 12]);
   const text = blocksOf("docs/operations.md", "sh", "## Two sites and a witness").join("");
   const commands = text
@@ -50,7 +50,6 @@ test("two members and a witness survive the death of any one, and lose no acknow
     isOver = true;
     for (const client of Object.values(clients)) client.close();
     await stopAll();
-    rmSync(folder, { recursive: true, force: true });
   });
   /** Each writer counts up under a key of its own, at whichever member answers. */
   const write = async (key: number): Promise<void> => {

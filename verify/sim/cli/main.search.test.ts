@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { start } from "../../../test/support/process.js";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
 
 const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "./main.js");
 
@@ -57,45 +57,37 @@ test("--show serves a page for one seed, and refuses anything else", async (t) =
 });
 
 test("a saved history is found linearizable when it is read again, but not after a change", () => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-sim-"));
-  try {
-    const file = join(folder, "history.jsonl");
-    assert.equal(sim("--seed", "2", "--history", file).status, 0);
-    const good = sim("--check", file);
-    assert.equal(good.status, 0, good.err);
-    assert.match(good.out, /^linearizable: \d+ operations/);
-    const lines = readFileSync(file, "utf8").trimEnd().split("\n");
-    const at = lines.findIndex((line) => line.includes('"deleted":1'));
-    lines[at] = lines[at]!.replace('"deleted":1', '"deleted":0');
-    writeFileSync(file, lines.join("\n"));
-    const bad = sim("--check", file);
-    assert.equal(bad.status, 1);
-    assert.match(bad.out, /^violation: /);
-    writeFileSync(file, "{}\n");
-    assert.match(sim("--check", file).err, /history\.jsonl: line 1/);
-    assert.equal(sim("--check", join(folder, "none")).status, 1);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  const folder = scratchFolder();
+  const file = join(folder, "history.jsonl");
+  assert.equal(sim("--seed", "2", "--history", file).status, 0);
+  const good = sim("--check", file);
+  assert.equal(good.status, 0, good.err);
+  assert.match(good.out, /^linearizable: \d+ operations/);
+  const lines = readFileSync(file, "utf8").trimEnd().split("\n");
+  const at = lines.findIndex((line) => line.includes('"deleted":1'));
+  lines[at] = lines[at]!.replace('"deleted":1', '"deleted":0');
+  writeFileSync(file, lines.join("\n"));
+  const bad = sim("--check", file);
+  assert.equal(bad.status, 1);
+  assert.match(bad.out, /^violation: /);
+  writeFileSync(file, "{}\n");
+  assert.match(sim("--check", file).err, /history\.jsonl: line 1/);
+  assert.equal(sim("--check", join(folder, "none")).status, 1);
 });
 
 test("a seed can be saved as a scenario that runs the same; errors in a scenario are reported with their line", () => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-sim-"));
-  try {
-    const file = join(folder, "deep", "one.scenario");
-    const seed = sim("--seed", "3", "--save", file, "--shrink", join(folder, "none.scenario"));
-    assert.equal(seed.status, 0, seed.err);
-    assert.equal(seed.err, "seed 3 does not fail, so there is nothing to shrink\n");
-    assert.deepEqual(sim("--scenario", file), { status: 0, out: seed.out, err: "" });
-    writeFileSync(file, readFileSync(file, "utf8").replace("replicas  5", "replicas  many"));
-    const bad = sim("--scenario", file);
-    assert.deepEqual([bad.status, bad.out], [1, ""]);
-    assert.match(bad.err, /one\.scenario: line 4: replicas many: must be a number from 1 to 9\n$/);
-    assert.match(sim("--scenario", join(folder, "none")).err, /^Error: cannot read the scenario: ENOENT/);
-    assert.match(sim("--seed", "3", "--save", `${file}/x`).err, /cannot write/);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  const folder = scratchFolder();
+  const file = join(folder, "deep", "one.scenario");
+  const seed = sim("--seed", "3", "--save", file, "--shrink", join(folder, "none.scenario"));
+  assert.equal(seed.status, 0, seed.err);
+  assert.equal(seed.err, "seed 3 does not fail, so there is nothing to shrink\n");
+  assert.deepEqual(sim("--scenario", file), { status: 0, out: seed.out, err: "" });
+  writeFileSync(file, readFileSync(file, "utf8").replace("replicas  5", "replicas  many"));
+  const bad = sim("--scenario", file);
+  assert.deepEqual([bad.status, bad.out], [1, ""]);
+  assert.match(bad.err, /one\.scenario: line 4: replicas many: must be a number from 1 to 9\n$/);
+  assert.match(sim("--scenario", join(folder, "none")).err, /^Error: cannot read the scenario: ENOENT/);
+  assert.match(sim("--seed", "3", "--save", `${file}/x`).err, /cannot write/);
 });
 
 test("a range of seeds ends with totals", () => {

@@ -1,16 +1,16 @@
 // Only one running process can hold a data directory, and paths that cannot be used are refused.
+
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmod, mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { chmod, mkdir, readdir, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
+import { scratchFolder } from "../../../../test/support/scratch-folder.js";
 import { DataDirectoryError } from "../../wal/identity.js";
 import { lockDirectory } from "./directory-lock.js";
 
-const root = await mkdtemp(join(tmpdir(), "synod-lock-"));
-after(() => rm(root, { recursive: true }));
+const root = scratchFolder();
 
 test("a directory is created and locked, and can be locked again after its release", async () => {
   const path = join(root, "a", "data");

@@ -1,4 +1,5 @@
 // After a power failure, a directory can only be found if every directory above it was synced.
+
 import assert from "node:assert/strict";
 import {
   chmodSync,
@@ -10,10 +11,11 @@ import {
   statSync,
   symlinkSync,
 } from "node:fs";
-import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
+import { type FileHandle, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
+import { scratchFolder } from "../../../../test/support/scratch-folder.js";
 import { createReplica } from "../../../index.js";
 import { openKv } from "../../../server/lmdb/kv-opening.js";
 import { StoreMark } from "../../../server/lmdb/store-mark.js";
@@ -38,7 +40,7 @@ async function prototypeOfHandles(): Promise<FileHandle> {
 }
 
 beforeEach(async () => {
-  root = await mkdtemp(join(tmpdir(), "synod-directory-"));
+  root = scratchFolder();
   durable = new Set();
   onSync = () => {};
   const handles = await prototypeOfHandles();
@@ -59,7 +61,6 @@ beforeEach(async () => {
 
 afterEach(async () => {
   restore();
-  await rm(root, { recursive: true });
 });
 
 function assertDurable(path: string): void {

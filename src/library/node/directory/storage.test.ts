@@ -1,9 +1,10 @@
 // If a data directory cannot be opened, it is released. If the disk is full, the reserve is freed for the next attempt.
+
 import assert from "node:assert/strict";
-import { mkdir, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { scratchFolder } from "../../../../test/support/scratch-folder.js";
 import { isNoSpace, noSpace } from "../../../base/no-space.js";
 import { jsonMachine } from "../../machine/json-machine.js";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
@@ -19,9 +20,8 @@ const full = () => {
 const whole = async () => {};
 
 async function withDirectory(run: (directory: string) => Promise<void>): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), "synod-storage-"));
+  const directory = scratchFolder();
   await run(directory);
-  await rm(directory, { recursive: true, force: true });
 }
 
 test("on a full disk, a new directory is refused", () =>
