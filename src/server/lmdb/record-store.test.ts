@@ -200,3 +200,10 @@ test("the watcher is told how long the disk took for each commit", async () => {
   assert.ok(times.every((ms) => ms > 0));
   await machine.close();
 });
+
+test("an empty store has no free space inside, so its size in use is not zero", async () => {
+  const store = await LmdbRecordStore.open(scratchFolder());
+  const { total, inUse } = store.size();
+  await store.close();
+  assert.equal(inUse, total);
+});

@@ -385,7 +385,8 @@ export class LmdbRecordStore implements RecordStore {
 
   size(): { total: number; inUse: number } {
     const stats = this.#db.getStats() as LmdbStats;
-    const pages = stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
+    // The file begins with two meta pages.
+    const pages = 2 + stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
     return { total: (stats.lastPageNumber + 1) * stats.pageSize, inUse: pages * stats.pageSize };
   }
 
