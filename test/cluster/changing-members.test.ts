@@ -5,14 +5,14 @@ import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { MemberError, type MemberErrorCode } from "../../src/library/replica/members/member-error.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
-function cluster(later: number, replicas = 3) {
+function cluster(later: number, replicas = 3, names = new Map<number, string>()) {
   const machine = () =>
     jsonMachine({
       initial: { total: 0 },
       apply: (state, add: number) => (state.total += add),
       query: (state, _query: null) => state.total,
     });
-  return new MemoryCluster({ replicas, later, machine, segmentBytes: 4096, tailBytes: 4096 });
+  return new MemoryCluster({ replicas, later, names, machine, segmentBytes: 4096, tailBytes: 4096 });
 }
 
 type Cluster = ReturnType<typeof cluster>;
@@ -62,6 +62,34 @@ test("a new member gets the data, and then a vote by itself", async () => {
   await untilVoters(c, follower, [1, 2, 3, 4]);
   c.crash(1);
   assert.equal(await add(c, 4), 101);
+  await c.closeAll();
+});
+
+test("a second member with the same name is refused, unless it replaces the first", async () => {
+  const c = cluster(0);
+  await c.startAll();
+  const asked = c.replica(await c.follower());
+  const { id } = await c.clock.settle(asked.addMember({ address: "memory:4", name: "d" }));
+  const second = { address: "memory:5", name: "d" };
+  await refused(c, asked.addMember(second), "MEMBER_EXISTS", /at memory:4 has the name "d"/);
+  await refused(c, asked.addMember({ ...second, replaces: 3 }), "MEMBER_EXISTS", /the name "d"/);
+  assert.equal((await c.clock.settle(asked.addMember({ ...second, replaces: id }))).name, "d");
+  await c.closeAll();
+});
+
+test("of two members that start under the same name, only the first gets it and a vote", async () => {
+  const names = new Map([4, 5].map((id) => [id, "twin"]));
+  const c = cluster(2, 3, names);
+  await c.startAll();
+  for (const id of [4, 5]) await c.clock.settle(c.replica(1).addMember({ address: `memory:${id}` }));
+  for (const id of [4, 5]) await c.start(id);
+  await c.clock.pass(5000);
+  assert.deepEqual(votersAt(c, 1), [1, 2, 3, 4]);
+  assert.equal(c.faults(5).filter((text) => /refuses this member's name: .*"twin"/.test(text)).length, 1);
+  c.crash(5);
+  names.set(5, "other");
+  await c.start(5);
+  await untilVoters(c, 1, [1, 2, 3, 4, 5]);
   await c.closeAll();
 });
 

@@ -33,6 +33,8 @@ export interface MemoryClusterOptions<C, R, Q, A> {
   readonly quorum?: QuorumRule;
   /** This replica has no state. */
   readonly witness?: number;
+  /** The names under which replicas start. */
+  readonly names?: ReadonlyMap<number, string>;
   /** The newest protocol version that each program knows, from its next start on. */
   readonly knownVersions?: ReadonlyMap<number, number>;
 }
@@ -74,6 +76,7 @@ export class MemoryCluster<C, R, Q, A> {
     // As in Node.js, promises run after every task.
     life.awaited = 1;
     const { witness } = this.#options;
+    const name = this.#options.names?.get(id);
     const replica = this.#hosts[id - 1]!.boot<C, R, Q, A>(life, {
       cluster: {
         token: "test",
@@ -84,6 +87,7 @@ export class MemoryCluster<C, R, Q, A> {
         digestInterval: this.#options.digestInterval ?? DEFAULT_DIGEST_INTERVAL,
       },
       clusterId,
+      ...(name === undefined ? {} : { about: { name } }),
       openStorage: async (prepare) => {
         const view = diskOf(life, this.#options.view?.(id, disk) ?? disk);
         // If a new disk has no space, `node/directory/storage.ts` reports that.

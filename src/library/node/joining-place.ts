@@ -100,12 +100,12 @@ export class JoiningPlace implements PlaceFinder {
   }
 
   async #ask(diskId?: string): Promise<Place> {
-    const { members, address, network, tls } = this.#options;
+    const { members, address, name, network, tls } = this.#options;
     for (const end = performance.now() + JOIN_TIMEOUT_MS; ; ) {
       if (this.#isStopped) throw new Closed("this replica was closed before it could join its cluster");
       const replies = await (network === null
-        ? askMembers(members, { address, diskId }, tls)
-        : askOver(network, members, { address, diskId }));
+        ? askMembers(members, { address, diskId, name }, tls)
+        : askOver(network, members, { address, diskId, name }));
       const places = replies.flatMap((reply) => ("place" in reply ? [reply.place] : []));
       // One that is behind may still know of an earlier member with this address.
       places.sort((a, b) => b.replica - a.replica);

@@ -437,7 +437,9 @@ export class Replica<C, R, Q, A> {
     const { id, requestTimeoutMs } = this.options;
     const phase = this.#phase;
     const { voters } = this;
-    if (to !== 0 && !voters.includes(to)) {
+    // A follower may not have heard of the newest voters yet.
+    const mayLag = this.leadingBallot === 0 && Number.isInteger(to) && to > 0;
+    if (to !== 0 && !voters.includes(to) && !mayLag) {
       throw new TypeError(
         `the cluster has no replica ${JSON.stringify(to)}: its members are ${voters.join(", ")}`,
       );

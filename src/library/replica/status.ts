@@ -43,6 +43,8 @@ export interface ReplicaStatus {
    * as lost.
    */
   readonly toleratedFailures: number;
+  /** The other members that this replica has a connection to. */
+  readonly connected: readonly ReplicaId[];
   /** While this replica copies the state of another one: how much has arrived, from 0 to 1. Otherwise null. */
   readonly copyProgress: number | null;
   /** All current problems that an operator should know about, one sentence each. */

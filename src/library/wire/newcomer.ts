@@ -14,6 +14,8 @@ export interface Inquiry {
   readonly address: string;
   /** Of its data directory, if it has one: it may have started before. */
   readonly diskId?: string | undefined;
+  /** The name under which it starts, if it has one. Release 0.2.0 neither sends nor reads it. */
+  readonly name?: string | undefined;
 }
 
 /** The place in the cluster that was reserved for the new member. */
@@ -46,8 +48,12 @@ export function encodeInquiry(inquiry: Inquiry): Uint8Array {
 export function decodeInquiry(payload: Uint8Array): Inquiry | null {
   const inquiry = parsed(payload.subarray(1)) as Partial<Inquiry> | null;
   if (typeof inquiry?.address !== "string") return null;
-  const { address, diskId } = inquiry;
-  return typeof diskId === "string" ? { address, diskId } : { address };
+  const { address, diskId, name } = inquiry;
+  return {
+    address,
+    ...(typeof diskId === "string" && { diskId }),
+    ...(typeof name === "string" && { name }),
+  };
 }
 
 export function encodeAnswer(answer: Answer): Uint8Array {

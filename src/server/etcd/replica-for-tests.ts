@@ -41,6 +41,9 @@ export class ReplicaForTests implements KvReplica {
   isLearner: boolean;
   /** Members that are added get a vote at once, unless they are learners. */
   list: MemberStatus[];
+  /** If set, this replica lags, and knows only these members until its next quorum read. */
+  outdatedList: MemberStatus[] | null;
+  connected: readonly number[];
   /** The error for all changes of the members. */
   refusal: MemberError | null;
   /** The error for all proposals. */
@@ -71,6 +74,8 @@ export class ReplicaForTests implements KvReplica {
       voter(1, "a", "127.0.0.1:2380", ["http://127.0.0.1:2379"]),
       voter(2, "b", "127.0.0.1:12380", []),
     ];
+    this.outdatedList = null;
+    this.connected = [2];
     this.refusal = null;
     this.failure = null;
     this.isHolding = false;
@@ -144,6 +149,7 @@ export class ReplicaForTests implements KvReplica {
     if (local) this.localReads += 1;
     else this.quorumReads += 1;
     if (!local) await this.#hold(signal, () => signal?.reason);
+    if (!local) this.outdatedList = null;
     return this.#machine.query(query, signal);
   }
 
@@ -188,6 +194,7 @@ export class ReplicaForTests implements KvReplica {
       isOutOfSpace: this.isOutOfSpace,
       toleratedFailures: 1,
       quorums: this.quorums,
+      connected: this.connected,
       copyProgress: null,
       alarms: this.fence === null ? [] : [this.fence],
       counters: { badFrames: 3 },
@@ -195,16 +202,17 @@ export class ReplicaForTests implements KvReplica {
   }
 
   members(): readonly MemberStatus[] {
-    return this.list;
+    return this.outdatedList ?? this.list;
   }
 
-  async addMember({ address, learner = false, replaces, peerUrls = [] }: NewMember): Promise<MemberStatus> {
+  async addMember(asked: NewMember): Promise<MemberStatus> {
+    const { address, name = "", learner = false, replaces, peerUrls = [] } = asked;
     const id = Math.max(...this.list.map((member) => member.id)) + 1;
     if (this.list.some((member) => member.address === address && member.id !== replaces)) {
       throw new MemberError("MEMBER_EXISTS", "taken");
     }
     const member: MemberStatus = {
-      ...{ ...voter(id, "", address, []), peerUrls, hasStarted: false, isVoter: !learner },
+      ...{ ...voter(id, name, address, []), peerUrls, hasStarted: false, isVoter: !learner },
       ...(replaces === undefined ? {} : { replaces }),
     };
     await this.#change([...this.list, member]);

@@ -142,6 +142,7 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
       ...this.#opening.status(),
       appliedUpTo,
       clusterId: opened.identity.clusterId,
+      connected: peers.linked,
       logBytes: opened.wal.size,
       rebuildingUpTo: lostData.rebuildingUpTo,
       alarms: [...(newDiskReason === null ? [] : [newDiskReason]), ...peers.alarms, ...own, ...space.alarms],

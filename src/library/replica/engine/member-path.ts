@@ -9,7 +9,13 @@
 // the voters is done only when it is settled, because the former voters are needed until then (V3).
 import { bytesEqual } from "../../../base/bytes.js";
 import { checkKnown } from "../../../base/known-options.js";
-import { encodeRoster, type Roster, rosterAfter, witnessAmong } from "../../../paxos/cluster/roster.js";
+import {
+  encodeRoster,
+  type Roster,
+  rosterAfter,
+  wasRemoved,
+  witnessAmong,
+} from "../../../paxos/cluster/roster.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import {
   type Membership,
@@ -18,12 +24,7 @@ import {
   membershipOf,
   withWitness,
 } from "../../../paxos/terms/membership.js";
-import {
-  type GivenQuorums,
-  majoritySizes,
-  type QuorumSizes,
-  ruleOf,
-} from "../../../paxos/terms/quorum-sizes.js";
+import type { GivenQuorums, QuorumSizes } from "../../../paxos/terms/quorum-sizes.js";
 import { Closed, OutcomeUnknown, Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import type { Waiters } from "../calls/waiters.js";
@@ -47,6 +48,7 @@ import {
   type MemberRequest,
   type NewAddress,
   type NewMember,
+  sizesFor,
 } from "../members/requests.js";
 import { nextStep, type Step } from "../members/steps.js";
 import type { Clock } from "../ports.js";
@@ -91,7 +93,7 @@ export async function addMember(here: Caller, member: NewMember): Promise<Member
 export async function promoteMember(here: Caller, id: ReplicaId): Promise<void> {
   checkId(id, "id");
   await ask(here, { kind: "promote", id });
-  await untilDone(here, () => find(here, id)?.isVoter !== false);
+  await untilDone(here, () => find(here, id)?.isVoter === true || isGone(here, id));
   if (find(here, id) !== undefined) return;
   throw new MemberError("MEMBER_NOT_FOUND", `member ${id} was removed before it could vote`);
 }
@@ -99,7 +101,7 @@ export async function promoteMember(here: Caller, id: ReplicaId): Promise<void> 
 export async function removeMember(here: Caller, id: ReplicaId): Promise<void> {
   checkId(id, "id");
   await ask(here, { kind: "remove", id });
-  await untilDone(here, () => find(here, id) === undefined);
+  await untilDone(here, () => isGone(here, id));
 }
 
 export async function updateMember(here: Caller, id: ReplicaId, to: NewAddress): Promise<void> {
@@ -110,9 +112,7 @@ export async function updateMember(here: Caller, id: ReplicaId, to: NewAddress):
 
 export async function changeQuorums(here: Caller, given: GivenQuorums): Promise<void> {
   checkKnown("changeQuorums", given, ["accept", "prepare"]);
-  const voters = here.voters.length;
-  const rule = ruleOf(voters, given);
-  await ask(here, { kind: "quorums", sizes: rule === "majority" ? majoritySizes(voters) : rule });
+  await ask(here, { kind: "quorums", sizes: sizesFor(here.voters.length, given), given });
 }
 
 // 2. The question to the leader, which may be this replica.
@@ -197,7 +197,7 @@ export class MembershipReconciler<C, R, Q, A> {
   // 3. The leader checks the request and saves the goal. The rules are in `members/goals.ts`.
 
   async #answer(request: MemberRequest): Promise<MemberAnswer> {
-    if (request.kind === "introduce") return { id: this.#hear(request.member) };
+    if (request.kind === "introduce") return this.#hear(request.member);
     const end = this.#clock.now() + REQUEST_WAIT_MS;
     for (;;) {
       try {
@@ -221,7 +221,7 @@ export class MembershipReconciler<C, R, Q, A> {
     const view = this.#view();
     if (request.kind === "quorums") {
       // This needs no goal, because it is a single step.
-      const { sizes } = request;
+      const sizes = sizesFor(view.voters.length, request.given ?? request.sizes);
       if (view.membership.phase2 === sizes.accept && view.membership.phase1 === sizes.prepare)
         return view.self;
       checkQuorums(view, sizes);
@@ -235,12 +235,14 @@ export class MembershipReconciler<C, R, Q, A> {
     return after.id;
   }
 
-  /** A member has started, and says who it is (`roster-watch.ts`). Returns 0 if it has to say so again. */
-  #hear(member: Introduction): ReplicaId {
-    if (!this.#core.isLeading) return 0;
+  /** A member has started, and says who it is (`roster-watch.ts`). The id is 0 if it has to say so again. */
+  #hear(member: Introduction): MemberAnswer {
+    if (!this.#core.isLeading) return { id: 0 };
+    const message = this.#introductions.refusal(this.#joined.roster!, member);
+    if (message !== null) return { refusal: "MEMBER_EXISTS", message };
     const isKnown = this.#introductions.hear(this.#joined.roster!, member, this.#clock.now());
     this.reconcile();
-    return isKnown ? member.id : 0;
+    return { id: isKnown ? member.id : 0 };
   }
 
   async #alone<T>(change: () => Promise<T>): Promise<T> {
@@ -465,6 +467,11 @@ async function untilDone(here: Caller, isDone: () => boolean): Promise<void> {
 
 function find(here: Caller, id: ReplicaId): MemberStatus | undefined {
   return here.members().find((member) => member.id === id);
+}
+
+/** A replica that lags also lacks the members that it has not heard of yet. */
+function isGone({ roster }: Caller, id: ReplicaId): boolean {
+  return roster !== null && wasRemoved(roster, id);
 }
 
 function sleep(clock: Clock, ms: number): Promise<void> {

@@ -14,11 +14,11 @@ const genesis = makeGenesis(
   ]),
 );
 
-function ask(address: string, diskId?: string, more: readonly Member[] = []): string {
+function ask(address: string, diskId?: string, more: readonly Member[] = [], name?: string): string {
   const roster = { ...firstRoster(genesis), nextId: 4 };
   const known = { clusterId: "00000000000000aa", genesis, settings };
   const answer = answerTo(
-    { address, diskId },
+    { address, diskId, name },
     { ...known, roster: { ...roster, members: [...roster.members, ...more] } },
   );
   if ("refusal" in answer) return `${answer.isFinal ? "final" : "later"}: ${answer.refusal}`;
@@ -32,6 +32,27 @@ test("a new member gets the id reserved for its address, and one that has starte
   assert.equal(ask("h9:1", "b".repeat(32)), "2 of 1=h1:1 2=h9:1");
   assert.match(ask("h2:1", "c".repeat(32)), /^final: member 2 at h2:1 has started before.*replace n2\)/);
   assert.match(ask("h9:1"), /^final: no member with the address h9:1 was added/);
+});
+
+test("a new member cannot start under the name of another one, unless it replaces that one", () => {
+  const added: Member = { id: 3, address: "h3:1", goal: "voter" };
+  assert.match(ask("h3:1", undefined, [added], "n2"), /^final: another member at h2:1 has the name "n2"/);
+  assert.match(ask("h3:1", undefined, [added], "n3"), /^3 of /);
+  assert.match(ask("h3:1", undefined, [{ ...added, replaces: 2 }], "n2"), /^3 of /);
+});
+
+test("the commands in a refusal have the name, the scheme and the endpoints, quoted for a shell", () => {
+  const other: Member = {
+    ...{ id: 3, name: "it's", address: "h3:1", goal: "voter", diskId: "c".repeat(32) },
+    ...{ peerUrls: ["https://h3:1"], clientUrls: ["https://h3:2"] },
+  };
+  const commandAt = (address: string, name: string) =>
+    /\((.*)\)/.exec(ask(address, undefined, [other], name))![1];
+  const flags = "'--peer-urls=https://[::1]:1' --endpoints=https://h3:2";
+  assert.equal(commandAt("[::1]:1", "a b"), `synod member add 'a b' ${flags}`);
+  assert.equal(commandAt("[::1]:1", "-x"), `synod member add ${flags} -- -x`);
+  assert.equal(commandAt("[::1]:1", "n2"), `synod member replace n2 ${flags}`);
+  assert.equal(commandAt("h3:1", "it's"), "synod member replace 'it'\\''s'");
 });
 
 test("before its cluster is formed, it asks the other one to wait", () => {

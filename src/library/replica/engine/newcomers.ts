@@ -1,9 +1,11 @@
 // Answers a new member that asks for its place in the cluster: the id that was reserved for its address.
 import { hostPortText, parseHostPort } from "../../../base/host-port.js";
+import { synodCommand } from "../../../base/shell-words.js";
 import { type ClusterMember, encodeGenesis, type Genesis } from "../../../paxos/cluster/genesis.js";
 import type { Member, Roster } from "../../../paxos/cluster/roster.js";
 import type { Answer, Inquiry } from "../../wire/newcomer.js";
 import { completed } from "../members/member-status.js";
+import { nameHolder, nameTakenText } from "../members/names.js";
 
 /** What a replica knows about its cluster. */
 export interface KnownCluster {
@@ -15,7 +17,8 @@ export interface KnownCluster {
   readonly settings: readonly ClusterMember[];
 }
 
-export function answerTo({ address, diskId }: Inquiry, known: KnownCluster): Answer {
+export function answerTo(inquiry: Inquiry, known: KnownCluster): Answer {
+  const { address, diskId } = inquiry;
   const { clusterId, genesis, roster, settings } = known;
   if (genesis === null || roster === null) {
     return { refusal: "this member is waiting for the first start of its cluster to be complete" };
@@ -27,7 +30,10 @@ export function answerTo({ address, diskId }: Inquiry, known: KnownCluster): Ans
   const there = all.filter(({ places }) => places.includes(wanted)).map(({ member }) => member);
   const own = roster.members.find((member) => member.diskId !== undefined && member.diskId === diskId);
   const reserved = there.findLast(isAwaited) ?? own;
-  if (reserved === undefined) return { refusal: refusalOf(address, there.at(-1), roster), isFinal: true };
+  const listed = all.map(({ member }) => member);
+  if (reserved === undefined) return { refusal: refusalOf(inquiry, there.at(-1), listed), isFinal: true };
+  const holder = nameHolder(listed, inquiry.name, reserved);
+  if (holder !== undefined) return { refusal: nameTakenText(holder), isFinal: true };
   const members = all.flatMap(({ member, places: [place] }): ClusterMember[] => {
     const { id, name } = member;
     if (id === reserved.id) return [{ id, address, ...(name === undefined ? {} : { name }) }];
@@ -44,16 +50,32 @@ function isAwaited({ diskId, goal }: Member): boolean {
   return diskId === undefined && goal !== "gone";
 }
 
-function refusalOf(address: string, there: Member | undefined, roster: Roster): string {
+function refusalOf(
+  { address, name }: Inquiry,
+  there: Member | undefined,
+  members: readonly Member[],
+): string {
+  const serving = members.filter((member) => member !== there && member.goal === "voter");
+  const urls = serving.flatMap(({ clientUrls = [] }) => clientUrls);
+  const endpoints = urls.length === 0 ? [] : [`--endpoints=${urls.join(",")}`];
   if (there !== undefined && there.diskId !== undefined) {
     return (
       `member ${there.id} at ${address} has started before, with another data directory: start it with that one; if it ` +
-      `is lost, replace the member (synod member replace ${there.name ?? "ID"}), and try again`
+      `is lost, replace the member (${synodCommand("member replace", there.name ?? "ID", endpoints)}), and try again`
     );
   }
-  const awaited = roster.members.filter(isAwaited).map((member) => `${member.id} at ${member.address}`);
+  const usesTls = serving.some(({ peerUrls = [] }) => peerUrls.some((url) => url.startsWith("https:")));
+  const flags = [`--peer-urls=${usesTls ? "https" : "http"}://${address}`, ...endpoints];
+  const namesake = nameHolder(members, name, {});
+  const awaited = members
+    .filter(isAwaited)
+    .map((member) => `${member.name ?? member.id} at ${member.address}`);
   const hint = awaited.length === 0 ? "" : `. Added, but not started yet: member ${awaited.join(", ")}`;
-  return `no member with the address ${address} was added: add it first (synod member add NAME --peer-urls=http://${address})${hint}`;
+  const way =
+    namesake === undefined
+      ? `add it first (${synodCommand("member add", name ?? "NAME", flags)})`
+      : `${nameTakenText(namesake)} and add it, or replace that member (${synodCommand("member replace", name!, flags)})`;
+  return `no member with the address ${address} was added: ${way}${hint}`;
 }
 
 /** The addresses at which a member can be reached, the preferred one first. */

@@ -92,6 +92,7 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
       rebuildingUpTo: 0,
       isOutOfSpace: this.space.isFull,
       toleratedFailures: 0,
+      connected: [],
       copyProgress: null,
       alarms: this.space.alarms,
       counters: {

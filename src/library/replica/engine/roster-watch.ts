@@ -5,7 +5,7 @@ import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
 import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import { Topic } from "../calls/questions.js";
 import { KnownPeers } from "../members/known-peers.js";
-import { MemberRemoved } from "../members/member-error.js";
+import { MemberError, MemberRemoved } from "../members/member-error.js";
 import { completed } from "../members/member-status.js";
 import { decodeAnswer, encodeRequest } from "../members/requests.js";
 import type { Joining } from "./joining.js";
@@ -30,6 +30,8 @@ export class RosterWatch<C, R, Q, A> {
    */
   #isIntroduced: boolean;
   #introducing: unknown;
+  /** Whether it was reported that the leader refuses the name of this replica. */
+  #isRefusalTold: boolean;
   /** Not null once this replica was removed. */
   #departing: unknown;
 
@@ -41,6 +43,7 @@ export class RosterWatch<C, R, Q, A> {
     this.#seen = [];
     this.#isIntroduced = false;
     this.#introducing = null;
+    this.#isRefusalTold = false;
     this.#departing = null;
   }
 
@@ -91,8 +94,11 @@ export class RosterWatch<C, R, Q, A> {
     try {
       const question = encodeRequest({ kind: "introduce", member });
       this.#isIntroduced = decodeAnswer(await replica.askLeader(question, { topic: Topic.members })) === id;
-    } catch {
+    } catch (error) {
       // It introduces itself again soon.
+      if (!(error instanceof MemberError) || this.#isRefusalTold) return;
+      this.#isRefusalTold = true;
+      this.#joined.surroundings.events.onFault(`the cluster refuses this member's name: ${error.message}`);
     }
   }
 

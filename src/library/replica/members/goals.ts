@@ -12,6 +12,7 @@ import {
 } from "../../../paxos/terms/membership.js";
 import { type QuorumSizes, sizesRefusal } from "../../../paxos/terms/quorum-sizes.js";
 import { MemberError } from "./member-error.js";
+import { nameHolder, nameTakenText } from "./names.js";
 import type { ChangeRequest, NewMember } from "./requests.js";
 
 export interface Outcome {
@@ -73,6 +74,8 @@ function added(view: GoalsView, asked: NewMember, again: ReplicaId | undefined):
   if (earlier !== undefined) return { roster, id: earlier.id };
   const replaced = replaces === undefined ? undefined : replaceable(roster, replaces);
   checkAddress(roster, address, replaces === undefined ? [] : [replaces]);
+  const holder = nameHolder(roster.members, name, { replaces });
+  if (holder !== undefined) throw new MemberError("MEMBER_EXISTS", nameTakenText(holder));
   const id = roster.nextId;
   const member: Member = {
     ...{ id, address, goal: learner ? "learner" : "voter" },
@@ -172,9 +175,10 @@ export function checkQuorums(view: GoalsView, sizes: QuorumSizes): void {
   const needed = Math.max(sizes.accept, sizes.prepare);
   const missing = voters.filter((voter) => !isConnected(view, voter));
   if (voters.length - missing.length >= needed) return;
+  const names = missing.map((voter) => view.roster.members.find(({ id }) => id === voter)?.name || voter);
   throw new MemberError(
     "BAD_QUORUMS",
-    `quorums of ${needed} need more members than are running: start member ${missing.join(" and ")} first`,
+    `quorums of ${needed} need more members than are running: start member ${names.join(" and ")} first`,
   );
 }
 

@@ -5,6 +5,7 @@ import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
 import type { Member, Roster } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { completed } from "./member-status.js";
+import { nameHolder, nameTakenText } from "./names.js";
 import type { Introduction } from "./requests.js";
 
 /** How long to wait for the others. */
@@ -20,6 +21,14 @@ export class Introductions {
     this.#settings = settings;
     this.#pending = new Map();
     this.dueAt = Number.POSITIVE_INFINITY;
+  }
+
+  /** Why the member cannot have the name that it gives; null if it can. The first one to ask for a name gets it. */
+  refusal(roster: Roster, { id, name }: Introduction): string | null {
+    const members = this.after(roster).members.map((member) => completed(member, this.#settings));
+    const member = members.find((other) => other.id === id);
+    const holder = member && nameHolder(members, name, member);
+    return holder === undefined ? null : nameTakenText(holder);
   }
 
   /** Whether everybody knows this already, or can never be told. */

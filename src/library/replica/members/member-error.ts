@@ -4,7 +4,7 @@
 export type MemberErrorCode =
   /** The cluster has no member with this id. */
   | "MEMBER_NOT_FOUND"
-  /** Another member has this address, or replaces the same member. */
+  /** Another member has this address or name, or replaces the same member. */
   | "MEMBER_EXISTS"
   /** It votes already. */
   | "MEMBER_NOT_LEARNER"

@@ -4,7 +4,12 @@ import { checkKnown } from "../../../base/known-options.js";
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
 import type { Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import type { QuorumSizes } from "../../../paxos/terms/quorum-sizes.js";
+import {
+  type GivenQuorums,
+  majoritySizes,
+  type QuorumSizes,
+  ruleOf,
+} from "../../../paxos/terms/quorum-sizes.js";
 import { Unavailable } from "../calls/errors.js";
 import { MemberError, type MemberErrorCode } from "./member-error.js";
 
@@ -38,7 +43,13 @@ export type ChangeRequest =
   | { readonly kind: "promote"; readonly id: ReplicaId; readonly again?: ReplicaId }
   | { readonly kind: "remove"; readonly id: ReplicaId; readonly again?: ReplicaId }
   | { readonly kind: "update"; readonly id: ReplicaId; readonly to: NewAddress }
-  | { readonly kind: "quorums"; readonly sizes: QuorumSizes };
+  /** `sizes` follow from `given` and the voters that the caller knows. Release 0.2.0 sends and reads only them. */
+  | { readonly kind: "quorums"; readonly sizes: QuorumSizes; readonly given?: GivenQuorums };
+
+export function sizesFor(voters: number, given: GivenQuorums): QuorumSizes {
+  const rule = ruleOf(voters, given);
+  return rule === "majority" ? majoritySizes(voters) : rule;
+}
 
 export type MemberRequest = ChangeRequest | { readonly kind: "introduce"; readonly member: Introduction };
 

@@ -66,6 +66,8 @@ const MEMBER_REFUSALS: Readonly<Record<MemberErrorCode, Told>> = {
 };
 
 export const memberNotFound = (): GrpcError => toldAs(MEMBER_REFUSALS.MEMBER_NOT_FOUND);
+export const nameTaken = (): GrpcError =>
+  new GrpcError(GrpcCode.failedPrecondition, "synod: another member has this name");
 export const badMemberUrls = (): GrpcError =>
   new GrpcError(GrpcCode.invalidArgument, "etcdserver: given member URLs are invalid");
 export const notEnoughStarted = (): GrpcError =>

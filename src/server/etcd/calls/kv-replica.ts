@@ -24,6 +24,8 @@ export interface KvReplicaStatus {
   readonly isOutOfSpace: boolean;
   /** How many more members the cluster can lose now and still work. */
   readonly toleratedFailures: number;
+  /** The other members that it has a connection to. */
+  readonly connected: readonly number[];
   /** How much has arrived, from 0 to 1, while it copies the state of another member; otherwise null. */
   readonly copyProgress: number | null;
   /** Problems that an operator should know about, as sentences. */

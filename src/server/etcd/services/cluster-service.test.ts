@@ -47,6 +47,7 @@ test("a member is added as a learner, promoted, moved and removed", async (t) =>
   const added = await add(running, { peerURLs: [URL], isLearner: true });
   const three = {
     ...{ ID: idOf(3), name: "", peerURLs: [URL], clientURLs: [], isLearner: true, replaces: 0n },
+    ...{ isWitness: undefined, reservedName: undefined, isDisconnected: undefined },
   };
   assert.deepEqual(added.member, three);
   assert.equal(added.header!.revision, 0);
@@ -67,6 +68,56 @@ test("a member can replace another one, at the same address", async (t) => {
   const running = await run(t);
   const { member } = await add(running, { peerURLs: ["http://127.0.0.1:12380"], replaces: idOf(2) });
   assert.equal(member!.replaces, idOf(2));
+});
+
+test("a member that lags catches up before it says that there is no such member", async (t) => {
+  const running = await run(t);
+  const { client, replica } = running;
+  const [a] = replica.list;
+  const move = [MoveLeaderRequest, MoveLeaderResponse] as const;
+  for (const change of [
+    () => promote(running, idOf(2)),
+    () => update(running, idOf(2), [URL]),
+    () => add(running, { peerURLs: [URL], replaces: idOf(2) }),
+    () => call(client, "/etcdserverpb.Maintenance/MoveLeader", move, { targetID: idOf(2) }),
+    () => remove(running, idOf(2)),
+    // It is not the only voter any more.
+    () => remove(running, idOf(1)),
+  ]) {
+    replica.outdatedList = [a!];
+    await change();
+  }
+});
+
+test("the list and the status have the witness and the quorum sizes; a witness cannot lead", async (t) => {
+  const running = await run(t);
+  const { client, replica } = running;
+  const [a, b] = replica.list;
+  replica.list = [a!, { ...b!, isWitness: true }];
+  replica.connected = [];
+  replica.quorums = { accept: { size: 1, survives: 1 }, prepare: { size: 2, survives: 0 } };
+  const { members, acceptQuorum, prepareQuorum } = await list(running);
+  assert.deepEqual([acceptQuorum, prepareQuorum], [1, 2]);
+  const marks = members.map(
+    ({ name, isWitness, isDisconnected }) => `${name} ${isWitness} ${isDisconnected}`,
+  );
+  assert.deepEqual(marks.sort(), ["a undefined undefined", "b true true"]);
+  const status = await call(client, "/etcdserverpb.Maintenance/Status", [StatusRequest, StatusResponse], {});
+  assert.deepEqual([status.acceptQuorum, status.prepareQuorum, status.witness], [1, 2, idOf(2)]);
+  const codecs = [MoveLeaderRequest, MoveLeaderResponse] as const;
+  const move = call(client, "/etcdserverpb.Maintenance/MoveLeader", codecs, { targetID: idOf(2) });
+  assert.equal((await failureOfCall(move)).text, "etcdserver: bad leader transferee");
+});
+
+test("a new member's name is reserved, but shown as its name only once it has started", async (t) => {
+  const running = await run(t);
+  const { member } = await add(running, { peerURLs: [URL], name: "c" });
+  assert.deepEqual([member!.name, member!.reservedName], ["", "c"]);
+  running.replica.refusal = new MemberError("MEMBER_EXISTS", "");
+  const refusal = async (url: string) =>
+    (await failureOfCall(add(running, { peerURLs: [url], name: "c" }))).text;
+  assert.equal(await refusal("http://h:1"), "synod: another member has this name");
+  assert.equal(await refusal(URL), "etcdserver: Peer URLs already exists");
 });
 
 test("a member that is being removed is listed as long as it has a vote", async (t) => {

@@ -2,7 +2,9 @@
 import type { CancelSignal } from "../../../base/cancel.js";
 import { hostPortText } from "../../../base/host-port.js";
 import { OutcomeUnknown } from "../../../library/replica/calls/errors.js";
+import { MemberError } from "../../../library/replica/members/member-error.js";
 import type { MemberStatus } from "../../../library/replica/members/member-status.js";
+import { nameHolder } from "../../../library/replica/members/names.js";
 import {
   type Member,
   MemberAddRequest,
@@ -16,7 +18,7 @@ import {
   MemberUpdateRequest,
   MemberUpdateResponse,
 } from "../../../transport/proto/gen/rpc.js";
-import { badMemberUrls, memberNotFound, notEnoughStarted } from "../calls/errors.js";
+import { badMemberUrls, memberNotFound, nameTaken, notEnoughStarted } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
 import type { KvReplica } from "../calls/kv-replica.js";
 import { type Call, type Method, unary } from "../calls/service.js";
@@ -67,39 +69,47 @@ export class ClusterService {
 
   async #list({ linearizable }: MemberListRequest, call: Call): Promise<MemberListResponse> {
     if (linearizable) await this.#catchUp(call);
-    return this.#members();
+    const { accept, prepare } = this.#replica.status().quorums;
+    return { ...this.#members(), acceptQuorum: accept.size, prepareQuorum: prepare.size };
   }
 
-  async #add(request: MemberAddRequest, { signal }: Call): Promise<MemberAddResponse> {
+  async #add(request: MemberAddRequest, call: Call): Promise<MemberAddResponse> {
     const { isLearner } = request;
-    const added = await unlessEnded(
-      this.#replica.addMember({
-        ...placeOf(request.peerURLs),
-        learner: isLearner,
-        replaces: request.replaces === 0n ? undefined : this.#find(request.replaces),
-      }),
-      signal,
-    );
+    const name = request.name || undefined;
+    const place = placeOf(request.peerURLs);
+    const replaces = request.replaces === 0n ? undefined : await this.#find(request.replaces, call);
+    const adding = this.#replica.addMember({ ...place, name, learner: isLearner, replaces });
+    const added = await unlessEnded(adding, call.signal).catch(async (error: unknown) => {
+      // The leader has one code for an address and a name that are taken, but etcd's text fits only the first.
+      if (!(error instanceof MemberError) || error.code !== "MEMBER_EXISTS" || name === undefined)
+        throw error;
+      await this.#catchUp(call);
+      const holder = nameHolder(this.#replica.members(), name, { replaces });
+      throw holder === undefined || holder.address === place.address ? error : nameTaken();
+    });
     // Until it has caught up, the list has it as a learner in any case. Here, clients want to know what they asked for.
     return { ...this.#members(), member: { ...this.#memberOf(added), isLearner } };
   }
 
-  async #remove({ ID }: MemberRemoveRequest, { signal }: Call): Promise<MemberRemoveResponse> {
-    const id = this.#find(ID);
-    const voters = this.#replica.members().filter(({ isVoter }) => isVoter);
-    if (voters.length === 1 && voters[0]!.id === id) throw notEnoughStarted();
-    await unlessEnded(this.#replica.removeMember(id), signal);
+  async #remove({ ID }: MemberRemoveRequest, call: Call): Promise<MemberRemoveResponse> {
+    const id = await this.#find(ID, call);
+    const isOnlyVoter = (): boolean =>
+      this.#replica.members().every((member) => member.isVoter === (member.id === id));
+    if (isOnlyVoter()) await this.#catchUp(call);
+    if (isOnlyVoter()) throw notEnoughStarted();
+    await unlessEnded(this.#replica.removeMember(id), call.signal);
     return this.#members();
   }
 
   async #update({ ID, peerURLs }: MemberUpdateRequest, call: Call): Promise<MemberUpdateResponse> {
-    await unlessEnded(this.#replica.updateMember(this.#find(ID), placeOf(peerURLs)), call.signal);
+    const id = await this.#find(ID, call);
+    await unlessEnded(this.#replica.updateMember(id, placeOf(peerURLs)), call.signal);
     await this.#catchUp(call);
     return this.#members();
   }
 
-  async #promote({ ID }: MemberPromoteRequest, { signal }: Call): Promise<MemberPromoteResponse> {
-    await unlessEnded(this.#replica.promoteMember(this.#find(ID)), signal);
+  async #promote({ ID }: MemberPromoteRequest, call: Call): Promise<MemberPromoteResponse> {
+    await unlessEnded(this.#replica.promoteMember(await this.#find(ID, call)), call.signal);
     return this.#members();
   }
 
@@ -119,8 +129,10 @@ export class ClusterService {
 
   #memberOf(member: MemberStatus): Member {
     const known = this.#settings().find(({ id }) => id === member.id);
-    const either = (own: readonly string[], given: readonly string[] = []): string[] => [
-      ...(own.length > 0 ? own : given),
+    const { id: own, connected } = this.#replica.status();
+    const isMissing = member.hasStarted && member.id !== own && !connected.includes(member.id);
+    const either = (told: readonly string[], given: readonly string[] = []): string[] => [
+      ...(told.length > 0 ? told : given),
     ];
     return {
       ID: this.#headers.memberId(member.id),
@@ -130,11 +142,18 @@ export class ClusterService {
       clientURLs: either(member.clientUrls, known?.clientUrls),
       isLearner: !member.isVoter,
       replaces: member.replaces === undefined ? 0n : this.#headers.memberId(member.replaces),
+      // Unset instead of false or empty, so that the usual member looks exactly like one of etcd.
+      isWitness: member.isWitness,
+      reservedName: (!member.hasStarted && member.name) || undefined,
+      isDisconnected: isMissing || undefined,
     };
   }
 
-  #find(memberId: bigint): number {
-    const member = this.#replica.members().find(({ id }) => this.#headers.memberId(id) === memberId);
+  async #find(memberId: bigint, call: Call): Promise<number> {
+    const find = () => this.#replica.members().find(({ id }) => this.#headers.memberId(id) === memberId);
+    // This member may not have heard of it yet.
+    if (find() === undefined) await this.#catchUp(call);
+    const member = find();
     if (member === undefined) throw memberNotFound();
     return member.id;
   }

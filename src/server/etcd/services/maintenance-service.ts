@@ -46,6 +46,7 @@ export function maintenanceMethods(
     const etcdAlarms = activeAlarms(known).map(
       (alarm) => `memberID:${headers.memberId(id)} alarm:${alarmName(alarm)} `,
     );
+    const witness = replica.members().find(({ isWitness, isVoter }) => isWitness && isVoter);
     return {
       header: headers.at(size.revision),
       version: API_VERSION,
@@ -62,6 +63,9 @@ export function maintenanceMethods(
       downgradeInfo: undefined,
       toleratedFailures: known.toleratedFailures,
       copiedPercent: known.copyProgress === null ? undefined : Math.floor(100 * known.copyProgress),
+      acceptQuorum: known.quorums.accept.size,
+      prepareQuorum: known.quorums.prepare.size,
+      witness: witness && headers.memberId(witness.id),
     };
   };
   const alarm = async (request: AlarmRequest): Promise<AlarmResponse> => {
@@ -86,10 +90,17 @@ export function maintenanceMethods(
     const { compactRevision, hashRevision } = answer;
     return { header: headers.at(answer.revision), hash: answer.hash, compactRevision, hashRevision };
   };
-  const moveLeader = async ({ targetID }: MoveLeaderRequest): Promise<MoveLeaderResponse> => {
+  const moveLeader = async (
+    { targetID }: MoveLeaderRequest,
+    { signal }: Call,
+  ): Promise<MoveLeaderResponse> => {
     if (replica.status().role !== "leader") throw notLeader();
-    const target = replica.members().find(({ id }) => headers.memberId(id) === targetID);
-    if (target?.isVoter !== true) throw badTransferee();
+    const find = () =>
+      replica.members().find(({ id, isVoter }) => isVoter && headers.memberId(id) === targetID);
+    // A new leader may not have executed the last changes yet.
+    if (find() === undefined) await replica.read({ kind: "status" }, { signal });
+    const target = find();
+    if (target === undefined || target.isWitness) throw badTransferee();
     await replica.transferLeadership(target.id);
     return { header: undefined };
   };

@@ -301,6 +301,16 @@ export interface Member {
   isLearner: boolean;
   /** Not in etcd: the member whose vote this one takes over when it has caught up. */
   replaces: bigint;
+  /** Not in etcd: it votes, but has no data and serves no clients. */
+  isWitness?:
+    | boolean
+    | undefined;
+  /** Not in etcd: the name that it was added with, until it has started and `name` is set. */
+  reservedName?:
+    | string
+    | undefined;
+  /** Not in etcd: it has started before, but the member that answers has no connection to it. */
+  isDisconnected?: boolean | undefined;
 }
 
 export interface MemberAddRequest {
@@ -308,6 +318,8 @@ export interface MemberAddRequest {
   isLearner: boolean;
   /** Not in etcd: see `Member`. */
   replaces: bigint;
+  /** Not in etcd: refused if another member has it, unless this one replaces that member. */
+  name?: string | undefined;
 }
 
 export interface MemberAddResponse {
@@ -351,6 +363,9 @@ export interface MemberListRequest {
 export interface MemberListResponse {
   header: ResponseHeader | undefined;
   members: Member[];
+  /** Not in etcd: how many members must have a write on disk, and how many must agree to a new leader. */
+  acceptQuorum?: number | undefined;
+  prepareQuorum?: number | undefined;
 }
 
 export interface DowngradeInfo {
@@ -461,7 +476,16 @@ export interface StatusResponse {
     | number
     | undefined;
   /** Not in etcd: how much has arrived, if the member is copying the state of another one. */
-  copiedPercent?: number | undefined;
+  copiedPercent?:
+    | number
+    | undefined;
+  /** Not in etcd: see `MemberListResponse`. */
+  acceptQuorum?: number | undefined;
+  prepareQuorum?:
+    | number
+    | undefined;
+  /** Not in etcd: the ID of the member that only votes, if there is one. */
+  witness?: bigint | undefined;
 }
 
 function createBaseResponseHeader(): ResponseHeader {
@@ -3212,7 +3236,17 @@ export const LeaseLeasesResponse: MessageFns<LeaseLeasesResponse> = {
 };
 
 function createBaseMember(): Member {
-  return { ID: 0n, name: "", peerURLs: [], clientURLs: [], isLearner: false, replaces: 0n };
+  return {
+    ID: 0n,
+    name: "",
+    peerURLs: [],
+    clientURLs: [],
+    isLearner: false,
+    replaces: 0n,
+    isWitness: undefined,
+    reservedName: undefined,
+    isDisconnected: undefined,
+  };
 }
 
 export const Member: MessageFns<Member> = {
@@ -3240,6 +3274,15 @@ export const Member: MessageFns<Member> = {
         throw new globalThis.Error("value provided for field message.replaces of type uint64 too large");
       }
       writer.uint32(8000).uint64(message.replaces);
+    }
+    if (message.isWitness !== undefined) {
+      writer.uint32(8008).bool(message.isWitness);
+    }
+    if (message.reservedName !== undefined) {
+      writer.uint32(8018).string(message.reservedName);
+    }
+    if (message.isDisconnected !== undefined) {
+      writer.uint32(8024).bool(message.isDisconnected);
     }
     return writer;
   },
@@ -3305,6 +3348,30 @@ export const Member: MessageFns<Member> = {
             message.replaces = reader.uint64() as bigint;
             continue;
           }
+          case 1001: {
+            if (tag !== 8008) {
+              break;
+            }
+
+            message.isWitness = reader.bool();
+            continue;
+          }
+          case 1002: {
+            if (tag !== 8018) {
+              break;
+            }
+
+            message.reservedName = reader.string();
+            continue;
+          }
+          case 1003: {
+            if (tag !== 8024) {
+              break;
+            }
+
+            message.isDisconnected = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3328,12 +3395,15 @@ export const Member: MessageFns<Member> = {
     message.clientURLs = object.clientURLs?.map((e) => e) || [];
     message.isLearner = object.isLearner ?? false;
     message.replaces = (object.replaces !== undefined && object.replaces !== null) ? BigInt(object.replaces) : 0n;
+    message.isWitness = object.isWitness ?? undefined;
+    message.reservedName = object.reservedName ?? undefined;
+    message.isDisconnected = object.isDisconnected ?? undefined;
     return message;
   },
 };
 
 function createBaseMemberAddRequest(): MemberAddRequest {
-  return { peerURLs: [], isLearner: false, replaces: 0n };
+  return { peerURLs: [], isLearner: false, replaces: 0n, name: undefined };
 }
 
 export const MemberAddRequest: MessageFns<MemberAddRequest> = {
@@ -3349,6 +3419,9 @@ export const MemberAddRequest: MessageFns<MemberAddRequest> = {
         throw new globalThis.Error("value provided for field message.replaces of type uint64 too large");
       }
       writer.uint32(8000).uint64(message.replaces);
+    }
+    if (message.name !== undefined) {
+      writer.uint32(8010).string(message.name);
     }
     return writer;
   },
@@ -3390,6 +3463,14 @@ export const MemberAddRequest: MessageFns<MemberAddRequest> = {
             message.replaces = reader.uint64() as bigint;
             continue;
           }
+          case 1001: {
+            if (tag !== 8010) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3410,6 +3491,7 @@ export const MemberAddRequest: MessageFns<MemberAddRequest> = {
     message.peerURLs = object.peerURLs?.map((e) => e) || [];
     message.isLearner = object.isLearner ?? false;
     message.replaces = (object.replaces !== undefined && object.replaces !== null) ? BigInt(object.replaces) : 0n;
+    message.name = object.name ?? undefined;
     return message;
   },
 };
@@ -3946,7 +4028,7 @@ export const MemberListRequest: MessageFns<MemberListRequest> = {
 };
 
 function createBaseMemberListResponse(): MemberListResponse {
-  return { header: undefined, members: [] };
+  return { header: undefined, members: [], acceptQuorum: undefined, prepareQuorum: undefined };
 }
 
 export const MemberListResponse: MessageFns<MemberListResponse> = {
@@ -3956,6 +4038,12 @@ export const MemberListResponse: MessageFns<MemberListResponse> = {
     }
     for (const v of message.members) {
       Member.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.acceptQuorum !== undefined) {
+      writer.uint32(8000).uint32(message.acceptQuorum);
+    }
+    if (message.prepareQuorum !== undefined) {
+      writer.uint32(8008).uint32(message.prepareQuorum);
     }
     return writer;
   },
@@ -3989,6 +4077,22 @@ export const MemberListResponse: MessageFns<MemberListResponse> = {
             message.members.push(Member.decode(reader, reader.uint32()));
             continue;
           }
+          case 1000: {
+            if (tag !== 8000) {
+              break;
+            }
+
+            message.acceptQuorum = reader.uint32();
+            continue;
+          }
+          case 1001: {
+            if (tag !== 8008) {
+              break;
+            }
+
+            message.prepareQuorum = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4010,6 +4114,8 @@ export const MemberListResponse: MessageFns<MemberListResponse> = {
       ? ResponseHeader.fromPartial(object.header)
       : undefined;
     message.members = object.members?.map((e) => Member.fromPartial(e)) || [];
+    message.acceptQuorum = object.acceptQuorum ?? undefined;
+    message.prepareQuorum = object.prepareQuorum ?? undefined;
     return message;
   },
 };
@@ -4985,6 +5091,9 @@ function createBaseStatusResponse(): StatusResponse {
     downgradeInfo: undefined,
     toleratedFailures: undefined,
     copiedPercent: undefined,
+    acceptQuorum: undefined,
+    prepareQuorum: undefined,
+    witness: undefined,
   };
 }
 
@@ -5057,6 +5166,18 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     }
     if (message.copiedPercent !== undefined) {
       writer.uint32(8008).uint32(message.copiedPercent);
+    }
+    if (message.acceptQuorum !== undefined) {
+      writer.uint32(8016).uint32(message.acceptQuorum);
+    }
+    if (message.prepareQuorum !== undefined) {
+      writer.uint32(8024).uint32(message.prepareQuorum);
+    }
+    if (message.witness !== undefined) {
+      if (BigInt.asUintN(64, message.witness) !== message.witness) {
+        throw new globalThis.Error("value provided for field message.witness of type uint64 too large");
+      }
+      writer.uint32(8032).uint64(message.witness);
     }
     return writer;
   },
@@ -5194,6 +5315,30 @@ export const StatusResponse: MessageFns<StatusResponse> = {
             message.copiedPercent = reader.uint32();
             continue;
           }
+          case 1002: {
+            if (tag !== 8016) {
+              break;
+            }
+
+            message.acceptQuorum = reader.uint32();
+            continue;
+          }
+          case 1003: {
+            if (tag !== 8024) {
+              break;
+            }
+
+            message.prepareQuorum = reader.uint32();
+            continue;
+          }
+          case 1004: {
+            if (tag !== 8032) {
+              break;
+            }
+
+            message.witness = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5230,6 +5375,9 @@ export const StatusResponse: MessageFns<StatusResponse> = {
       : undefined;
     message.toleratedFailures = object.toleratedFailures ?? undefined;
     message.copiedPercent = object.copiedPercent ?? undefined;
+    message.acceptQuorum = object.acceptQuorum ?? undefined;
+    message.prepareQuorum = object.prepareQuorum ?? undefined;
+    message.witness = (object.witness !== undefined && object.witness !== null) ? BigInt(object.witness) : undefined;
     return message;
   },
 };
