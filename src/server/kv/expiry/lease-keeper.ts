@@ -4,6 +4,7 @@
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../state/commands.js";
 import type { Lease } from "../state/lease.js";
 import type { Leases } from "../state/leases.js";
+import { Expiries } from "./expiries.js";
 import { INTERVAL_MS, LeaseDeadlines } from "./lease-deadlines.js";
 
 /** Leases that are ended per millisecond, so that clients' commands keep most of the time. */
@@ -56,6 +57,8 @@ export interface LeaseKeeperOptions {
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
   #term: Term | null = null;
+  /** Those of the last term. */
+  #expiries: Expiries | null = null;
   /** Number of renewals, for the metrics. */
   renewed = 0;
 
@@ -69,12 +72,29 @@ export class LeaseKeeper {
     if (this.#term?.isCurrent) return;
     const ballot = this.#options.replica.leadingBallot;
     this.#term?.stop();
-    this.#term = ballot === 0 ? null : new Term(ballot, this.#options);
+    this.#term = ballot === 0 ? null : new Term(this.#expiriesOf(ballot), this.#options);
+  }
+
+  #expiriesOf(ballot: number): Expiries {
+    if (this.#expiries?.ballot === ballot) return this.#expiries;
+    const { replica, state, clock } = this.#options;
+    const expiries: Expiries = new Expiries(ballot, {
+      isLeading: () => this.#expiries === expiries && replica.leadingBallot === ballot,
+      exists: (lease) => state.leases.has(lease),
+      propose: (command) =>
+        replica.propose(command).then(
+          () => true,
+          () => pause(clock, RETRY_MS).then(() => false),
+        ),
+    });
+    this.#expiries = expiries;
+    return expiries;
   }
 
   stop(): void {
     this.#term?.stop();
     this.#term = null;
+    this.#expiries = null;
   }
 
   /** Returns the lease's TTL in seconds; 0: there is no such lease. Rejects with `NotLeading`, or as a read does. */
@@ -96,24 +116,23 @@ export class LeaseKeeper {
   }
 }
 
-/** The time in which the replica leads with one ballot. */
+/** The time in which the replica leads with one ballot, and no snapshot replaces its state. */
 class Term {
   readonly #ballot: number;
   readonly #options: LeaseKeeperOptions;
   readonly #leases: Leases;
   readonly #deadlines: LeaseDeadlines;
   /** Expired leases that are being ended. Others whose time is over can still be renewed until it is their turn. */
-  readonly #expired = new Set<Lease>();
-  /** Called when some of them have ended. */
-  #waiting: (() => void)[] = [];
+  readonly #expired: Expiries;
   #begun: Promise<void> | null = null;
   #keepsTime = false;
   #isEnding = false;
   #timer: unknown = null;
   #isStopped = false;
 
-  constructor(ballot: number, options: LeaseKeeperOptions) {
-    this.#ballot = ballot;
+  constructor(expired: Expiries, options: LeaseKeeperOptions) {
+    this.#ballot = expired.ballot;
+    this.#expired = expired;
     this.#options = options;
     this.#leases = options.state.leases;
     this.#deadlines = new LeaseDeadlines(options.clock.now());
@@ -128,7 +147,7 @@ class Term {
     this.#isStopped = true;
     this.#leases.onGrant = () => {};
     if (this.#timer !== null) this.#options.clock.cancel(this.#timer);
-    this.#wake();
+    this.#expired.wake();
   }
 
   get isCurrent(): boolean {
@@ -166,7 +185,7 @@ class Term {
       const lease = this.#leases.get(id);
       if (lease === undefined) return null;
       if (!this.#expired.has(lease)) return lease;
-      await new Promise<void>((resolve) => this.#waiting.push(resolve));
+      await this.#expired.changed();
     }
   }
 
@@ -186,18 +205,18 @@ class Term {
   }
 
   async #beginTimes(): Promise<void> {
-    const { replica } = this.#options;
+    const { replica, clock } = this.#options;
     while (this.#leases.begun !== this.#ballot) {
       this.#check();
       // Repeating it has no further effect.
-      await replica.propose({ kind: "leaseTimes", ballot: this.#ballot }).catch(() => this.#pause(RETRY_MS));
+      await replica.propose({ kind: "leaseTimes", ballot: this.#ballot }).catch(() => pause(clock, RETRY_MS));
     }
     this.#check();
     this.#keepsTime = true;
     const leases = [...this.#leases.all()];
     for (let i = 0; i < leases.length; i += 1) {
       this.#start(leases[i]!);
-      if (i % SLICE === SLICE - 1) await this.#pause(0);
+      if (i % SLICE === SLICE - 1) await pause(clock, 0);
     }
     this.#look();
   }
@@ -222,21 +241,11 @@ class Term {
       const { leases, cost } = this.#takeExpired(Math.min(BATCH, PACE * (clock.now() - pacedUntil)));
       if (leases.length === 0) break;
       pacedUntil += cost / PACE;
-      void this.#end(leases);
-      do await this.#pause(Math.max(PAUSE_MS, pacedUntil - clock.now()));
+      void this.#expired.end(leases);
+      do await pause(clock, Math.max(PAUSE_MS, pacedUntil - clock.now()));
       while (this.isCurrent && this.#expired.size >= MOST_IN_FLIGHT);
     }
     this.#isEnding = false;
-  }
-
-  async #end(leases: readonly Lease[]): Promise<void> {
-    const command = { kind: "leaseExpiry", ballot: this.#ballot, leases } as const;
-    while (this.isCurrent && leases.some(({ hasEnded }) => !hasEnded)) {
-      // Each names the very lease that has expired, so repeating it does no harm.
-      await this.#options.replica.propose(command).catch(() => this.#pause(RETRY_MS));
-    }
-    for (const lease of leases) this.#expired.delete(lease);
-    this.#wake();
   }
 
   /** Returns expired leases up to this cost, but at least one if there is any. A lease costs as much as its keys. */
@@ -248,23 +257,15 @@ class Term {
       const lease = this.#deadlines.takeEnded(now);
       if (lease === null) break;
       if (lease.hasEnded) continue;
-      this.#expired.add(lease);
       leases.push(lease);
       cost += Math.max(1, lease.size);
     }
     return { leases, cost };
   }
+}
 
-  #wake(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const resolve of waiting) resolve();
-  }
-
-  #pause(ms: number): Promise<void> {
-    const { clock } = this.#options;
-    return new Promise((resolve) => {
-      clock.at(clock.now() + ms, resolve);
-    });
-  }
+function pause(clock: LeaseClock, ms: number): Promise<void> {
+  return new Promise((resolve) => {
+    clock.at(clock.now() + ms, resolve);
+  });
 }

@@ -1,6 +1,7 @@
 // The time of leases, with a clock and an elected leader under the test's control. Two members share one state, as if
 // every command arrived at once.
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
 import { describe, test } from "node:test";
 import { PassingTime } from "../../../testing/passing-time.js";
 import { KvMachine } from "../machine.js";
@@ -15,7 +16,7 @@ class World {
   leader: Member | null = null;
   ballot = 0;
   /** Commands wait in here while it is not null. */
-  held: (() => void)[] | null = null;
+  held: ((error: Error | null) => void)[] | null = null;
   commands: KvCommand[] = [];
 
   readonly state: KvMachine;
@@ -39,7 +40,8 @@ class World {
 
   async apply(command: KvCommand) {
     this.commands.push(command);
-    if (this.held !== null) await new Promise<void>((resolve) => this.held!.push(resolve));
+    const error = this.held && (await new Promise<Error | null>((resolve) => this.held!.push(resolve)));
+    if (error !== null) throw error;
     return this.state.apply(command);
   }
 
@@ -51,10 +53,11 @@ class World {
     return this.state.leases.get(id) !== undefined;
   }
 
-  release(): void {
+  /** With an error, the commands fail and have no effect. */
+  release(error: Error | null = null): void {
     const held = this.held!;
     this.held = null;
-    for (const go of held) go();
+    for (const go of held) go(error);
   }
 }
 
@@ -155,7 +158,7 @@ describe("leases in time", () => {
     world.held = null;
     world.elect(1);
     assert.equal(await world.members[0]!.times.renew(1n), 10);
-    late!();
+    late!(null);
     await world.clock.pass(100);
     assert.ok(world.has(1n));
   });
@@ -176,6 +179,32 @@ describe("leases in time", () => {
     await world.clock.pass(100);
     assert.equal(answer, 0);
   });
+
+  for (const fate of ["arrives", "is lost"]) {
+    test(`a renewal waits for an expiry from before a snapshot was installed, which ${fate}`, async () => {
+      const world = await World.of(1);
+      const member = world.members[0]!;
+      await world.grant(1n, 10);
+      await world.clock.pass(9_000);
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of world.state.snapshot()) chunks.push(chunk.slice());
+      world.held = [];
+      await world.clock.pass(1_500);
+      assert.equal(world.commands.at(-1)!.kind, "leaseExpiry");
+      await world.state.restore(Readable.from(chunks));
+      member.times.keeper.update();
+      let answer: number | null = null;
+      void member.times.renew(1n).then((ttl) => {
+        answer = ttl;
+      });
+      await world.clock.pass(500);
+      assert.equal(answer, null);
+      world.release(fate === "is lost" ? new Error("outcome unknown") : null);
+      await world.clock.pass(100);
+      assert.equal(answer, 0);
+      assert.ok(!world.has(1n));
+    });
+  }
 
   test("a call waits for a leader, but not for ever", async () => {
     const world = await World.of(2);
