@@ -1,7 +1,8 @@
-// Planted bugs in how leases are timed.
+// Planted bugs in how leases are timed, and in which keys end with them.
 import type { Mutant } from "./mutant.js";
 
 const KEEPER = "src/server/kv/expiry/lease-keeper.ts";
+const LEASES = "src/server/kv/state/leases.ts";
 
 export const LEASE_MUTANTS: readonly Mutant[] = [
   {
@@ -45,5 +46,26 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
         replace: "if (ballot < this.leases.begun)",
       },
     ],
+  },
+  {
+    name: "M60 both",
+    what: "a key stays on its old lease when it moves to another",
+    file: LEASES,
+    find: "if (before !== undefined)",
+    replace: "if (before !== undefined && id === 0n)",
+  },
+  {
+    name: "M60 old",
+    what: "a key that has a lease never moves to another",
+    file: LEASES,
+    find: "if (before?.id === id)",
+    replace: "if (before !== undefined && id !== 0n)",
+  },
+  {
+    name: "M60 none",
+    what: "a key stays on its lease when it is put without one",
+    file: LEASES,
+    find: "if (before?.id === id)",
+    replace: "if (before?.id === id || id === 0n)",
   },
 ];

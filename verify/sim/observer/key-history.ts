@@ -22,8 +22,10 @@ export class KeyHistory {
   readonly #changes: KeyChange[] = [];
   /** The last change of each key that exists. */
   readonly #present = new Map<string, KeyChange>();
-  /** The key of each lease: in this world it has one at most. */
-  readonly #leases = new Map<bigint, { readonly grant: number; key: string | null }>();
+  /** The number of the grant of each lease. */
+  readonly #leases = new Map<bigint, number>();
+  /** The lease of each key that has one: that of its last put. */
+  readonly #leaseOf = new Map<string, bigint>();
   #grants = 0;
   revision = FIRST_REVISION;
   /** Revisions below this one have been compacted. */
@@ -38,7 +40,7 @@ export class KeyHistory {
     let expired: readonly string[] = [];
     if (command.kind === "leaseGrant") {
       this.#grants += 1;
-      this.#leases.set(command.request.ID, { grant: this.#grants, key: null });
+      this.#leases.set(command.request.ID, this.#grants);
     }
     if (result.kind === "leaseExpiry" && result.ended > 0 && command.kind === "leaseExpiry")
       expired = this.#expire(command.leases);
@@ -59,19 +61,19 @@ export class KeyHistory {
   #expire(leases: readonly GrantedLease[]): readonly string[] {
     const deleted: string[] = [];
     for (const { id, grant } of leases) {
-      const lease = this.#leases.get(id);
-      if (lease?.grant !== grant) continue;
+      if (this.#leases.get(id) !== grant) continue;
       this.#leases.delete(id);
-      if (lease.key === null || !this.#present.has(lease.key)) continue;
-      this.#remove(lease.key);
-      deleted.push(lease.key);
+      const keys = [...this.#leaseOf.keys()].filter((key) => this.#leaseOf.get(key) === id).sort();
+      for (const key of keys) this.#remove(key);
+      deleted.push(...keys);
     }
     return deleted;
   }
 
   #put({ key, value, lease }: PutRequest): void {
     const name = latin1OfBytes(key);
-    if (lease !== 0n) this.#leases.get(lease)!.key = name;
+    if (lease === 0n) this.#leaseOf.delete(name);
+    else this.#leaseOf.set(name, lease);
     const revision = this.revision + 1;
     const before = this.#present.get(name) ?? null;
     const createRevision = before?.createRevision ?? revision;
@@ -90,6 +92,7 @@ export class KeyHistory {
   #remove(key: string): void {
     const before = this.#present.get(key)!;
     this.#present.delete(key);
+    this.#leaseOf.delete(key);
     const revision = this.revision + 1;
     this.#changes.push({ revision, key, value: null, createRevision: 0, version: 0, before });
   }

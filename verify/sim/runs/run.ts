@@ -18,6 +18,7 @@ import { demandProgress, isLeftAlone } from "../trials/progress.js";
 import { settleStates } from "../trials/settle-states.js";
 import { Client } from "../world/client.js";
 import { form } from "../world/forming.js";
+import { KeyMover } from "../world/key-mover.js";
 import { LeaseHolder } from "../world/lease-holder.js";
 import { GUARDED, LockUser } from "../world/lock-user.js";
 import { RepeatingClient } from "../world/repeating-client.js";
@@ -87,6 +88,7 @@ class Run {
   readonly disturbance: Disturbance;
   readonly holders: readonly LeaseHolder[];
   readonly lockUsers: readonly LockUser[];
+  readonly mover: KeyMover;
   readonly repeating: readonly RepeatingClient[];
   healedAt: number | null = null;
   recoveryMs = 0;
@@ -116,6 +118,7 @@ class Run {
       for (const holder of this.holders) holder.expired(id);
     };
     this.lockUsers = this.holders.map((holder, i) => new LockUser(this.world, i + 1, holder, this.history));
+    this.mover = new KeyMover(this.world, this.holders, this.history);
     this.repeating = Array.from(
       { length: schedule.repeating },
       (_, i) => new RepeatingClient(this.world, i + 1, this.history),
@@ -155,6 +158,7 @@ class Run {
     disturbance.start();
     for (const holder of this.holders) holder.start();
     for (const user of this.lockUsers) user.start();
+    this.mover.start();
     for (const client of this.repeating) client.start();
     for (const client of this.watching) client.start();
     await world.run(end);
@@ -165,6 +169,7 @@ class Run {
     disturbance.stop();
     for (const holder of this.holders) holder.stop();
     for (const user of this.lockUsers) user.stop();
+    this.mover.stop();
     for (const client of this.repeating) client.stop();
   }
 
