@@ -66,6 +66,11 @@ export class Paxos {
     return this.state.noticedLeader;
   }
 
+  /** Where messages for another leader go: to itself, or to a replica that hears it (E5); 0 if nowhere. */
+  get way(): ReplicaId {
+    return this.state.election.way;
+  }
+
   /** The ballot of `leader`. */
   get ballot(): Ballot {
     return this.state.noticedBallot;

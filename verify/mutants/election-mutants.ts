@@ -84,6 +84,13 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     replace: "if (leader > 0)",
   },
   {
+    name: "E5 questions",
+    what: "questions go straight to the leader, also without a link to it",
+    file: "src/library/replica/engine/running.ts",
+    find: "return this.#core.way;",
+    replace: "return this.leader;",
+  },
+  {
     name: "F33",
     what: "a refused canvass is repeated only after a whole timeout",
     file: ELECTION,

@@ -123,6 +123,7 @@ export class Replica<C, R, Q, A> {
     this.#reads = new Reads((query, signal) => this.#query(query, signal), requestTimeoutMs, wake, explain);
     this.#questions = new Questions({
       self: () => this.options.id,
+      way: () => (this.#phase instanceof Running ? this.#phase.wayToLeader() : 0),
       timeoutMs: requestTimeoutMs,
       firstId: () => Number.parseInt(options.randomHex(6), 16),
       send: (to, message) => options.network.send([to], message),

@@ -79,6 +79,9 @@ export class CoreWatch implements Core {
   get leader(): ReplicaId {
     return this.paxos.leader;
   }
+  get way(): ReplicaId {
+    return this.paxos.way;
+  }
   get ballot(): Ballot {
     return this.paxos.ballot;
   }

@@ -11,6 +11,7 @@ import type { Requests } from "../world/requests.js";
 import type { WatchingClient } from "../world/watching-client.js";
 import type { World } from "../world/world.js";
 import { beyondRepair } from "./beyond-repair.js";
+import { useLease } from "./lease-use.js";
 
 /** How often a condition is checked, in virtual milliseconds. */
 const LOOK_MS = 0.5;
@@ -271,6 +272,20 @@ export class HealedCore {
   async mustDo(at: readonly Host[], ms: number, what: string): Promise<boolean> {
     const undone = await this.#ask(at, this.world.queue.now + ms, what);
     if (undone !== "") this.fail(undone);
+    return !this.isOver;
+  }
+
+  /** A new lease is renewed at each of `at` that serves clients, which must tell its time too, all within `ms`. */
+  async mustRenew(at: readonly Host[], ms: number, what: string): Promise<boolean> {
+    const { world } = this;
+    const servers = at.filter(({ isServer }) => isServer);
+    if (servers.length === 0 || this.isOver) return !this.isOver;
+    const use = useLease(world, servers);
+    // The answers come from promises at other replicas, too.
+    world.outstanding += 1;
+    await this.until(world.queue.now + ms, () => use.isOver);
+    world.outstanding -= 1;
+    if (use.undone !== "") this.fail(`${what}: ${use.undone} within ${Math.round(ms)} ms; ${this.levels}`);
     return !this.isOver;
   }
 

@@ -52,7 +52,8 @@ export async function anotherWay(core: HealedCore, random: Random): Promise<void
     () => via() !== 0,
     () => `replica ${far.id} has no link to the leader, and finds no way`,
   );
-  if (await core.mustDo([far], T_MS, `operations of replica ${far.id} through another`)) {
+  await core.mustDo([far], T_MS, `operations of replica ${far.id} through another`);
+  if (await core.mustRenew([far], T_MS, "through another replica")) {
     await restartAll(core, leader, others);
   }
   if (!core.isOver) await core.until(world.queue.now + T_MS * random.next(), () => false);
@@ -68,6 +69,7 @@ export async function anotherWay(core: HealedCore, random: Random): Promise<void
     between.kill();
     await core.until(world.queue.now + 5, () => via() !== between.id);
     await core.mustDo([far], FOUND_MS, `replica ${far.id} needs another way than ${between.id}`);
+    await core.mustRenew([far], T_MS, `through another replica than ${between.id}`);
     between.start();
   }
   for (const wire of wires) wire.blocked = false;

@@ -146,6 +146,7 @@ async function serves(core: HealedCore, shape: Shape): Promise<void> {
   if (!(await core.mustDo(served(core, shape), SERVE_MS, `${name}, at every replica`))) return;
   await core.until(begun + COMMIT_MS, () => false);
   if (!(await core.mustDo(served(core, shape), T_MS, `${name}, at every replica again`))) return;
+  if (!(await core.mustRenew(served(core, shape), T_MS, name))) return;
   const ballots = world.ghost.ballotLife.size;
   await core.until(world.queue.now + KEPT_MS, () => false);
   if (world.ghost.ballotLife.size !== ballots) core.fail(`${name}: the leader changes again; ${core.levels}`);

@@ -1,5 +1,6 @@
-// Questions to the program beside the leader, which may be this one. Rule: a question ends when the leader changes, so
-// that it can be asked again at the new one. An answer says nothing about who leads by the time it arrives.
+// Questions to the program beside the leader, which may be this one. They take the same way as commands (E5). Rule: a
+// question ends when the leader changes or its connection breaks, so that it can be asked again at once. An answer says
+// nothing about who leads by the time it arrives.
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { ProgramMessage } from "../../wire/question-messages.js";
@@ -18,18 +19,27 @@ export const Topic = {
   members: 2,
   /** What a witness may drop: see `engine/witness-keeper.ts`. */
   witness: 3,
+  /**
+   * The receiver is to ask the leader in its own name (E5). The first byte is the topic for the leader. A release that
+   * does not know this topic says that it has no answer, so it needs no protocol version.
+   */
+  relay: 4,
 } as const;
 
 /** Answers questions of other replicas' programs. If it rejects, they are told that there is no answer. */
 export type AnswerQuestion = (question: Uint8Array) => Promise<Uint8Array>;
 
 interface PendingQuestion {
+  /** The replica that it was sent to. */
+  readonly to: ReplicaId;
   readonly deadline: number;
   settle(error: unknown, answer?: Uint8Array): void;
 }
 
 export interface QuestionsOptions {
   readonly self: () => ReplicaId;
+  /** The leader if there is a link to it, otherwise a replica that may have one; 0: there is no way. */
+  readonly way: () => ReplicaId;
   readonly timeoutMs: number;
   /** Chooses one at random, so that an answer to an earlier run of this replica is not taken for one to this run. */
   readonly firstId: () => number;
@@ -80,10 +90,35 @@ export class Questions {
 
   /** Rejects with `Unavailable` if there is no leader, or if it changes or has no answer, and with `Overloaded`. */
   ask(topic: number, question: Uint8Array, now: number, signal?: CancelSignal): Promise<Uint8Array> {
-    const { self, timeoutMs, send, onDeadline } = this.#options;
+    const { self, way } = this.#options;
     if (signal?.aborted) return Promise.reject(signal.reason);
-    if (this.#leader === 0) return Promise.reject(new Unavailable("there is no leader to ask"));
     if (this.#leader === self()) return this.#answer(topic, question).catch(() => Promise.reject(noAnswer()));
+    const to = way();
+    if (to === 0) return Promise.reject(new Unavailable("there is no leader to ask"));
+    if (to === this.#leader) return this.#send(to, topic, question, now, signal);
+    const wrapped = new Uint8Array(1 + question.length);
+    wrapped[0] = topic;
+    wrapped.set(question, 1);
+    return this.#send(to, Topic.relay, wrapped, now, signal);
+  }
+
+  /** Only straight to the leader, so that no question goes round in circles. A way always has a link to it. */
+  async #relay(wrapped: Uint8Array, now: number): Promise<Uint8Array> {
+    const { self, way } = this.#options;
+    const topic = wrapped[0];
+    const isNear = this.#leader === self() || this.#leader === way();
+    if (topic === undefined || topic === Topic.relay || !isNear) throw noAnswer();
+    return this.ask(topic, wrapped.slice(1), now);
+  }
+
+  #send(
+    to: ReplicaId,
+    topic: number,
+    bytes: Uint8Array,
+    now: number,
+    signal?: CancelSignal,
+  ): Promise<Uint8Array> {
+    const { timeoutMs, send, onDeadline } = this.#options;
     if (this.#pending.size >= WINDOW) {
       return Promise.reject(new Overloaded(`${WINDOW} questions wait already: try again later`));
     }
@@ -93,6 +128,7 @@ export class Questions {
       const onAbort = () => this.#settle(id, signal?.reason);
       signal?.addEventListener("abort", onAbort);
       this.#pending.set(id, {
+        to,
         deadline: now + timeoutMs,
         settle: (error, answer) => {
           signal?.removeEventListener("abort", onAbort);
@@ -100,12 +136,12 @@ export class Questions {
           else resolve(answer);
         },
       });
-      send(this.#leader, { kind: "question", id, topic, bytes: question });
+      send(to, { kind: "question", id, topic, bytes });
       onDeadline();
     });
   }
 
-  onMessage(from: ReplicaId, message: ProgramMessage): void {
+  onMessage(from: ReplicaId, message: ProgramMessage, now: number): void {
     const { kind, id, bytes } = message;
     if (kind === "answer") {
       if (message.isGiven) this.#settle(id, null, bytes.slice());
@@ -114,7 +150,9 @@ export class Questions {
     }
     const tell = (isGiven: boolean, answer: Uint8Array) =>
       this.#options.send(from, { kind: "answer", id, isGiven, bytes: answer });
-    this.#answer(message.topic, bytes.slice()).then(
+    const { topic } = message;
+    const answered = topic === Topic.relay ? this.#relay(bytes, now) : this.#answer(topic, bytes.slice());
+    answered.then(
       (answer) => tell(true, answer),
       () => tell(false, new Uint8Array(0)),
     );
@@ -123,6 +161,12 @@ export class Questions {
   onLeader(leader: ReplicaId): void {
     this.#leader = leader;
     this.failAll(new Unavailable("the leader has changed"));
+  }
+
+  /** The connection to `peer` is gone or new. What was sent over the old one may be lost, and so may its answer. */
+  onLink(peer: ReplicaId): void {
+    const error = new Unavailable("the connection to the leader was interrupted");
+    for (const [id, { to }] of this.#pending) if (to === peer) this.#settle(id, error);
   }
 
   failAll(error: Error): void {

@@ -18,6 +18,7 @@ function fixture(step: Step, isProposing = true) {
     endTurn: () => {},
     deadline: Number.POSITIVE_INFINITY,
     leader: 0,
+    way: 0,
     ballot: 0,
     isLeading: false,
     isProposing,

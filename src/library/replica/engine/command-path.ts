@@ -28,6 +28,7 @@ export interface Core {
   endTurn(now: number, outbox: Outbox): void;
   readonly deadline: number;
   readonly leader: ReplicaId;
+  readonly way: ReplicaId;
   readonly ballot: Ballot;
   readonly isLeading: boolean;
   readonly isProposing: boolean;

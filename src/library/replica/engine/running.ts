@@ -40,6 +40,8 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   #isBound: boolean;
   /** The protocol version that the data directory has been raised to, or soon will be. */
   #version: number;
+  /** How often a witness has tried another replica as its way to the leader. */
+  #waysTried = 0;
 
   constructor(joined: Joining<C, R, Q, A>) {
     const { surroundings, machine, opened, lostData, space, peers } = joined;
@@ -144,6 +146,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     peers.know(core.memberships);
     peers.attach({
       post: (event) => {
+        if (event.kind === "linkUp" || event.kind === "linkDown") surroundings.questions.onLink(event.peer);
         const left = admitted(event, { machine, space, wal, core });
         if (left !== null) path.post(left);
       },
@@ -151,7 +154,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
         this.#transfer.onMessage(from, message);
         timer.rearm();
       },
-      onProgram: (from, message) => surroundings.questions.onMessage(from, message),
+      onProgram: (from, message) => surroundings.questions.onMessage(from, message, clock.now()),
     });
     path.wake();
     this.#checkQuorums();
@@ -184,6 +187,16 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
 
   get leader(): ReplicaId {
     return this.#core.leader;
+  }
+
+  /** Where to send a question for the leader: where the core sends commands (E5); 0: nowhere. */
+  wayToLeader(): ReplicaId {
+    if (this.leader !== 0) return this.#core.way;
+    if (!this.isWitness) return 0;
+    // A witness does not canvass, so nobody tells it who hears the leader. It tries one peer after the other.
+    const { linked } = this.#joined.peers;
+    this.#waysTried += 1;
+    return linked[this.#waysTried % linked.length] ?? 0;
   }
 
   /** The newest voters. */
