@@ -9,6 +9,7 @@ export {
   AccessDenied,
   ClientError,
   Closed,
+  ClusterChanged,
   Compacted,
   InvalidArgument,
   LeaseLost,

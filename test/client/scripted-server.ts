@@ -4,7 +4,7 @@ import type { TestContext } from "node:test";
 import type { ServerCall } from "../../src/transport/grpc/server-call.js";
 import { DEFAULT_CONNECTION_LIMITS } from "../../src/transport/http2/limits.js";
 import { encodeMessage } from "../../src/transport/proto/encode.js";
-import { KVDefinition } from "../../src/transport/proto/gen/rpc.js";
+import { KVDefinition, LeaseDefinition, WatchDefinition } from "../../src/transport/proto/gen/rpc.js";
 import { SessionDefinition } from "../../src/transport/proto/gen/session.js";
 import { BudgetForTests } from "../../src/transport/sockets/calls-for-tests.js";
 import { GrpcConnections } from "../../src/transport/sockets/grpc-connections.js";
@@ -37,25 +37,27 @@ export function answerKv(call: ServerCall, name: string): void {
 /** Closed at the end of the test. With `hasSessions`, clients can also call `Open`, which etcd does not have. */
 export async function serveScript(
   t: TestContext,
-  answer: (call: ServerCall, name: string, server: ScriptedServer) => void,
+  answer: (call: ServerCall, name: string, server: ScriptedServer, request: Uint8Array) => void,
   hasSessions = false,
 ): Promise<ScriptedServer> {
   const called: string[] = [];
   const sockets = new Set<Socket>();
-  const served: { service: string; name: string }[] = [put, range].map(({ name }) => ({
-    service: KVDefinition.fullName,
-    name,
-  }));
+  const served = [KVDefinition, LeaseDefinition, WatchDefinition].flatMap(({ fullName, methods }) =>
+    Object.values(methods).map(({ name }): { service: string; name: string } => ({
+      service: fullName,
+      name,
+    })),
+  );
   if (hasSessions) served.push({ service: SessionDefinition.fullName, name: open.name });
   const methods = new Map(
     served.map(({ service, name }) => [
       `/${service}/${name}`,
       {
-        takesStream: false,
+        takesStream: name === "Watch",
         timeLimitMs: 60_000,
-        serve: (call: ServerCall) => {
+        serve: (call: ServerCall, request: Uint8Array) => {
           called.push(name);
-          answer(call, name, server);
+          answer(call, name, server, request);
         },
       },
     ]),

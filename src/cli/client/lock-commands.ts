@@ -1,5 +1,6 @@
 // The commands `lock` and `elect`.
 import { Command } from "commander";
+import { ClusterChanged } from "../../client/api/errors.js";
 import { type QueueEntry, waitInQueue } from "../../client/coordination/lock-queue.js";
 import { NamedElection } from "../../client/coordination/named-election.js";
 import { getRequest } from "../../client/store/requests.js";
@@ -92,7 +93,10 @@ async function runLocked(entry: QueueEntry, program: readonly string[]): Promise
 /** Waits for SIGINT or SIGTERM, then releases the lock. `lost` is the error message if the lease ends before that. */
 async function holdEntry(entry: QueueEntry, signal: AbortSignal, lost: string): Promise<void> {
   await Promise.race([aborted(signal), aborted(entry.signal)]);
-  if (!signal.aborted) throw new CommandFailed(lost);
+  if (!signal.aborted) {
+    const { cause } = entry.signal.reason as Error;
+    throw new CommandFailed(cause instanceof ClusterChanged ? `${lost}: ${cause.message}` : lost);
+  }
   await entry.end().catch(fail);
 }
 

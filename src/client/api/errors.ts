@@ -95,7 +95,19 @@ export class Compacted extends ClientError {
   }
 }
 
-/** The lease has expired or was revoked, or the servers could not be reached for as long as it lasts. */
+/**
+ * The cluster's id has changed or its revision has gone back, as after a restore from a backup. What was read before
+ * may no longer be true: read the keys again, and watch from there on. The client goes on with the new cluster.
+ */
+export class ClusterChanged extends ClientError {
+  override readonly name = "ClusterChanged";
+  readonly code = "CLUSTER_CHANGED";
+}
+
+/**
+ * The lease has expired or was revoked, or the servers could not be reached for as long as it lasts. Or the cluster has
+ * changed: then `cause` is a `ClusterChanged`.
+ */
 export class LeaseLost extends ClientError {
   override readonly name = "LeaseLost";
   readonly code = "LEASE_LOST";

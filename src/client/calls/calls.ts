@@ -4,11 +4,13 @@ import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import type { ClientCall } from "../../transport/grpc/client-call.js";
 import { GrpcError } from "../../transport/grpc/codes.js";
 import { encodeMessage, type MessageEncoder } from "../../transport/proto/encode.js";
+import { KVDefinition, RangeRequest, type ResponseHeader } from "../../transport/proto/gen/rpc.js";
 import type { CallOptions } from "../api/call-options.js";
 import { InvalidArgument, OutcomeUnknown, Refused, TimedOut, Unavailable } from "../api/errors.js";
 import type { Connections } from "../connection/connections.js";
 import type { Link } from "../connection/link.js";
 import { sleep } from "../connection/waiting.js";
+import { Histories } from "./history.js";
 import { isHarmless, isLate, isLoggedOut, isPassing, isPassingRefusal, refusalIn } from "./server-errors.js";
 import type { CallEnd, NumberedWrite, WriteSessions } from "./write-session.js";
 
@@ -41,6 +43,8 @@ export interface Handling extends CallOptions {
   readonly needsLeader?: boolean;
   /** Default: true. */
   readonly needsLogin?: boolean;
+  /** The revision in the answer is at least that of every write that ended before the call. Default: false. */
+  readonly isLinearizable?: boolean;
 }
 
 interface Exchange extends Omit<Handling, "timeoutMs" | "signal">, CallEnd {
@@ -68,6 +72,7 @@ export class Calls {
   #token: Promise<string> | null;
   /** If set, writes are repeated where servers have sessions. This costs the first write a round trip. */
   sessions: WriteSessions | null = null;
+  readonly histories = new Histories();
 
   constructor(connections: Connections, options: CallsOptions) {
     this.#connections = connections;
@@ -108,13 +113,27 @@ export class Calls {
     const deadline = performance.now() + timeoutMs;
     const path = pathOf(service, method);
     const exchange = { ...handling, timeoutMs, deadline, path, request, write: null };
-    const response =
+    const { seen } = this.histories;
+    const bytes =
       isRepeatable || this.sessions === null
         ? await this.#exchange(exchange)
         : await this.sessions.run(exchange, (write) =>
             this.#exchange({ ...exchange, write, isQuick: write !== null }),
           );
-    return method.responseType.decode(response);
+    const response = method.responseType.decode(bytes);
+    const { header } = response as { readonly header?: ResponseHeader };
+    this.histories.note(header, seen, handling.isLinearizable === true);
+    return response;
+  }
+
+  /**
+   * For when a server is behind: finds out whether it only lags, and ends the current history if not. `key` is read, so
+   * this rejects with `AccessDenied` if the user may not.
+   */
+  async checkRevision(key: Uint8Array): Promise<void> {
+    const request = RangeRequest.fromPartial({ key, countOnly: true });
+    const handling = { isQuick: true, isLinearizable: true };
+    await this.repeatable(KVDefinition, KVDefinition.methods.range, request, handling);
   }
 
   async #exchange(exchange: Exchange): Promise<Uint8Array> {

@@ -11,6 +11,7 @@ const { methods } = LeaseDefinition;
 /** A lease is renewed after a third of its time, which leaves time to try other servers. */
 const RENEWALS = 3;
 const RETRY_MS = 100;
+const ANY_KEY = Uint8Array.of(0);
 
 export async function grantLease(calls: Calls, ttlSeconds: number, options: CallOptions): Promise<KeptLease> {
   if (!Number.isSafeInteger(ttlSeconds) || ttlSeconds < 1) {
@@ -34,6 +35,7 @@ export class KeptLease implements Lease {
   #expiry: NodeJS.Timeout | undefined;
   #isRevoked: boolean;
   readonly #ignoreClose: () => void;
+  readonly #ignoreHistory: () => void;
 
   constructor(calls: Calls, { ID, TTL }: LeaseGrantResponse, sentAt: number) {
     this.id = ID;
@@ -44,6 +46,8 @@ export class KeptLease implements Lease {
     this.#endsAt = 0;
     this.#isRevoked = false;
     this.#ignoreClose = calls.onClose(() => this.#lose("the client was closed"));
+    // The backup may have the lease, but not all that was done with it.
+    this.#ignoreHistory = calls.histories.current.onEnd((error) => this.#lose(error.message, error));
     this.#renewed(sentAt);
   }
 
@@ -60,9 +64,11 @@ export class KeptLease implements Lease {
 
   async #renew(): Promise<void> {
     const sentAt = performance.now();
+    const { histories } = this.#calls;
+    const { seen } = histories;
     try {
       const options = { timeoutMs: Math.max(1, this.#endsAt - sentAt), signal: this.signal, isQuick: true };
-      const { TTL } = await this.#calls.repeatable(
+      const { header, TTL } = await this.#calls.repeatable(
         LeaseDefinition,
         methods.leaseKeepAlive,
         { ID: this.id },
@@ -71,6 +77,8 @@ export class KeptLease implements Lease {
       if (this.#isRevoked || this.signal.aborted) return;
       if (TTL > 0) this.#renewed(sentAt);
       else this.#lose("the lease has expired or was revoked");
+      // The renewal holds whether or not this is answered, and the next one asks again.
+      if (histories.isBehind(header, seen)) this.#calls.checkRevision(ANY_KEY).catch(() => {});
     } catch (error) {
       if (this.#isRevoked || this.signal.aborted) return;
       const isPassing = error instanceof Unavailable || error instanceof TimedOut;
@@ -87,6 +95,7 @@ export class KeptLease implements Lease {
 
   #stop(): void {
     this.#ignoreClose();
+    this.#ignoreHistory();
     clearTimeout(this.#renewal);
     clearTimeout(this.#expiry);
   }

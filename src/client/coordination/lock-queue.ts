@@ -15,6 +15,7 @@ import type { Bytes, KeyValue } from "../api/keys.js";
 import type { LossSignal } from "../api/lease.js";
 import type { LockOptions } from "../api/lock.js";
 import type { Txn } from "../api/txn.js";
+import type { History } from "../calls/history.js";
 import { within } from "../connection/waiting.js";
 import { bytesOf, spanOf } from "../store/key-spans.js";
 import type { RemoteStore } from "../store/remote-store.js";
@@ -63,6 +64,8 @@ export async function waitInQueue(
     const key = concatBytes([prefix, encodeUtf8(lease.id.toString(16))]);
     const revision = await enter(store, key, value, lease, stop.signal);
     await waitForOthers(store, { prefix, key, revision }, performance.now() + waitMs, stop.signal);
+    // The last answer may have come from another cluster.
+    if (lease.signal.aborted) throw lease.signal.reason;
     return new QueueEntry(store, lease, key, revision);
   } catch (error) {
     // This also deletes the key, before the caller can close the client. If it fails, the lease expires.
@@ -157,10 +160,12 @@ export class QueueEntry {
   readonly signal: LossSignal;
   readonly #store: RemoteStore;
   readonly #lease: KeptLease;
+  readonly #history: History;
 
   constructor(store: RemoteStore, lease: KeptLease, key: Uint8Array, revision: number) {
     this.#store = store;
     this.#lease = lease;
+    this.#history = store.parts.calls.histories.current;
     this.key = key;
     this.revision = revision;
     this.signal = lease.signal;
@@ -171,6 +176,7 @@ export class QueueEntry {
     const { namespace } = this.#store.parts;
     const isOurs = isCreatedAt(this.key, this.revision, namespace);
     return beginTxn(async (steps, options) => {
+      this.#checkHistory();
       const inner = txnRequest(steps, namespace);
       const request = { compare: [isOurs], success: [{ requestTxn: inner }], failure: [] };
       const { header, succeeded, responses } = await this.#store.execute(request, options, isReadOnly(steps));
@@ -181,6 +187,7 @@ export class QueueEntry {
 
   /** Changes the value of the key. */
   async setValue(value: Bytes, options: CallOptions): Promise<void> {
+    this.#checkHistory();
     const { namespace } = this.#store.parts;
     const request = {
       compare: [isCreatedAt(this.key, this.revision, namespace)],
@@ -189,6 +196,12 @@ export class QueueEntry {
     };
     const { succeeded } = await this.#store.execute(request, options, true);
     if (!succeeded) throw new LockLost("not executed: this candidate no longer leads");
+  }
+
+  /** A backup may have our key, even from a time when others were in front of it. */
+  #checkHistory(): void {
+    const { end } = this.#history;
+    if (end !== null) throw new LockLost(`not executed: ${end.message}`, { cause: end });
   }
 
   /** Leaves the queue, so that the next one is first. */

@@ -8,6 +8,7 @@ import type { Bytes, KeyValue } from "../api/keys.js";
 import type { LossSignal } from "../api/lease.js";
 import type { LockOptions } from "../api/lock.js";
 import type { Txn } from "../api/txn.js";
+import type { History } from "../calls/history.js";
 import { spanOf } from "../store/key-spans.js";
 import type { RemoteStore } from "../store/remote-store.js";
 import { rangeRequest } from "../store/requests.js";
@@ -68,9 +69,14 @@ export class NamedElection implements Election {
   }
 
   async *observe(options: { readonly signal?: CancelSignal } = {}): AsyncGenerator<KeyValue, void> {
+    let history: History | undefined;
     for (;;) {
       const { leader, revision } = await this.#first(options);
+      history ??= this.#store.parts.calls.histories.current;
+      history.check();
       if (leader !== null) yield leader;
+      // The reader may have taken long, and the watch must not look for this revision in another history.
+      history.check();
       const keys = leader === null ? { prefix: this.#prefix } : leader.keyBytes;
       const watch = this.#store.watch(keys, { ...options, startRevision: revision + 1 });
       try {

@@ -8,6 +8,7 @@ import {
 import { InvalidArgument, Unavailable } from "../api/errors.js";
 import type { Watch, WatchBatch, WatchEvent, WatchOptions } from "../api/watch.js";
 import { checkCallOptions } from "../calls/calls.js";
+import type { Histories } from "../calls/history.js";
 import { MAX_TIMER_MS } from "../connection/waiting.js";
 import type { KeySpan } from "./key-spans.js";
 import { wholeNumber } from "./requests.js";
@@ -20,6 +21,7 @@ const MAX_WAITING_BYTES = 16 * 1024 * 1024;
 
 export interface WatchStart {
   readonly stream: WatchStream;
+  readonly histories: Histories;
   readonly span: KeySpan;
   readonly namespaceBytes: number;
   /** Reads the current revision of the cluster. */
@@ -42,6 +44,7 @@ export class EventQueue implements Watch, Watcher {
   #end: { readonly error: unknown } | null | undefined;
   #wakeReader: () => void;
   readonly #abort: () => void;
+  #ignoreHistory: () => void = () => {};
 
   /** Throws `InvalidArgument`. */
   constructor(start: WatchStart, options: WatchOptions) {
@@ -69,7 +72,7 @@ export class EventQueue implements Watch, Watcher {
 
   async #begin(): Promise<void> {
     const { signal } = this.#options;
-    const { currentRevision, timeoutMs, stream } = this.#start;
+    const { currentRevision, timeoutMs, stream, histories } = this.#start;
     if (signal?.aborted) {
       this.#abort();
       return;
@@ -83,6 +86,8 @@ export class EventQueue implements Watch, Watcher {
       this.#finish({ error });
     }
     if (this.#end !== undefined) return;
+    // Not left to the stream, which does not know the watch while it is paused.
+    this.#ignoreHistory = histories.current.onEnd((error) => this.#finish({ error }));
     this.#timer = setTimeout(
       () => {
         this.#finish({ error: new Unavailable(`no server has taken the watch within ${timeoutMs} ms`) });
@@ -146,6 +151,7 @@ export class EventQueue implements Watch, Watcher {
     if (this.#end !== undefined) return;
     this.#end = end;
     clearTimeout(this.#timer);
+    this.#ignoreHistory();
     this.#options.signal?.removeEventListener("abort", this.#abort);
     this.#start.stream.remove(this);
     this.#settleReady((end === null ? new Unavailable("the watch was closed") : end.error) as Error);

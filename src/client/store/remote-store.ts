@@ -22,7 +22,8 @@ import type {
 } from "../api/store.js";
 import type { Txn } from "../api/txn.js";
 import type { Watch, WatchOptions } from "../api/watch.js";
-import type { Calls } from "../calls/calls.js";
+import type { Calls, Handling } from "../calls/calls.js";
+import type { History } from "../calls/history.js";
 import { EventQueue } from "./event-queue.js";
 import { KeyScan } from "./key-scan.js";
 import { type KeySpan, spanOf } from "./key-spans.js";
@@ -75,10 +76,17 @@ export class RemoteStore implements Store {
   }
 
   scan(keys: Keys, options: ScanOptions & ReadOptions = {}): ScannedKeys {
-    const { namespace } = this.parts;
+    const { calls, namespace } = this.parts;
     const { revision, keysOnly } = options;
     const first = listRequest(keys, { revision, keysOnly }, namespace);
-    return new KeyScan(first, namespace, (request) => this.range(request, options, false));
+    let history: History | undefined;
+    return new KeyScan(first, namespace, async (request) => {
+      const page = await this.range(request, options, false);
+      // In another history, the same revision has other keys.
+      history ??= calls.histories.current;
+      history.check();
+      return page;
+    });
   }
 
   async count(keys: Keys, options: GetOptions & ReadOptions = {}): Promise<number> {
@@ -91,23 +99,26 @@ export class RemoteStore implements Store {
     const { calls, namespace } = this.parts;
     const { serializable = false, signal, timeoutMs } = options;
     const message = { ...request, serializable };
-    const handling = { signal, timeoutMs, isQuick, needsLeader: !serializable };
+    const handling = {
+      signal,
+      timeoutMs,
+      isQuick,
+      needsLeader: !serializable,
+      isLinearizable: !serializable,
+    };
     return listOf(await calls.repeatable(KVDefinition, methods.range, message, handling), namespace);
   }
 
   async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<PutResult> {
     const { calls, namespace } = this.parts;
     const request = putRequest(key, value, options, namespace);
-    return putResultOf(
-      await calls.once(KVDefinition, methods.put, request, callOptionsIn(options)),
-      namespace,
-    );
+    return putResultOf(await calls.once(KVDefinition, methods.put, request, handlingOf(options)), namespace);
   }
 
   async delete(keys: Keys, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult> {
     const { calls, namespace } = this.parts;
     const request = deleteRequest(keys, options, namespace);
-    const response = await calls.once(KVDefinition, methods.deleteRange, request, callOptionsIn(options));
+    const response = await calls.once(KVDefinition, methods.deleteRange, request, handlingOf(options));
     return deleteResultOf(response, namespace);
   }
 
@@ -122,9 +133,11 @@ export class RemoteStore implements Store {
   /** Set `isRepeatable` if it is safe to execute the transaction more than once. */
   execute(request: TxnRequest, options: CallOptions, isRepeatable: boolean): Promise<TxnResponse> {
     const { calls } = this.parts;
+    // etcd answers a transaction without operations from the member's own state.
+    const handling = handlingOf(options, request.success.length + request.failure.length > 0);
     return isRepeatable
-      ? calls.repeatable(KVDefinition, methods.txn, request, callOptionsIn(options))
-      : calls.once(KVDefinition, methods.txn, request, callOptionsIn(options));
+      ? calls.repeatable(KVDefinition, methods.txn, request, handling)
+      : calls.once(KVDefinition, methods.txn, request, handling);
   }
 
   watch(keys: Keys, options: WatchOptions = {}): Watch {
@@ -132,17 +145,17 @@ export class RemoteStore implements Store {
   }
 
   watchSpan(span: KeySpan, options: WatchOptions): EventQueue {
-    const { watches, namespace } = this.parts;
+    const { calls, watches, namespace } = this.parts;
     const { signal, timeoutMs = this.parts.timeoutMs } = options;
     const currentRevision = async (): Promise<number> => {
       const request = rangeRequest({ key: span.key, countOnly: true });
       return (await this.range(request, { signal, timeoutMs }, true)).revision;
     };
     const start = { stream: watches, span, namespaceBytes: namespace.length, currentRevision, timeoutMs };
-    return new EventQueue(start, options);
+    return new EventQueue({ ...start, histories: calls.histories }, options);
   }
 }
 
-function callOptionsIn({ signal, timeoutMs }: CallOptions): CallOptions {
-  return { signal, timeoutMs };
+function handlingOf({ signal, timeoutMs }: CallOptions, isLinearizable = true): Handling {
+  return { signal, timeoutMs, isLinearizable };
 }

@@ -120,10 +120,19 @@ export class WatchStream {
       try {
         stream = await this.#calls.stream(WatchDefinition, WatchDefinition.methods.watch);
         this.#begin(stream.call);
+        const { histories } = this.#calls;
+        const { seen } = histories;
+        let isChecked = false;
         for (let bytes = await stream.call.next(); bytes !== null; bytes = await stream.call.next()) {
+          if (this.#call !== stream.call) continue;
+          const response = WatchDefinition.methods.watch.responseType.decode(bytes);
+          histories.note(response.header, seen, false);
+          if (!isChecked && response.created && !response.canceled) {
+            // A server waits in silence for a revision that it does not have, whether it lags or was restored.
+            isChecked = !histories.isBehind(response.header, seen) || (await this.#checkRevision());
+          }
           hasServed = true;
-          if (this.#call === stream.call)
-            this.#take(WatchDefinition.methods.watch.responseType.decode(bytes));
+          if (this.#call === stream.call) this.#take(response);
         }
       } catch (error) {
         if (stream === null || this.#call === stream.call) this.#judge(error);
@@ -148,6 +157,17 @@ export class WatchStream {
     this.#ids.clear();
     this.#asked = [];
     for (const watcher of this.#watchers) this.#ask(watcher);
+  }
+
+  /** Reads the key of the watch that was just created, which the user may read. False if it has been removed. */
+  async #checkRevision(): Promise<boolean> {
+    const [watcher = null] = this.#asked;
+    if (watcher === null) return false;
+    await this.#calls.checkRevision(watcher.request().key).catch((cause: unknown) => {
+      // Watches survive any outage, so they try the next server.
+      throw new Unavailable("the revision of the cluster is not known", { cause });
+    });
+    return true;
   }
 
   /** Ends all watches if another server would return the same error. */
