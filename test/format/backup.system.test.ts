@@ -154,7 +154,7 @@ test("nothing is written into a member's directory, or from a bad backup", async
   ]);
 });
 
-test("the token and members of the cluster from which the backup was made are refused", async () => {
+test("with the token and members of the cluster from which the backup was made, the new one has another id", async () => {
   const clusterId = clusterIdOf(defaultConfig("new", members));
   const file = changed((bytes) => {
     const { slot, snapshotBytes } = decodeTrailer(bytes.subarray(-544, -32))!;
@@ -165,12 +165,17 @@ test("the token and members of the cluster from which the backup was made are re
     return Buffer.concat([content, createHash("sha256").update(content).digest()]);
   });
   assert.equal((await checkBackup(file)).clusterId, clusterId);
-  await assert.rejects(
-    restoreBackup(options("same", { file })),
-    /are the same as in cluster .*: give the new cluster another token/,
-  );
-  assert.ok(!readdirSync(scratch).includes("same"));
-  await restoreBackup(options("same", { file, token: "newer" }));
+  assert.notEqual((await restoreBackup(options("same", { file }))).clusterId, clusterId);
+});
+
+test("members and witnesses agree on the cluster id if they have the same bump, and only then", async () => {
+  const idOf = async (replica: number, bumpRevision: number): Promise<string> => {
+    const more = { replica, witness: 3, bumpRevision };
+    return (await restoreBackup(options(`bump-${replica}-${bumpRevision}`, more))).clusterId;
+  };
+  const id = await idOf(1, 1000);
+  assert.deepEqual([await idOf(2, 1000), await idOf(3, 1000)], [id, id]);
+  assert.equal(new Set([id, await idOf(2, 0), await idOf(2, 1001), await idOf(3, 1002)]).size, 4);
 });
 
 test("the new cluster begins without the sessions, the changed voters and the roster of the old one", async () => {

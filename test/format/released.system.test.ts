@@ -155,7 +155,6 @@ for (const version of ALL) {
     const scratch = scratchFolder();
     const name = version === "0.1.0" ? "alone" : "cluster";
     const dataDir = join(scratch, "restored");
-    // Another address, because the token and members of the original cluster are refused.
     const members = numbered(["localhost:3380"]);
     const file = join(released(version), `${name}.backup`);
     await restoreBackup({ file, dataDir, token: TOKEN, members, replica: 1 });
@@ -165,6 +164,40 @@ for (const version of ALL) {
       if (name === "cluster") await assertRemembersAnswer(replica!);
       await assertTakesWrite(replica!);
     });
+  });
+
+  test(`a backup of ${version} is restored with a bumped revision, which outlasts a restart`, async () => {
+    const dataDir = join(scratchFolder(), "bumped");
+    const members = numbered(["localhost:3380"]);
+    const name = version === "0.1.0" ? "alone" : "cluster";
+    const file = join(released(version), `${name}.backup`);
+    // More than 32 bits.
+    const bumpRevision = 2 ** 51;
+    const { backup } = await restoreBackup({
+      file,
+      dataDir,
+      token: TOKEN,
+      members,
+      replica: 1,
+      bumpRevision,
+    });
+    const bumped = backup.revision + bumpRevision;
+    const cluster = { members, directories: [dataDir], machine: (path: string) => kvMachine(path, true, []) };
+    let written: string[] = [];
+    await withMembers(cluster, async ([replica]) => {
+      const [status, ...rest] = await kvState(replica!);
+      assert.equal(status, `revision ${bumped}, compacted ${bumped}, ${backup.keys} keys`);
+      // The keys as they were at the last revision, then the leases and sessions.
+      const last = expected(version, name).state.slice(-rest.length);
+      assert.deepEqual(
+        rest.map((line) => line.replace(`${bumped}`, `${backup.revision}`)),
+        last,
+      );
+      assert.equal((await replica!.propose(put("bumped", "1"))).revision, bumped + 1);
+      written = await kvState(replica!);
+    });
+    await assertSound(dataDir);
+    await withMembers(cluster, async ([replica]) => assert.deepEqual(await kvState(replica!), written));
   });
 
   for (const name of ["ledger", "ledger-snapshots"]) {

@@ -19,7 +19,7 @@ export function startCommand(name: string, added: Member, members: readonly Memb
   return [...words, "--initial-cluster-state", "existing"].map(shellWord).join(" ");
 }
 
-function shellWord(word: string): string {
+export function shellWord(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 

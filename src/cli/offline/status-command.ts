@@ -49,10 +49,9 @@ function whoRows({ identity, genesis }: Inspection): [string, string][] {
     rows.push(["disk id", identity.diskId], ["starts (incarnation)", String(identity.incarnation)]);
   }
   if (identity?.restored !== undefined) {
-    rows.push([
-      "restored",
-      `from the state after slot ${identity.restored.slot} in the snapshot ${identity.restored.sum}`,
-    ]);
+    const { slot, sum, bumped } = identity.restored;
+    const source = bumped === undefined ? sum : `${bumped.sum}, with --bump-revision ${bumped.by}`;
+    rows.push(["restored", `from the state after slot ${slot} in the snapshot ${source}`]);
   }
   const cluster = identity?.cluster;
   const places = cluster?.members.map(({ id, name, address }) => `${name ?? id} at ${address}`).join(", ");

@@ -263,7 +263,7 @@ function advertisedOf(settings: Settings, listened: readonly HostUrl[]): readonl
   return listened;
 }
 
-function witnessOf(given: Given | undefined, members: readonly Peer[]): string | null {
+export function witnessOf(given: Given | undefined, members: readonly Peer[]): string | null {
   if (given === undefined) return null;
   const { text, source } = given;
   if (!members.some(({ name }) => name === text)) {

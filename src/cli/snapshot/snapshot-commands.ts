@@ -1,5 +1,6 @@
 // `snapshot save`, `snapshot status` and `snapshot restore`, with etcdctl's flags and output, for Synod's backups.
 import { statSync } from "node:fs";
+import { resolve } from "node:path";
 import { Command } from "commander";
 import { unreachable } from "../../base/assert.js";
 import { hostPortText } from "../../base/host-port.js";
@@ -9,13 +10,15 @@ import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type MemberBackup, withMemberBackup } from "../../server/backup/back-up-member.js";
 import { type Backup, checkBackup } from "../../server/backup/backup-file.js";
 import { restoreBackup } from "../../server/backup/restore-backup.js";
+import { shellWord } from "../client/member-settings.js";
+import { integerFlag } from "../client/request-commands.js";
 import { type ClientFlags, print } from "../client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { formatSize } from "../format/byte-size.js";
 import { renderTable } from "../format/text-table.js";
 import type { Format } from "../print/formats.js";
-import { planServe } from "../serve/serve-plan.js";
-import type { Given, SettingName } from "../serve/settings.js";
+import { type Identity, identityOf, witnessOf } from "../serve/serve-plan.js";
+import type { Given, SettingName, Settings } from "../serve/settings.js";
 import { saveFromDirectory, saveFromServer } from "./save-backup.js";
 
 export function snapshot(): Command {
@@ -81,11 +84,7 @@ const RESTORE_FLAGS: readonly [SettingName, string, string][] = [
   ["name", "name", "name of this member (default: default)"],
   ["data-dir", "dir", "data directory to create; it must be empty or not exist (default: <name>.synod)"],
   ["initial-cluster", "members", "all members of the new cluster, as name=url,... (default: only this one)"],
-  [
-    "initial-cluster-token",
-    "token",
-    "token of the new cluster; must differ from the old cluster's (default: synod-cluster)",
-  ],
+  ["initial-cluster-token", "token", "token of the new cluster; may be the old one (default: synod-cluster)"],
   [
     "initial-advertise-peer-urls",
     "url",
@@ -94,10 +93,15 @@ const RESTORE_FLAGS: readonly [SettingName, string, string][] = [
   ["witness", "name", "the member of the new cluster that only votes, and gets no data (default: none)"],
 ];
 
+const BUMP_FLAGS = "--bump-revision 1000000000 --mark-compacted";
+
 const RESTORE_HELP = `
-Run this on the machine of each member of the new cluster, with the same file, --initial-cluster and token; then
-start the members with synod serve and the same flags. Keys keep their revisions. Members restored from different
-files belong to different clusters and do not talk to each other.
+Run this on the machine of each member of the new cluster, with the same file and, apart from --name and --data-dir,
+the same flags. The cluster gets a new id, even with the old token. Members restored from different files, or with
+different bumps, belong to different clusters and do not talk to each other.
+
+Keys keep their revisions. Add ${BUMP_FLAGS}, so that the new cluster does not repeat
+revisions that clients have seen since the backup, and their watches are told to read the keys again.
 
 Instead of a file, you can give the data directory of a stopped member, as with snapshot save --data-dir.`;
 
@@ -109,35 +113,78 @@ function restore(): Command {
     .allowExcessArguments()
     .addHelpText("after", RESTORE_HELP);
   for (const [name, placeholder, text] of RESTORE_FLAGS) command.option(`--${name} <${placeholder}>`, text);
+  command
+    .option(
+      "--bump-revision <count>",
+      "how much to add to the backup's revision; requires --mark-compacted",
+      integerFlag("--bump-revision"),
+      0,
+    )
+    .option("--mark-compacted", "compact the history at the new revision; requires --bump-revision");
   return command.action(async () => {
     const path = oneFile("snapshot restore", command.args);
-    const plan = planServe(givenSettings(command));
-    const members = plan.members.map(({ name, peerUrl }, i) => ({
-      ...{ id: i + 1, name },
+    const bumpRevision = bumpOf(command.opts());
+    const settings = givenSettings(command);
+    // Not the whole plan of a start, which needs certificates if a URL has https.
+    const identity = identityOf(settings);
+    const { dataDir, replica, name, token, peers } = identity;
+    const members = peers.map(({ name, peerUrl }, i) => ({
+      id: i + 1,
+      name,
       address: hostPortText(peerUrl),
     }));
-    const { dataDir, replica, name, token } = plan;
-    const witness = members.find((member) => member.name === plan.witness)?.id;
-    const restore = (file: string) => restoreBackup({ file, dataDir, token, members, replica, witness });
+    const witnessName = witnessOf(settings.get("witness"), peers);
+    const witness = members.find((member) => member.name === witnessName)?.id;
+    const restore = (file: string) =>
+      restoreBackup({ file, dataDir, token, members, replica, witness, bumpRevision });
     const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
     const { backup, clusterId } = await mended(dataDir, () =>
       isDirectory ? withMemberBackup(path, restore) : restore(path),
     );
+    if (bumpRevision === 0) console.error(repeatWarning(backup));
     const who = `${name} (replica ${replica} of ${members.length})`;
-    const done =
+    console.log(
       replica === witness
         ? `prepared ${who} as the witness of the new cluster ${clusterId} in ${dataDir}`
-        : `${restoredText(backup)} ${who} of the new cluster ${clusterId} into ${dataDir}`;
-    const last =
-      witness === undefined ? " and --initial-cluster-token" : ", --initial-cluster-token and --witness";
-    console.log(
-      `${done}\nTo start it, run synod serve with the same --name, --data-dir, --initial-cluster${last}`,
+        : `${restoredText(backup, bumpRevision)} ${who} of the new cluster ${clusterId} into ${dataDir}`,
     );
+    console.log(startText(identity, settings));
   });
 }
 
-function restoredText({ revision, keys, snapshot: { slot } }: Backup): string {
-  return `restored ${keys} ${keys === 1 ? "key" : "keys"} at revision ${revision} (slot ${slot}) for`;
+/** As in etcdutl, neither flag is accepted without the other. */
+function bumpOf(flags: { readonly bumpRevision: number; readonly markCompacted?: boolean }): number {
+  const { bumpRevision, markCompacted = false } = flags;
+  if (bumpRevision < 0) throw new UsageError(`--bump-revision is ${bumpRevision}; use a number from 0`);
+  if (bumpRevision > 0 === markCompacted) return bumpRevision;
+  throw new UsageError(
+    markCompacted
+      ? `--mark-compacted requires --bump-revision above 0, as in ${BUMP_FLAGS}`
+      : "--bump-revision requires --mark-compacted, so that watches learn that they have missed changes",
+  );
+}
+
+function repeatWarning({ revision }: Backup): string {
+  return (
+    `Warning: the new cluster continues from revision ${revision}. If clients have seen later ones, their watches can ` +
+    `miss changes, and fencing tokens go back. To prevent that, restore every member with ${BUMP_FLAGS}`
+  );
+}
+
+function restoredText({ revision, keys, snapshot: { slot } }: Backup, bump: number): string {
+  const bumped = bump === 0 ? "" : `, bumped to ${revision + bump},`;
+  return `restored ${keys} ${keys === 1 ? "key" : "keys"} at revision ${revision} (slot ${slot})${bumped} for`;
+}
+
+function startText({ dataDir, peers }: Identity, settings: Settings): string {
+  const flags = RESTORE_FLAGS.flatMap(([name]) => {
+    const text = name === "data-dir" ? resolve(dataDir) : settings.get(name)?.text;
+    return text === undefined ? [] : [`--${name}`, shellWord(text)];
+  });
+  const more = peers.some(({ peerUrl }) => peerUrl.isSecure)
+    ? "--peer-cert-file, --peer-key-file, --peer-trusted-ca-file and your other settings"
+    : "your other settings, such as --listen-client-urls";
+  return `To start it, run this with ${more}:\n  synod serve ${flags.join(" ")}`;
 }
 
 function givenSettings(command: Command): Map<SettingName, Given> {

@@ -51,8 +51,10 @@ export interface DirectoryIdentity {
 
 export interface RestoredFrom {
   readonly slot: Slot;
-  /** Identifies the content of the backup: 64 hex digits. */
+  /** Identifies the restored state: 64 hex digits. Unless it was `bumped`, the checksum of the backup. */
   readonly sum: string;
+  /** By how much the server's revision was raised, and the checksum of the backup. Only for people. */
+  readonly bumped?: { readonly by: number; readonly sum: string };
   /** Ballots of the new cluster are higher than this one. Missing: any may be used. */
   readonly above?: Ballot;
 }

@@ -48,8 +48,9 @@ export class Admission {
     if (hello.clusterId !== clusterId) {
       return (
         `${who}: its cluster id is ${hello.clusterId}, not ${clusterId}: to create a cluster, start all replicas with the ` +
-        "same members, token and quorum sizes, and if you restore a snapshot, with the same one; to join this cluster, " +
-        "add the replica first, or replace it if its disk is lost, and start it with --initial-cluster-state existing"
+        "same members, token and quorum sizes, and if you restore a snapshot, with the same one and the same " +
+        "--bump-revision; to join this cluster, add the replica first, or replace it if its disk is lost, and start it " +
+        "with --initial-cluster-state existing"
       );
     }
     const reason = this.#options.refusal(hello);

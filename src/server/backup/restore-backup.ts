@@ -1,6 +1,7 @@
-// Creates the data directory of a new cluster's member from a backup. Rules: members that restored different backups
-// never form a cluster, because the cluster id includes the backup's checksum. And if a restore is interrupted, no
-// replica starts with the directory (`assertWhole`), but the next restore can use it.
+// Creates the data directory of a new cluster's member from a backup. Rules: members that start with different states
+// never form a cluster, because the cluster id includes the backup's checksum and the bump. And if a restore is
+// interrupted, no replica starts with the directory (`assertWhole`), but the next restore can use it.
+import { createHash } from "node:crypto";
 import { mkdir, readdir, rename, rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { lockDirectory } from "../../library/node/directory/directory-lock.js";
@@ -14,10 +15,11 @@ import {
 } from "../../library/node/directory/whole-directory.js";
 import { randomHex } from "../../library/node/random-hex.js";
 import { aboveOldBallots } from "../../library/replica/engine/restoring.js";
+import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
 import { encodeMeta } from "../../library/replica/state/meta.js";
 import { WITNESS_NAME, WitnessState } from "../../library/replica/state/witness-state.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import { makeRestored } from "../../library/wal/identity.js";
+import { makeRestored, type RestoredFrom } from "../../library/wal/identity.js";
 import { IDENTITY_NAME } from "../../library/wal/open-log.js";
 import type { Claim } from "../../library/wal/ownership.js";
 import { PROMISE_NAMES } from "../../library/wal/promise-file.js";
@@ -44,6 +46,9 @@ const WITNESS_PLACES = PLACES.map((name) => (name === STORE_NAME ? WITNESS_NAME 
 /** Everything that a restore creates. */
 const MADE = [...PLACES, WITNESS_NAME, `${IDENTITY_NAME}.new`, WORKSHOP];
 
+/** Revisions must stay below 2^53. This leaves half of them to the new cluster. */
+const MAX_BUMPED_REVISION = 2 ** 52;
+
 export interface RestoreOptions {
   readonly file: string;
   readonly dataDir: string;
@@ -52,6 +57,8 @@ export interface RestoreOptions {
   readonly replica: ReplicaId;
   /** The member that gets no data, but only votes. */
   readonly witness?: ReplicaId | undefined;
+  /** Added to the revision, at which the history is then compacted. Default: 0, which does neither. */
+  readonly bumpRevision?: number | undefined;
 }
 
 /** Rejects with `BadBackup` or `DataDirectoryError`. Then the directory contains nothing from the backup. */
@@ -62,13 +69,9 @@ export async function restoreBackup(
   const { witness, replica } = options;
   const isWitness = witness === replica;
   const cluster = defaultConfig(options.token, options.members, "majority", witness);
-  if (clusterIdOf(cluster) === backup.clusterId) {
-    throw new DataDirectoryError(
-      `the token and the members are the same as in cluster ${backup.clusterId}, from which the snapshot was taken: give the new ` +
-        "cluster another token (--initial-cluster-token)",
-    );
-  }
-  const clusterId = clusterIdOf(restoredConfig(cluster, backup.sum));
+  const source = sourceOf(backup, options.bumpRevision ?? 0);
+  // The backup's checksum covers the id of its cluster, so the new id differs even with the same token and members.
+  const clusterId = clusterIdOf(restoredConfig(cluster, source.sum));
   const path = resolve(options.dataDir);
   await refuseUsed(path);
   const lock = await lockDirectory(path);
@@ -76,12 +79,21 @@ export async function restoreBackup(
     await refuseUsed(path);
     await clearUnfinished(path);
     const owner = { clusterId, replica, cluster: { token: options.token, members: cluster.members } };
-    await buildOrClear(join(path, WORKSHOP), backup, owner, isWitness);
+    await buildOrClear(join(path, WORKSHOP), backup, source, owner, isWitness);
     await place(path, isWitness ? WITNESS_PLACES : PLACES);
   } finally {
     await lock.release();
   }
   return { backup, clusterId };
+}
+
+function sourceOf({ path, sum, revision, snapshot: { slot } }: Backup, by: number): RestoredFrom {
+  if (by === 0) return { slot, sum };
+  const most = Math.max(0, MAX_BUMPED_REVISION - revision);
+  if (by > most) {
+    throw new BadBackup(`${path} is at revision ${revision}, so --bump-revision can be at most ${most}`);
+  }
+  return { slot, sum: createHash("sha256").update(`${sum}+${by}`).digest("hex"), bumped: { by, sum } };
 }
 
 /** Files that do not belong to a member, such as `lost+found` on a new volume, are ignored. */
@@ -132,23 +144,34 @@ async function buildOrClear(...work: Parameters<typeof build>): Promise<void> {
   }
 }
 
-async function build(path: string, backup: Backup, owner: Claim, isWitness: boolean): Promise<void> {
-  const { slot } = backup.snapshot;
+async function build(
+  path: string,
+  backup: Backup,
+  source: RestoredFrom,
+  owner: Claim,
+  isWitness: boolean,
+): Promise<void> {
   await mkdir(path, { mode: 0o700 });
   // The sessions are dropped, because the replicas that now have these ids are not those of the old cluster.
   const meta = encodeMeta({ sessions: new Sessions(), noted: null });
   const disk = await NodeDisk.open(path);
-  if (isWitness) await (await WitnessState.open(disk)).commit(slot, meta);
-  else await buildStore(path, backup, meta);
-  const restored = { slot, sum: backup.sum, above: aboveOldBallots(owner.replica, Date.now()) };
+  if (isWitness) await (await WitnessState.open(disk)).commit(source.slot, meta);
+  else await buildStore(path, backup, source, meta);
+  const restored = { ...source, above: aboveOldBallots(owner.replica, Date.now()) };
   await makeRestored(disk, { ...owner, diskId: randomHex(16), restored });
 }
 
-async function buildStore(path: string, backup: Backup, meta: Uint8Array): Promise<void> {
+async function buildStore(
+  path: string,
+  backup: Backup,
+  { slot, bumped }: RestoredFrom,
+  meta: Uint8Array,
+): Promise<void> {
   const machine = await KvMachine.open(await LmdbRecordStore.open(join(path, STORE_NAME)));
   await withState(backup, (chunks) => machine.restore(chunks));
   machine.forgetLeaders();
-  await machine.commit(backup.snapshot.slot, meta);
+  if (bumped !== undefined) machine.bumpRevision(bumped.by);
+  await machine.commit(slot, meta);
   await machine.close();
   await NodeDisk.forReading(join(path, STORE_NAME)).syncDirectory();
 }

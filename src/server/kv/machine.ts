@@ -222,6 +222,11 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     this.#store.forgetLeaseTimes();
   }
 
+  /** Like `forgetLeaders`. Skips `count` revisions, and compacts at the new one. */
+  bumpRevision(count: number): void {
+    this.#store.bumpRevision(count);
+  }
+
   /** Throws `BadSnapshot`, and then nothing has changed. The restored state is durable after the next `commit`. */
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const replacement = await this.#records.replacement();

@@ -129,16 +129,38 @@ test("wrong usage gets an error and leaves nothing behind", () => {
     told("snapshot", "restore", "one.snap", "--data-dir", "first", "--initial-cluster-token", "new"),
     /^1 Error: .*first already contains data of a member/,
   );
-  const own = ["--initial-advertise-peer-urls", url(3)];
-  assert.match(
-    told("snapshot", "restore", "one.snap", "--data-dir", "new", ...own),
-    /^1 Error: .*give the new cluster another token/,
-  );
+  for (const [flags, error] of [
+    ["--bump-revision 5", /^2 Error: --bump-revision requires --mark-compacted/],
+    ["--mark-compacted", /^2 Error: --mark-compacted requires --bump-revision above 0/],
+    ["--bump-revision=-5 --mark-compacted", /^2 Error: --bump-revision is -5/],
+    [`--bump-revision ${2 ** 52} --mark-compacted`, /^1 Error: .* can be at most 4503599627370490$/],
+  ] as const) {
+    assert.match(told("snapshot", "restore", "one.snap", "--data-dir", "new", ...flags.split(" ")), error);
+  }
   assert.match(
     told("snapshot", "restore", "one.snap", "--name", "z", "--initial-cluster", `a=${url(3)}`),
     /^2 Error: .*lists a, but not this member, "z"/,
   );
   assert.ok(!existsSync(join(directory, "new")));
+});
+
+test("a restore warns without a bump, needs no certificates, and prints the command that starts the member", () => {
+  const members = "a=https://127.0.0.1:1,b=https://127.0.0.1:2";
+  const flags = ["--name", "a", "--initial-cluster", members];
+  const { out, error } = synod("snapshot", "restore", "one.snap", "--data-dir", "it's plain", ...flags);
+  assert.match(error, /^Warning: .* from revision 6\. .* --bump-revision 1000000000 --mark-compacted\n$/);
+  assert.match(out, /run this with --peer-cert-file, /);
+  assert.ok(
+    out.endsWith(`serve --name a --data-dir '${directory}/it'\\''s plain' --initial-cluster ${members}\n`),
+    out,
+  );
+  const bump = ["--bump-revision", "10", "--mark-compacted"];
+  assert.match(
+    done("snapshot", "restore", "one.snap", "--data-dir", "bumped", ...bump),
+    /, bumped to 16, for /,
+  );
+  const sum = readFileSync(join(directory, "one.snap")).subarray(-32).toString("hex");
+  assert.ok(done("status", "bumped").includes(`in the snapshot ${sum}, with --bump-revision 10\n`));
 });
 
 test("a stopped member can be saved and restored from its data directory", () => {

@@ -37,18 +37,23 @@ test("a backup is restored into a cluster with a witness, which then survives th
     return ["--name", name, "--data-dir", join(folder, name), ...cluster, "--witness", "w"];
   };
   const told: string[] = [];
-  for (const name of ["a", "b", "w"]) told.push(await output("snapshot", "restore", file, ...settings(name)));
-  assert.match(told[0]!, /^restored 1 key at revision 2 .* for a .*--initial-cluster-token and --witness$/s);
+  const bump = ["--bump-revision", "1000", "--mark-compacted"];
+  for (const name of ["a", "b", "w"]) {
+    told.push(await output("snapshot", "restore", file, ...settings(name), ...bump));
+  }
+  assert.match(told[0]!, /^restored 1 key at revision 2 .*, bumped to 1002, for a /);
   assert.match(told[2]!, /^prepared w \(replica 3 of 3\) as the witness of the new cluster /);
-  const a = synod("serve", ...settings("a"), "--listen-client-urls", url(4));
-  const b = synod("serve", ...settings("b"), "--listen-client-urls", url(5));
-  const w = synod("serve", ...settings("w"));
+  const printed = (i: number): string[] => told[i]!.split("\n  synod ")[1]!.split(" ");
+  const a = synod(...printed(0), "--listen-client-urls", url(4));
+  const b = synod(...printed(1), "--listen-client-urls", url(5));
+  const w = synod(...printed(2));
   await Promise.all([a, b].map((member) => member.line("ready: ")));
   await w.line("ready: w is a witness");
   assert.ok(!existsSync(join(folder, "w", "store")), "the witness has no store");
   await a.stop();
   await output("put", "shape", "round", "--endpoints", url(5), ...waiting);
   assert.equal(await output("get", "color", "--endpoints", url(5), ...waiting), "color\nblue");
+  assert.match(await output("get", "shape", "-w", "json", "--endpoints", url(5)), /"mod_revision":1003,/);
 
   await w.stop();
   const saving = synod("snapshot", "save", join(folder, "w.snap"), "--data-dir", join(folder, "w"));

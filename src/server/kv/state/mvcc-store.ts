@@ -29,7 +29,7 @@ export class MvccStore {
   readonly index: KeyIndex;
   readonly leases: Leases;
   readonly sessions: ClientSessions;
-  readonly overlay: Overlay;
+  overlay: Overlay;
   /** Covers every change since the cluster was created. */
   readonly digest: RunningDigest;
   readonly #records: RecordStore;
@@ -224,6 +224,17 @@ export class MvccStore {
     }
     this.endLeases(leases);
     return leases.size;
+  }
+
+  /** Skips `count` revisions, and compacts at the new one. For the state of a new cluster, before its first change. */
+  bumpRevision(count: number): void {
+    assert(
+      count > 0 && this.overlay.bytes === 0,
+      "revisions are skipped only in a state that was just restored",
+    );
+    this.revision += count;
+    this.overlay = new Overlay(this.revision + 1);
+    this.compact(this.revision);
   }
 
   /** Makes revisions below `revision` unreadable. Their records are freed later, which has no visible effect. */
