@@ -15,3 +15,17 @@ export class CommandFailed extends Error {
     this.status = status;
   }
 }
+
+/** The exit status of a member that was removed from its cluster, and need not be started again. */
+export const REMOVED_STATUS = 3;
+
+const MISSING_STORE =
+  "this command needs the package lmdb, which is not installed. It is an optional dependency: reinstall Synod " +
+  "without --omit=optional. On platforms without a prebuilt binary, lmdb needs Python and a C++ compiler to build";
+
+/** Turns the absence of lmdb into a `CommandFailed`. Returns other errors as they are. */
+export function explained(error: unknown): unknown {
+  const { code, message } = error as NodeJS.ErrnoException;
+  const isMissing = code === "MODULE_NOT_FOUND" && message.startsWith("Cannot find module 'lmdb'");
+  return isMissing ? new CommandFailed(MISSING_STORE) : error;
+}

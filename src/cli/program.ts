@@ -3,7 +3,7 @@ import { Command, CommanderError } from "commander";
 import { withoutBooleanValues } from "./client/boolean-flags.js";
 import { addClientFlags } from "./client/session.js";
 import { COMMANDS, versionText } from "./commands.js";
-import { CommandFailed, UsageError } from "./failures.js";
+import { CommandFailed, explained, UsageError } from "./failures.js";
 import { CLIENT_SETTINGS, strayVariables } from "./variables.js";
 
 /** Loads the commands that `args` names. The others are only listed. */
@@ -65,17 +65,8 @@ export async function runProgram(args: readonly string[]): Promise<number> {
     await program.parseAsync(withoutBooleanValues(program, words), { from: "user" });
     return Number(process.exitCode ?? 0);
   } catch (error) {
-    return report(program, args, isMissingStore(error) ? new CommandFailed(MISSING_STORE) : error);
+    return report(program, args, explained(error));
   }
-}
-
-const MISSING_STORE =
-  "this command needs the package lmdb, which is not installed. It is an optional dependency: reinstall Synod " +
-  "without --omit=optional. On platforms without a prebuilt binary, lmdb needs Python and a C++ compiler to build";
-
-function isMissingStore(error: unknown): boolean {
-  const { code, message } = error as NodeJS.ErrnoException;
-  return code === "MODULE_NOT_FOUND" && message.startsWith("Cannot find module 'lmdb'");
 }
 
 function report(program: Command, args: readonly string[], error: unknown): number {

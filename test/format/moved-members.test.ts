@@ -75,7 +75,7 @@ test("the directory of a member of another cluster is recognized by the members'
   const port = await freePorts([0, 1]);
   await addOneEach([member(scratch, 1, [port])]);
   const other = member(scratch, 1, [port + 1], { names: { 1: "z" } });
-  await assert.rejects(other.started(), /whose replica 1 was a at .*, not z at .*: correct the members/);
+  await assert.rejects(other.started(), /which has a at .*, not z at .*: correct the members/);
   await other.close();
   const { total } = await addOneEach([member(scratch, 1, [port], { names: { 1: "z" } })]);
   assert.equal(total, 2);

@@ -7,6 +7,7 @@ import type { StateMachine } from "../../src/library/machine/machine.js";
 import { SNAPSHOT_BYTES } from "../../src/library/replica/engine/held-machine.js";
 import type { Replica } from "../../src/library/replica/replica.js";
 import { WitnessMachine } from "../../src/library/replica/state/witness-machine.js";
+import type { Logger } from "../../src/library/replica/status.js";
 import type { Disk } from "../../src/library/wal/disk.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import { DEFAULT_ALPHA, DEFAULT_DIGEST_INTERVAL } from "../../src/paxos/cluster/genesis.js";
@@ -37,6 +38,7 @@ export interface MemoryClusterOptions<C, R, Q, A> {
   readonly names?: ReadonlyMap<number, string>;
   /** The newest protocol version that each program knows, from its next start on. */
   readonly knownVersions?: ReadonlyMap<number, number>;
+  readonly logger?: (id: number) => Logger;
 }
 
 interface Life<C, R, Q, A> {
@@ -102,6 +104,7 @@ export class MemoryCluster<C, R, Q, A> {
       tailBytes: this.#options.tailBytes ?? 1 << 20,
       snapshotBytes: this.#options.snapshotBytes ?? SNAPSHOT_BYTES,
       knownVersion: this.#options.knownVersions?.get(id),
+      logger: this.#options.logger?.(id),
     });
     const faults: string[] = [];
     replica.on("fault", ({ text }) => faults.push(text));

@@ -27,7 +27,7 @@ const unfinished = new Set<Running>();
 export class Running {
   readonly process: ChildProcess;
   readonly pid: number;
-  /** The latest lines of its standard output and standard error. */
+  /** The latest lines of its standard output and standard error, as `readable` returns them. */
   readonly lines: string[] = [];
   /** The exit status, or the signal that ended it. By then, `lines` is complete. */
   readonly ended: Promise<number | string>;
@@ -36,9 +36,10 @@ export class Running {
   constructor(child: ChildProcess, onLine?: (line: string) => void) {
     this.process = child;
     this.pid = child.pid!;
-    const take = (line: string): void => {
+    const take = (raw: string): void => {
+      const line = readable(raw);
       if (this.lines.push(line) > KEPT_LINES) this.lines.shift();
-      onLine?.(line);
+      onLine?.(raw);
       for (const look of this.#waiting) look(line);
     };
     for (const input of [child.stdout!, child.stderr!]) createInterface({ input }).on("line", take);
@@ -83,6 +84,11 @@ export class Running {
     this.process.kill(signal);
     return this.ended;
   }
+}
+
+/** The reason why a server exits reads the same in tests whatever its log format is: `Error: ...`. */
+function readable(line: string): string {
+  return /^\{"level":.*"exitStatus":/.test(line) ? `Error: ${JSON.parse(line).msg}` : line;
 }
 
 export function start(program: string, args: readonly string[], options: StartOptions = {}): Running {

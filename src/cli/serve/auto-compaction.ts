@@ -13,19 +13,24 @@ export function startAutoCompaction(
 ): () => void {
   const schedule = scheduleOf(rule);
   let isBusy = false;
+  let isStopped = false;
   const tick = async (): Promise<void> => {
     if (isBusy) return;
     isBusy = true;
     try {
       await compactIfDue(schedule, replica, logger);
     } catch (error) {
-      logger.warn({ error }, "could not compact the key history; will retry");
+      // A member that stops rejects what is in flight, and there is no next time.
+      if (!isStopped) logger.warn({ error }, "could not compact the key history; will retry");
     }
     isBusy = false;
   };
   void tick();
   const timer = setInterval(tick, schedule.intervalMs);
-  return () => clearInterval(timer);
+  return () => {
+    isStopped = true;
+    clearInterval(timer);
+  };
 }
 
 async function compactIfDue(

@@ -1,24 +1,70 @@
 // The server's log on standard error: JSON lines, or readable text on a terminal. It is written synchronously, so that
-// the last lines are not lost if the process crashes.
-import { type Logger, pino } from "pino";
+// the last lines are not lost if the process crashes. Rule: in a JSON log, whatever else the process has to say is
+// JSON too.
+import { format } from "node:util";
+import { type Logger, type LoggerOptions, pino } from "pino";
+import { messageOf } from "../../base/thrown.js";
+import { CommandFailed, REMOVED_STATUS, UsageError } from "../failures.js";
+import type { Note } from "./foreign-settings.js";
+import { isJsonLog, LOG_OUTPUT } from "./log-output.js";
 import type { ServePlan } from "./serve-plan.js";
 
 const STDERR = 2;
 
 export async function openLogger(plan: Pick<ServePlan, "name" | "logLevel" | "logFormat">): Promise<Logger> {
-  const isTerminal = process.stderr.isTTY === true;
-  const options = {
-    level: plan.logLevel,
-    base: { member: plan.name },
-    serializers: { error: pino.stdSerializers.err },
-  };
-  if ((plan.logFormat ?? (isTerminal ? "console" : "json")) === "json") {
-    return pino(
-      { ...options, timestamp: pino.stdTimeFunctions.isoTime },
-      pino.destination({ fd: STDERR, sync: true }),
-    );
+  if (isJsonLog(plan.logFormat)) {
+    const logger = jsonLogger(plan.name, plan.logLevel);
+    takeOverOutput(logger, plan.name);
+    return logger;
   }
   // Loaded only here, because most servers log JSON.
   const { readableLog } = await import("./readable-log.js");
-  return pino(options, readableLog(STDERR, isTerminal));
+  return pino(optionsOf(plan.name, plan.logLevel), readableLog(STDERR, process.stderr.isTTY === true));
+}
+
+/** Logs as JSON why the process ends, at any log level, after the warnings among `notes`. Returns the exit status. */
+export function logFailure(name: string | undefined, notes: readonly Note[], error: unknown): number {
+  const logger = jsonLogger(name, "warn");
+  for (const { level, text } of notes) logger[level]({}, text);
+  if (error instanceof CommandFailed || error instanceof UsageError) {
+    const exitStatus = error instanceof CommandFailed ? error.status : 2;
+    logger[exitStatus === REMOVED_STATUS ? "warn" : "fatal"]({ exitStatus }, error.message);
+    return exitStatus;
+  }
+  logger.fatal({ exitStatus: 1, error }, messageOf(error));
+  return 1;
+}
+
+/** Whether the error is one that Synod or the system reports with a code, and not a bug that needs a stack trace. */
+export function isForeseen(error: unknown): error is Error & { readonly code: string } {
+  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  return typeof code === "string" && !code.startsWith("ERR_");
+}
+
+function optionsOf(name: string | undefined, level: string): LoggerOptions {
+  const serialize = (error: unknown) =>
+    isForeseen(error)
+      ? { type: error.name, code: error.code, message: error.message }
+      : pino.stdSerializers.err(error as Error);
+  return { level, base: { member: name }, serializers: { error: serialize } };
+}
+
+function jsonLogger(name: string | undefined, level: string): Logger {
+  const formatters = { level: (label: string) => ({ level: label }) };
+  return pino(
+    { ...optionsOf(name, level), formatters, timestamp: pino.stdTimeFunctions.isoTime },
+    LOG_OUTPUT,
+  );
+}
+
+/** Logs what Node.js and packages would print as text. For native code, see `log-output.ts`. */
+function takeOverOutput(logger: Logger, name: string): void {
+  console.warn = (...parts) => logger.warn({}, format(...parts));
+  console.error = (...parts) => logger.error({}, format(...parts));
+  // Node.js prints warnings from a listener, which is missing with --no-warnings.
+  if (process.listenerCount("warning") > 0) {
+    process.removeAllListeners("warning");
+    process.on("warning", (warning) => logger.warn({}, `${warning.name}: ${warning.message}`));
+  }
+  process.on("uncaughtException", (error) => process.exit(logFailure(name, [], error)));
 }

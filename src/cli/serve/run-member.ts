@@ -6,7 +6,7 @@ import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import { CommandFailed } from "../failures.js";
 import type { Note } from "./foreign-settings.js";
 import { keepReturningFreedMemory } from "./freed-memory.js";
-import { openLogger } from "./logger.js";
+import { isJsonLog, relayNativeText } from "./log-output.js";
 import { mayHaveLostDisk, untilReplaced } from "./lost-disk.js";
 import type { ServePlan } from "./serve-plan.js";
 import { stopAsked } from "./signals.js";
@@ -26,20 +26,24 @@ const MOST_REPAIRS = 3;
 const REPAIRS_WITHIN_MS = 3_600_000;
 
 /** `notes` about the settings are logged. */
-export async function runMember(plan: ServePlan, notes: readonly Note[]): Promise<void> {
+export async function runMember(plan: ServePlan, logger: Logger, notes: readonly Note[]): Promise<void> {
   keepHeapSmall();
   compileEarly();
-  const logger = await openLogger(plan);
   for (const { level, text } of notes) logger[level]({}, text);
   const stop = stopAsked();
   // Before there are sockets: ffi-rs creates a diagnostic report when it loads, which would look up their host names.
   await keepReturningFreedMemory().catch((error) =>
     logger.debug({ error }, "cannot return freed memory to the system"),
   );
+  if (isJsonLog(plan.logFormat)) {
+    await relayNativeText(plan.name).catch((error) =>
+      logger.debug({ error }, "cannot log text of native code"),
+    );
+  }
   const systemd = new Systemd(process.env.NOTIFY_SOCKET, (text) => logger.warn({}, text));
   void stop.then(() => systemd.stopping());
   const repairs: number[] = [];
-  const announceOnce = announcement(plan, systemd);
+  const announceOnce = announcement(plan, logger, systemd);
   for (let isExisting = plan.isExisting; ; ) {
     const damage = await runOnce({ ...plan, isExisting }, logger, stop, announceOnce);
     if (damage === "stopped") break;
@@ -61,12 +65,14 @@ export async function runMember(plan: ServePlan, notes: readonly Note[]): Promis
   logger.info({}, "stopped");
 }
 
-function announcement(plan: ServePlan, systemd: Systemd): (member: RunningMember) => void {
+function announcement(plan: ServePlan, logger: Logger, systemd: Systemd): (member: RunningMember) => void {
   let isDone = false;
   return ({ isWitness }) => {
     if (isDone) return;
     isDone = true;
     const urls = plan.advertiseClientUrls.map((url) => url.text).join(", ");
+    logger.info({}, isWitness ? "ready to vote" : "ready to serve client requests");
+    // Not a part of the log: programs wait for this line on standard output.
     console.log(
       `ready: ${plan.name} ${isWitness ? "is a witness, and serves no clients" : `serves clients at ${urls}`}`,
     );

@@ -1,13 +1,15 @@
 // `synod serve`: parses its flags, and checks them before anything runs.
 import { Command } from "commander";
+import { explained } from "../failures.js";
 import { CLIENT_SETTINGS, type Environment, strayVariables } from "../variables.js";
 import { chooseSettings } from "./choose-settings.js";
 import { ETCD_SETTINGS, isSwitch } from "./etcd-settings.js";
 import { judgeForeign, type Note, throwRefusals } from "./foreign-settings.js";
+import { isJsonLog } from "./log-output.js";
 import { checkMachine } from "./preflight.js";
 import { planServe, type ServePlan } from "./serve-plan.js";
 import { SETTINGS, type Settings } from "./settings.js";
-import { gatherSettings, SERVER_SETTINGS } from "./settings-sources.js";
+import { type GatheredSettings, gatherSettings, SERVER_SETTINGS } from "./settings-sources.js";
 import { unusedCertificates } from "./tls-plan.js";
 import { isLoopback, isWildcard } from "./urls.js";
 
@@ -35,29 +37,41 @@ export function serveCommand(): Command {
     command.addOption(command.createOption(`--${name} ${value}`).hideHelp());
   }
   command.addHelpText("after", SERVE_HELP);
-  return command.action(async () => {
-    const notes = strayNotes(process.env);
-    try {
-      const plan = await planOf(givenFlags(command), process.env, notes);
-      await checkMachine(plan);
-      // Loaded only here, so that client commands start fast.
-      const { runMember } = await import("./run-member.js");
-      await runMember(plan, notes.splice(0));
-    } catch (error) {
-      // There is no log yet, and one of the notes may explain the error.
-      for (const { level, text } of notes) if (level === "warn") console.error(`Warning: ${text}`);
-      throw error;
+  return command.action(() => serve(givenFlags(command), process.env));
+}
+
+async function serve(flags: ReadonlyMap<string, string>, environment: Environment): Promise<void> {
+  const notes = strayNotes(environment);
+  // An error can come at any step, so these follow what is known.
+  let format =
+    flags.get("log-format") ?? (environment.SYNOD_LOG_FORMAT || environment.ETCD_LOG_FORMAT || null);
+  let name: string | undefined;
+  // These two are loaded only here, so that client commands start fast.
+  const { logFailure, openLogger } = await import("./logger.js");
+  try {
+    const gathered = gatherSettings(flags, environment);
+    format = gathered.now.get("log-format")?.text ?? null;
+    const plan = await planOf(gathered, notes);
+    ({ logFormat: format, name } = plan);
+    const logger = await openLogger(plan);
+    await checkMachine(plan);
+    const { runMember } = await import("./run-member.js");
+    await runMember(plan, logger, notes.splice(0));
+  } catch (error) {
+    // One of the notes that were not logged yet may explain the error.
+    if (isJsonLog(format)) {
+      process.exitCode = logFailure(name, notes, explained(error));
+      return;
     }
-  });
+    for (const { level, text } of notes) if (level === "warn") console.error(`Warning: ${text}`);
+    throw error;
+  }
 }
 
 /** Adds what should be logged to `notes`. */
-async function planOf(
-  flags: ReadonlyMap<string, string>,
-  environment: Environment,
-  notes: Note[],
-): Promise<ServePlan> {
-  const { settings, note } = await chooseSettings(gatherSettings(flags, environment));
+async function planOf(gathered: GatheredSettings, notes: Note[]): Promise<ServePlan> {
+  if (gathered.warning !== null) notes.push({ level: "warn", text: gathered.warning });
+  const { settings, note } = await chooseSettings(gathered);
   const judgement = judgeForeign(settings);
   notes.push(...judgement.notes);
   if (note !== null) notes.push(note);

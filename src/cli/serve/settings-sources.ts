@@ -12,6 +12,8 @@ export interface GatheredSettings {
   readonly now: AllSettings;
   /** How version 0.1.0 read the same input: it ignored ETCD_ variables and read texts like 1e3 as numbers. */
   readonly before: AllSettings;
+  /** Set if a file was asked for, but gives no setting. */
+  readonly warning: string | null;
 }
 
 const CONFIG_FILE = "config-file";
@@ -42,7 +44,13 @@ export function gatherSettings(
     if (ownPath !== undefined) fileBefore.set(name, { text: asNumber, source });
   }
   for (const variables of [etcd, own]) variables.delete(CONFIG_FILE);
-  return { now: new Map([...etcd, ...file, ...own]), before: new Map([...fileBefore, ...own]) };
+  const what = path ? `${path} contains no settings` : "is empty";
+  const warning = `--config-file ${what}, so only flags, environment variables and defaults apply`;
+  return {
+    now: new Map([...etcd, ...file, ...own]),
+    before: new Map([...fileBefore, ...own]),
+    warning: path !== undefined && values.size === 0 ? warning : null,
+  };
 }
 
 /** As in etcd, an empty variable counts as not set. */

@@ -16,15 +16,16 @@ import { UnknownStoreFormat } from "../../server/kv/records/record-store.js";
 import { openKv } from "../../server/lmdb/kv-opening.js";
 import { storeRoom } from "../../server/lmdb/store-disk.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
-import { CommandFailed } from "../failures.js";
+import { CommandFailed, REMOVED_STATUS } from "../failures.js";
 import { startAutoCompaction } from "./auto-compaction.js";
+import { ExpiryWatch } from "./certificate-expiry.js";
+import { isForeseen } from "./logger.js";
+import { MemberNames, reworded } from "./member-names.js";
 import { placeIn } from "./member-place.js";
 import { openTls } from "./open-tls.js";
 import type { ServePlan } from "./serve-plan.js";
 import type { HostUrl } from "./urls.js";
 import { listenHost } from "./urls.js";
-
-const REMOVED_STATUS = 3;
 
 export interface RunningMember {
   /** Resolves when there is a leader and the member can serve requests. */
@@ -54,6 +55,9 @@ export async function startMember(
   const place = await placeIn(plan).catch((error) => {
     throw mendable(error, plan.dataDir);
   });
+  const names: MemberNames = new MemberNames(plan.name, () => replica);
+  const named = names.logger(logger);
+  let expiry: ExpiryWatch | undefined;
   const replica = startReplica({
     ...place,
     listen: hostPortText(placeOf(plan.listenPeerUrl)),
@@ -73,14 +77,20 @@ export async function startMember(
     electionMs: plan.electionMs,
     tls: tls.peers,
     logger: {
-      info: (fields, text) => logger.info(fields, text),
-      // Errors that prevent the start are reported only once, as the reason for exiting.
+      info: named.info,
+      // Errors that prevent the start or stop the replica are reported only once, as the reason for exiting.
       warn: (fields, text) => {
-        if (hasStarted || replica.status().isOutOfSpace) logger.warn(fields, text);
-        else early.push(() => logger.warn(fields, text));
+        if (replica.failure !== null && text.endsWith(`has stopped: ${replica.failure.message}`)) return;
+        if (hasStarted || replica.status().isOutOfSpace) named.warn(fields, text);
+        else early.push(() => named.warn(fields, text));
       },
-      error: (fields, text) => hasStarted && logger.error(fields, text),
+      error: (fields, text) => hasStarted && !isForeseen(replica.failure) && named.error(fields, text),
     },
+  });
+  // First in line, so that everyone else gets the error with names. The ids in a directory may be of another cluster.
+  void replica.crashed.then((error) => {
+    const { message } = error;
+    error.message = error instanceof DataDirectoryError ? reworded(message, String) : names.reword(message);
   });
   try {
     // On a full disk it waits until there is space or it is stopped.
@@ -91,25 +101,27 @@ export async function startMember(
     }
     hasStarted = true;
     for (const tell of early) tell();
+    expiry = await ExpiryWatch.start(tls, logger);
     const { id, clusterId } = replica.status();
+    const ids = { clusterId, memberId: names.idOf(id) };
     if (state === undefined) {
       const place = `for members on ${hostPortText(plan.listenPeerUrl)}`;
-      logger.info(
-        { clusterId, replica: id },
-        `listening ${place}; this member is a witness, and serves no clients`,
-      );
+      logger.info(ids, `listening ${place}; this member is a witness, and serves no clients`);
       return {
         ready: () => replica.ready(),
         crashed: replica.crashed,
         isWitness: true,
-        close: () => replica.close(),
+        close: () => {
+          expiry!.stop();
+          return replica.close();
+        },
       };
     }
     // A refused client usually tries again and again.
     const refusals = new FaultLog(new NodeClock(), ({ text }) => logger.warn({}, text));
     const leases = leaseTimesOf(replica, state!, plan.electionMs);
     const server = await startEtcdServer({
-      replica,
+      replica: Object.assign(replica, { reword: (text: string) => names.reword(text) }),
       watches: state!.watches,
       watchProgressMs: plan.watchProgressMs,
       hasGateway: plan.hasGateway,
@@ -123,11 +135,12 @@ export async function startMember(
       disk: { commits, room: () => storeRoom(plan.dataDir) },
       electionMs: plan.electionMs,
       tls: tls.clients,
+      certificates: () => expiry!.check(),
       onBug: (error, path) => logger.error({ error }, `${path} failed`),
       onRefused: (text) => refusals.tell(0, text),
     });
     const places = `for clients on ${server.addresses.join(", ")} and for members on ${hostPortText(plan.listenPeerUrl)}`;
-    logger.info({ clusterId, replica: id }, `listening ${places}`);
+    logger.info(ids, `listening ${places}`);
     const stopCompaction =
       plan.compaction === null ? () => {} : startAutoCompaction(plan.compaction, replica, logger);
     return {
@@ -137,10 +150,12 @@ export async function startMember(
       close: () => {
         stopCompaction();
         leases.stop();
+        expiry!.stop();
         return closeBoth(server, replica);
       },
     };
   } catch (error) {
+    expiry?.stop();
     await replica.close();
     throw mendable(error, plan.dataDir);
   }

@@ -20,6 +20,7 @@ import { type AnswerQuestion, Questions, Topic } from "./calls/questions.js";
 import { Reads } from "./calls/reads.js";
 import { Stamps } from "./calls/stamps.js";
 import { Waiters } from "./calls/waiters.js";
+import { ClusterLog } from "./engine/cluster-log.js";
 import { DueTimer } from "./engine/due-timer.js";
 import { Joining } from "./engine/joining.js";
 import * as memberPath from "./engine/member-path.js";
@@ -29,6 +30,7 @@ import type { Phase } from "./engine/phase.js";
 import { RosterWatch } from "./engine/roster-watch.js";
 import { Running } from "./engine/running.js";
 import { othersThan } from "./members/known-peers.js";
+import { MemberRemoved } from "./members/member-error.js";
 import { listMembers, type MemberStatus } from "./members/member-status.js";
 import type { NewAddress, NewMember } from "./members/requests.js";
 import type { Clock } from "./ports.js";
@@ -97,6 +99,8 @@ export class Replica<C, R, Q, A> {
   #phase: Phase<C, R, Q, A>;
   /** Null until it takes part. */
   #rosterWatch: RosterWatch<C, R, Q, A> | null;
+  /** Null without a logger, and until the data directory is open. */
+  #log: ClusterLog<C, R, Q, A> | null = null;
   readonly #listeners: Listeners;
   /** Woken when the leader, the stage or the state changes. */
   readonly waiters: Waiters;
@@ -187,12 +191,15 @@ export class Replica<C, R, Q, A> {
     try {
       const joining = new Joining(this.#opening, await this.#opening.open());
       this.#phase = joining;
+      const { logger } = this.options;
+      if (logger !== undefined) this.#log = new ClusterLog(logger, this, joining);
       if (this.#stage === "starting") {
         await joining.join(() => {
           const running = new Running(joining);
           this.#phase = running;
           this.#rosterWatch = new RosterWatch(this, joining, running);
           running.subscribe(() => this.waiters.wake());
+          this.#log?.follow(running, this.waiters);
         });
       }
       if (this.#stage === "starting") this.#stage = "running";
@@ -599,6 +606,7 @@ export class Replica<C, R, Q, A> {
 
   #stop(): void {
     this.#rosterWatch?.stop();
+    this.#log?.stop();
     this.#phase.stop();
     this.#timer.stop();
   }
@@ -628,14 +636,14 @@ export class Replica<C, R, Q, A> {
   }
 
   #onLeader(leader: ReplicaId, ballot: number): void {
-    const { id, logger } = this.options;
-    logger?.info({ replica: id, leader, ballot }, leader === 0 ? "no leader" : `replica ${leader} leads`);
+    this.#log?.onLeader(leader, ballot);
     this.#questions.onLeader(leader);
     this.#listeners.emit("leader", { leader, ballot });
     this.waiters.wake();
   }
 
   #onLinks(): void {
+    this.#log?.onLinks();
     this.reconciler?.reconcile();
     this.waiters.wake();
   }
@@ -662,7 +670,7 @@ export class Replica<C, R, Q, A> {
     this.#failure = error;
     this.#stop();
     this.#failAll(`replica ${id} stopped (${error.message})`);
-    logger?.error({ replica: id, error }, "the replica has stopped");
+    if (!(error instanceof MemberRemoved)) logger?.error({ replica: id, error }, "the replica has stopped");
     this.#onFault(`replica ${id} has stopped: ${error.message}`);
     this.#tellCrashed(error);
     this.close().catch((failure: Error) =>

@@ -77,7 +77,7 @@ test("a different name at a different address means another member, if names are
   const [, formed, ...named] = refusals(ownerOf("t", other));
   assert.equal(formed, null);
   for (const refusal of named) {
-    assert.match(refusal!, /whose replica 2 was b at 10\.0\.0\.2:2380, not z at 10\.9\.9\.9:2380: correct/);
+    assert.match(refusal!, /which has b at 10\.0\.0\.2:2380, not z at 10\.9\.9\.9:2380: correct/);
   }
   const nameless = HOME.map(([, address]) => [undefined, address.replace("10.0", "10.9")] as const);
   assert.deepEqual(refusals(ownerOf("t", nameless)).slice(1), [null, null, null]);
@@ -89,12 +89,11 @@ test("another token, number of members or replica is refused, whether or not the
     assert.match(unknown!, /belongs to cluster/);
     for (const refusal of known) assert.match(refusal!, /whose token is "t", not "u": correct it/);
     const [, formed, named, both] = refusals(ownerOf("t", members.slice(1)));
-    for (const refusal of [formed, named]) {
-      assert.match(refusal!, /which consists of replicas 1, 2, not of replica 1: correct the members/);
-    }
-    assert.match(both!, /whose replica 1 was a at 10\.0\.0\.1:2380, not b at .*: correct the members/);
+    assert.match(formed!, /which consists of replicas 1, 2, not of b: correct the members/);
+    assert.match(named!, /which consists of a, b, not of b: correct the members/);
+    assert.match(both!, /which has a at 10\.0\.0\.1:2380, not b at .*: correct the members/);
     for (const refusal of refusals(ownerOf("t", members, 2)).slice(1)) {
-      assert.match(refusal!, /belongs to replica 1.*, not to replica 2 \(b\): give each replica its own/);
+      assert.match(refusal!, /belongs to (replica 1|member a), not to member b: give each replica its own/);
     }
   }
 });

@@ -46,7 +46,7 @@ export function ownershipRefusal(claim: Claim, genesis: Uint8Array | null, owner
 
 function whoIs({ replica, cluster }: Claim | Owner): string {
   const name = cluster?.members.find(({ id }) => id === replica)?.name;
-  return `replica ${replica}${name === undefined ? "" : ` (${name})`}`;
+  return name === undefined ? `replica ${replica}` : `member ${name}`;
 }
 
 /** A member as the server's settings describe it. */
@@ -104,13 +104,15 @@ function differenceOf(claim: Claim, genesis: Uint8Array | null, owner: Owner): s
   }
   const ours = idsOf(given.members);
   const mayHaveChanged = genesis !== null && claim.cluster !== undefined;
-  if (known.ids !== ours && !mayHaveChanged)
-    return `which consists of ${known.ids}, not of ${ours}: correct the members, ${WAY_OUT}`;
+  if (known.ids !== ours && !mayHaveChanged) {
+    const [then, now] = [namesOf(claim.cluster?.members) ?? known.ids, namesOf(given.members) ?? ours];
+    return `which consists of ${then}, not of ${now}: correct the members, ${WAY_OUT}`;
+  }
   for (const now of given.members) {
     const then = claim.cluster?.members.find(({ id }) => id === now.id);
     if (then === undefined || !isAnother(then, now)) continue;
     return (
-      `whose replica ${now.id} was ${then.name} at ${then.address}, not ${now.name} at ${now.address}: correct the members ` +
+      `which has ${then.name} at ${then.address}, not ${now.name} at ${now.address}: correct the members ` +
       "or the directory; to change both name and address, change one, start, and then change the other"
     );
   }
@@ -136,6 +138,11 @@ function boundTo(
   if (alpha !== given.alpha || digestInterval !== given.digestInterval) return null;
   const origin = restored === undefined ? "" : restoredToken("", restored.sum);
   return { token: formed.token.slice(0, formed.token.length - origin.length), ids: idsOf(formed.members) };
+}
+
+/** Null unless all have names. */
+function namesOf(members: readonly ClusterMember[] | undefined): string | null {
+  return members?.every(({ name }) => name) === true ? members.map(({ name }) => name).join(", ") : null;
 }
 
 function idsOf(members: readonly { readonly id: ReplicaId }[]): string {

@@ -15,7 +15,7 @@ import { GrpcTransport } from "./listener/grpc-transport.js";
 import { HttpFace } from "./listener/http.js";
 import { ClientPort, type ListenAddress } from "./listener/port.js";
 import { Routes } from "./listener/routes.js";
-import { Metrics } from "./metrics/metrics.js";
+import { type CertificateExpiry, Metrics } from "./metrics/metrics.js";
 import { ClusterService, type MemberInfo } from "./services/cluster-service.js";
 import { ElectionService } from "./services/election-service.js";
 import { healthMethods } from "./services/health-service.js";
@@ -58,6 +58,8 @@ export interface EtcdServerOptions {
   readonly hasGateway?: boolean;
   /** Required for https URLs. */
   readonly tls?: ClientTls | undefined;
+  /** For the metrics. */
+  readonly certificates?: () => readonly CertificateExpiry[];
   readonly electionMs?: number;
   /** How often a watch without events reports its progress, if its client asks for that. */
   readonly watchProgressMs?: number;
@@ -158,6 +160,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
     port: port.counts,
     disk: options.disk,
     leases: times,
+    certificates: options.certificates ?? (() => []),
   };
   const metrics = new Metrics(sources);
   const close = async (): Promise<void> => {

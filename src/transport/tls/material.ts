@@ -21,6 +21,15 @@ export interface Material {
   readonly context: SecureContext;
   /** Serial numbers in the format of `serialText`. */
   readonly revoked: ReadonlySet<string>;
+  /** The first to expire of this side's certificate with its intermediate CAs, and of the trusted CAs. */
+  readonly expiries: { readonly cert: Expiry | undefined; readonly ca: Expiry | undefined };
+}
+
+export interface Expiry {
+  /** Its subject and its file. */
+  readonly name: string;
+  /** In milliseconds since 1970. */
+  readonly at: number;
 }
 
 export type ReadRevocations = (bytes: Uint8Array) => ReadonlySet<string>;
@@ -52,7 +61,19 @@ export function readMaterial(
     const what = cert === undefined ? "the TLS settings" : nameOf("the certificate", cert);
     throw new CertificateError(`${what} cannot be used: ${(error as Error).message}`, { cause: error });
   }
-  return { options, context, revoked: crl === undefined ? new Set() : revokedIn(crl, readRevocations!) };
+  const revoked = crl === undefined ? new Set<string>() : revokedIn(crl, readRevocations!);
+  const expiries = { cert: firstToExpire(options.cert, cert), ca: firstToExpire(options.ca, ca) };
+  return { options, context, revoked, expiries };
+}
+
+/** `bytes` were read from `source`, and have been checked. */
+function firstToExpire(bytes: unknown, source: PemSource | undefined): Expiry | undefined {
+  if (!Buffer.isBuffer(bytes) || source === undefined) return undefined;
+  const all = certificatesIn(bytes, nameOf("the certificate", source)).map(({ subject = "", validTo }) => ({
+    name: nameOf(`"${subject.replaceAll("\n", ", ")}"`, source),
+    at: Date.parse(validTo),
+  }));
+  return all.reduce((first, one) => (one.at < first.at ? one : first));
 }
 
 function readPair(cert: PemSource, key: PemSource, usages: readonly Usage[]): { cert: Buffer; key: Buffer } {

@@ -45,6 +45,11 @@ function wayOut(code: string | undefined): string {
 export function versionOf(source: PemSource | undefined): string {
   const path = source === undefined ? null : pathOf(source);
   if (path === null) return "";
-  const stat = statSync(path, { bigint: true, throwIfNoEntry: false });
-  return stat === undefined ? "none" : [stat.dev, stat.ino, stat.size, stat.mtimeNs, stat.ctimeNs].join(" ");
+  try {
+    const stat = statSync(path, { bigint: true });
+    return [stat.dev, stat.ino, stat.size, stat.mtimeNs, stat.ctimeNs].join(" ");
+  } catch (error) {
+    // Reading the file fails too, and reports the reason.
+    return String((error as NodeJS.ErrnoException).code);
+  }
 }

@@ -289,7 +289,8 @@ function run(args: readonly string[], env: Record<string, string>): Promise<Ende
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [PROGRAM, ...args], {
       cwd: directory,
-      env: { ...process.env, ...env },
+      // As on a terminal.
+      env: { ...process.env, SYNOD_LOG_FORMAT: "console", ...env },
     });
     const parts = { stdout: "", stderr: "" };
     child.stdout.on("data", (chunk) => {

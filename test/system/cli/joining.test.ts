@@ -109,7 +109,7 @@ test("a lost disk is replaced, members are added and removed, and outdated setti
   assert.equal(await wiped.ended, 1);
   assert.match(
     wiped.lines.at(-1)!,
-    /^Error: cannot join the cluster: member 3 .* has started before, .*synod member replace n2/,
+    /^Error: cannot join the cluster: member n2 .* has started before, .*synod member replace n2/,
   );
   await c.remove(0, "n2");
   await c.ask(0, "cluster/member/add", { peerURLs: [c.peerUrl(2)] });
@@ -128,7 +128,7 @@ test("a lost disk is replaced, members are added and removed, and outdated setti
   assert.equal(await removed.ended, 3);
   assert.match(
     removed.lines.at(-1)!,
-    /^Error: member 2 was removed from the cluster: to bring it back, add it/,
+    /^Error: member n1 was removed from the cluster: to bring it back, add it/,
   );
 
   // In its settings, n0 still has a removed member, but not the new one; n3 has only itself.
@@ -181,7 +181,7 @@ test("after a lost disk, `synod member replace` is enough for a member that rest
   c.loseDisk(2);
   const again = c.start(2, "new", [0, 1]);
   assert.equal(await again.ended, 1);
-  assert.match(again.lines.at(-1)!, /^Error: cannot join the cluster: member 4 .* has started before/);
+  assert.match(again.lines.at(-1)!, /^Error: cannot join the cluster: member n2 .* has started before/);
   const replacingAgain = c.replace(0, ids[1]!);
   await c.start(2, "new", [0, 1]).line("ready");
   assert.equal(await replacingAgain.ended, 0);

@@ -247,9 +247,9 @@ test("three members restored from one backup serve its data, and keep out a memb
   const first = [serve(0, "r0", ...flags(0)), serve(1, "r1", ...flags(1))];
   const other = serve(2, "other", ...flags(2));
   await first[0]!.line(
-    /refuses replica 3 .*its cluster id is .*if you restore a snapshot, with the same one/,
+    /refuses (this member|a member of another cluster) .*its cluster id is .*if you restore a snapshot, with the same one/,
   );
-  await first[1]!.line(/refuses replica 3 /);
+  await first[1]!.line(/refuses (this member|a member of another cluster) /);
   assert.match(told("get", "b", "--command-timeout", "500ms"), /^1 Error: /);
   await other.stop("SIGTERM");
   const third = serve(2, "r2", ...flags(2));

@@ -8,7 +8,7 @@ import { named } from "./forming.js";
 import type { EngineEvents } from "./options.js";
 
 export interface MissingMembersPorts {
-  readonly members: ClusterConfig["members"];
+  members(): ClusterConfig["members"];
   readonly clock: Clock;
   readonly events: Pick<EngineEvents, "onFault" | "onWell">;
   /** How long they may be missing before that is reported. */
@@ -61,6 +61,6 @@ export class MissingMembers {
 
   get #reason(): string {
     const { members, missing, reason } = this.#ports;
-    return reason(named(members, missing()));
+    return reason(named(members(), missing()));
   }
 }

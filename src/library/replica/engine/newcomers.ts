@@ -60,17 +60,15 @@ function refusalOf(
   const endpoints = urls.length === 0 ? [] : [`--endpoints=${urls.join(",")}`];
   if (there !== undefined && there.diskId !== undefined) {
     return (
-      `member ${there.id} at ${address} has started before, with another data directory: start it with that one; if it ` +
+      `member ${there.name ?? there.id} at ${address} has started before, with another data directory: start it with that one; if it ` +
       `is lost, replace the member (${synodCommand("member replace", there.name ?? "ID", endpoints)}), and try again`
     );
   }
   const usesTls = serving.some(({ peerUrls = [] }) => peerUrls.some((url) => url.startsWith("https:")));
   const flags = [`--peer-urls=${usesTls ? "https" : "http"}://${address}`, ...endpoints];
   const namesake = nameHolder(members, name, {});
-  const awaited = members
-    .filter(isAwaited)
-    .map((member) => `${member.name ?? member.id} at ${member.address}`);
-  const hint = awaited.length === 0 ? "" : `. Added, but not started yet: member ${awaited.join(", ")}`;
+  const awaited = members.filter(isAwaited).map((member) => `${member.name ?? "one"} at ${member.address}`);
+  const hint = awaited.length === 0 ? "" : `. Added, but not started yet: ${awaited.join(", ")}`;
   const way =
     namesake === undefined
       ? `add it first (${synodCommand("member add", name ?? "NAME", flags)})`

@@ -2,7 +2,7 @@
 // whether a restart would help, /readyz whether it can serve requests.
 import { AlarmType } from "../../../transport/proto/gen/rpc.js";
 import { activeAlarms } from "../calls/alarms.js";
-import type { KvReplica } from "../calls/kv-replica.js";
+import { type KvReplica, withNames } from "../calls/kv-replica.js";
 import { storeStatusOf } from "../calls/store-status.js";
 
 export interface Reply {
@@ -72,9 +72,10 @@ export class Probes {
     return isCorrupt ? "alarm activated: CORRUPT" : null;
   }
 
-  #read(isLocal: boolean): Promise<string | null> {
+  async #read(isLocal: boolean): Promise<string | null> {
     const signal = AbortSignal.timeout(this.#timeoutMs);
-    return faultOf(() => this.#replica.read({ kind: "status" }, { signal, local: isLocal }));
+    const fault = await faultOf(() => this.#replica.read({ kind: "status" }, { signal, local: isLocal }));
+    return fault && withNames(this.#replica, fault);
   }
 }
 

@@ -29,6 +29,15 @@ export interface MetricSources {
   readonly port: PortCounts;
   readonly disk: StoreDisk;
   readonly leases: LeaseTimes;
+  readonly certificates: () => readonly CertificateExpiry[];
+}
+
+export interface CertificateExpiry {
+  /** Such as `peer` or `client-ca`. */
+  readonly use: string;
+  /** In milliseconds since 1970. */
+  readonly at: number;
+  readonly isSoon: boolean;
 }
 
 export class Metrics {
@@ -71,6 +80,7 @@ export class Metrics {
     addDiskMetrics(this.#metrics, sources.replica, sources.disk.commits);
     addPeerMetrics(this.#metrics, sources.replica, (id) => sources.headers.memberId(id).toString(16));
     this.#addBorder();
+    addCertificateMetrics(this.#metrics, sources.certificates);
   }
 
   async text(): Promise<{ readonly text: string; readonly contentType: string }> {
@@ -228,6 +238,17 @@ export class Metrics {
     counter.reset();
     counter.inc(value);
   }
+}
+
+function addCertificateMetrics(metrics: ScrapedMetrics, read: MetricSources["certificates"]): void {
+  metrics.gauges("synod_certificate_expiry_timestamp_seconds", "When each certificate in use expires.", () =>
+    read().map(({ use, at }) => ({ labels: { use }, value: at / 1000 })),
+  );
+  metrics.gauge(
+    "synod_certificates_expiring",
+    "Certificates in use that expire within 30 days, or have expired.",
+    () => read().filter(({ isSoon }) => isSoon).length,
+  );
 }
 
 /** Metrics of leases, with etcd's names. */

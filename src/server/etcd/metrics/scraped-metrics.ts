@@ -1,7 +1,7 @@
 // Metrics whose values are read only when somebody scrapes them, so that updating them costs nothing.
 import { Counter, Gauge, type Metric, type Registry } from "prom-client";
 import type { Distribution } from "../../../base/histogram.js";
-import { type Series, scrapedHistogram } from "../../../base/scraped-metric.js";
+import { type Series, scrapedHistogram, scrapedMetric } from "../../../base/scraped-metric.js";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -21,6 +21,11 @@ export class ScrapedMetrics {
         this.set(read());
       },
     });
+  }
+
+  /** Adds a gauge for each value of the labels. */
+  gauges(name: string, help: string, read: () => readonly Series<number>[]): void {
+    this.#registry.registerMetric(scrapedMetric(name, help, "gauge", read) as unknown as Metric);
   }
 
   counter(name: string, help: string, read: () => number): void {

@@ -24,7 +24,7 @@ import { backupBytes, backupPieces } from "../../kv/persistence/backup-format.js
 import { activeAlarms, alarmName } from "../calls/alarms.js";
 import { badTransferee, notLeader } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
-import type { KvReplica } from "../calls/kv-replica.js";
+import { type KvReplica, withNames } from "../calls/kv-replica.js";
 import { type Call, type Method, serverStream, unary } from "../calls/service.js";
 import { NO_STORE_STATUS, type StoreDisk, storeSizeOf, storeStatusOf } from "../calls/store-status.js";
 import { API_CLUSTER_VERSION, API_VERSION } from "../calls/version.js";
@@ -41,7 +41,8 @@ export function maintenanceMethods(
   const status = async (): Promise<StatusResponse> => {
     const { store: size, limit } = await storeSizeOf(replica, disk);
     const known = replica.status();
-    const { id, leader, round, chosenUpTo, appliedUpTo, alarms } = known;
+    const { id, leader, round, chosenUpTo, appliedUpTo } = known;
+    const alarms = known.alarms.map((text) => withNames(replica, text));
     // In etcd's format, including the space at the end.
     const etcdAlarms = activeAlarms(known).map(
       (alarm) => `memberID:${headers.memberId(id)} alarm:${alarmName(alarm)} `,
@@ -156,7 +157,10 @@ async function* backupOf(
   const { slot, bytes, lentPieces } = await replica.snapshot().catch((error: unknown) => {
     // `Unavailable` arrives at once and names a cause that an operator can fix, so it must not become a timeout.
     if (!(error instanceof Unavailable)) throw error;
-    throw new GrpcError(GrpcCode.unavailable, `etcdserver: cannot create a snapshot: ${error.message}`);
+    throw new GrpcError(
+      GrpcCode.unavailable,
+      `etcdserver: cannot create a snapshot: ${withNames(replica, error.message)}`,
+    );
   });
   const responses = new SnapshotResponses(backupBytes(bytes));
   const trailer = { clusterId, slot, snapshotBytes: bytes };

@@ -1,0 +1,146 @@
+// Logs what happens to the cluster, one line for each change: of the leader, of the members, and of the connections to
+// them. Lines about another replica have its id in the field `peer` or `leader`.
+
+import { wasRemoved } from "../../../paxos/cluster/roster.js";
+import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { MemberStatus } from "../members/member-status.js";
+import type { Logger } from "../status.js";
+import type { Joining } from "./joining.js";
+import type { Caller } from "./member-path.js";
+import { quorumsOf } from "./quorum-status.js";
+import type { Running } from "./running.js";
+
+export class ClusterLog<C, R, Q, A> {
+  readonly #logger: Logger;
+  readonly #replica: Pick<Caller, "members" | "isOpen">;
+  readonly #joined: Joining<C, R, Q, A>;
+  /** The leader that was logged last. */
+  #leader: ReplicaId = 0;
+  /** Runs from the loss of the leader until that is logged. */
+  #leaderless: unknown = null;
+  /** Whether each replica that has ever been connected is so now. */
+  readonly #links = new Map<ReplicaId, boolean>();
+  /** Null until they were logged for the first time. */
+  #members: readonly MemberStatus[] | null = null;
+  #roster: Running<C, R, Q, A>["roster"] | null = null;
+  #membership: Running<C, R, Q, A>["membership"] | null = null;
+
+  constructor(logger: Logger, replica: Pick<Caller, "members" | "isOpen">, joined: Joining<C, R, Q, A>) {
+    this.#logger = logger;
+    this.#replica = replica;
+    this.#joined = joined;
+  }
+
+  /** A handover or a quick election is one change, so the moment between two leaders is not logged. */
+  onLeader(leader: ReplicaId, ballot: Ballot): void {
+    const { clock, electionMs } = this.#joined.surroundings.options;
+    this.stop();
+    if (leader === this.#leader) return;
+    if (leader !== 0) {
+      this.#leader = leader;
+      this.#log("info", { leader, ballot }, `replica ${leader} leads`);
+      return;
+    }
+    this.#leaderless = clock.at(clock.now() + 2 * electionMs, () => {
+      this.#leaderless = null;
+      this.#leader = 0;
+      if (this.#replica.isOpen) this.#log("warn", { leader, ballot }, "no leader");
+    });
+  }
+
+  onLinks(): void {
+    const { linked } = this.#joined.peers;
+    for (const peer of linked.filter((one) => this.#isNeeded(one))) {
+      const was = this.#links.get(peer);
+      this.#links.set(peer, true);
+      if (was === undefined) this.#log("info", { peer }, `connected to replica ${peer}`);
+      if (was === false) this.#log("info", { peer }, `replica ${peer} is back`);
+    }
+    for (const [peer, was] of this.#links) {
+      if (!was || linked.includes(peer)) continue;
+      this.#links.set(peer, false);
+      if (this.#isNeeded(peer)) this.#log("warn", { peer }, `lost the connection to replica ${peer}`);
+    }
+  }
+
+  /** A connection does not matter if the member on either side is being removed, or has been. */
+  #isNeeded(peer: ReplicaId): boolean {
+    const { roster } = this.#joined;
+    if (roster === null) return true;
+    const isGoing = (one: ReplicaId) =>
+      wasRemoved(roster, one) || roster.members.some(({ id, goal }) => id === one && goal === "gone");
+    return !isGoing(peer) && !isGoing(this.#joined.surroundings.options.id);
+  }
+
+  /** Logs the members, and from now on their changes. */
+  follow(running: Running<C, R, Q, A>, waiters: Caller["waiters"]): void {
+    this.#onState(running);
+    waiters.observe(() => this.#onState(running));
+  }
+
+  /** It is often called in vain. */
+  #onState({ roster, membership, unsoundReason }: Running<C, R, Q, A>): void {
+    if (roster === this.#roster && membership === this.#membership) return;
+    const { id: self } = this.#joined.surroundings.options;
+    // A new member, or one that rebuilds its state, first goes through changes that are long past.
+    if (unsoundReason !== null || self >= roster.nextId) return;
+    const [before, earlier] = [this.#members, this.#membership];
+    const members = this.#replica.members();
+    [this.#members, this.#roster, this.#membership] = [members, roster, membership];
+    if (before === null || earlier === null) {
+      this.#log("info", {}, `the cluster has ${members.map(described).join("; ")}`);
+      return;
+    }
+    for (const member of members) {
+      const old = before.find(({ id }) => id === member.id);
+      for (const text of changesOf(old, member)) this.#log("info", { peer: member.id }, text);
+    }
+    // This replica reports its own removal when it stops.
+    for (const { id } of before.filter(({ id }) => id !== self && !members.some((one) => one.id === id))) {
+      this.#log("info", { peer: id }, `replica ${id} was removed from the cluster`);
+    }
+    const [then, now] = [quorumsOf(earlier), quorumsOf(membership)];
+    const isResized = now.accept.size !== then.accept.size || now.prepare.size !== then.prepare.size;
+    if (isResized && String(earlier.voters) === String(membership.voters)) {
+      const sizes = `${now.accept.size} to accept, ${now.prepare.size} to prepare`;
+      this.#log("info", {}, `the quorum sizes were changed: ${sizes}`);
+    }
+  }
+
+  #log(level: "info" | "warn", fields: object, text: string): void {
+    this.#logger[level]({ replica: this.#joined.surroundings.options.id, ...fields }, text);
+  }
+
+  stop(): void {
+    if (this.#leaderless !== null) this.#joined.surroundings.options.clock.cancel(this.#leaderless);
+    this.#leaderless = null;
+  }
+}
+
+function described({ id, address, isVoter, isWitness }: MemberStatus): string {
+  const notes = [address, isWitness === true ? "witness" : "", isVoter ? "" : "learner"].filter(Boolean);
+  return notes.length === 0 ? `replica ${id}` : `replica ${id} (${notes.join(", ")})`;
+}
+
+/** `old` is undefined if the member is new. Several changes can become known at once. */
+function changesOf(old: MemberStatus | undefined, now: MemberStatus): string[] {
+  const { address, replaces } = now;
+  const who = `replica ${now.id}`;
+  const instead = replaces === undefined ? "" : ` in place of replica ${replaces}`;
+  const changes: string[] = [];
+  if (old === undefined) {
+    changes.push(`${who} was added at ${address}${now.goal === "learner" ? " as a learner" : ""}${instead}`);
+  }
+  if (now.hasStarted && old?.hasStarted !== true) changes.push(`${who} has joined the cluster`);
+  if (now.isVoter && old?.isVoter !== true) changes.push(`${who} was promoted: it now votes${instead}`);
+  if (old === undefined) return changes;
+  // What was unknown before is no change.
+  const differs = (then: string, since: string) => then !== "" && then !== since;
+  if (differs(old.name, now.name)) changes.push(`${who} was renamed: its name was "${old.name}"`);
+  if (differs(old.address, address)) changes.push(`${who} has moved from ${old.address} to ${address}`);
+  else if (differs(old.peerUrls.join(), now.peerUrls.join()))
+    changes.push(`${who} has a new peer URL: ${now.peerUrls.join(", ")}`);
+  if (differs(old.clientUrls.join(), now.clientUrls.join()))
+    changes.push(`${who} has new client URLs: ${now.clientUrls.join(", ")}`);
+  return changes;
+}
