@@ -129,6 +129,36 @@ test("a dead member is replaced in one change, and its id is gone", async () => 
   await c.closeAll();
 });
 
+test("if a replacement never starts and is replaced itself, the first member still loses its vote", async () => {
+  const c = cluster(2);
+  await c.startAll();
+  await c.clock.settle(c.replica(1).addMember({ address: "memory:4", replaces: 3 }));
+  await c.clock.settle(c.replica(1).addMember({ address: "memory:4", replaces: 4 }));
+  await c.start(5);
+  await c.clock.until(() => c.replica(1).members().length === 3);
+  assert.deepEqual(votersAt(c, 1), [1, 2, 5]);
+});
+
+test("a change that is stuck raises an alarm that says what it waits for", async () => {
+  const c = cluster(1);
+  await c.startAll();
+  const id = await c.leader();
+  const leader = c.replica(id);
+  await c.clock.settle(leader.addMember({ address: "memory:4" }));
+  await c.clock.pass(25_000);
+  assert.deepEqual(leader.status().alarms, []);
+  await c.clock.pass(6000);
+  assert.match(
+    leader.status().alarms.join(),
+    /^a change of the members is waiting for replica 4\b.*: start, /,
+  );
+  assert.deepEqual(c.faults(id), leader.status().alarms);
+  await c.start(4);
+  await untilVoters(c, id, [1, 2, 3, 4]);
+  assert.deepEqual(leader.status().alarms, []);
+  await c.closeAll();
+});
+
 test("members are removed, the leader too, until one is left", async () => {
   const c = cluster(0);
   await c.startAll();

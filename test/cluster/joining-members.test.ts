@@ -36,7 +36,9 @@ async function add(c: Cluster, id: number, times = 1): Promise<number> {
 }
 
 async function change(c: Cluster, ...voters: readonly number[]): Promise<void> {
-  await c.clock.settle(c.replica(await c.leader()).reconciler!.changeMembers(voters));
+  const reconciler = c.replica(await c.leader()).reconciler!;
+  await c.clock.settle(reconciler.changeMembers(voters));
+  await c.clock.until(() => reconciler.isSettled);
 }
 
 test("a replica that joins gets the state without a vote; once it is a voter, it stands in for a dead one", async () => {

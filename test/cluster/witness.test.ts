@@ -107,3 +107,77 @@ test("a lost replica is replaced, and then the other one can fail", async () => 
   assert.equal(await add(c, 4), 1101);
   await c.closeAll();
 });
+
+/** Replica `by` asks for `id` to be added, and it starts. Resolves when it votes. */
+async function join(c: Cluster, by: number, id: number, replaces?: number): Promise<void> {
+  await c.clock.settle(c.replica(by).addMember({ address: `memory:${id}`, replaces }));
+  await c.start(id);
+  await c.clock.until(() => c.replica(by).voters.includes(id));
+}
+
+async function untilMembers(c: Cluster, at: number, ids: readonly number[]): Promise<void> {
+  await c.clock.until(
+    () =>
+      String(
+        c
+          .replica(at)
+          .members()
+          .map(({ id }) => id),
+      ) === String(ids),
+  );
+}
+
+test("a witness that missed a replacement elects the new member", async () => {
+  const c = cluster(1);
+  await c.startAll();
+  c.crash(WITNESS);
+  await join(c, 1, 4, 2);
+  await untilMembers(c, 1, [1, WITNESS, 4]);
+  c.crash(1);
+  await c.start(WITNESS);
+  assert.equal(await add(c, 4), 1);
+});
+
+test("a dead replica is removed after another one was added", async () => {
+  const c = cluster(1);
+  await c.startAll();
+  c.crash(2);
+  await join(c, 1, 4);
+  await c.clock.settle(c.replica(1).removeMember(2));
+  await untilMembers(c, 4, [1, WITNESS, 4]);
+  await c.closeAll();
+});
+
+test("a new leader, which cannot know that an earlier change was settled, removes and replaces members", async () => {
+  const c = cluster(3);
+  await c.startAll();
+  await join(c, 1, 4, 2);
+  await untilMembers(c, 1, [1, WITNESS, 4]);
+  await c.clock.settle(c.replica(1).addMember({ address: "memory:5", learner: true }));
+  await c.start(5);
+  c.crash(4);
+  c.crash(1);
+  await c.start(1);
+  await c.clock.settle(c.replica(1).removeMember(5));
+  await join(c, 1, 6, 4);
+  await untilMembers(c, 6, [1, WITNESS, 6]);
+});
+
+test("a change that could not end while a replica is down is refused at once", async () => {
+  const c = cluster(1);
+  await c.startAll();
+  await join(c, 1, 4);
+  c.crash(2);
+  await add(c, 1);
+  const refusal = { code: "MEMBER_NEEDED", message: /no connection to member 2; start / };
+  await assert.rejects(c.clock.settle(c.replica(1).removeMember(4)), refusal);
+  await c.clock.settle(c.replica(1).removeMember(2));
+  c.crash(4);
+  await add(c, 1);
+  const replaced = c.replica(1).addMember({ address: "memory:5", replaces: WITNESS });
+  await assert.rejects(c.clock.settle(replaced), {
+    ...refusal,
+    message: /no connection to member 4; start /,
+  });
+  await c.closeAll();
+});

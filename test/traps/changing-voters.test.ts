@@ -69,6 +69,30 @@ test("F16: three replicas can go when the three that replace them have everythin
   assert.deepEqual(cluster.executedAt(4), ["x", "y"]);
 });
 
+test("V3: votes do not settle a change: enough new voters must know that the earlier slots are chosen", () => {
+  const cluster = led(1);
+  let isSettled = false;
+  cluster.onNotice = (_id, notice) => {
+    if (notice.kind === "settled") isSettled = true;
+  };
+  cluster.setLink(1, 4, "silent");
+  cluster.changeMembers(1, majorityOf([1, 2, 4]));
+  const from = () => cluster.core(1).memberships.next?.from ?? Number.POSITIVE_INFINITY;
+  // Replica 2 votes for the change and for the no-ops after it.
+  while (cluster.core(1).chosenUpTo < from() - 1) {
+    cluster.pass(1, 2, "accept");
+    cluster.pass(2, 1, "accepted");
+  }
+  assert.ok(cluster.core(2).chosenUpTo < from() - 1);
+  // A heartbeat from before the last slots were chosen arrives only now.
+  const { ballot } = cluster.core(1);
+  const late = { ballot, round: 1, chosenUpTo: 0, quorumConnected: true, emptyAbove: LAST_SLOT, full: false };
+  cluster.step(2, { kind: "message", from: 1, message: { kind: "heartbeat", ...late, digests: [] } });
+  cluster.pass(2, 1, "heartbeatAck");
+  assert.equal(isSettled, false);
+  assert.ok(cluster.run(T, () => isSettled));
+});
+
 test("new voters that did not hear of the leader's election do not delay the commands after a change", () => {
   const cluster = new Cluster({ replicas: 3, learners: 2, alpha: 4, autoSync: true });
   for (const id of [4, 5]) cluster.setLink(1, id, "silent");

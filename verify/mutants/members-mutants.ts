@@ -95,14 +95,38 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     name: "F16",
     what: "a member is dropped before the others have everything",
     file: STEPS,
-    find: "if (!isSettled)",
-    replace: "if (false)",
-    also: [
-      {
-        file: "src/library/replica/engine/member-path.ts",
-        find: "this.changeMembers(step.voters)",
-        replace: "Promise.resolve(void this.changeMembers(step.voters).catch(() => {}))",
-      },
-    ],
+    find: "over.length > 0 && isSettled",
+    replace: "over.length > 0",
+  },
+  {
+    name: "V3 voted",
+    what: "a replica reports slots that it has only voted for as known to be chosen",
+    file: "src/paxos/steps/following.ts",
+    find: "syncedUpTo: p.durableUpTo,",
+    replace:
+      "syncedUpTo: p.unsyncedChosen.length > 0 || p.membership.witness ? p.durableUpTo : p.contiguousAt(m.ballot),",
+  },
+  {
+    name: "V3 all",
+    what: "a change never settles while one of the new voters is down",
+    file: CHANGING,
+    find: "if (!canSettle(membership, synced))",
+    replace:
+      "if (!canSettle(membership, synced) || membership.voters.some((id) => !synced.includes(id) && id !== membership.witness))",
+  },
+  {
+    name: "V5 waits",
+    what: "no change begins until the last one is settled, even if that waits for the member that is to go",
+    file: STEPS,
+    find: "if (next !== undefined &&",
+    replace: "if (isSettled && next !== undefined &&",
+  },
+  {
+    name: "V5 chain",
+    what: "if a replacement is replaced before it votes, the first member keeps its vote",
+    file: GOALS,
+    find: "const replaces = (inherited ?? old)?.id;",
+    replace: "const replaces = old?.id;",
+    also: [{ file: GOALS, find: "inherited === undefined ? view.roster", replace: "true ? view.roster" }],
   },
 ];

@@ -196,7 +196,6 @@ export class Election {
 
   /** How a replica that does not lead answers a canvass of `candidate`. */
   isWilling(candidate: ReplicaId, now: number, membership: Membership): boolean {
-    if (!membership.voters.includes(candidate)) return false;
     if (candidate === this.leader) return true;
     return !this.isFresh(now, membership) && !this.hearsLeader(now);
   }

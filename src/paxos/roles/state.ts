@@ -74,12 +74,8 @@ export class PaxosState {
   announceAt: number;
   /** The latest `chosenUpTo` written to the log. */
   recordedUpTo: Slot;
-  /** The value of `accepted.upTo` for each turn that is not synced yet, followed by the latest that is. */
-  unsyncedUpTo: { readonly turn: number; readonly ballot: number; readonly upTo: Slot }[];
   /** The value of `chosenUpTo` for each turn that is not synced yet, if it has grown. */
   unsyncedChosen: { readonly turn: number; readonly upTo: Slot }[];
-  syncedUpTo: Slot;
-  syncedBallot: number;
   /** This candidate waits until then for missing chosen values before it prepares (E4); 0 if it is not waiting. */
   catchUpUntil: number;
   /** This replica was offered a snapshot that it needs, and does not lead until then; 0 if there was no offer. */
@@ -148,10 +144,7 @@ export class PaxosState {
     this.announcedUpTo = 0;
     this.announceAt = Number.POSITIVE_INFINITY;
     this.recordedUpTo = recovered.chosenUpTo;
-    this.unsyncedUpTo = [];
     this.unsyncedChosen = [];
-    this.syncedUpTo = recovered.chosenUpTo;
-    this.syncedBallot = 0;
     this.catchUpUntil = 0;
     this.offeredUntil = 0;
     this.preparedAnewAt = -1;
@@ -236,7 +229,6 @@ export class PaxosState {
       forwarding: this.forwarding.copy(),
       digests: this.digests.copy(),
       told: [...this.told],
-      unsyncedUpTo: [...this.unsyncedUpTo],
       unsyncedChosen: [...this.unsyncedChosen],
     });
   }

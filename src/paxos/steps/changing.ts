@@ -3,7 +3,7 @@
 
 import type { PaxosState } from "../roles/state.js";
 import type { ReplicaId } from "../terms/ballot.js";
-import { holdersOf, isPhase2Quorum, type Membership } from "../terms/membership.js";
+import { canSettle, type Membership } from "../terms/membership.js";
 import { encodeChange } from "../terms/membership-change.js";
 import type { Outbox } from "../terms/outbox.js";
 import { transfer } from "./leadership.js";
@@ -20,10 +20,8 @@ export function watchChange(p: PaxosState, now: number, out: Outbox): void {
   const { memberships, learner } = p;
   if (!p.isLeading || memberships.next === null || memberships.isPending(learner.chosenUpTo)) return;
   const { from, membership } = memberships.next;
-  // A witness may have dropped what only the former voters have (W3).
-  const holders = holdersOf(membership);
-  const synced = holders.filter((voter) => syncedUpTo(p, voter) >= from - 1);
-  if (synced.length < holders.length && !isPhase2Quorum(membership, synced)) return;
+  const synced = membership.voters.filter((voter) => syncedUpTo(p, voter) >= from - 1);
+  if (!canSettle(membership, synced)) return;
   if (p.settledFrom !== from) {
     p.settledFrom = from;
     out.notices.push({ kind: "settled", from });

@@ -2,7 +2,7 @@
 // promises and votes are on disk before the answers are sent (S13).
 
 import type { PaxosState } from "../roles/state.js";
-import { type Ballot, type ReplicaId, replicaOf, type Slot } from "../terms/ballot.js";
+import { type ReplicaId, replicaOf, type Slot } from "../terms/ballot.js";
 import type { AcceptMessage, HeartbeatMessage, PrepareMessage, StateDigest } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";
 import { onVoices } from "./diverging.js";
@@ -60,18 +60,12 @@ export function onAccept(p: PaxosState, from: ReplicaId, m: AcceptMessage, now: 
     slots.push(slot);
   }
   out.sendAfterSync([from], { kind: "accepted", ballot: m.ballot, upTo, slots });
-  p.unsyncedUpTo.push({ turn: out.turn, ballot: m.ballot, upTo });
 }
 
 /** The slot of the digest that `replica` sent; undefined if it sent none. */
 function slotOfVoice(voices: readonly StateDigest[], replica: ReplicaId): Slot | undefined {
   for (const voice of voices) if (voice.replica === replica) return voice.slot;
   return undefined;
-}
-
-/** The value of `accepted.upTo` for what is synced. */
-function syncedUpTo(p: PaxosState, ballot: Ballot): Slot {
-  return Math.max(p.syncedBallot === ballot ? p.syncedUpTo : 0, p.durableUpTo);
 }
 
 export function onHeartbeat(
@@ -101,7 +95,7 @@ export function onHeartbeat(
     kind: "heartbeatAck",
     ballot: m.ballot,
     round: m.round,
-    syncedUpTo: p.membership.witness === undefined ? syncedUpTo(p, m.ballot) : p.durableUpTo,
+    syncedUpTo: p.durableUpTo,
     digestSlot: own?.slot ?? 0,
     digest: own?.digest ?? 0,
     damaged,

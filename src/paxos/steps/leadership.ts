@@ -21,7 +21,9 @@ const QUORUM_ONLY = 0.1;
 
 export function onCanvass(p: PaxosState, from: ReplicaId, m: CanvassMessage, now: number, out: Outbox): void {
   const leads = p.isLeading && p.isQuorumConnected(now);
-  const willing = !leads && p.election.isWilling(from, now, p.membership);
+  // A candidate that knows more may have got its vote while this replica was away (E6).
+  const mayLead = p.membership.voters.includes(from) || m.chosenUpTo > p.learner.chosenUpTo;
+  const willing = !leads && mayLead && p.election.isWilling(from, now, p.membership);
   const hears = p.election.hearsLeader(now);
   out.send([from], {
     kind: "canvassReply",

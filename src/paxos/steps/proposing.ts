@@ -236,11 +236,6 @@ function count(p: PaxosState, proposal: Proposal, voter: ReplicaId): void {
 
 /** Everything up to `turn` is on disk, so this replica's own votes and promise count (P1, P8). */
 export function onSynced(p: PaxosState, turn: number, now: number, out: Outbox): void {
-  while (p.unsyncedUpTo.length > 0 && p.unsyncedUpTo[0]!.turn <= turn) {
-    const { ballot, upTo } = p.unsyncedUpTo.shift()!;
-    p.syncedBallot = ballot;
-    p.syncedUpTo = upTo;
-  }
   while (p.unsyncedChosen.length > 0 && p.unsyncedChosen[0]!.turn <= turn) {
     p.durableUpTo = Math.max(p.durableUpTo, p.unsyncedChosen.shift()!.upTo);
   }

@@ -78,6 +78,17 @@ export function spareVoters(membership: Membership, replicas: readonly ReplicaId
   return countVoters(membership, replicas) - Math.max(membership.phase1, membership.phase2);
 }
 
+/**
+ * V3: whether the earlier voters can go once `replicas` have everything from their time. A witness counts towards the
+ * quorum, but has no data to give, so one of the others must be left after any failures that the cluster tolerates.
+ */
+export function canSettle(membership: Membership, replicas: readonly ReplicaId[]): boolean {
+  const { voters, witness } = membership;
+  const copies = holdersOf(membership).filter((voter) => replicas.includes(voter)).length;
+  const counted = witness === undefined ? copies : copies + 1;
+  return makesPhase2Quorum(membership, counted) && copies > spareVoters(membership, voters);
+}
+
 /** What operators call its quorums. */
 export function quorumName({ voters, phase1, phase2 }: Membership): "majority" | "quorum" {
   return isMajority(voters.length, { accept: phase2, prepare: phase1 }) ? "majority" : "quorum";

@@ -98,9 +98,7 @@ export interface HeartbeatAckMessage {
   readonly kind: "heartbeatAck";
   readonly ballot: Ballot;
   readonly round: number;
-  /**
-   * Like `accepted.upTo`. In a cluster with a witness: everything up to here is on disk, and known to be chosen (W3).
-   */
+  /** The sender's disk shows that everything up to here is chosen. Votes alone are not enough (V3, W3). */
   readonly syncedUpTo: Slot;
   /** The slot of `digest`; 0 if there is none. If possible it is one for which the leader has sent its own digest. */
   readonly digestSlot: Slot;

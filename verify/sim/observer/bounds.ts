@@ -30,7 +30,7 @@ const BOUNDS: readonly (readonly [string, number, (state: PaxosState) => number]
   ["questions for reads", 256 + OF_CLIENTS, ({ reads }) => reads.attempts.length],
   ["reads that wait at the leader", 256, ({ reads }) => reads.waiting.length],
   ["rounds that confirm reads", 256, ({ reads }) => reads.rounds.length],
-  ["turns that are not synced", OF_TURNS, ({ unsyncedUpTo }) => unsyncedUpTo.length],
+  ["turns that are not synced", OF_TURNS, ({ unsyncedChosen }) => unsyncedChosen.length],
 ];
 
 export function bounds(id: ReplicaId, state: PaxosState): void {

@@ -3,33 +3,34 @@
 
 import { type Member, rosterAfter, type SavedRoster } from "../../../src/paxos/cluster/roster.js";
 import type { ReplicaId, Slot } from "../../../src/paxos/terms/ballot.js";
-import type { Membership } from "../../../src/paxos/terms/membership.js";
+import type { Membership, Period } from "../../../src/paxos/terms/membership.js";
 import type { Value } from "../../../src/paxos/terms/value.js";
 
 export class GhostRoster {
   #saved: SavedRoster | null;
   readonly #disks: Map<ReplicaId, string>;
-  /** The voters before the newest ones. */
-  #former: readonly ReplicaId[];
+  /** For each former voter: the first slot on which it did not vote. */
+  readonly #former: Map<ReplicaId, Slot>;
 
   constructor() {
     this.#saved = null;
     this.#disks = new Map();
-    this.#former = [];
+    this.#former = new Map();
   }
 
   /**
-   * To be called for each chosen value, in slot order. Returns what is wrong with it, or null. `isSettled`: former
-   * voters are not needed any more.
+   * To be called for each chosen value, in slot order. Returns what is wrong with it, or null. `settledFrom`: the
+   * voters before this slot are not needed any more.
    */
-  chosen(slot: Slot, value: Value, isSettled: boolean): string | null {
+  chosen(slot: Slot, value: Value, settledFrom: Slot): string | null {
     const before = this.#saved;
     this.#saved = rosterAfter(before, slot, value);
     if (this.#saved === before) return null;
     const { members, nextId, version } = this.#saved!.roster;
-    const dropped = before?.roster.members.find(({ id }) => !members.some((member) => member.id === id));
-    if (dropped !== undefined && !isSettled && this.#former.includes(dropped.id))
-      return `dropsNobodyNeeded: ${dropped.id} is dropped before the others have everything`;
+    for (const [id, from] of this.#former) {
+      if (from > settledFrom && !members.some((member) => member.id === id))
+        return `dropsNobodyNeeded: ${id} is dropped before the others have everything`;
+    }
     if (version < (before?.roster.version ?? 0)) return `versionRises: it falls to ${version}`;
     for (const { id, diskId = "" } of members) {
       const known = before?.roster.members.some((member) => member.id === id) ?? true;
@@ -43,8 +44,8 @@ export class GhostRoster {
   }
 
   /** To be called when others become the voters. Returns what is wrong with that, or null. */
-  changed(before: Membership, after: Membership): string | null {
-    this.#former = before.voters;
+  changed(before: Membership, { from, membership: after }: Period): string | null {
+    for (const id of before.voters) if (!after.voters.includes(id)) this.#former.set(id, from);
     const members = this.#saved?.roster.members;
     if (members === undefined) return null;
     const find = (id: ReplicaId): Member | undefined => members.find((member) => member.id === id);

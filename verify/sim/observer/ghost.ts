@@ -34,6 +34,8 @@ export interface GhostReplica {
   /** By slot: hidden votes up to this ballot are void, and a durable record says so (A8). */
   readonly voided: Map<Slot, Ballot>;
   chosenUpTo: Slot;
+  /** The highest watermark in its log that is on disk. */
+  durableUpTo: Slot;
   /** When this life began, it knew every slot up to this one to be chosen. What a start reads is synced first (D2). */
   foundUpTo: Slot;
   /** The log was told to drop every slot up to this one. */
@@ -124,6 +126,7 @@ export class Ghost {
         hidden: new BySlot(),
         voided: new Map(),
         chosenUpTo: 0,
+        durableUpTo: 0,
         compactedUpTo: 0,
         incarnation: 0,
         topVote: 0,
@@ -156,8 +159,8 @@ export class Ghost {
       const before = this.memberships.newest.membership;
       const hasChanged = this.memberships.chosen(this.chosenPrefix, next);
       const fault = hasChanged
-        ? this.roster.changed(before, this.memberships.newest.membership)
-        : this.roster.chosen(this.chosenPrefix, next, this.settledFrom >= this.memberships.newest.from);
+        ? this.roster.changed(before, this.memberships.newest)
+        : this.roster.chosen(this.chosenPrefix, next, this.settledFrom);
       if (fault !== null) throw new InvariantBroken(fault);
       next = this.chosen.get(this.chosenPrefix + 1);
     }

@@ -386,18 +386,20 @@ function isOnDisk(ghost: Ghost, id: ReplicaId, slot: Slot): boolean {
 }
 
 /**
- * Settled (18, V3): a quorum of the newest voters has everything from before them on disk, so nobody else is needed any
- * more.
+ * Settled (18, V3): a quorum of the newest voters has everything from before them on disk, and knows that it is chosen.
+ * So nobody else is needed any more.
  */
 export function settled(ghost: Ghost, id: ReplicaId, from: Slot): void {
-  const membership = ghost.memberships.of(from);
-  const { voters, phase2 } = membership;
+  const { voters, phase1, phase2, witness } = ghost.memberships.of(from);
   const whole = voters.filter((voter) => {
+    const { durableUpTo, foundUpTo, compactedUpTo } = ghost.replica(voter);
+    if (voter === witness || Math.max(durableUpTo, foundUpTo, compactedUpTo) < from - 1) return false;
     for (let slot = 1; slot < from; slot += 1) if (!isOnDisk(ghost, voter, slot)) return false;
     return true;
   });
-  // A witness may drop what all others have (W3).
-  const isWhole = whole.length >= phase2 || holdersOf(membership).every((voter) => whole.includes(voter));
+  // A witness may have dropped it all (W3), so the others must not be able to work without one of these.
+  const isNeeded = voters.length - whole.length < Math.max(phase1, phase2);
+  const isWhole = isNeeded && whole.length >= (witness === undefined ? phase2 : phase2 - 1);
   check(isWhole && ghost.chosenPrefix >= from - 1, "settled", () => {
     return `${id} calls the voters from slot ${from} on settled; of ${voters}, only ${whole} have everything`;
   });

@@ -80,6 +80,7 @@ export function onStart(ghost: Ghost, id: ReplicaId, recovered: RecoveredState):
 /** Called when a record becomes durable; a durable vote may make a value chosen. */
 export function onDurable(ghost: Ghost, id: ReplicaId, record: LogRecord): void {
   const replica = ghost.replica(id);
+  if (record.kind === "chosen") replica.durableUpTo = Math.max(replica.durableUpTo, record.upTo);
   if (record.kind === "learned") replica.durableLearned.set(record.slot, record.value);
   if (record.kind === "void") {
     replica.durablePromise = Math.max(replica.durablePromise, record.ballot);

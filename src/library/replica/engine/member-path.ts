@@ -5,8 +5,8 @@
 //   4. `reconcile`       whoever leads takes one step after the other towards the goals
 //   5. `saveRoster`, `changeMembers`  each step goes through the core, as one value in the log
 //   6. `untilDone`       the caller gets its result when the change shows in its own replica's state
-// Rules: a step follows from the present state alone, so the next leader goes on where this one stops (V5). A change of
-// the voters is done only when it is settled, because the former voters are needed until then (V3).
+// Rules: a step follows from the present state alone, so the next leader goes on where this one stops (V5). Former
+// voters stay in the roster until the change is settled, because they are needed until then (V3).
 import { bytesEqual } from "../../../base/bytes.js";
 import { checkKnown } from "../../../base/known-options.js";
 import {
@@ -54,6 +54,7 @@ import { nextStep, type Step } from "../members/steps.js";
 import type { Clock } from "../ports.js";
 import type { CommandPath, Core } from "./command-path.js";
 import type { Joining } from "./joining.js";
+import { MissingMembers } from "./missing-members.js";
 
 /** How long a caller waits before it sends its request again. */
 const ASK_AGAIN_MS = 100;
@@ -64,6 +65,8 @@ const SAVE_AGAIN_MS = 50;
 const LOOK_MS = 200;
 /** How long a step may take. New voters are connected, and have caught up before. */
 const STEP_MS = 10_000;
+/** How long a change may wait for a member before that raises an alarm. */
+const STUCK_MS = 30_000;
 
 /** The `Replica` that takes the call. It may still be starting. */
 export interface Caller {
@@ -162,13 +165,16 @@ export class MembershipReconciler<C, R, Q, A> {
   readonly #changing: InFlight<{ readonly replaces: Slot; readonly membership: Membership }>;
   /** The first slot of the newest voters that are known to have everything. */
   #settledFrom: Slot;
+  /** The members for which a change waits. */
+  #awaited: readonly ReplicaId[];
+  readonly #stuck: MissingMembers;
   /** Only one request or step at a time, so that each is decided on the outcome of the last one. */
   #isBusy: boolean;
   #isStopped: boolean;
   #timer: unknown;
 
   constructor(joined: Joining<C, R, Q, A>, core: Core, path: CommandPath) {
-    const { options, questions } = joined.surroundings;
+    const { options, questions, events } = joined.surroundings;
     const { clock, cluster } = options;
     this.#joined = joined;
     this.#core = core;
@@ -185,6 +191,18 @@ export class MembershipReconciler<C, R, Q, A> {
       "whether the voters have changed is unknown: see who they are before you try again",
     );
     this.#settledFrom = 0;
+    this.#awaited = [];
+    const down = () => this.#awaited.filter((id) => id !== options.id && !joined.peers.linked.includes(id));
+    this.#stuck = new MissingMembers({
+      ...{ members: cluster.members, clock, events, graceMs: STUCK_MS },
+      missing: () => (down().length > 0 ? down() : this.#awaited),
+      reason: (names) =>
+        down().length > 0
+          ? `a change of the members is waiting for ${names}: start, replace or remove those that are not running`
+          : `a change of the members is waiting for ${names} to catch up with the leader`,
+      relief: () =>
+        core.isLeading && !this.#isStopped ? "the change of the members is no longer waiting" : null,
+    });
     this.#isBusy = false;
     this.#isStopped = false;
     this.#timer = null;
@@ -265,13 +283,13 @@ export class MembershipReconciler<C, R, Q, A> {
     const core = this.#core;
     const roster = this.#joined.roster!;
     const { chosenUpTo } = core;
-    const { membership } = core.memberships.newest;
+    const { from, membership } = core.memberships.newest;
     const { voters } = membership;
     for (const { id } of roster.members) {
       if (!voters.includes(id)) this.#progress.note(id, core.syncedUpTo(id), chosenUpTo, this.#clock.now());
     }
     return {
-      ...{ self: surroundings.options.id, roster, membership, voters, chosenUpTo },
+      ...{ self: surroundings.options.id, roster, membership, voters, from, chosenUpTo },
       isSettled: this.isSettled,
       linked: peers.linked,
       syncedUpTo: (id) => core.syncedUpTo(id),
@@ -290,6 +308,7 @@ export class MembershipReconciler<C, R, Q, A> {
     }
     if (this.#isBusy) return;
     const step = this.#next();
+    if (step.kind !== "save") this.#await(step.kind === "wait" ? step.awaited : []);
     if (step.kind === "save" || step.kind === "change") void this.#take(step);
     else if (step.kind === "wait") this.#reconcileLater();
   }
@@ -307,7 +326,17 @@ export class MembershipReconciler<C, R, Q, A> {
       introductions.forget();
     }
     const isQuiet = roster.members.every(({ id }) => voters.includes(id));
-    return isQuiet && introductions.dueAt === Number.POSITIVE_INFINITY ? step : { kind: "wait" };
+    const isDone = isQuiet && introductions.dueAt === Number.POSITIVE_INFINITY;
+    return isDone || step.kind === "wait" ? step : { kind: "wait", awaited: [] };
+  }
+
+  #await(members: readonly ReplicaId[]): void {
+    this.#awaited = members;
+    this.#stuck.changed();
+  }
+
+  get alarms(): readonly string[] {
+    return this.#stuck.alarms;
   }
 
   async #take(step: Extract<Step, { kind: "save" | "change" }>): Promise<void> {
@@ -333,6 +362,7 @@ export class MembershipReconciler<C, R, Q, A> {
   #forget(): void {
     if (this.#timer !== null) this.#clock.cancel(this.#timer);
     this.#timer = null;
+    this.#await([]);
     this.#progress.forget();
     this.#introductions.forget();
   }
@@ -354,6 +384,9 @@ export class MembershipReconciler<C, R, Q, A> {
   }
 
   #onExecuted(): void {
+    const { memberships, chosenUpTo } = this.#core;
+    const isChosen = this.#changing.step !== null && memberships.newest.from > this.#changing.step.replaces;
+    if (isChosen && !memberships.isPending(chosenUpTo)) this.#changing.end(null);
     const { step } = this.#saving;
     const saved = this.#joined.opened.executor.roster;
     if (step === null || saved === null || saved.slot === step.replaces) return;
@@ -361,7 +394,7 @@ export class MembershipReconciler<C, R, Q, A> {
     else this.#saving.end(new Unavailable("the members were not changed: another change came first"));
   }
 
-  /** Resolves when the change is settled. Without `sizes`, the sizes of the quorums follow from the current ones. */
+  /** Resolves when the change applies. Without `sizes`, the sizes of the quorums follow from the current ones. */
   async changeMembers(voters: readonly ReplicaId[], sizes?: QuorumSizes): Promise<void> {
     const { isLeading, memberships, chosenUpTo } = this.#core;
     if (!isLeading) throw new Unavailable("only the leader changes the voters: ask it");
@@ -392,8 +425,6 @@ export class MembershipReconciler<C, R, Q, A> {
   /** The voters from slot `from` on have everything (`paxos/steps/changing.ts`). */
   onSettled(from: Slot): void {
     this.#settledFrom = from;
-    const { step } = this.#changing;
-    if (step !== null && from > step.replaces) this.#changing.end(null);
   }
 
   /** Whether the voters before the newest ones are not needed any more, as far as this leader knows. */

@@ -308,7 +308,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
       isFenced: divergence.isFenced,
       copyProgress: this.#transfer.copyProgress,
       toleratedFailures: Math.max(0, this.#joined.peers.toleratedFailures),
-      alarms: [...divergence.alarms, ...joined.alarms],
+      alarms: [...divergence.alarms, ...joined.alarms, ...this.reconciler.alarms],
       counters: {
         ...joined.counters,
         ...this.#transfer.counters,

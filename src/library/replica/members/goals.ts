@@ -4,7 +4,7 @@ import { unreachable } from "../../../base/assert.js";
 import { type Member, type Roster, witnessAmong } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import {
-  holdersOf,
+  canSettle,
   type Membership,
   membershipAfter,
   spareVoters,
@@ -30,6 +30,8 @@ export interface GoalsView {
   readonly voters: readonly ReplicaId[];
   /** Whether the voters before them are not needed any more. */
   readonly isSettled: boolean;
+  /** The first slot on which they vote. */
+  readonly from: Slot;
   readonly chosenUpTo: Slot;
   /** The other replicas that are connected to the leader. */
   readonly linked: readonly ReplicaId[];
@@ -43,8 +45,13 @@ export interface GoalsView {
 export type GoalRequest = Exclude<ChangeRequest, { readonly kind: "quorums" }>;
 
 /** The roster with what `request` asks for. Throws a `MemberError` if it is refused. */
-export function afterRequest(view: GoalsView, request: GoalRequest): Outcome {
-  const { roster } = view;
+export function afterRequest(given: GoalsView, request: GoalRequest): Outcome {
+  // A member that was replaced stays so, whatever this request does to its successor.
+  const replaced = given.roster.members.filter(
+    (member) => member.goal !== "gone" && isLeaving(given, member),
+  );
+  const roster = replaced.reduce((all, member) => withMember(all, { ...member, goal: "gone" }), given.roster);
+  const view = { ...given, roster };
   switch (request.kind) {
     case "add":
       return added(view, request.member, request.again);
@@ -66,13 +73,16 @@ export function afterRequest(view: GoalsView, request: GoalRequest): Outcome {
 }
 
 function added(view: GoalsView, asked: NewMember, again: ReplicaId | undefined): Outcome {
-  const { roster } = view;
-  const { address, name, learner = false, replaces, peerUrls } = asked;
-  const earlier = roster.members.find(
+  const { address, name, learner = false, peerUrls } = asked;
+  const earlier = view.roster.members.find(
     (member) => member.address === address && member.id >= (again ?? NEVER),
   );
-  if (earlier !== undefined) return { roster, id: earlier.id };
-  const replaced = replaces === undefined ? undefined : replaceable(roster, replaces);
+  if (earlier !== undefined) return { roster: view.roster, id: earlier.id };
+  const old = asked.replaces === undefined ? undefined : replaceable(view.roster, asked.replaces);
+  // A replacement that has no vote yet makes way at once, and the new member takes over its task.
+  const inherited = old === undefined || view.voters.includes(old.id) ? undefined : predecessorOf(view, old);
+  const replaces = (inherited ?? old)?.id;
+  const roster = inherited === undefined ? view.roster : without(view.roster, old!);
   checkAddress(roster, address, replaces === undefined ? [] : [replaces]);
   const holder = nameHolder(roster.members, name, { replaces });
   if (holder !== undefined) throw new MemberError("MEMBER_EXISTS", nameTakenText(holder));
@@ -81,10 +91,12 @@ function added(view: GoalsView, asked: NewMember, again: ReplicaId | undefined):
     ...{ id, address, goal: learner ? "learner" : "voter" },
     ...(name === undefined ? {} : { name }),
     ...(replaces === undefined ? {} : { replaces }),
-    ...(replaced?.isWitness === true ? { isWitness: true } : {}),
+    ...(old?.isWitness === true ? { isWitness: true } : {}),
     ...(peerUrls === undefined ? {} : { peerUrls }),
   };
-  return { roster: { ...roster, nextId: id + 1, members: [...roster.members, member] }, id };
+  const after = { ...roster, nextId: id + 1, members: [...roster.members, member] };
+  if (!learner) checkVote({ ...view, roster: after }, member);
+  return { roster: after, id };
 }
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -96,18 +108,35 @@ function replaceable(roster: Roster, id: ReplicaId): Member {
   if (successor !== undefined) {
     throw new MemberError(
       "MEMBER_EXISTS",
-      `member ${id} is already being replaced, by member ${successor.id}: remove that one first if it is not to come`,
-    );
-  }
-  // There is only one witness at a time.
-  const other = roster.members.find((one) => one.isWitness === true && one.id !== id);
-  if (member.isWitness === true && other !== undefined) {
-    throw new MemberError(
-      "MEMBER_EXISTS",
-      `member ${id} has not taken over from witness ${other.id} yet: wait for it, or remove it and replace member ${other.id}`,
+      `member ${id} is already being replaced, by member ${successor.id}: replace or remove that one if it is not to come`,
     );
   }
   return member;
+}
+
+function predecessorOf({ roster }: GoalsView, { replaces }: Member): Member | undefined {
+  return roster.members.find(({ id }) => id === replaces);
+}
+
+/**
+ * Throws if `member` could not get its vote even if it were running. A member that is down can always be replaced,
+ * because several such replacements may work together where none works alone.
+ */
+function checkVote(view: GoalsView, { id, replaces }: Member): void {
+  if (replaces !== undefined && !isConnected(view, replaces)) return;
+  const voters = [...view.voters.filter((voter) => voter !== replaces), id];
+  if (canWork({ ...view, linked: [...view.linked, id] }, voters)) return;
+  throw needed(view, view.voters, "no other member can get a vote now");
+}
+
+/** `voters`: those among which some are missing. */
+function needed(view: GoalsView, voters: readonly ReplicaId[], what: string): MemberError {
+  const missing = voters.filter((voter) => !isConnected(view, voter));
+  return new MemberError(
+    "MEMBER_NEEDED",
+    `${what}, because the leader has no connection to member ${missing.join(" and ")}; start those first, or ` +
+      "replace or remove them",
+  );
 }
 
 function promoted(view: GoalsView, id: ReplicaId, again: boolean): Outcome {
@@ -134,6 +163,7 @@ function promoted(view: GoalsView, id: ReplicaId, again: boolean): Outcome {
       `member ${id} cannot vote yet: it is ${left} log entries behind; try again later`,
     );
   }
+  checkVote(view, member);
   return { roster: withMember(roster, { ...member, goal: "voter" }), id };
 }
 
@@ -142,29 +172,16 @@ function removed(view: GoalsView, id: ReplicaId, again: boolean): Outcome {
   const member = roster.members.find((other) => other.id === id);
   if (again && member === undefined) return { roster, id };
   if (member?.goal === "gone") return { roster, id };
-  memberOf(roster, id);
-  if (voters.includes(id)) {
-    const goneOnes = roster.members.filter(({ goal }) => goal === "gone").map((other) => other.id);
-    checkNeeded(
-      view,
-      id,
-      voters.filter((voter) => voter !== id && !goneOnes.includes(voter)),
-    );
-  }
-  return { roster: withMember(roster, { ...member!, goal: "gone" }), id };
-}
-
-function checkNeeded(view: GoalsView, id: ReplicaId, left: readonly ReplicaId[]): void {
+  const found = memberOf(roster, id);
+  // It has never voted, so nobody needs it.
+  if (!voters.includes(id)) return { roster: without(roster, found), id };
+  const goneOnes = roster.members.filter(({ goal }) => goal === "gone").map((other) => other.id);
+  const left = voters.filter((voter) => voter !== id && !goneOnes.includes(voter));
   if (left.every((voter) => voter === view.membership.witness)) {
     throw new MemberError("MEMBER_NEEDED", `member ${id} cannot be removed: no other member has a vote`);
   }
-  if (canCommit(view, left)) return;
-  const missing = left.filter((voter) => !isConnected(view, voter));
-  throw new MemberError(
-    "MEMBER_NEEDED",
-    `member ${id} cannot be removed now: without it the cluster would stop, because the leader has no connection to ` +
-      `member ${missing.join(" and ")}; start those first, or remove them`,
-  );
+  if (!canWork(view, left)) throw needed(view, left, `member ${id} cannot be removed now: it is needed`);
+  return { roster: withMember(roster, { ...found, goal: "gone" }), id };
 }
 
 /** Throws a `MemberError` if the cluster cannot have such quorums, or could not work with them now. */
@@ -182,12 +199,17 @@ export function checkQuorums(view: GoalsView, sizes: QuorumSizes): void {
   );
 }
 
-/** Whether the members that are connected now are enough if `voters` vote. */
-export function canCommit(view: GoalsView, voters: readonly ReplicaId[]): boolean {
+/** Whether the members that are connected now are enough to work with `voters`, and to settle that change (V3). */
+export function canWork(view: GoalsView, voters: readonly ReplicaId[]): boolean {
   const after = withWitness(membershipAfter(view.membership, voters), witnessAmong(view.roster, voters));
-  // A witness cannot lead.
-  const canLead = holdersOf(after).some((voter) => isConnected(view, voter));
-  return canLead && spareVoters(after, [view.self, ...view.linked]) >= 0;
+  const connected = [view.self, ...view.linked];
+  return spareVoters(after, connected) >= 0 && canSettle(after, connected);
+}
+
+/** Whether `member` was removed, or another one has taken over its vote. */
+export function isLeaving({ roster, voters }: GoalsView, { id, goal }: Member): boolean {
+  if (goal === "gone") return true;
+  return roster.members.some(({ id: other, replaces }) => replaces === id && voters.includes(other));
 }
 
 /**
@@ -221,4 +243,8 @@ function checkAddress(roster: Roster, address: string, except: readonly ReplicaI
 
 function withMember(roster: Roster, member: Member): Roster {
   return { ...roster, members: roster.members.map((other) => (other.id === member.id ? member : other)) };
+}
+
+function without(roster: Roster, { id }: Member): Roster {
+  return { ...roster, members: roster.members.filter((other) => other.id !== id) };
 }

@@ -20,7 +20,7 @@ function view(
   changed: Partial<GoalsView> = {},
 ): GoalsView {
   return {
-    ...{ self: 1, isSettled: true, chosenUpTo: 100 },
+    ...{ self: 1, isSettled: true, from: 50, chosenUpTo: 100 },
     roster: { nextId: 9, version: VERSION, members },
     ...{ voters, membership: majorityOf(voters) },
     linked: members.map(({ id }) => id).filter((id) => id !== 1),
@@ -42,10 +42,9 @@ test("a new member votes when it is connected, bound to a disk and up to date", 
   const waiting: readonly GoalsView[] = [
     { ...ready, linked: [2, 3] },
     { ...ready, hasCaughtUp: () => false },
-    { ...ready, isSettled: false },
     view([...three, unbound], [1, 2, 3]),
   ];
-  for (const one of waiting) assert.deepEqual(nextStep(one), { kind: "wait" });
+  for (const one of waiting) assert.deepEqual(nextStep(one), { kind: "wait", awaited: [4] });
   assert.deepEqual(nextStep(view([...three, member(4, { goal: "learner" })], [1, 2, 3])), { kind: "done" });
 });
 
@@ -62,12 +61,29 @@ test("a replacement is one change, and then the old member is dropped", () => {
   assert.deepEqual(nextStep(view(step.roster.members, [1, 2, 4], dead)), { kind: "done" });
 });
 
+test("a former voter stays until the change is settled, but the next change does not wait for that", () => {
+  const members = [...three, member(4, { replaces: 3 })];
+  const unsettled = view(members, [1, 2, 4], { isSettled: false, linked: [2] });
+  assert.deepEqual(nextStep(unsettled), { kind: "wait", awaited: [4] });
+  const lagging = { ...unsettled, linked: [2, 4], syncedUpTo: (id: number) => (id === 2 ? 48 : 49) };
+  assert.deepEqual(nextStep(lagging), { kind: "wait", awaited: [2] });
+  const { roster } = afterRequest(unsettled, { kind: "remove", id: 4 });
+  assert.deepEqual(nextStep({ ...unsettled, roster }), { kind: "change", voters: [1, 2] });
+  // The member that 4 replaced does not come back.
+  const step = nextStep(view(roster.members, [1, 2]));
+  assert.deepEqual(step.kind === "save" && step.roster.members, three.slice(0, 2));
+});
+
+test("a voter that is not in the roster loses its vote", () => {
+  assert.deepEqual(nextStep(view(three, [1, 2, 3, 4])), { kind: "change", voters: [1, 2, 3] });
+});
+
 test("several changes at once are one step, unless the cluster would stop", () => {
   const members = [member(1), member(2, { goal: "gone" }), member(3), member(4), member(5)];
   assert.deepEqual(nextStep(view(members, [1, 2, 3])), { kind: "change", voters: [1, 3, 4, 5] });
   // 3 has died since 2 was to be removed, so 2 is needed until another one can vote.
   const gone = [member(1), member(2, { goal: "gone" }), member(3)];
-  assert.deepEqual(nextStep(view(gone, [1, 2, 3], { linked: [2] })), { kind: "wait" });
+  assert.deepEqual(nextStep(view(gone, [1, 2, 3], { linked: [2] })), { kind: "wait", awaited: [3] });
   const helped = view([...gone, member(4)], [1, 2, 3], { linked: [2, 4] });
   assert.deepEqual(nextStep(helped), { kind: "change", voters: [1, 3, 4] });
 });
@@ -150,10 +166,10 @@ test("who replaces a witness is one, too, and votes without the data; there is o
   assert.equal(roster.members.at(-1)!.isWitness, true);
   const other = afterRequest(before, { kind: "add", member: { address: "a:9", replaces: 2 } });
   assert.equal(other.roster.members.at(-1)!.isWitness, undefined);
-  assert.throws(
-    () => afterRequest({ ...before, roster }, { kind: "add", member: { address: "b", replaces: 9 } }),
-    { code: "MEMBER_EXISTS", message: /^member 9 has not taken over from witness 3 yet: / },
-  );
+  const again = afterRequest({ ...before, roster }, { kind: "add", member: { address: "b", replaces: 9 } });
+  assert.deepEqual(again.roster.members.slice(3), [
+    { id: 10, address: "b", goal: "voter", replaces: 3, isWitness: true },
+  ]);
   const members = [...roster.members.slice(0, 3), member(9, { isWitness: true, replaces: 3 })];
   const started = view(members, [1, 2, 3], { linked: [2, 9], hasCaughtUp: () => false });
   assert.deepEqual(nextStep(started), { kind: "change", voters: [1, 2, 9] });

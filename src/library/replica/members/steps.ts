@@ -1,15 +1,15 @@
 // The next step towards the goals in the roster. It depends on nothing but the present state, so whoever leads goes on
 // where the last leader stopped.
 
-import type { Member, Roster } from "../../../paxos/cluster/roster.js";
+import { type Member, type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import { canCommit, type GoalsView, isConnected, isReady } from "./goals.js";
+import { canWork, type GoalsView, isConnected, isLeaving, isReady } from "./goals.js";
 
 export type Step =
   | { readonly kind: "save"; readonly roster: Roster }
   | { readonly kind: "change"; readonly voters: readonly ReplicaId[] }
-  /** Something has to happen first: a member has to connect or to catch up. */
-  | { readonly kind: "wait" }
+  /** These members have to connect or to catch up first. */
+  | { readonly kind: "wait"; readonly awaited: readonly ReplicaId[] }
   | { readonly kind: "done" };
 
 export function nextStep(view: GoalsView): Step {
@@ -18,11 +18,16 @@ export function nextStep(view: GoalsView): Step {
   if (version > roster.version) return { kind: "save", roster: { ...roster, version } };
   const leaving = roster.members.filter((member) => isLeaving(view, member));
   const coming = roster.members.filter((member) => isComing(view, member));
-  if (leaving.length === 0 && coming.length === 0) return { kind: "done" };
-  // The former voters are needed until then.
-  if (!isSettled) return { kind: "wait" };
+  // A leader that has died may have proposed a vote for a member that was dropped since.
+  const staying = voters.filter(
+    (id) => !wasRemoved(roster, id) && !leaving.some((member) => member.id === id),
+  );
+  if (leaving.length === 0 && coming.length === 0 && staying.length === voters.length)
+    return { kind: "done" };
   const over = leaving.filter(({ id }) => !voters.includes(id));
-  if (over.length > 0) {
+  // The former voters are needed until the change is settled. The next change does not wait for that: it may be the
+  // one that takes the vote from a dead member.
+  if (over.length > 0 && isSettled) {
     // The others still say whom they have replaced, so that whoever asked for that can see that it is done.
     const members = roster.members.filter((member) => !over.includes(member));
     return { kind: "save", roster: { ...roster, members } };
@@ -32,11 +37,18 @@ export function nextStep(view: GoalsView): Step {
   });
   const replaced = ready.map(({ replaces }) => replaces);
   const more = [...voters, ...ready.map(({ id }) => id)].filter((id) => !replaced.includes(id));
-  const left = more.filter((id) => !leaving.some((member) => member.id === id));
+  const left = more.filter((id) => staying.includes(id) || !voters.includes(id));
   // A member that was to be removed may have become necessary since.
-  const next = [left, more].find((set) => set.length > 0 && canCommit(view, set));
-  if (next === undefined || isSame(next, voters)) return { kind: "wait" };
-  return { kind: "change", voters: next };
+  const next = [left, more].find((set) => set.length > 0 && canWork(view, set));
+  if (next !== undefined && !isSame(next, voters)) return { kind: "change", voters: next };
+  const unready = coming.filter((member) => !ready.includes(member)).map(({ id }) => id);
+  const isHeldUp = over.length > 0 || !isSame(left, voters);
+  return { kind: "wait", awaited: [...(isHeldUp ? staying.filter((id) => lags(view, id)) : []), ...unready] };
+}
+
+/** Whether a voter is down, or lacks something from before the newest voters began. */
+function lags(view: GoalsView, id: ReplicaId): boolean {
+  return !isConnected(view, id) || (id !== view.membership.witness && view.syncedUpTo(id) < view.from - 1);
 }
 
 /** What every member understands; 0 if one of them is not connected. */
@@ -50,11 +62,6 @@ function versionOf(view: GoalsView): number {
 /** Others have no data yet. If their release is too old for the version, they are told so when they connect. */
 function hasStarted(view: GoalsView, { id, diskId }: Member): boolean {
   return diskId !== undefined || view.voters.includes(id) || isConnected(view, id);
-}
-
-function isLeaving({ roster, voters }: GoalsView, { id, goal }: Member): boolean {
-  if (goal === "gone") return true;
-  return roster.members.some(({ id: other, replaces }) => replaces === id && voters.includes(other));
 }
 
 function isComing(view: GoalsView, member: Member): boolean {
