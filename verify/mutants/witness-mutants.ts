@@ -18,6 +18,22 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
       'if (p.membership.witness !== p.self) out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });',
   },
   {
+    name: "E6 stranger",
+    what: "a replica never follows a candidate that it does not know as a voter",
+    file: "src/paxos/steps/leadership.ts",
+    find: " || m.chosenUpTo > p.learner.chosenUpTo;",
+    replace: ";",
+  },
+  {
+    name: "V3 witness",
+    what: "a witness does not count towards the quorum that settles a change",
+    file: "src/paxos/steps/changing.ts",
+    find: "if (!canSettle(membership, synced))",
+    replace:
+      "const n = synced.filter((id) => id !== membership.witness).length;\n" +
+      "if (n < membership.phase2 && n < membership.voters.length - (membership.witness ? 1 : 0))",
+  },
+  {
     name: "W2 never",
     what: "the leader never sends values to a witness, not even when another voter is down",
     file: "src/paxos/steps/witnessing.ts",

@@ -105,7 +105,7 @@ export class SimNetwork {
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #watch: NetworkWatch;
-  readonly #ids: readonly ReplicaId[];
+  readonly #ids: ReplicaId[];
   readonly #stations: Map<ReplicaId, Station>;
   /** Indexed by `pairOf`; null: no link. */
   readonly #links: (Link | null)[];
@@ -135,14 +135,13 @@ export class SimNetwork {
   ) {
     this.#queue = queue;
     this.#random = random;
-    this.#ids = ids;
+    this.#ids = [];
     this.#watch = watch;
     this.#stations = new Map();
-    const top = ids.reduce((most, id) => Math.max(most, id), 0);
-    assert(top < MOST_IDS, "replicas of a simulated network are few");
-    this.#links = new Array<Link | null>(wireOf(top, top) + 1).fill(null);
-    this.#wires = Array.from(this.#links, () => ({ ...GOOD_WIRE }));
-    this.#freeAt = new Float64Array(this.#wires.length);
+    this.#links = [];
+    this.#wires = [];
+    this.#freeAt = new Float64Array(MOST_IDS * MOST_IDS);
+    for (const id of ids) this.add(id);
     this.processorBytesPerMs = Number.POSITIVE_INFINITY;
     this.#processorFreeAt = 0;
     this.#pastWires = new Int32Array(REPLAYED);
@@ -151,6 +150,16 @@ export class SimNetwork {
     this.#texts = new Map();
     this.#sent = 0;
     this.#arrive = (task) => this.#arrived(task as Delivery);
+  }
+
+  /** Makes room for another replica, with good wires. */
+  add(id: ReplicaId): void {
+    assert(id < MOST_IDS, "replicas of a simulated network are few");
+    this.#ids.push(id);
+    while (this.#links.length <= wireOf(id, id)) {
+      this.#links.push(null);
+      this.#wires.push({ ...GOOD_WIRE });
+    }
   }
 
   /** The wire from `from` to `to`. After changing it in place, call `changed`. */

@@ -10,6 +10,7 @@ import { executionOrderOf } from "../observer/execution-order.js";
 import { InvariantBroken } from "../observer/ghost.js";
 import { checkGuardedWrites } from "../observer/guarded-writes.js";
 import { keepBusy } from "../trials/busy-cluster.js";
+import { outliveChanges, outliveLosses } from "../trials/gone-for-good.js";
 import { HealedCore } from "../trials/healed-core.js";
 import { drawHealing, heal } from "../trials/healing.js";
 import { formInVain } from "../trials/lost-forming.js";
@@ -199,10 +200,12 @@ class Run {
       this.watching,
     );
     await settleStates(core);
+    if (healing.isAmidChanges) await outliveChanges(core, random);
     this.recoveryMs = core.isOver ? 0 : await demandProgress(core, healing);
     // The probes assume that every replica is a voter, and can lead.
     const areAlike = !world.changesMembers && world.options.witness === undefined;
     if (!core.isOver && isLeftAlone(healing) && areAlike) await probe(core, random);
+    if (!core.isOver && isLeftAlone(healing)) await outliveLosses(core, random);
   }
 
   checkLocks(): void {

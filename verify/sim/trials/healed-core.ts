@@ -20,7 +20,7 @@ const AGAIN_MS = 50;
 
 export class HealedCore {
   readonly world: World;
-  readonly ids: readonly ReplicaId[];
+  ids: readonly ReplicaId[];
   readonly #clients: readonly Client[];
   readonly #history: readonly Recorded[];
   readonly #requests: Requests;

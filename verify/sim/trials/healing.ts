@@ -11,6 +11,8 @@ export interface Healing {
   readonly outside: "none" | "dead" | "as it was";
   /** A replica of the core whose disk stays slow; 0: none. */
   readonly slowDisk: ReplicaId;
+  /** Members die while the voters may be changing. */
+  readonly isAmidChanges: boolean;
 }
 
 /** Share of the seeds in which the core includes every replica that can start. */
@@ -34,7 +36,7 @@ export function drawHealing(world: World, random: Random): Healing {
   const core = world.ids.filter((id) => !world.host(id).isLost);
   const majority = Math.floor(world.ids.length / 2) + 1;
   // While some states differ, all replicas are needed: a majority must be able to decide which state is right.
-  // And if the members have changed, any quorum may be needed.
+  // If the members have changed, a majority of all replicas need not be a quorum.
   const isWhole =
     random.next() < WHOLE || !world.rot.isOver(world.holdersAmong(core)) || world.changesMembers;
   const size = isWhole ? core.length : majority + random.below(Math.max(1, core.length - majority + 1));
@@ -44,8 +46,37 @@ export function drawHealing(world: World, random: Random): Healing {
   const running = core.filter((id) => world.host(id).core !== null && !world.host(id).isClosing);
   const isSlow = random.next() < SLOW_DISK && running.length > 0;
   const slowDisk = isSlow ? running[random.below(running.length)]! : 0;
+  if (world.changesMembers && isDead && slowDisk === 0) {
+    const left = survivors(world, core, random);
+    return { core: left, outside: "dead", slowDisk, isAmidChanges: left.length < core.length };
+  }
   const outside = core.length === world.ids.length ? "none" : isDead ? "dead" : "as it was";
-  return { core, outside, slowDisk };
+  return { core, outside, slowDisk, isAmidChanges: false };
+}
+
+/** What is left of `ids` after failures that the cluster tolerates. Those of `spared` do not fail. */
+export function survivors(
+  world: World,
+  ids: readonly ReplicaId[],
+  random: Random,
+  spared: readonly ReplicaId[] = [],
+): readonly ReplicaId[] {
+  let left = ids;
+  const candidates = ids.filter((id) => !spared.includes(id));
+  for (let tries = 1 + random.below(3); tries > 0 && candidates.length > 0; tries -= 1) {
+    const [failing] = candidates.splice(random.below(candidates.length), 1);
+    const others = left.filter((id) => id !== failing);
+    const sound = others.filter((id) => !world.host(id).isDamaged);
+    if (areEnough(world, sound)) left = others;
+  }
+  return left;
+}
+
+/** Whether `ids` include both quorums of the newest voters, and of the former ones that are still needed (V3). */
+export function areEnough({ ghost }: World, ids: readonly ReplicaId[]): boolean {
+  return ghost.memberships.since(ghost.settledFrom).every(({ voters, phase1, phase2 }) => {
+    return voters.filter((id) => ids.includes(id)).length >= Math.max(phase1, phase2);
+  });
 }
 
 export function heal(world: World, random: Random, { core, outside, slowDisk }: Healing): void {

@@ -83,14 +83,15 @@ export class World {
   /** How much log compaction keeps. */
   readonly tailBytes: number;
   readonly queue: EventQueue;
-  readonly ids: readonly ReplicaId[];
+  ids: readonly ReplicaId[];
   /** The first voters. */
   readonly founders: readonly ReplicaId[];
   readonly network: SimNetwork;
   readonly ghost: Ghost;
   readonly executions: Executions;
   readonly rot: StateRot;
-  readonly hosts: ReadonlyMap<ReplicaId, Host>;
+  readonly hosts: Map<ReplicaId, Host>;
+  readonly #newHost: (id: ReplicaId) => Host;
   readonly #whole: WholeChecks;
   #nextWhole: number;
   readonly #shadows: ShadowRecoveries;
@@ -170,13 +171,13 @@ export class World {
     };
     const isUpgraded = options.seed % UPGRADED_EVERY === 1;
     // Each host has its own random generator, so that events on one do not change what happens to the others.
-    const host = (id: ReplicaId) =>
+    this.#newHost = (id) =>
       new Host(id, {
         ...hostOptions,
         random: new Random(options.seed + id * 2 ** 33),
         release: new InstalledRelease(isUpgraded ? new Random(options.seed + id * 2 ** 34) : null),
       });
-    this.hosts = new Map(this.ids.map((id) => [id, host(id)]));
+    this.hosts = new Map(this.ids.map((id) => [id, this.#newHost(id)]));
     for (const [id, one] of this.hosts) one.isLost = !this.founders.includes(id);
     if (witness !== undefined) this.host(witness).isWitness = true;
     this.#whole = new WholeChecks(this);
@@ -186,6 +187,15 @@ export class World {
 
   host(id: ReplicaId): Host {
     return this.hosts.get(id)!;
+  }
+
+  /** Sets up more machines until there is one for `id`. They are not members yet. */
+  provide(id: ReplicaId): void {
+    for (let next = this.ids.length + 1; next <= id; next += 1) {
+      this.ids = [...this.ids, next];
+      this.network.add(next);
+      this.hosts.set(next, Object.assign(this.#newHost(next), { isLost: true }));
+    }
   }
 
   /** Those of `ids` that have a state. */
