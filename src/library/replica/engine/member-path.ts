@@ -194,7 +194,7 @@ export class MembershipReconciler<C, R, Q, A> {
     this.#awaited = [];
     const down = () => this.#awaited.filter((id) => id !== options.id && !joined.peers.linked.includes(id));
     this.#stuck = new MissingMembers({
-      ...{ members: cluster.members, clock, events, graceMs: STUCK_MS },
+      ...{ members: () => joined.peers.members, clock, events, graceMs: STUCK_MS },
       missing: () => (down().length > 0 ? down() : this.#awaited),
       reason: (names) =>
         down().length > 0

@@ -82,7 +82,7 @@ export class Peers implements NetworkHandlers {
     const awaited = () => bootstrap.awaited;
     this.#forming = new Forming({ members, clock, events, awaited, isFormed: () => bootstrap.isComplete });
     this.#majority = new MissingMembers({
-      ...{ members: () => this.#members, clock, events, graceMs: RESTART_MS },
+      ...{ members: () => this.members, clock, events, graceMs: RESTART_MS },
       missing: () => (this.#isFormed && this.toleratedFailures < 0 ? this.#unlinked : []),
       reason: (names) =>
         `this replica cannot reach a ${quorumName(this.#membership)} of its cluster: it has no connection to ${names}; ` +
@@ -90,7 +90,7 @@ export class Peers implements NetworkHandlers {
       relief: () => `this replica can reach a ${quorumName(this.#membership)} of its cluster again`,
     });
     this.#reserve = new MissingMembers({
-      ...{ members: () => this.#members, clock, events, graceMs: LONG_RESTART_MS },
+      ...{ members: () => this.members, clock, events, graceMs: LONG_RESTART_MS },
       missing: () => (this.#isFormed && this.toleratedFailures === 0 ? this.#unlinked : []),
       reason: (names) =>
         `one more failure would stop the cluster: this replica has no connection to ${names}; ` +
@@ -120,7 +120,7 @@ export class Peers implements NetworkHandlers {
   explain(leader: ReplicaId): string {
     if (this.#forming.reason !== null) return `: ${this.#forming.reason}`;
     if (leader !== 0) return "";
-    const members = this.#members;
+    const members = this.members;
     const missing = this.#unlinked;
     const links =
       missing.length === 0 ? "" : `, and this replica has no connection to ${named(members, missing)}`;
@@ -128,7 +128,7 @@ export class Peers implements NetworkHandlers {
   }
 
   /** With their present addresses, which the settings may not have. */
-  get #members(): ClusterConfig["members"] {
+  get members(): ClusterConfig["members"] {
     const { roster, members } = this.#options;
     return listMembers(roster(), [], members).filter(({ address }) => address !== "");
   }
