@@ -9,8 +9,6 @@ import type { Note } from "./foreign-settings.js";
 import { isJsonLog, LOG_OUTPUT } from "./log-output.js";
 import type { ServePlan } from "./serve-plan.js";
 
-const STDERR = 2;
-
 export async function openLogger(plan: Pick<ServePlan, "name" | "logLevel" | "logFormat">): Promise<Logger> {
   if (isJsonLog(plan.logFormat)) {
     const logger = jsonLogger(plan.name, plan.logLevel);
@@ -19,7 +17,7 @@ export async function openLogger(plan: Pick<ServePlan, "name" | "logLevel" | "lo
   }
   // Loaded only here, because most servers log JSON.
   const { readableLog } = await import("./readable-log.js");
-  return pino(optionsOf(plan.name, plan.logLevel), readableLog(STDERR, process.stderr.isTTY === true));
+  return pino(optionsOf(plan.name, plan.logLevel), readableLog(LOG_OUTPUT, process.stderr.isTTY === true));
 }
 
 /** Logs as JSON why the process ends, at any log level, after the warnings among `notes`. Returns the exit status. */
