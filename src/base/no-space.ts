@@ -10,3 +10,13 @@ export function isNoSpace(error: unknown): error is Error {
 export function noSpace(text: string, cause?: unknown): Error {
   return Object.assign(new Error(`ENOSPC: ${text}`, { cause }), { code: "ENOSPC" });
 }
+
+/** A limit other than the disk's, which has the same effects. `alarm` tells the operator the cause and the way out. */
+export function limitReached(alarm: string): Error {
+  return Object.assign(new Error(alarm), { code: "ENOSPC", alarm });
+}
+
+/** Null unless the error is from `limitReached`. */
+export function alarmOfLimit(error: unknown): string | null {
+  return (error as { alarm?: string } | undefined)?.alarm ?? null;
+}

@@ -135,7 +135,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     name: "F29",
     what: "a full disk ends the process",
     file: "src/library/wal/disk-space.ts",
-    find: "if (!isNoSpace(error) || !(await this.lacks(what)))",
+    find: "if (!isNoSpace(error) || !(await this.lacks(what, error)))",
     replace: "if (true)",
     also: [
       {

@@ -1,7 +1,15 @@
 // Calls functions of the C library, for the few things that Node.js does not offer.
+import { getSystemErrorName } from "node:util";
 
-/** Calls a function that returns an `int`. Throws if that is negative. */
-export type CallC = (name: string, ...values: (number | bigint | Buffer)[]) => number;
+type Value = number | bigint | Buffer;
+
+/** Calls a function that returns an `int`. */
+export interface CallC {
+  /** If the result is negative, throws an error with the `code` of the system. */
+  (name: string, ...values: Value[]): number;
+  /** Does not block this thread. Resolves with the result, even a negative one. */
+  inThread(name: string, ...values: Value[]): Promise<number>;
+}
 
 /** Numbers are passed as `int`, and bigints as `size_t`. Rejects if the optional package ffi-rs is not installed. */
 export async function openCLibrary(): Promise<CallC> {
@@ -9,14 +17,20 @@ export async function openCLibrary(): Promise<CallC> {
   const { I32, BigInt: I64, U8Array } = ffi.DataType;
   // Without a path, this opens the library that the process has already loaded.
   ffi.open({ library: "c", path: "" });
-  return (funcName, ...paramsValue) => {
+  const described = (funcName: string, paramsValue: Value[]) => {
     const paramsType = paramsValue.map((value) => {
       if (Buffer.isBuffer(value)) return U8Array;
       return typeof value === "bigint" ? I64 : I32;
     });
-    const c = { library: "c", retType: I32, errno: true } as const;
-    const { value, errnoMessage } = ffi.load({ ...c, funcName, paramsType, paramsValue });
-    if (value < 0) throw new Error(`${funcName}: ${errnoMessage}`);
-    return value;
+    return { library: "c", retType: I32, funcName, paramsType, paramsValue } as const;
   };
+  const call = (name: string, ...values: Value[]): number => {
+    const { value, errnoCode, errnoMessage } = ffi.load({ ...described(name, values), errno: true as const });
+    if (value >= 0) return value;
+    const code = errnoCode > 0 ? getSystemErrorName(-errnoCode) : "UNKNOWN";
+    throw Object.assign(new Error(`${name}: ${errnoMessage}`), { code, syscall: name });
+  };
+  const inThread = (name: string, ...values: Value[]): Promise<number> =>
+    ffi.load({ ...described(name, values), runInNewThread: true });
+  return Object.assign(call, { inThread });
 }

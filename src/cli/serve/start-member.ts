@@ -17,6 +17,7 @@ import { openKv } from "../../server/lmdb/kv-opening.js";
 import { storeRoom } from "../../server/lmdb/store-disk.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
 import { CommandFailed, REMOVED_STATUS } from "../failures.js";
+import { openAllocate } from "./allocate.js";
 import { startAutoCompaction } from "./auto-compaction.js";
 import { ExpiryWatch } from "./certificate-expiry.js";
 import { isForeseen } from "./logger.js";
@@ -48,6 +49,10 @@ export async function startMember(
   stop: Promise<unknown>,
 ): Promise<RunningMember | null> {
   const tls = await openTls(plan.tls, logger);
+  const allocate = await openAllocate().catch((error) => {
+    logger.debug({ error }, "cannot allocate disk space for the store in advance");
+    return undefined;
+  });
   let hasStarted = false;
   const early: (() => void)[] = [];
   const commits = diskTimes();
@@ -67,6 +72,7 @@ export async function startMember(
       state = await openKv(dataDir, {
         isAlone: replica.status().members.length === 1,
         tell,
+        allocate,
         onCommitted: (ms) => commits.observe(ms / 1000),
       });
       return state;

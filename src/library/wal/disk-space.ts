@@ -1,6 +1,6 @@
 // What a replica does when its disk is full (D3, F29). This is not a failed write: nothing in a file that could not be
 // created has been promised to anyone.
-import { isNoSpace, noSpace } from "../../base/no-space.js";
+import { alarmOfLimit, isNoSpace, noSpace } from "../../base/no-space.js";
 import type { Disk } from "./disk.js";
 import { writeZeros } from "./zeros.js";
 
@@ -60,6 +60,8 @@ export class DiskSpace {
   #step = Promise.resolve(true);
   /** What had no space first; empty unless the disk is full. */
   #fullFor = "";
+  /** What the operator is told about that. */
+  #alarm = "";
   /** Everything that has no space at the moment. */
   readonly #lacking = new Set<string>();
   /** Those who are waiting for the next attempt. */
@@ -85,7 +87,7 @@ export class DiskSpace {
   /** What the operator should know. */
   get alarms(): readonly string[] {
     const alarms: string[] = [];
-    if (this.isFull) alarms.push(alarmFor(this.#fullFor));
+    if (this.isFull) alarms.push(this.#alarm);
     if (this.#isQuorumFull) alarms.push(QUORUM_FULL);
     if (this.#clock.now() < this.#snapshotFailedAt + SNAPSHOT_ALARM_MS) alarms.push(NO_SPACE_FOR_SNAPSHOT);
     return alarms;
@@ -124,7 +126,7 @@ export class DiskSpace {
         this.has(what);
         return made;
       } catch (error) {
-        if (!isNoSpace(error) || !(await this.lacks(what))) throw error;
+        if (!isNoSpace(error) || !(await this.lacks(what, error))) throw error;
       }
     }
   }
@@ -133,9 +135,9 @@ export class DiskSpace {
    * Call this when there was no space for `what`. Resolves with true when it is time to try again: immediately if a
    * reserve could be deleted, otherwise later. Resolves with false if waiting has ended.
    */
-  async lacks(what: string): Promise<boolean> {
+  async lacks(what: string, error?: unknown): Promise<boolean> {
     this.#lacking.add(what);
-    this.#becomeFull(what);
+    this.#becomeFull(what, alarmOfLimit(error) ?? alarmFor(what));
     if (await this.#serialized(() => this.#deleteReserve())) return true;
     if (this.#isClosed) return false;
     await new Promise<void>((resolve) => this.#waiting.push(resolve));
@@ -160,11 +162,12 @@ export class DiskSpace {
       this.#becomeFull("the reserve");
   }
 
-  #becomeFull(what: string): void {
+  #becomeFull(what: string, alarm = alarmFor(what)): void {
     if (this.isFull || this.#isClosed) return;
     this.#fullFor = what;
+    this.#alarm = alarm;
     this.#timesFull += 1;
-    this.#events.onFault(alarmFor(what));
+    this.#events.onFault(alarm);
     this.#watcher(true);
     this.#tryAgainLater();
   }

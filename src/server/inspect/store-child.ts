@@ -2,11 +2,13 @@
 // Arguments: the directory, and `deep` to read every record. Prints one line of JSON.
 
 import { decodeMeta, type NotedDigest } from "../../library/replica/state/meta.js";
+import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { decodeHead, FRESH_HEAD, type Head } from "../kv/persistence/head.js";
 import { loadStore } from "../kv/persistence/loader.js";
 import { recordName, StoreCorrupt, UnknownStoreFormat } from "../kv/records/record-store.js";
 import type { MvccStore } from "../kv/state/mvcc-store.js";
 import { outlinesOf } from "../kv/state/record.js";
+import { giveUp } from "../lmdb/reader-process.js";
 import { LmdbRecordStore } from "../lmdb/record-store.js";
 
 export interface StoreReport {
@@ -36,6 +38,7 @@ async function report(directory: string, isDeep: boolean): Promise<StoreReport> 
   try {
     records = await LmdbRecordStore.open(directory);
   } catch (error) {
+    if (error instanceof DataDirectoryError) giveUp(error);
     return { ...NOTHING, faults: [sentence(error)], isUnknown: error instanceof UnknownStoreFormat };
   }
   try {

@@ -3,8 +3,9 @@
 // another version.
 
 import { StateCorrupt } from "../../library/machine/machine.js";
+import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { UnknownStoreFormat } from "../kv/records/record-store.js";
-import { DAMAGED_STATUS, UNKNOWN_STATUS } from "./reader-process.js";
+import { DAMAGED_STATUS, giveUp, UNKNOWN_STATUS } from "./reader-process.js";
 import { LmdbRecordStore } from "./record-store.js";
 import { UNWATCHED } from "./store-watch.js";
 
@@ -31,6 +32,7 @@ async function check(directory: string): Promise<void> {
 try {
   await check(process.argv[2]!);
 } catch (error) {
+  if (error instanceof DataDirectoryError) giveUp(error);
   const isUnknown = error instanceof UnknownStoreFormat;
   if (!(error instanceof StateCorrupt || isUnknown)) throw error;
   process.stdout.write(`${error.message}\n`);

@@ -1,12 +1,14 @@
-// How lmdb is opened: values are bytes, the map has a fixed size, and after a crash only flushed data counts.
+// How lmdb is opened: values are bytes, and after a crash only flushed data counts.
 import { type Database, open } from "lmdb";
-import { damaged, isOfDamage } from "./errors.js";
 import { openingLmdb } from "./exit.js";
-import { MAP_BYTES } from "./file.js";
 import { type NativeEnvironment, WriteThreads } from "./threads.js";
 import type { ValueCopies } from "./values.js";
 
-export function openDatabase(directory: string, values: ValueCopies): Database<Uint8Array, Uint8Array> {
+export function openDatabase(
+  directory: string,
+  values: ValueCopies,
+  mapSize: number,
+): Database<Uint8Array, Uint8Array> {
   const options = {
     path: directory,
     noSubdir: false,
@@ -14,16 +16,12 @@ export function openDatabase(directory: string, values: ValueCopies): Database<U
     encoder: values,
     keyEncoding: "binary",
     compression: false,
-    mapSize: MAP_BYTES,
+    mapSize,
     overlappingSync: true,
     noMemInit: true,
     safeRestore: true,
   } as const;
-  try {
-    return openingLmdb(() => open<Uint8Array, Uint8Array>(options));
-  } catch (error) {
-    throw isOfDamage(error) ? damaged(error) : error;
-  }
+  return openingLmdb(() => open<Uint8Array, Uint8Array>(options));
 }
 
 /** For a database that has just been opened. */
@@ -39,4 +37,5 @@ export interface LmdbStats {
   readonly treeLeafPageCount: number;
   readonly overflowPages: number;
   readonly lastPageNumber: number;
+  readonly mapSize: number;
 }

@@ -1,5 +1,9 @@
 // Translates lmdb's errors. Rule: only real damage may be reported as damage, because a damaged store is set aside.
+import { getSystemErrorName } from "node:util";
+import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { StoreCorrupt } from "../kv/records/record-store.js";
+import { RAISE_LIMIT } from "./address-space.js";
+import { isCutShort } from "./file.js";
 
 /**
  * lmdb's error numbers for: page not found, damaged, panic, wrong version, not a store, cursor or page full, a
@@ -26,6 +30,26 @@ export function isOfDamage(error: unknown): boolean {
 export function damaged(error: unknown): StoreCorrupt {
   const text = `cannot read the store (${(error as Error).message})`;
   return new StoreCorrupt(text, { cause: error });
+}
+
+/** Why lmdb could not open the store in `directory`. Errors of the system get the form that they have in Node.js. */
+export async function notOpened(directory: string, error: unknown): Promise<unknown> {
+  const { code: number, message } = error as { code?: unknown; message: string };
+  if (typeof number !== "number") return error;
+  // lmdb's own errors are negative, and are about the content of the file.
+  if (number < 0) return damaged(error);
+  const code = getSystemErrorName(-number);
+  if (code !== "ENOMEM") {
+    return Object.assign(new Error(`${code}: ${message}`, { cause: error }), {
+      code,
+      syscall: "open",
+      path: directory,
+    });
+  }
+  // lmdb maps as many pages as the file claims to have.
+  if (await isCutShort(directory)) return damaged(error);
+  const text = `not enough memory or address space for the store in ${directory}: free some, or ${RAISE_LIMIT}`;
+  return new DataDirectoryError(text, { cause: error });
 }
 
 /** How long after a failed transaction lmdb may still reject promises. */

@@ -5,9 +5,6 @@ import { join } from "node:path";
 import { isIoError, readAgain } from "../../base/io-error.js";
 import { StoreCorrupt, UnknownStoreFormat } from "../kv/records/record-store.js";
 
-/** Maximum size of the store. This is address space, not memory or disk space. */
-export const MAP_BYTES = 64 * 2 ** 30;
-
 /** Both of lmdb's meta pages contain these values at these positions, in little-endian order. */
 const META_MAGIC = 0xbeefc0de;
 const META_MAGIC_AT = 24;
@@ -103,9 +100,9 @@ function otherVersionOf(metas: readonly Buffer[]): number | null {
   return version === undefined || version === META_VERSION || others.length > 0 ? null : version;
 }
 
-/** Throws `StoreCorrupt` or `UnknownStoreFormat`. */
-export async function assertIsLmdb(directory: string): Promise<void> {
-  await metasOf(directory);
+/** Returns the length of the file, which is 0 for a new store. Throws `StoreCorrupt` or `UnknownStoreFormat`. */
+export async function assertIsLmdb(directory: string): Promise<number> {
+  return (await metasOf(directory))?.size ?? 0;
 }
 
 /** Whether the file is shorter than its number of pages requires. Reading a missing page would crash the process. */

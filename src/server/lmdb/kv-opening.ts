@@ -13,7 +13,9 @@ import { KvMachine } from "../kv/machine.js";
 import { decodeHead } from "../kv/persistence/head.js";
 import type { CheckpointPace } from "../kv/persistence/record-committer.js";
 import { StoreCorrupt } from "../kv/records/record-store.js";
+import { spareAddressSpace } from "./address-space.js";
 import { isCutShort } from "./file.js";
+import type { Allocate } from "./growth.js";
 import { LmdbRecordStore } from "./record-store.js";
 import { checkInChild } from "./store-check.js";
 import { StoreMark } from "./store-mark.js";
@@ -28,6 +30,7 @@ export interface KvOpening {
   /** There are no peers that could have what the log lacks. */
   readonly isAlone: boolean;
   readonly pace?: CheckpointPace;
+  readonly allocate?: Allocate | undefined;
   /** Called with the duration of each commit. */
   readonly onCommitted?: (ms: number) => void;
   /** Tells the operator something, as a sentence. */
@@ -111,7 +114,10 @@ async function openOnce(directory: string, mark: StoreMark, options: KvOpening):
       risks: (isInProgress) => mark.risks(isInProgress),
       committed: (ms) => options.onCommitted?.(ms),
     };
-    records = await LmdbRecordStore.open(directory, watch, decodeHead);
+    records = await LmdbRecordStore.open(directory, watch, decodeHead, {
+      allocate: options.allocate,
+      spareAddressSpace,
+    });
     const machine = await KvMachine.open(records, options.pace);
     await mark.opened();
     return machine;

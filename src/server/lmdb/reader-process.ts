@@ -6,6 +6,8 @@ import { getHeapStatistics } from "node:v8";
 export const DAMAGED_STATUS = 3;
 /** What `check.ts` ends with if the store has another version. */
 export const UNKNOWN_STATUS = 4;
+/** What a reader ends with if it cannot open the store, for a reason that says nothing about it. */
+const GIVEN_UP_STATUS = 5;
 
 /** Signals that end a process if a mapped file is damaged. */
 const SIGNALS_OF_DAMAGE: readonly (string | null)[] = [
@@ -16,6 +18,12 @@ const SIGNALS_OF_DAMAGE: readonly (string | null)[] = [
   "SIGTRAP",
   "SIGFPE",
 ];
+
+/** Ends the reading process, so that `reasonOfEnd` returns the message. */
+export function giveUp({ message }: Error): never {
+  process.stderr.write(`${message}\n`);
+  process.exit(GIVEN_UP_STATUS);
+}
 
 /** Gives the process as much memory as this one, because it needs as much for the same store. */
 export function memoryFlags(): string[] {
@@ -38,6 +46,7 @@ export function reasonOfEnd(
   wasOutOfMemory: boolean,
   stderr: string,
 ): string {
+  if (status === GIVEN_UP_STATUS) return stderr.trim();
   if (wasOutOfMemory) {
     return "the checking process ran out of memory; give Node.js more, for example with NODE_OPTIONS=--max-old-space-size=8192";
   }

@@ -1,5 +1,5 @@
 // Stores records in lmdb, keyed by revision. lmdb has no checksums, so every value is sealed. `safeRestore` makes sure
-// that after a crash only flushed data counts. The map has a fixed size, because lmdb maps a growing one twice.
+// that after a crash only flushed data counts.
 import type { Database } from "lmdb";
 import { assert } from "../../base/assert.js";
 import { isNoSpace } from "../../base/no-space.js";
@@ -18,11 +18,13 @@ import {
   type TakeRecord,
   unseal,
 } from "../kv/records/record-store.js";
+import { firstMapBytes, spareAddressSpace } from "./address-space.js";
 import { answered } from "./answer.js";
 import { type LmdbStats, openDatabase, threadsOf } from "./database.js";
-import { damaged, isOfDamage } from "./errors.js";
+import { damaged, isOfDamage, notOpened } from "./errors.js";
 import { leaveOpenAtExit } from "./exit.js";
 import { assertIsLmdb } from "./file.js";
+import { type Change, type Extent, Growth, type RoomSource } from "./growth.js";
 import {
   AREAS,
   checkRecordKey,
@@ -49,6 +51,9 @@ const HEAD_FACTS = 10;
 /** Reused for every read. */
 const READ_KEY = recordKey(0, 0, 0);
 const PASS: (head: Uint8Array) => void = () => {};
+const SYSTEM: RoomSource = { spareAddressSpace };
+/** For writes that remove a range of keys, slice by slice. */
+const CLEARING: Change = { added: [], removed: SLICE_WRITES };
 
 interface UnreadRecord extends RevisionKey {
   /** Throws `StoreCorrupt`. */
@@ -63,6 +68,7 @@ export class LmdbRecordStore implements RecordStore {
   readonly #values: ValueCopies;
   readonly #directory: string;
   readonly #watch: StoreWatch;
+  readonly #growth: Growth;
   /** A replacement's records are in another area, which becomes this one with a commit. */
   #area: number;
   /** Areas that were replaced, until a later commit has removed them. */
@@ -74,12 +80,13 @@ export class LmdbRecordStore implements RecordStore {
   /** Records of this area that a commit should have removed, but had no space to. */
   #needless: readonly RevisionKey[];
 
-  private constructor(directory: string, watch: StoreWatch) {
+  private constructor(directory: string, watch: StoreWatch, room: RoomSource, mapBytes: number) {
     this.#values = new ValueCopies();
-    this.#db = openDatabase(directory, this.#values);
+    this.#db = openDatabase(directory, this.#values, mapBytes);
     this.#threads = threadsOf(this.#db);
     this.#directory = directory;
     this.#watch = watch;
+    this.#growth = new Growth(directory, room, () => this.#extent());
     this.#hasFailed = false;
     this.#hadNoRoom = false;
     this.#needless = [];
@@ -88,14 +95,24 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   /**
-   * Opens or creates the store in its own directory. Throws `StoreCorrupt` or an error of lmdb. If there is a head, it
-   * is passed to `look`, which may throw, before leftovers are removed, because in another format they may have a
-   * meaning.
+   * Opens or creates the store in its own directory. Throws `StoreCorrupt`, `DataDirectoryError` or an error of the
+   * system. If there is a head, it is passed to `look`, which may throw, before leftovers are removed, because in
+   * another format they may have a meaning.
    */
-  static async open(directory: string, watch = UNWATCHED, look = PASS): Promise<LmdbRecordStore> {
-    await assertIsLmdb(directory);
+  static async open(
+    directory: string,
+    watch = UNWATCHED,
+    look = PASS,
+    room = SYSTEM,
+  ): Promise<LmdbRecordStore> {
+    const mapBytes = firstMapBytes(directory, await assertIsLmdb(directory), room.spareAddressSpace());
     await makeRoomForFiles(directory);
-    const store = new LmdbRecordStore(directory, watch);
+    let store: LmdbRecordStore;
+    try {
+      store = new LmdbRecordStore(directory, watch, room, mapBytes);
+    } catch (error) {
+      throw await notOpened(directory, error);
+    }
     try {
       await store.#takeUp(look);
     } catch (error) {
@@ -125,12 +142,16 @@ export class LmdbRecordStore implements RecordStore {
     }
   }
 
+  #writing(change: Change, write: () => Promise<void>, bytes = sizeOf(change.added)): Promise<void> {
+    return this.#growth.within(change, (isDiskFull) => this.#attempt(bytes, write, isDiskFull));
+  }
+
   /**
    * After a write of about `bytes` that failed for lack of space, lmdb continues. After any other failure it does not.
    */
-  async #writing(bytes: number, write: () => Promise<void>): Promise<void> {
+  async #attempt(bytes: number, write: () => Promise<void>, isDiskFull: boolean): Promise<void> {
     try {
-      await inRoom(this.#directory, bytes, write);
+      await inRoom(this.#directory, bytes, write, isDiskFull);
       this.#hadNoRoom = false;
     } catch (error) {
       this.#hadNoRoom = isNoSpace(error);
@@ -166,7 +187,7 @@ export class LmdbRecordStore implements RecordStore {
       this.#area = view.readUInt16BE(0);
       revision = view.readUInt32BE(2) * 2 ** 32 + view.readUInt32BE(6);
     }
-    await this.#writing(0, async () => {
+    await this.#writing(CLEARING, async () => {
       await this.#removeKeys(recordKey(0, 0, 0), recordKey(this.#area, 0, 0));
       await this.#removeKeys(recordKey(this.#area, revision + 1, 0), Buffer.of(TAG_CHUNK));
     });
@@ -273,11 +294,12 @@ export class LmdbRecordStore implements RecordStore {
 
   /** Records may need several transactions. They are written before the head, without which they do not count. */
   async commit(batch: RecordBatch): Promise<void> {
-    const bytes = sizeOf(batch.append) + sizeOf(batch.chunks);
-    await this.#writing(bytes, () => this.#commit(batch));
+    const added = [...batch.append, ...batch.chunks, { sealed: batch.head }];
+    await this.#writing({ added, removed: 0 }, () => this.#commit(batch));
     this.#needless = this.#needless.concat(batch.remove);
     try {
-      await this.#writing(bytes, () => this.#tidy(batch.keepGenerations));
+      const change = { added: [], removed: Math.max(this.#needless.length, SLICE_WRITES) };
+      await this.#writing(change, () => this.#tidy(batch.keepGenerations), sizeOf(added));
     } catch (error) {
       // The commit is already durable. A later one removes the rest.
       if (!isNoSpace(error)) throw error;
@@ -334,7 +356,7 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   remove(revisions: readonly RevisionKey[]): Promise<void> {
-    return this.#writing(0, () => this.#remove(revisions));
+    return this.#writing({ added: [], removed: revisions.length }, () => this.#remove(revisions));
   }
 
   async #remove(revisions: readonly RevisionKey[]): Promise<void> {
@@ -357,11 +379,11 @@ export class LmdbRecordStore implements RecordStore {
 
   async replacement(): Promise<Replacement> {
     const area = (this.#area + 1) % AREAS;
-    await this.#writing(0, () => this.#forget(area));
+    await this.#writing(CLEARING, () => this.#forget(area));
     return new LmdbReplacement(
       area,
-      (to, records) => this.#writing(sizeOf(records), () => this.#write(to, records)),
-      (from) => this.#writing(0, () => this.#forget(from)),
+      (to, records) => this.#writing({ added: records, removed: 0 }, () => this.#write(to, records)),
+      (from) => this.#writing(CLEARING, () => this.#forget(from)),
     );
   }
 
@@ -384,10 +406,16 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   size(): { total: number; inUse: number } {
+    const { total, inUse } = this.#extent();
+    return { total, inUse };
+  }
+
+  #extent(): Extent {
     const stats = this.#db.getStats() as LmdbStats;
+    const { pageSize: pageBytes, mapSize: mapBytes } = stats;
     // The file begins with two meta pages.
     const pages = 2 + stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
-    return { total: (stats.lastPageNumber + 1) * stats.pageSize, inUse: pages * stats.pageSize };
+    return { total: (stats.lastPageNumber + 1) * pageBytes, inUse: pages * pageBytes, pageBytes, mapBytes };
   }
 
   condemn(reason: string): Promise<void> {

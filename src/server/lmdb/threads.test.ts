@@ -50,7 +50,7 @@ test("a thread that could not be started is not awaited", async () => {
 
 test("threads of the real lmdb are counted", async () => {
   const directory = scratchFolder();
-  const database = openDatabase(directory, new ValueCopies());
+  const database = openDatabase(directory, new ValueCopies(), 2 ** 30);
   const threads = threadsOf(database);
   const written = database.put(Buffer.of(1), Buffer.of(1));
   // The thread starts in a later turn, and its end is reported in another one.

@@ -177,9 +177,9 @@ export class Committer {
   }
 
   /** Nothing is lost, because the log keeps what was not committed. */
-  #waitForSpace(): void {
+  #waitForSpace(error: Error): void {
     this.#isWithoutSpace = true;
-    void this.#ports.space.lacks(STATE).then(() => {
+    void this.#ports.space.lacks(STATE, error).then(() => {
       this.#isWithoutSpace = false;
       this.#isWanted = true;
       this.#ports.onCommitted();
@@ -220,7 +220,7 @@ export class Committer {
         if (!isNoSpace(error)) throw error;
         this.#commit = null;
         this.#tell(error);
-        this.#waitForSpace();
+        this.#waitForSpace(error);
       },
     );
     this.#since = NEVER;

@@ -1,0 +1,20 @@
+// Disk blocks are allocated without changing the file.
+import assert from "node:assert/strict";
+import { open } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
+import { openAllocate } from "./allocate.js";
+
+test("blocks are allocated beyond the end of a file, and a failure has the code of the system", async () => {
+  const allocate = await openAllocate();
+  const file = await open(join(scratchFolder(), "file"), "w+");
+  await file.write("abc");
+  // An offset that does not fit into 32 bits.
+  await allocate(file.fd, 2 ** 33, 2 ** 20);
+  const { size, blocks } = await file.stat();
+  assert.equal(size, 3);
+  assert.ok(blocks * 512 > 2 ** 20);
+  await assert.rejects(allocate(file.fd, 0, 0), { code: "EINVAL", syscall: "fallocate" });
+  await file.close();
+});
