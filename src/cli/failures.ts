@@ -1,4 +1,5 @@
 // The two ways in which a command can fail, with their exit statuses.
+import { fileErrorIn, fileSentence } from "../library/node/directory/file-errors.js";
 
 /** Wrong usage: exit status 2, with the message and the usage line on standard error. */
 export class UsageError extends Error {
@@ -23,8 +24,10 @@ const MISSING_STORE =
   "this command needs the package lmdb, which is not installed. It is an optional dependency: reinstall Synod " +
   "without --omit=optional. On platforms without a prebuilt binary, lmdb needs Python and a C++ compiler to build";
 
-/** Turns the absence of lmdb into a `CommandFailed`. Returns other errors as they are. */
+/** Turns an error about a file, or the absence of lmdb, into a `CommandFailed`. Returns others as they are. */
 export function explained(error: unknown): unknown {
+  const ofFile = fileErrorIn(error);
+  if (ofFile?.path !== undefined) return new CommandFailed(fileSentence(ofFile, ofFile.path));
   const { code, message } = error as NodeJS.ErrnoException;
   const isMissing = code === "MODULE_NOT_FOUND" && message.startsWith("Cannot find module 'lmdb'");
   return isMissing ? new CommandFailed(MISSING_STORE) : error;

@@ -9,6 +9,7 @@ import { checkRegistry, fillRegistry, type MetricsRegistry } from "./api/fill-re
 import type { ReplicaOf } from "./api/named.js";
 import type { StateMachine } from "./machine/machine.js";
 import { diskTimes, timingInto } from "./node/directory/disk-times.js";
+import { ofDataDirectory } from "./node/directory/file-errors.js";
 import { embeddedStorage, type MachineSource } from "./node/embedded-storage.js";
 import { JoiningPlace } from "./node/joining-place.js";
 import { networkCounters, TcpNetwork } from "./node/network/tcp-network.js";
@@ -159,6 +160,7 @@ export function startReplica<Command, Result, Query, Answer>(
     requestTimeoutMs,
     logger: logger ?? undefined,
     onUnheard: warnOfFault,
+    explainFailure: checked.storage === null ? (error) => ofDataDirectory(error, checked.dataDir) : undefined,
     counters: () => ({ ...counters }),
     timeSync: timingInto(logSyncs),
   });

@@ -4,6 +4,7 @@ import { Command } from "commander";
 import { foundersIn } from "../../library/node/directory/whose-directory.js";
 import { integerFlag } from "../client/request-commands.js";
 import { CommandFailed } from "../failures.js";
+import { dataDirFailure } from "../serve/data-dir-failure.js";
 import { checkPort } from "../serve/preflight.js";
 import { stopAsked } from "../serve/signals.js";
 import { parseUrl } from "../serve/urls.js";
@@ -60,7 +61,9 @@ async function checkPorts(members: readonly DevMember[]): Promise<void> {
 
 /** A replica of a smaller cluster would start alone, and the others would wait for it forever. */
 async function checkData({ dataDir, replicas }: DevFlags): Promise<void> {
-  const size = await foundersIn(join(dataDir, "replica-1"));
+  const size = await foundersIn(join(dataDir, "replica-1")).catch((error) => {
+    throw dataDirFailure(error, dataDir);
+  });
   if (size === 0 || size === replicas) return;
   throw new CommandFailed(
     `--data-dir ${dataDir} has the data of a cluster created with ${size}: use --replicas ${size}, or another directory`,

@@ -1,5 +1,6 @@
 // The data directory argument of `check` and `status`.
 import { statSync } from "node:fs";
+import { fileErrorIn, fileSentence } from "../../library/node/directory/file-errors.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type Inspection, inspectDirectory } from "../../server/inspect/inspect-directory.js";
 import { CommandFailed, UsageError } from "../failures.js";
@@ -14,9 +15,9 @@ export async function inspected(path: string | undefined, isDeep: boolean): Prom
   try {
     return await inspectDirectory(path, isDeep);
   } catch (error) {
-    const isOfDisk = error instanceof Error && "syscall" in error;
-    if (error instanceof DataDirectoryError || isOfDisk) throw new CommandFailed(error.message);
-    throw error;
+    if (error instanceof DataDirectoryError) throw new CommandFailed(error.message);
+    const ofDisk = fileErrorIn(error);
+    throw ofDisk === null ? error : new CommandFailed(fileSentence(ofDisk, path));
   }
 }
 

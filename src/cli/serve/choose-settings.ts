@@ -6,6 +6,7 @@ import { hostPortText } from "../../base/host-port.js";
 import { hasMember, isMemberOf } from "../../library/node/directory/whose-directory.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { UsageError } from "../failures.js";
+import { dataDirFailure } from "./data-dir-failure.js";
 import type { Note } from "./foreign-settings.js";
 import { type Identity, identityOf } from "./serve-plan.js";
 import type { Settings } from "./settings.js";
@@ -21,11 +22,17 @@ export async function chooseSettings(gathered: GatheredSettings): Promise<Choice
   const given = { settings: gathered.now, note: null };
   const now = identityOrNull(gathered.now);
   const then = identityOrNull(gathered.before);
-  if (then === null || !(await hasMember(then.dataDir))) return given;
+  if (then === null || !(await hasData(then.dataDir))) return given;
   const isElsewhere = now !== null && resolve(now.dataDir) !== resolve(then.dataDir);
-  if (isElsewhere && (await hasMember(now.dataDir))) return given;
+  if (isElsewhere && (await hasData(now.dataDir))) return given;
   if (!isElsewhere && ((now !== null && (await isOf(now))) || !(await isOf(then)))) return given;
   return { settings: gathered.before, note: { level: "warn", text: noteText(then.dataDir, gathered) } };
+}
+
+function hasData(dataDir: string): Promise<boolean> {
+  return hasMember(dataDir).catch((error) => {
+    throw dataDirFailure(error, dataDir);
+  });
 }
 
 /** Returns null if the settings are not valid. */
@@ -45,7 +52,7 @@ async function isOf({ dataDir, name, token, peers }: Identity): Promise<boolean>
   } catch (error) {
     // The start will report what is wrong with it.
     if (error instanceof DataDirectoryError) return false;
-    throw error;
+    throw dataDirFailure(error, dataDir);
   }
 }
 

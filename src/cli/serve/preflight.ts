@@ -6,6 +6,7 @@ import { otherStoreIn } from "../../library/node/directory/other-stores.js";
 import { memberDataIn } from "../../library/node/directory/whole-directory.js";
 import { ListenError } from "../../library/node/network/listen-error.js";
 import { CommandFailed } from "../failures.js";
+import { dataDirFailure } from "./data-dir-failure.js";
 import { checkCertificates } from "./open-tls.js";
 import type { ServePlan } from "./serve-plan.js";
 import { type HostUrl, listenHost } from "./urls.js";
@@ -16,7 +17,9 @@ export async function checkMachine(plan: ServePlan): Promise<void> {
   for (const url of plan.listenClientUrls) await checkPort(url, "clients");
   await checkPort(plan.listenPeerUrl, "members");
   for (const url of plan.listenMetricsUrls) await checkPort(url, "metrics");
-  await checkDataDir(plan);
+  await checkDataDir(plan).catch((error) => {
+    throw dataDirFailure(error, plan.dataDir);
+  });
 }
 
 /** Listens briefly. If the port is taken between this check and the start, the start reports the same error. */
@@ -35,16 +38,11 @@ async function checkDataDir({ dataDir, isExisting, name, members }: ServePlan): 
   let place = resolve(dataDir);
   while (!existsSync(place)) place = dirname(place);
   if (!statSync(place).isDirectory()) {
-    throw new CommandFailed(`--data-dir ${dataDir}: ${place} is a file, not a directory`);
-  }
-  try {
-    accessSync(place, constants.R_OK | constants.W_OK | constants.X_OK);
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
     throw new CommandFailed(
-      `--data-dir ${dataDir}: cannot read and write ${place} (${code}); change its permissions or choose another directory`,
+      `--data-dir ${dataDir}: ${place} is a file, not a directory; move it away, or correct the path`,
     );
   }
+  accessSync(place, constants.R_OK | constants.W_OK | constants.X_OK);
   if (place === resolve(dataDir) && (await memberDataIn(place)).length > 0) return;
   const other = await otherStoreIn(dataDir);
   if (other !== null) throw new CommandFailed(`--data-dir ${dataDir} ${other}`);

@@ -2,8 +2,10 @@
 // a supervisor: a damaged store, which any restart replaces, and another id in the cluster after its disk was lost.
 import type { Logger } from "pino";
 import { StateCorrupt } from "../../library/machine/machine.js";
+import { fileErrorIn } from "../../library/node/directory/file-errors.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import { CommandFailed } from "../failures.js";
+import { dataDirFailure } from "./data-dir-failure.js";
 import type { Note } from "./foreign-settings.js";
 import { keepReturningFreedMemory } from "./freed-memory.js";
 import { isJsonLog, relayNativeText } from "./log-output.js";
@@ -123,6 +125,7 @@ async function runOnce(
   if (end instanceof MemberRemoved && mayBeReplaced) end = "lost disk";
   if (end === "stopped") logger.info({}, `stopping: ${await stop}`);
   if (end instanceof Error && !(end instanceof StateCorrupt)) {
+    if (fileErrorIn(end) !== null) throw dataDirFailure(end, plan.dataDir);
     throw removalOf(end) ?? new CommandFailed(end.message);
   }
   const deadline = setTimeout(() => {

@@ -2,6 +2,7 @@
 // as written. YAML would read 0123, 1.10 and 767e04 as numbers, which are written differently.
 import { readFileSync } from "node:fs";
 import { type Document, parseDocument, visit } from "yaml";
+import { causeAndWayOut } from "../../library/node/directory/file-errors.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { parseBoolean } from "../format/go-boolean.js";
 import { TLS_SECTIONS } from "./tls-settings.js";
@@ -59,10 +60,9 @@ function contentOf(document: Document.Parsed, path: string): Readonly<Record<str
   throw new UsageError(`--config-file ${path}: it must contain settings in the form \`name: value\``);
 }
 
-function whyNot({ code, message }: NodeJS.ErrnoException): string {
-  if (code === "ENOENT") return "no such file";
-  if (code === "EISDIR") return "it is a directory";
-  return code === "EACCES" ? "permission denied" : message;
+function whyNot(error: NodeJS.ErrnoException, path: string): string {
+  if (error.code === "ENOENT") return "no such file; correct the path";
+  return error.code === "EISDIR" ? "it is a directory; specify a file" : causeAndWayOut(error, path, false);
 }
 
 /** Uses the parser's message only if it helps somebody who writes a settings file. */
@@ -82,7 +82,7 @@ function textOf(path: string): string {
     bytes = readFileSync(path);
   } catch (error) {
     throw new CommandFailed(
-      `--config-file ${path} cannot be read: ${whyNot(error as NodeJS.ErrnoException)}`,
+      `--config-file ${path} cannot be read: ${whyNot(error as NodeJS.ErrnoException, path)}`,
     );
   }
   // UTF-16 may lack its byte order mark, but YAML never contains zero bytes.

@@ -20,6 +20,7 @@ import { CommandFailed, REMOVED_STATUS } from "../failures.js";
 import { openAllocate } from "./allocate.js";
 import { startAutoCompaction } from "./auto-compaction.js";
 import { ExpiryWatch } from "./certificate-expiry.js";
+import { dataDirFailure } from "./data-dir-failure.js";
 import { isForeseen } from "./logger.js";
 import { MemberNames, reworded } from "./member-names.js";
 import { placeIn } from "./member-place.js";
@@ -208,9 +209,7 @@ function mendable(error: unknown, dataDir: string): unknown {
   if (error instanceof UnknownStoreFormat) {
     return new CommandFailed(`--data-dir ${dataDir}, store: ${error.message}`);
   }
-  const isOfDisk = error instanceof Error && "syscall" in error;
-  if (!(error instanceof DataDirectoryError || isOfDisk)) return error;
-  return new CommandFailed(`--data-dir ${dataDir}: ${error.message}`);
+  return dataDirFailure(error, dataDir);
 }
 
 /** Returns the address to listen on. */

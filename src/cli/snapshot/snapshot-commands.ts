@@ -5,6 +5,7 @@ import { Command } from "commander";
 import { unreachable } from "../../base/assert.js";
 import { hostPortText } from "../../base/host-port.js";
 import { isNoSpace } from "../../base/no-space.js";
+import { fileErrorIn, fileSentence } from "../../library/node/directory/file-errors.js";
 import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type MemberBackup, withMemberBackup } from "../../server/backup/back-up-member.js";
@@ -210,12 +211,8 @@ async function mended<T>(file: string, work: () => Promise<T>): Promise<T> {
   } catch (error) {
     if (error instanceof BadBackup || error instanceof DataDirectoryError)
       throw new CommandFailed(error.message);
-    const { code, path } = error as NodeJS.ErrnoException;
-    if (code === "ENOENT") throw new CommandFailed(`${path}: no such file or directory`);
-    const isOfDisk = isNoSpace(error) || (error instanceof Error && "syscall" in error);
-    if (!isOfDisk) throw error;
-    // Write errors do not name the file.
-    throw new CommandFailed(error.message.includes(file) ? error.message : `${file}: ${error.message}`);
+    const ofDisk = isNoSpace(error) ? error : fileErrorIn(error);
+    throw ofDisk === null ? error : new CommandFailed(fileSentence(ofDisk, file));
   }
 }
 

@@ -11,8 +11,10 @@ import { Backup } from "../replica/snapshots/backup.js";
 import { BadBackup } from "../replica/snapshots/bad-backup.js";
 import { WitnessMachine } from "../replica/state/witness-machine.js";
 import type { Disk, DiskFile } from "../wal/disk.js";
+import { fileSentence } from "./directory/file-errors.js";
 import { NodeDisk } from "./directory/node-disk.js";
 import { openStorage } from "./directory/storage.js";
+import { assertUsable } from "./directory/usable-directory.js";
 import { randomHex } from "./random-hex.js";
 import { checkMachine } from "./replica-options.js";
 
@@ -52,6 +54,7 @@ export function embeddedStorage<C, R, Q, A>(
     };
     let restored: StateMachine<C, R, Q, A> | null = null;
     const prepareOrRestore = async (disk: Disk) => {
+      if (options.storage === null) await assertUsable(resolve(dataDir));
       if (options.restore !== null) {
         restored = await withBackup(options.restore, (backup) =>
           restore(disk, backup, { id, cluster, now: Date.now(), randomHex, openMachine }),
@@ -94,7 +97,10 @@ async function withBackup<T>(path: string, use: (backup: Backup) => Promise<T>):
   try {
     file = await NodeDisk.forReading(dirname(full)).open(basename(full), false);
   } catch (error) {
-    throw new BadBackup(`the backup cannot be opened: ${(error as Error).message}`, { cause: error });
+    const failure = error as NodeJS.ErrnoException;
+    throw new BadBackup(`the backup cannot be opened: ${failure.code}: ${fileSentence(failure, full)}`, {
+      cause: error,
+    });
   }
   try {
     return await use(await Backup.open(full, file));

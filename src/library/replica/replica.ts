@@ -50,6 +50,8 @@ export interface ReplicaOptions<C, R, Q, A> extends EngineOptions<C, R, Q, A> {
   readonly logger?: Logger | undefined;
   /** Gets the faults that neither a logger nor a listener gets. */
   readonly onUnheard?: ((fault: string) => void) | undefined;
+  /** Turns an error that prevents the start into one that tells the operator what to do. */
+  readonly explainFailure?: ((error: Error) => Error) | undefined;
   /** Added to the counters of the status. */
   readonly counters?: () => Readonly<Record<string, number>>;
 }
@@ -205,8 +207,10 @@ export class Replica<C, R, Q, A> {
       if (this.#stage === "starting") this.#stage = "running";
     } catch (error) {
       // It was closed as it waited for room, or for other members.
-      if (this.#closing === null || !(isNoSpace(error) || error instanceof Closed))
-        this.#crash(error instanceof Error ? error : new Error(String(error)));
+      if (this.#closing === null || !(isNoSpace(error) || error instanceof Closed)) {
+        const failure = error instanceof Error ? error : new Error(String(error));
+        this.#crash(this.options.explainFailure?.(failure) ?? failure);
+      }
     }
     this.waiters.wake();
   }

@@ -104,8 +104,10 @@ async function refuseUsed(path: string): Promise<void> {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "ENOENT") return;
-    const what = code === "ENOTDIR" ? "is not a directory" : `cannot be read (${code})`;
-    throw new DataDirectoryError(`${path} ${what}: specify a directory that is empty or does not exist`);
+    if (code !== "ENOTDIR") throw error;
+    throw new DataDirectoryError(
+      `${path} is not a directory: specify a directory that is empty or does not exist`,
+    );
   }
   if (names.length > 0 && !(await isUnfinished(path, names))) {
     throw new DataDirectoryError(

@@ -31,9 +31,10 @@ export function readSource(what: string, source: PemSource): Buffer {
 function wayOut(code: string | undefined): string {
   switch (code) {
     case "ENOENT":
+    case "ENOTDIR":
       return "no such file; correct the path";
     case "EACCES":
-      return "give the user who runs this process permission to read the file";
+      return "give the user who runs this process permission to read the file, and to enter the directories above it";
     case "EISDIR":
       return "it is a directory; specify a file";
     default:

@@ -236,7 +236,7 @@ const ROWS: readonly Row[] = [
   {
     args: "serve --config-file none.yaml",
     status: 1,
-    sentence: /^--config-file none.yaml cannot be read: no such file$/,
+    sentence: /^--config-file none.yaml cannot be read: no such file; correct the path$/,
   },
   {
     args: "serve --listen-client-urls http://127.0.0.1:TAKEN",

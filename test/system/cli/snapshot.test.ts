@@ -109,7 +109,7 @@ test("wrong usage gets an error and leaves nothing behind", () => {
   assert.match(told("snapshot", "save", "none/x"), /^1 Error: none\/x.part: no such file or directory/);
   mkdirSync(join(directory, "taken.part"));
   assert.match(told("snapshot", "save", "taken"), /^1 Error: .*taken\.part/);
-  assert.match(told("snapshot", "save", "y".repeat(300)), /^1 Error: ENAMETOOLONG/);
+  assert.match(told("snapshot", "save", "y".repeat(300)), /^1 Error: y+: the name is too long/);
   assert.match(told("snapshot", "save", "x", "--dial-timeout", "100ms"), /^1 Error: cannot connect to/);
   assert.match(
     told("snapshot", "save", "x", "--data-dir", "first", "--endpoints", "a:1"),

@@ -7,6 +7,7 @@ import { createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { isNoSpace } from "../../../base/no-space.js";
 import { DataDirectoryError, LOCK_NAME } from "../../wal/identity.js";
+import { causeAndWayOut } from "./file-errors.js";
 import { makeDirectory } from "./make-directory.js";
 
 export { LOCK_NAME };
@@ -25,7 +26,7 @@ export interface DirectoryLock {
 export async function lockDirectory(path: string): Promise<DirectoryLock> {
   const file = join(path, LOCK_NAME);
   const advice = "stop that process, or use another data directory";
-  const lock = await locked(path, advice, async (take) => {
+  const lock = await locked(path, advice, true, async (take) => {
     await makeDirectory(path);
     await take();
     // Only informs users, so a full disk is no reason to fail.
@@ -45,12 +46,13 @@ export async function lockDirectory(path: string): Promise<DirectoryLock> {
 /** Like `lockDirectory`, but only for reading: the directory must exist, and nothing in it changes. */
 export async function lockForReading(path: string): Promise<DirectoryLock> {
   const advice = "stop that process first";
-  return locked(path, advice, (take) => take());
+  return locked(path, advice, false, (take) => take());
 }
 
 async function locked(
   path: string,
   advice: string,
+  isOwn: boolean,
   use: (take: () => Promise<void>) => Promise<void>,
 ): Promise<DirectoryLock> {
   const server = createServer((socket) => socket.destroy());
@@ -82,7 +84,7 @@ async function locked(
     await release();
     throw error instanceof DataDirectoryError
       ? error
-      : await refusal(path, advice, error as NodeJS.ErrnoException);
+      : await refusal(path, advice, isOwn, error as NodeJS.ErrnoException);
   }
 }
 
@@ -111,24 +113,29 @@ function isLockedElsewhere({ fd }: FileHandle): Promise<boolean> {
 async function refusal(
   path: string,
   advice: string,
+  isOwn: boolean,
   error: NodeJS.ErrnoException,
 ): Promise<DataDirectoryError> {
   if (error.code === "EADDRINUSE") {
     return new DataDirectoryError(`${path} is in use by ${await holder(path)}: ${advice}`);
   }
   const { code } = error;
-  if (code === "ENOENT") return new DataDirectoryError(`${path} does not exist`, { cause: error });
+  if (code === "ENOENT" && !isOwn) {
+    return new DataDirectoryError(`${path} does not exist; specify the member's --data-dir`, {
+      cause: error,
+    });
+  }
   if (isNoSpace(error)) {
     return new DataDirectoryError(`not enough disk space for ${path} (${code}): free some and start again`, {
       cause: error,
     });
   }
-  if (code === "EEXIST" || code === "ENOTDIR") {
+  const isFile = (await stat(path).catch(() => null))?.isDirectory() === false;
+  if (isFile || code === "ENOTDIR") {
     return new DataDirectoryError(`${path} is a file or inside one: use a directory`, { cause: error });
   }
   return new DataDirectoryError(
-    `${path} cannot be used as a data directory (${code}): this process needs permission to read and write it; ` +
-      "correct the owner or mode, or use another directory",
+    `${path} cannot be used as a data directory (${code}): ${causeAndWayOut(error, path, isOwn)}`,
     { cause: error },
   );
 }

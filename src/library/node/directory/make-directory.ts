@@ -3,7 +3,7 @@
 // start would create a new, empty replica with an old id.
 import { constants } from "node:fs";
 import { lstat, mkdir, open, realpath, stat } from "node:fs/promises";
-import { dirname, resolve } from "node:path";
+import { dirname, join, relative, resolve, sep } from "node:path";
 import { isNoSpace } from "../../../base/no-space.js";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
 
@@ -18,7 +18,11 @@ export async function makeDirectory(path: string): Promise<void> {
   // This directory will contain the first new name. If it cannot be synced, the next start would trust an unsafe
   // directory.
   if (there !== full) await syncFor(full, there, false);
-  await mkdir(full, { recursive: true, mode: 0o700 });
+  await mkdir(full, { recursive: true, mode: 0o700 }).catch(async (error) => {
+    // With `recursive`, Node.js reports a read-only or full file system as ENOENT.
+    if (there !== full) await mkdir(join(there, relative(there, full).split(sep)[0]!), { mode: 0o700 });
+    throw error;
+  });
   // With a link, both the link's own path and the path that it leads to must survive.
   for (const way of new Set([full, await realpath(full)])) await syncWay(way);
 }
