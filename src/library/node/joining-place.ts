@@ -103,9 +103,13 @@ export class JoiningPlace implements PlaceFinder {
     const { members, address, name, network, tls } = this.#options;
     for (const end = performance.now() + JOIN_TIMEOUT_MS; ; ) {
       if (this.#isStopped) throw new Closed("this replica was closed before it could join its cluster");
+      const stopped = new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
       const replies = await (network === null
-        ? askMembers(members, { address, diskId, name }, tls)
-        : askOver(network, members, { address, diskId, name }));
+        ? askMembers(members, { address, diskId, name }, tls, stopped)
+        : askOver(network, members, { address, diskId, name }, stopped));
+      if (this.#isStopped) continue;
       const places = replies.flatMap((reply) => ("place" in reply ? [reply.place] : []));
       // One that is behind may still know of an earlier member with this address.
       places.sort((a, b) => b.replica - a.replica);

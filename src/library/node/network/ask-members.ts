@@ -14,6 +14,7 @@ import {
   type Inquiry,
   MAX_ANSWER_BYTES,
 } from "../../wire/newcomer.js";
+import { lookUpPeer } from "./peer-names.js";
 import { SecureLinks } from "./secure-links.js";
 
 /** How long to wait for the answer. */
@@ -23,17 +24,20 @@ const NOT_A_MEMBER = "it is not the peer port of a member with this release";
 /** `silence`: why there was no answer, such as an error code. */
 export type Reply = Answer | { readonly silence: string };
 
-/** `members` are given as `host:port`. Rejects with a `CertificateError`. */
+/** `members` are given as `host:port`. Rejects with a `CertificateError`. `stopped` ends the waiting. */
 export async function askMembers(
   members: readonly string[],
   inquiry: Inquiry,
   tls: PeerTls | undefined,
+  stopped?: Promise<void>,
 ): Promise<Reply[]> {
   // For outgoing connections only. What it would report is reported by the network, which uses the same files.
   const unused = { handshakeMs: ANSWER_MS, tell: () => {}, onConnection: () => {} };
   const secure = tls === undefined ? null : await SecureLinks.open({ tls, ...unused });
   try {
-    return await Promise.all(members.map((member) => askAt(parseHostPort(member)!, inquiry, secure)));
+    return await Promise.all(
+      members.map((member) => askAt(parseHostPort(member)!, inquiry, secure, stopped)),
+    );
   } finally {
     secure?.close();
   }
@@ -44,9 +48,10 @@ export function askOver(
   network: ReplicaNetwork,
   members: readonly string[],
   inquiry: Inquiry,
+  stopped?: Promise<void>,
 ): Promise<Reply[]> {
   const ask = (member: string) =>
-    inTime("no answer", (end) => {
+    inTime("no answer", stopped, (end) => {
       network.ask!(member, encodeInquiry(inquiry)).then(
         (answer) => end(replyIn(payloadIn(answer, MAX_ANSWER_BYTES)) ?? { silence: "the answer is damaged" }),
         (error: unknown) => end({ silence: error instanceof Error ? error.message : String(error) }),
@@ -56,15 +61,21 @@ export function askOver(
 }
 
 /** `secure`: null without TLS. */
-async function askAt(address: HostPort, inquiry: Inquiry, secure: SecureLinks | null): Promise<Reply> {
+async function askAt(
+  address: HostPort,
+  inquiry: Inquiry,
+  secure: SecureLinks | null,
+  stopped?: Promise<void>,
+): Promise<Reply> {
   let socket: Socket | undefined;
-  const reply = await inTime("ETIMEDOUT", (end) => {
+  const reply = await inTime("ETIMEDOUT", stopped, (end) => {
     const begin = (fault: string | null = null) => {
       if (fault === null) socket?.write(encodeInquiry(inquiry));
       else end({ silence: fault });
     };
     const parser = new FrameParser(MAX_ANSWER_BYTES);
-    socket = secure?.connect(0, address, begin) ?? connect(address, begin);
+    const options = { ...address, lookup: lookUpPeer };
+    socket = secure?.connect(0, options, begin) ?? connect(options, begin);
     socket.on("data", (chunk: Uint8Array) => {
       parser.push(chunk);
       for (let payload = parser.next(); payload !== null; payload = parser.next()) {
@@ -79,14 +90,19 @@ async function askAt(address: HostPort, inquiry: Inquiry, secure: SecureLinks | 
   socket?.destroy();
   // This member may not use TLS yet.
   const isPlain = secure?.allowsPlaintext === true && "silence" in reply && isOfTls(reply.silence);
-  return isPlain ? askAt(address, inquiry, null) : reply;
+  return isPlain ? askAt(address, inquiry, null, stopped) : reply;
 }
 
 /** Resolves with the first reply that `ask` gives, or with `silence` if that takes too long. */
-function inTime(silence: string, ask: (end: (reply: Reply) => void) => void): Promise<Reply> {
+function inTime(
+  silence: string,
+  stopped: Promise<void> | undefined,
+  ask: (end: (reply: Reply) => void) => void,
+): Promise<Reply> {
   let timer: NodeJS.Timeout;
   return new Promise<Reply>((resolve) => {
     timer = setTimeout(() => resolve({ silence }), ANSWER_MS);
+    void stopped?.then(() => resolve({ silence }));
     ask(resolve);
   }).finally(() => clearTimeout(timer));
 }

@@ -18,6 +18,7 @@ import { AddressBook } from "./address-book.js";
 import { Link, type LinkEvents } from "./link.js";
 import { ListenError } from "./listen-error.js";
 import { Peer } from "./peer.js";
+import { lookUpPeer } from "./peer-names.js";
 import { SecureLinks } from "./secure-links.js";
 import { Traffic } from "./traffic.js";
 
@@ -28,7 +29,7 @@ const LOOKS = 10;
 const LOOKS_BEFORE_PING = 2;
 /** A link in use is pinged once per this many checks, to measure its round-trip time. */
 const LOOKS_BETWEEN_PINGS = 10;
-const KEEP_ALIVE_MS = 10_000;
+const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 10_000 };
 const HANDSHAKE_MS = 5000;
 /** Connection errors that are probably temporary. Any other one means that the address is wrong. */
 const PASSING_CODES = new Set([
@@ -98,7 +99,7 @@ export class TcpNetwork implements Network {
 
   constructor(options: TcpNetworkOptions) {
     this.#options = { stallMs: 10_000, silenceMs: 5000, ...options };
-    this.#server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS });
+    this.#server = createServer(SOCKET_OPTIONS);
     this.#addresses = new AddressBook(options.members);
     this.#events = {
       onPayload: (link, payload) => this.#onPayload(link, payload),
@@ -220,7 +221,7 @@ export class TcpNetwork implements Network {
     const isRepeated = isPlain && this.#secure !== null;
     const address = isRepeated ? this.#addresses.current(peer) : this.#addresses.next(peer);
     if (!address) return null;
-    const options = { ...address, noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
+    const options = { ...address, ...SOCKET_OPTIONS, lookup: lookUpPeer };
     if (this.#secure === null || isPlain) {
       const link = this.#open(connect(options), peer);
       this.#greet(link, null);
