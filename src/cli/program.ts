@@ -69,7 +69,7 @@ export async function runProgram(args: readonly string[]): Promise<number> {
   }
 }
 
-function report(program: Command, args: readonly string[], error: unknown): number {
+async function report(program: Command, args: readonly string[], error: unknown): Promise<number> {
   if (error instanceof CommandFailed) {
     console.error(`Error: ${error.message}`);
     return error.status;
@@ -81,6 +81,14 @@ function report(program: Command, args: readonly string[], error: unknown): numb
   if (error instanceof CommanderError && error.code === "commander.help") return 2;
   const text =
     error instanceof CommanderError ? usageText(error, command) + listHint(error, args) : error.message;
+  // Once it has its flags, `serve` logs its errors itself.
+  if (command.name() === "serve" && (error instanceof CommanderError || text.startsWith("unknown flag"))) {
+    const { earlyLogFormat, isJsonLog } = await import("./serve/log-output.js");
+    if (isJsonLog(earlyLogFormat(command.opts().logFormat, process.env))) {
+      const { logFailure } = await import("./serve/logger.js");
+      return logFailure(undefined, [], new UsageError(text));
+    }
+  }
   console.error(`Error: ${text}`);
   console.error(`Usage: ${pathOf(command)} ${command.usage()}`);
   return 2;

@@ -214,7 +214,7 @@ describe("npm pack", () => {
       encoding: "utf8",
     });
     assert.equal(status, 1, stderr);
-    assert.match(stderr, /^Error: this command needs the package lmdb, .*--omit=optional/);
+    assert.match(JSON.parse(stderr).msg, /^this command needs the package lmdb, .*--omit=optional/);
   });
 
   /** Compiles the programs of a document without running them. */

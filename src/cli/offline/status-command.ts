@@ -44,7 +44,10 @@ function asText(found: Inspection): string {
 
 function whoRows({ identity, genesis }: Inspection): [string, string][] {
   const rows: [string, string][] = [];
+  const nameOf = (id: number) => identity?.cluster?.members.find((member) => member.id === id)?.name;
   if (identity !== null) {
+    const name = nameOf(identity.replica);
+    if (name !== undefined) rows.push(["member", name]);
     rows.push(["cluster id", identity.clusterId], ["replica", String(identity.replica)]);
     rows.push(["disk id", identity.diskId], ["starts (incarnation)", String(identity.incarnation)]);
   }
@@ -57,7 +60,7 @@ function whoRows({ identity, genesis }: Inspection): [string, string][] {
   const places = cluster?.members.map(({ id, name, address }) => `${name ?? id} at ${address}`).join(", ");
   if (places !== undefined) rows.push(["last started with", places]);
   if (genesis === null) return [...rows, ["members", "unknown: it has not reached the other members yet"]];
-  const members = genesis.members.map(({ id, diskId }) => `${id} (disk ${diskId})`).join(", ");
+  const members = genesis.members.map(({ id, diskId }) => `${nameOf(id) ?? id} (disk ${diskId})`).join(", ");
   return [...rows, ["first members", members], ["token", genesis.token]];
 }
 

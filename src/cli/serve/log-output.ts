@@ -4,6 +4,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, writeSync } from "node:fs";
 import { isatty } from "node:tty";
+import type { Environment } from "../variables.js";
 import { openCLibrary } from "./c-library.js";
 
 const STDERR = 2;
@@ -35,6 +36,11 @@ done`;
 let descriptor = STDERR;
 /** The rest of a line that could not be written to its end. */
 let unwritten: Uint8Array = new Uint8Array(0);
+
+/** The setting as far as it is known before the configuration file is read. */
+export function earlyLogFormat(flag: string | undefined, environment: Environment): string | null {
+  return flag ?? (environment.SYNOD_LOG_FORMAT || environment.ETCD_LOG_FORMAT || null);
+}
 
 /** `format` is the setting, if there is one. */
 export function isJsonLog(format: string | null | undefined): boolean {

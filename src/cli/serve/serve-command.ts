@@ -5,7 +5,7 @@ import { CLIENT_SETTINGS, type Environment, strayVariables } from "../variables.
 import { chooseSettings } from "./choose-settings.js";
 import { ETCD_SETTINGS, isSwitch } from "./etcd-settings.js";
 import { judgeForeign, type Note, throwRefusals } from "./foreign-settings.js";
-import { isJsonLog } from "./log-output.js";
+import { earlyLogFormat, isJsonLog } from "./log-output.js";
 import { checkMachine } from "./preflight.js";
 import { planServe, type ServePlan } from "./serve-plan.js";
 import { SETTINGS, type Settings } from "./settings.js";
@@ -43,8 +43,7 @@ export function serveCommand(): Command {
 async function serve(flags: ReadonlyMap<string, string>, environment: Environment): Promise<void> {
   const notes = strayNotes(environment);
   // An error can come at any step, so these follow what is known.
-  let format =
-    flags.get("log-format") ?? (environment.SYNOD_LOG_FORMAT || environment.ETCD_LOG_FORMAT || null);
+  let format = earlyLogFormat(flags.get("log-format"), environment);
   let name: string | undefined;
   // These two are loaded only here, so that client commands start fast.
   const { logFailure, openLogger } = await import("./logger.js");

@@ -143,7 +143,7 @@ function restore(): Command {
       isDirectory ? withMemberBackup(path, restore) : restore(path),
     );
     if (bumpRevision === 0) console.error(repeatWarning(backup));
-    const who = `${name} (replica ${replica} of ${members.length})`;
+    const who = `member ${name}`;
     console.log(
       replica === witness
         ? `prepared ${who} as the witness of the new cluster ${clusterId} in ${dataDir}`

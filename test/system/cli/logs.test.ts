@@ -77,6 +77,11 @@ test("an error at the start is JSON, after the warning of an empty configuration
   ]);
 });
 
+test("an unknown flag is JSON", async () => {
+  const { status, stderr } = await run(process.execPath, [PROGRAM, "serve", "--bogus"]);
+  assert.deepEqual([status, told(stderr)], [2, ["fatal unknown flag: --bogus"]]);
+});
+
 /** Starts a member, runs `code` in it once it is ready, and returns its log when that has ended it. */
 async function logAfter(code: string): Promise<string> {
   const hook = `data:text/javascript,import fs from "node:fs"; process.on("SIGUSR2", () => { ${encodeURIComponent(code)} })`;

@@ -41,8 +41,8 @@ test("a backup is restored into a cluster with a witness, which then survives th
   for (const name of ["a", "b", "w"]) {
     told.push(await output("snapshot", "restore", file, ...settings(name), ...bump));
   }
-  assert.match(told[0]!, /^restored 1 key at revision 2 .*, bumped to 1002, for a /);
-  assert.match(told[2]!, /^prepared w \(replica 3 of 3\) as the witness of the new cluster /);
+  assert.match(told[0]!, /^restored 1 key at revision 2 .*, bumped to 1002, for member a /);
+  assert.match(told[2]!, /^prepared member w as the witness of the new cluster /);
   const printed = (i: number): string[] => told[i]!.split("\n  synod ")[1]!.split(" ");
   const a = synod(...printed(0), "--listen-client-urls", url(4));
   const b = synod(...printed(1), "--listen-client-urls", url(5));
