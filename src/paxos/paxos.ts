@@ -176,6 +176,9 @@ export class Paxos {
       case "resynced":
         onResynced(p, now);
         return;
+      case "mayLearn":
+        p.catchUp.startOver(now);
+        return;
       case "room":
         p.isFull = event.isFull;
         p.leadFullUntil = now;

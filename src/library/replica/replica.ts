@@ -460,6 +460,9 @@ export class Replica<C, R, Q, A> {
       throw new Unavailable(`replica ${id} does not lead; replica ${phase.leader} does (0: nobody)`);
     }
     if (to === id) return;
+    if (this.members().some((member) => member.id === to && member.isWitness)) {
+      throw new Unavailable(`replica ${to} is a witness, which never leads: choose another one`);
+    }
     if (!(await this.#isTakenOver(phase, requestTimeoutMs, () => phase.transfer(to)))) {
       throw new Unavailable("no other replica has taken the leadership over: is a majority running?");
     }

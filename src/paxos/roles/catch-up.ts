@@ -53,6 +53,12 @@ export class CatchUp {
     this.askAt = Math.min(this.askAt, askAt);
   }
 
+  /** The requests so far were never sent: the next one goes to the source, at once. */
+  startOver(now: number): void {
+    this.unanswered = 0;
+    this.askSoon(now);
+  }
+
   isBehind(chosenUpTo: Slot): boolean {
     return chosenUpTo < this.heardUpTo;
   }

@@ -2,7 +2,7 @@
 // for leader only after a canvass has found a quorum willing to follow it (P1), so a partly connected replica disturbs
 // nobody (E2). Source: Ng et al., "Omni-Paxos" (quorum-connected heartbeats); Ongaro, "Consensus", 9.6 (pre-vote).
 import type { Ballot, ReplicaId } from "../terms/ballot.js";
-import { isPhase1Quorum, type Membership } from "../terms/membership.js";
+import { holdersOf, isPhase1Quorum, type Membership } from "../terms/membership.js";
 import type { CanvassReplyMessage } from "../terms/message.js";
 import { Chance } from "./chance.js";
 
@@ -57,6 +57,8 @@ export class Election {
   isLeaving: boolean;
   /** The peer through which to reach the leader when there is no direct connection (F28); 0: none. */
   via: ReplicaId;
+  /** When a peer with a state last offered to be that way. */
+  offeredWayAt: number;
 
   constructor(self: ReplicaId, timeout: number, seed: number, now: number, promised: Ballot) {
     this.self = self;
@@ -76,6 +78,7 @@ export class Election {
     this.startedAt = now;
     this.isLeaving = false;
     this.via = 0;
+    this.offeredWayAt = Number.NEGATIVE_INFINITY;
     this.candidacyAt = now + this.chance.between(timeout / 10, timeout / 2);
   }
 
@@ -176,8 +179,10 @@ export class Election {
     this.linked.delete(peer);
     this.tried.add(peer);
     if (peer === this.via) this.via = 0;
-    if (peer !== this.leader || this.candidacyAt === NEVER) return;
+    if (peer !== this.leader) return;
+    // Even a replica that never runs for leader, such as a witness, must be willing to follow another one now.
     this.isSuspected = true;
+    if (this.candidacyAt === NEVER) return;
     this.candidacyAt = Math.min(this.candidacyAt, now + this.chance.between(0, SUSPICION_SPREAD));
   }
 
@@ -219,19 +224,32 @@ export class Election {
       return;
     }
     if (membership.voters.includes(from) && !canvass.refused.includes(from)) canvass.refused.push(from);
-    if (reply.leader !== 0 && reply.leader !== this.self) this.route(from, reply.leader, now);
-    if (membership.voters.length - canvass.refused.length < membership.phase1) {
-      this.canvass = null;
-      this.postpone(now, this.timeout / 25, this.timeout / 4);
-    }
+    this.route(from, reply.leader, now, membership);
+    const isLost = membership.voters.length - canvass.refused.length < membership.phase1;
+    if (isLost) this.canvass = null;
+    // Any other voter starts its own canvass when it notices, a moment later, that the leader is gone.
+    const isEarly = this.isSuspected && from === membership.witness;
+    if (isLost || isEarly) this.postpone(now, this.timeout / 25, this.timeout / 4);
   }
 
-  /** `peer` hears the leader, so messages can go through it if there is no direct connection (F28). */
-  route(peer: ReplicaId, leader: ReplicaId, now: number): void {
+  /** `peer` hears `leader` (0: none), so messages can go through it if there is no direct connection (F28). */
+  route(peer: ReplicaId, leader: ReplicaId, now: number, membership: Membership): void {
+    if (leader === 0 || leader === this.self) return;
     if (this.hearsLeader(now) && this.linked.has(this.leader)) return;
     if (this.linked.has(leader)) return;
+    if (peer !== membership.witness) this.offeredWayAt = now;
+    else if (this.mayHaveBetterWay(now, membership)) return;
     this.leader = leader;
     this.via = peer;
+  }
+
+  /**
+   * The replica in between is also asked for the chosen values, which a witness usually lacks (W2). So the other
+   * connected voters get T to offer a way.
+   */
+  mayHaveBetterWay(now: number, membership: Membership): boolean {
+    const isRecent = now - Math.max(this.heardAt, this.offeredWayAt) < this.timeout;
+    return isRecent && holdersOf(membership).some((voter) => this.linked.has(voter));
   }
 
   /** Where to send messages for the leader: to the leader itself, or to a replica that hears it; 0 if nowhere. */

@@ -39,7 +39,9 @@ export function onCanvass(p: PaxosState, from: ReplicaId, m: CanvassMessage, now
 
 export function onCanvassReply(p: PaxosState, from: ReplicaId, m: CanvassReplyMessage, now: number): void {
   p.catchUp.hear(from, m.chosenUpTo, p.learner.chosenUpTo, now);
-  if (p.proposer.phase === "idle") p.election.answer(from, m, now, p.membership);
+  if (p.proposer.phase !== "idle") return;
+  if (p.isVoter) p.election.answer(from, m, now, p.membership);
+  else p.election.route(from, m.leader, now, p.membership);
 }
 
 export function onTransfer(
@@ -207,12 +209,14 @@ export function elapse(p: PaxosState, now: number, out: Outbox): void {
 
 /**
  * This replica is not a voter, and hears no leader. Perhaps the voters do not know that they are: a canvass tells them
- * how much is chosen, and they ask for it. Nobody follows this replica because of it.
+ * how much is chosen, and they ask for it. Nobody follows this replica because of it. If they do hear a leader, their
+ * answers show a way to it (E5), so it asks as often as a refused candidate does.
  */
 function informVoters(p: PaxosState, now: number, out: Outbox): void {
   const { election } = p;
   election.postpone(now, p.electionMs, 2 * p.electionMs);
   if (election.hearsLeader(now) || p.others.length === 0) return;
+  election.postpone(now, p.electionMs / 8, p.electionMs / 4);
   out.send(p.others, { kind: "canvass", round: election.nextRound, chosenUpTo: p.learner.chosenUpTo });
 }
 

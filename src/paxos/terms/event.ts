@@ -52,6 +52,8 @@ export type Event =
   | { readonly kind: "fenced"; readonly members: readonly ReplicaId[] }
   /** A replica whose state differed from the majority's has replaced it. */
   | { readonly kind: "resynced" }
+  /** The `learn` messages of this witness were held back until now (W3), so nobody has failed to answer them. */
+  | { readonly kind: "mayLearn" }
   /** Whether this replica's disk is full. Until the first such event, it counts as not full. */
   | { readonly kind: "room"; readonly isFull: boolean }
   /** This process was suspended for `ms` milliseconds: the event loop woke up that much after its deadline. */

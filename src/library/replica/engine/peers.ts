@@ -6,6 +6,7 @@ import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import {
+  holdersOf,
   type Membership,
   type Memberships,
   majorityOf,
@@ -195,9 +196,9 @@ export class Peers implements NetworkHandlers {
     this.#forming.begin();
   }
 
-  /** Whether another replica could lead: those connected are a quorum, together with this one. */
+  /** Whether another replica could lead: a connected voter has a state, and with this one they are a quorum. */
   get canLead(): boolean {
-    return this.linked.length > 0 && this.toleratedFailures >= 0;
+    return holdersOf(this.#membership).some((id) => this.#linked.has(id)) && this.toleratedFailures >= 0;
   }
 
   stop(): void {

@@ -40,6 +40,8 @@ export class WitnessKeeper<C, R, Q, A> implements Timed {
   #looking: Promise<void>;
   /** Whether it has everything that it could not get from a replica with a state. Then it may ask for the rest. */
   #isLevel: boolean;
+  /** The value of `isLearning` at the last look. */
+  #wasLearning: boolean;
   /** The least size of the log since the last snapshot came. */
   #leastBytes: number;
   deadline: number;
@@ -51,6 +53,7 @@ export class WitnessKeeper<C, R, Q, A> implements Timed {
     this.#isStopped = false;
     this.#looking = Promise.resolve();
     this.#isLevel = false;
+    this.#wasLearning = false;
     this.#leastBytes = 0;
     this.deadline = ports.clock.now() + LOOK_MS;
   }
@@ -85,6 +88,8 @@ export class WitnessKeeper<C, R, Q, A> implements Timed {
     if (told === null || this.#isStopped) return;
     this.#state.neededAfter = Math.max(this.#state.neededAfter, told.upTo);
     await this.#follow(told);
+    if (this.isLearning && !this.#wasLearning) this.#ports.post({ kind: "mayLearn" });
+    this.#wasLearning = this.isLearning;
     const { snapshots } = this.#opened.held;
     for (const info of snapshots.all) if (info.slot <= told.upTo) await snapshots.remove(info);
     onDroppable();
