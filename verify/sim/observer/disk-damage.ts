@@ -98,6 +98,8 @@ function ruin(bytes: Uint8Array, from: number, to: number, random: Random): { fr
 /** Fills the last sector of the log with noise. It belongs to the last batch, which may have no other sector. */
 export function ruinEnd(disk: MemoryDisk): void {
   const logs = disk.names().filter((name) => name.startsWith("log-") && usedOf(disk.bytesOf(name)) > SECTOR);
+  // A witness may have no batch at all.
+  if (logs.length === 0) return;
   const bytes = disk.bytesOf(logs.at(-1)!);
   const end = Math.ceil(usedOf(bytes) / SECTOR) * SECTOR;
   bytes.fill(0xd7, end - SECTOR, end);

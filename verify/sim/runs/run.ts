@@ -202,9 +202,7 @@ class Run {
     await settleStates(core);
     if (healing.isAmidChanges) await outliveChanges(core, random);
     this.recoveryMs = core.isOver ? 0 : await demandProgress(core, healing);
-    // The probes assume that every replica is a voter, and can lead.
-    const areAlike = !world.changesMembers && world.options.witness === undefined;
-    if (!core.isOver && isLeftAlone(healing) && areAlike) await probe(core, random);
+    if (!core.isOver && isLeftAlone(healing)) await probe(core, random);
     if (!core.isOver && isLeftAlone(healing)) await outliveLosses(core, random);
   }
 

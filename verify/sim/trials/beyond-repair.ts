@@ -4,14 +4,16 @@
 
 import type { PaxosState } from "../../../src/paxos/roles/state.js";
 import { LAST_SLOT, type ReplicaId, type Slot } from "../../../src/paxos/terms/ballot.js";
+import type { Membership } from "../../../src/paxos/terms/membership.js";
 import type { World } from "../world/world.js";
 
 /** Why `core` cannot make progress, as a sentence; null: there is no excuse. */
 export function beyondRepair(world: World, core: readonly ReplicaId[]): string | null {
-  const { phase1 } = world.ghost.memberships.newest.membership;
+  const { membership } = world.ghost.memberships.newest;
   const sound = core.filter((id) => !world.host(id).isLost);
-  if (sound.length < phase1 && sound.length < core.length) {
-    return `${core.length - sound.length} disks of the core are lost, ${sound.length} replicas are no quorum`;
+  const voters = sound.filter((id) => membership.voters.includes(id));
+  if (voters.length < membership.phase1 && sound.length < core.length) {
+    return `${core.length - sound.length} disks of the core are lost, ${voters.length} voters are no quorum`;
   }
   if (!sound.some((id) => world.host(id).isDamaged)) return null;
   const states: PaxosState[] = [];
@@ -20,13 +22,17 @@ export function beyondRepair(world: World, core: readonly ReplicaId[]): string |
     if (state !== undefined) states.push(state);
   }
   if (states.length < sound.length) return null;
-  return blockedSlot(states, phase1);
+  return blockedSlot(states, membership);
 }
 
 /** The first slot at which replicas with these states are stuck, with the evidence; null: there is none. */
-export function blockedSlot(states: readonly PaxosState[], phase1: number): string | null {
-  for (const slot of doubtful(states)) {
-    if (states.some((state) => serves(state, slot)) || isRecoverable(states, slot, phase1)) continue;
+export function blockedSlot(
+  states: readonly PaxosState[],
+  { voters, phase1, witness }: Membership,
+): string | null {
+  const voting = states.filter(({ self }) => voters.includes(self));
+  for (const slot of doubtful(states, witness)) {
+    if (states.some((state) => serves(state, slot)) || isRecoverable(voting, slot, phase1)) continue;
     return `slot ${slot === LAST_SLOT ? "of any new command" : slot}: ${evidence(states, slot)}`;
   }
   return null;
@@ -34,9 +40,11 @@ export function blockedSlot(states: readonly PaxosState[], phase1: number): stri
 
 /**
  * The slots that some replica lacks, in order, up to the highest one that any replica knows of, and one unused slot.
+ * What only the witness lacks is no excuse: it never needs it (W2).
  */
-function doubtful(states: readonly PaxosState[]): Slot[] {
-  const first = Math.min(...states.map(({ learner }) => learner.chosenUpTo)) + 1;
+function doubtful(states: readonly PaxosState[], witness: ReplicaId | undefined): Slot[] {
+  const holders = states.filter(({ self }) => self !== witness);
+  const first = Math.min(...holders.map(({ learner }) => learner.chosenUpTo)) + 1;
   let last = first - 1;
   for (const { learner, acceptor } of states) {
     last = Math.max(last, learner.chosenUpTo, ...learner.above.keys(), ...acceptor.votes.keys());

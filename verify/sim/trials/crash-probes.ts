@@ -33,7 +33,7 @@ export async function crash(core: HealedCore, random: Random): Promise<void> {
   await die(core, random, leader, others);
   if (!core.isOver && random.next() < 0.5) await handOn(core, others);
   if (core.isOver) return;
-  const ballot = others[0]!.core!.ballot;
+  const ballot = core.candidatesAmong(others)[0]!.core!.ballot;
   if (!leader.isUp) leader.start();
   // No client sends anything: the replica must fetch what it missed by itself (F24).
   if (!(await core.levelAgain("return of the leader", SILENT_MS))) return;
@@ -117,7 +117,7 @@ async function handOn(core: HealedCore, others: readonly Host[]): Promise<void> 
   // Not to the dead replica: after this time, the others know that its connections are closed.
   await core.until(core.world.queue.now + 5, () => false);
   const leader = others.find((host) => host.core?.isLeading === true);
-  if (leader === undefined) return;
+  if (leader === undefined || core.candidatesAmong(others).length < 2) return;
   let told = "no answer";
   core.follow(leader, leader.replica!.transferLeadership(), (error) => {
     told = error;

@@ -43,7 +43,8 @@ export async function outliveLosses(core: HealedCore, random: Random): Promise<v
   const isWitnessAway = witness !== undefined && (voters.length === 3 || random.next() < 0.5);
   const away = world.host(isWitnessAway ? witness : voters[random.below(voters.length)]!);
   const others = voters.filter((id) => id !== away.id);
-  if (core.isOver || !areEnough(world, others)) return;
+  // An idle witness may have written nothing since its disk dropped a write. Then it could not come back.
+  if (core.isOver || !areEnough(world, others) || away.disk.hasLiedUnseen) return;
   operator.away = away.id;
   away.kill();
   operator.regroup();

@@ -18,8 +18,13 @@ const LOOK_MS = 0.5;
 /** A client whose operation failed tries again after this time. */
 const AGAIN_MS = 50;
 
+function isCovering({ core }: Host): boolean {
+  return core?.paxos.state.acceptor.isFaulty(LAST_SLOT) === false;
+}
+
 export class HealedCore {
   readonly world: World;
+  /** A member that starts for the first time after the healing may be added. */
   ids: readonly ReplicaId[];
   readonly #clients: readonly Client[];
   readonly #history: readonly Recorded[];
@@ -57,9 +62,20 @@ export class HealedCore {
     return this.world.changesMembers ? hosts.filter(({ id }) => !this.world.isRemoved(id)) : hosts;
   }
 
-  /** The hosts with a state: they can lead, and serve clients. */
+  /** The hosts with a state, which serve clients: all but the witness. */
   get holders(): Host[] {
     return this.hosts.filter(({ isWitness }) => !isWitness);
+  }
+
+  /** Those of `hosts` whose votes count: all but the learners. */
+  votersAmong(hosts: readonly Host[]): Host[] {
+    const { voters } = this.world.ghost.memberships.newest.membership;
+    return hosts.filter(({ id }) => voters.includes(id));
+  }
+
+  /** Those of `hosts` that can lead: the voters with a state (E6, W1). */
+  candidatesAmong(hosts: readonly Host[]): Host[] {
+    return this.votersAmong(hosts).filter(({ isWitness }) => !isWitness);
   }
 
   get isOver(): boolean {
@@ -82,16 +98,15 @@ export class HealedCore {
    * no free slot, so its promise does not count (P3) until a leader helps it (A8).
    */
   isQuorum(hosts: readonly Host[]): boolean {
-    const { voters, phase1 } = this.world.ghost.memberships.newest.membership;
-    const covering = hosts.filter(
-      ({ id, core }) => voters.includes(id) && core?.paxos.state.acceptor.isFaulty(LAST_SLOT) === false,
+    const { phase1 } = this.world.ghost.memberships.newest.membership;
+    return (
+      this.votersAmong(hosts).filter(isCovering).length >= phase1 && this.candidatesAmong(hosts).length > 0
     );
-    return covering.length >= phase1;
   }
 
-  /** Every replica counts in elections. */
+  /** Every voter counts in elections. */
   get isSound(): boolean {
-    return this.hosts.every(({ core }) => core?.paxos.state.acceptor.isFaulty(LAST_SLOT) === false);
+    return this.votersAmong(this.hosts).every(isCovering);
   }
 
   fail(text: string): void {
@@ -248,9 +263,11 @@ export class HealedCore {
   ask(at: readonly Host[]): readonly Recorded[] {
     const from = this.#history.length;
     const up = at.filter(({ isServer }) => isServer);
+    // With more replicas than clients, the replicas take turns.
+    const first = up.length > this.#clients.length ? from : 0;
     if (up.length > 0) {
       for (const [i, client] of this.#clients.entries())
-        client.ask(up[i % up.length]!, this.#requests.next());
+        client.ask(up[(first + i) % up.length]!, this.#requests.next());
     }
     return this.#history.slice(from);
   }

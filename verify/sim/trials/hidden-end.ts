@@ -15,7 +15,7 @@ const APART_MS = 0.8;
 
 export async function hideEnd(core: HealedCore, random: Random): Promise<void> {
   const { world } = core;
-  const followers = core.othersThan(core.leader!);
+  const followers = core.votersAmong(core.othersThan(core.leader!));
   // Only one disk may be damaged: with two, there may be no intact copy of what both have lost.
   const isSpared = core.hosts.some(({ isDamaged }) => isDamaged);
   const candidates = followers.filter(({ isDamaged }) => isDamaged || !isSpared);

@@ -38,8 +38,10 @@ async function restartAll(core: HealedCore, leader: Host, others: readonly Host[
 export async function anotherWay(core: HealedCore, random: Random): Promise<void> {
   const { world } = core;
   const leader = core.leader!;
-  const others = core.othersThan(leader);
-  const far = others.splice(random.below(others.length), 1)[0]!;
+  const servers = core.holders.filter((host) => host !== leader);
+  if (servers.length === 0) return;
+  const far = servers[random.below(servers.length)]!;
+  const others = core.othersThan(leader).filter((host) => host !== far);
   // The leader must keep its quorum when one of the replicas in between is gone.
   if (!core.isQuorum(others)) return;
   const via = () => far.core?.paxos.state.election.via ?? 0;
@@ -63,7 +65,8 @@ export async function anotherWay(core: HealedCore, random: Random): Promise<void
       () => via() !== 0,
       () => `replica ${far.id} has lost its way to the leader, and finds no other`,
     );
-  if (!core.isOver && (await keepsWay())) {
+  // A witness keeps no values for a learner (W3), so it is no way for one.
+  if (!core.isOver && (await keepsWay()) && core.candidatesAmong(others).length > 1) {
     const between = world.host(via());
     world.tell(0, `replica ${between.id}, the way of ${far.id}, is killed`);
     between.kill();

@@ -1,6 +1,6 @@
-// Cuts links of a working core so that it stays connected and one replica still reaches a quorum. The core must commit
-// again, serve clients at every replica with a path to the leader (F28), and keep one leader (OmniPaxos, EuroSys 2023,
-// 2).
+// Cuts links of a working core so that it stays connected and one replica that can lead still reaches a quorum. The
+// core must commit again, serve clients at every replica with a path to the leader (F28), and keep one leader
+// (OmniPaxos, EuroSys 2023, 2).
 import type { Random } from "../../../src/base/random.js";
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
 import { GOOD_WIRE } from "../../../src/testing/virtual/network.js";
@@ -14,6 +14,11 @@ const COMMIT_MS = 4 * T_MS;
 /** Commands forwarded to a leader that is gone are forwarded again T later. */
 const SERVE_MS = COMMIT_MS + 2 * T_MS;
 const KEPT_MS = 1000;
+/**
+ * A witness looks once a second whether it needs the values around its votes. Meanwhile a replica that asks it for them
+ * waits longer and longer, up to 4 s, and asks its other peers in turn.
+ */
+const WITNESS_MS = 15_000;
 const SHAPES = ["quorum-loss", "constrained", "chained", "random", "random"] as const;
 
 /** The pairs that keep their link, lower id first, and the replica that loses all its links. */
@@ -25,9 +30,10 @@ interface Shape {
 
 export async function cutPartly(core: HealedCore, random: Random): Promise<void> {
   const { world } = core;
-  if (!core.isSound) return;
+  if (!core.isSound || !core.isQuorum(core.hosts)) return;
   const leader = core.leader!;
-  const shape = drawShape(core, leader.id, random);
+  let shape = drawShape(core, leader.id, random);
+  while (!hasCandidate(core, shape)) shape = drawShape(core, leader.id, random);
   const isTold = random.next() < 0.5;
   const shown = shape.links.map(([a, b]) => `${a}-${b}`).join(" ");
   world.reach(`cut ${shape.name}`);
@@ -62,6 +68,16 @@ function drawShape(core: HealedCore, leader: ReplicaId, random: Random): Shape {
     case "random":
       return { name, links: connected(all, phase1, random), cutOff: [] };
   }
+}
+
+/** Whether a replica that can lead has links to a quorum of voters, counting itself. */
+function hasCandidate(core: HealedCore, { links }: Shape): boolean {
+  return core.candidatesAmong(core.hosts).some(({ id }) => core.isQuorum(around(core, links, id)));
+}
+
+/** `id` and the replicas that it has links to. */
+function around(core: HealedCore, links: Shape["links"], id: ReplicaId): Host[] {
+  return [id, ...neighbours(links, id)].map((one) => core.world.host(one));
 }
 
 function pair(a: ReplicaId, b: ReplicaId): readonly [ReplicaId, ReplicaId] {
@@ -114,12 +130,33 @@ function mend({ world, ids }: HealedCore): void {
   world.network.changed();
 }
 
-/** The replicas that must serve clients: they reach the leader directly or through one other replica. */
-function served(core: HealedCore, { links, cutOff }: Shape): Host[] {
+/**
+ * The replicas that must serve clients: they reach the leader directly or through one voter that has the values (E5). A
+ * witness has them only while the leader needs it for a quorum (W2), and keeps them only for voters (W3).
+ */
+function served(core: HealedCore, { links, cutOff }: Shape, withWitness = true): Host[] {
   const leader = core.hosts.find((host) => !cutOff.includes(host.id) && host.core?.isLeading === true);
   if (leader === undefined) return [];
-  const near = new Set([leader.id, ...neighbours(links, leader.id)]);
-  return core.hosts.filter(({ id }) => near.has(id) || neighbours(links, id).some((peer) => near.has(peer)));
+  const near = around(core, links, leader.id);
+  const { phase2 } = core.world.ghost.memberships.newest.membership;
+  const candidates = core.candidatesAmong(near);
+  const behindWitness = withWitness && candidates.length < phase2 ? core.votersAmong(core.hosts) : [];
+  return core.holders.filter((host) => {
+    const ways = behindWitness.includes(host) ? core.votersAmong(near) : candidates;
+    return around(core, links, host.id).some((peer) => ways.includes(peer));
+  });
+}
+
+/** Replicas whose only way to the leader is the witness can serve once that has fetched what it lacked (W3). */
+async function catchUpThroughWitness(core: HealedCore, shape: Shape): Promise<boolean> {
+  const { queue, ghost } = core.world;
+  const { chosenPrefix } = ghost;
+  const isLate = ({ core: one }: Host) => one!.paxos.state.learner.chosenUpTo < chosenPrefix;
+  const direct = served(core, shape, false);
+  const far = served(core, shape).filter((host) => !direct.includes(host));
+  if (far.length === 0) return true;
+  const what = () => `${shape.name}: nothing comes through the witness; ${core.levels}`;
+  return core.demand(queue.now + WITNESS_MS, () => !far.some(isLate), what);
 }
 
 /** Demands a first commit in time, then that all requests complete at each replica, then that the leader stays. */
@@ -128,7 +165,7 @@ async function serves(core: HealedCore, shape: Shape): Promise<void> {
   const { name } = shape;
   const begun = world.queue.now;
   const before = world.ghost.chosenPrefix;
-  core.put(core.hosts.filter(({ id }) => !shape.cutOff.includes(id)));
+  core.put(core.candidatesAmong(core.hosts).filter(({ id }) => !shape.cutOff.includes(id)));
   const hasChosen = () => world.ghost.chosenPrefix > before;
   if (!(await core.demand(begun + COMMIT_MS, hasChosen, () => `${name}: nothing is chosen; ${core.levels}`)))
     return;
@@ -143,6 +180,7 @@ async function serves(core: HealedCore, shape: Shape): Promise<void> {
     return;
   const hasLeader = () => served(core, shape).length > 0;
   if (!(await core.demand(begun + SERVE_MS, hasLeader, () => `${name}: no leader; ${core.levels}`))) return;
+  if (!(await catchUpThroughWitness(core, shape))) return;
   if (!(await core.mustDo(served(core, shape), SERVE_MS, `${name}, at every replica`))) return;
   await core.until(begun + COMMIT_MS, () => false);
   if (!(await core.mustDo(served(core, shape), T_MS, `${name}, at every replica again`))) return;

@@ -1,5 +1,6 @@
 // Probes a working core, one after the other: a transfer or an orderly shutdown moves leadership without an outage
-// (F25), broken connections and restarts do not move it (F31, F33), and a crash moves it quickly.
+// (F25), broken connections and restarts do not move it (F31, F33), and a crash moves it quickly. Only voters with a
+// state are expected to lead, only replicas with a state to serve clients, and only voters to make a quorum.
 import type { Random } from "../../../src/base/random.js";
 import { crash } from "./crash-probes.js";
 import { damageRecords } from "./damaged-records.js";
@@ -8,6 +9,7 @@ import { hideEnd } from "./hidden-end.js";
 import { anotherWay } from "./other-way.js";
 import { cutPartly } from "./partial-cuts.js";
 import { leaveVotesBehind } from "./stale-votes.js";
+import { awaitSteadyMembers } from "./steady-members.js";
 
 /** T and 2 T, measured by a clock that is slow by a fifth. */
 const T_MS = 625;
@@ -22,13 +24,25 @@ const CUT_CHANCE = 0.5;
 const HIDDEN_CHANCE = 0.3;
 const DAMAGE_CHANCE = 0.3;
 
+/** The probes that end the processes of replicas other than the leader. */
+const ENDING_FOLLOWERS = [anotherWay, hideEnd, damageRecords];
+
 export async function probe(core: HealedCore, random: Random): Promise<void> {
   const steps = [transfer, resetConnections, orderlyStop, crash, crash, anotherWay, leaveVotesBehind];
   if (random.next() < CUT_CHANCE) steps.push(cutPartly);
   if (random.next() < HIDDEN_CHANCE) steps.push(hideEnd);
   // Last, because after it disks are known to be damaged, which is an excuse.
   if (random.next() < DAMAGE_CHANCE) steps.push(damageRecords);
-  for (const step of steps) if (!core.isOver) await step(core, random);
+  await awaitSteadyMembers(core);
+  // A witness writes so little that a write which its disk has dropped may still be among its last. Then it is lost if
+  // its process ends.
+  const isFragile = core.hosts.some(({ isWitness, disk }) => isWitness && disk.hasLiedOfLate);
+  for (const step of steps) {
+    if (!core.isOver && !(isFragile && ENDING_FOLLOWERS.includes(step))) await step(core, random);
+  }
+  if (core.holders.length < core.hosts.length) core.world.reach("probes with a witness");
+  if (core.votersAmong(core.hosts).length < core.hosts.length) core.world.reach("probes with a learner");
+  if (core.world.ghost.memberships.changes > 0) core.world.reach("probes with other voters");
 }
 
 /**
@@ -38,7 +52,8 @@ export async function probe(core: HealedCore, random: Random): Promise<void> {
 async function transfer(core: HealedCore, random: Random): Promise<void> {
   const { world } = core;
   const leader = core.leader!;
-  const others = core.othersThan(leader);
+  const others = core.candidatesAmong(core.othersThan(leader));
+  if (others.length === 0) return;
   const to = random.next() < 0.3 ? 0 : others[random.below(others.length)]!.id;
   core.begin("transfer");
   let told = "no answer";
@@ -83,7 +98,7 @@ async function orderlyStop(core: HealedCore): Promise<void> {
     ))
   )
     return;
-  const ballot = others[0]!.core!.ballot;
+  const ballot = core.candidatesAmong(others)[0]?.core?.ballot ?? 0;
   leader.start();
   if (!(await core.levelAgain("restart", SETTLED_MS))) return;
   await core.until(world.queue.now + RESET_MS, () => false);

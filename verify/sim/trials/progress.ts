@@ -76,7 +76,7 @@ async function covers(core: HealedCore, end: number, isCalm: boolean): Promise<b
 }
 
 /** V5: whoever leads carries out what was asked for, as far as the replicas that have healed can. */
-async function endsChanges(core: HealedCore, end: number, isCalm: boolean): Promise<boolean> {
+export async function endsChanges(core: HealedCore, end: number, isCalm: boolean): Promise<boolean> {
   if (!isCalm || !core.world.changesMembers) return true;
   const open = () => {
     const members = core.leader?.replica?.members() ?? null;
@@ -210,7 +210,9 @@ async function isQuiet(core: HealedCore): Promise<boolean> {
   if (!isKept()) core.fail(`the leader of a core at work changes: ${core.levels}`);
   const all = [...kinds.values()].reduce((sum, times) => sum + times, 0);
   // A heartbeat every 50 ms and its answer, by a clock that is fast by a fifth, and a few watermarks.
-  const most = 50 * (core.hosts.length - 1) + 20;
+  // A member that has started for the first time since the healing gets them, too.
+  const running = [...world.hosts.values()].filter(({ isUp, isLost }) => isUp && !isLost);
+  const most = 50 * (running.length - 1) + 20;
   if (all > most && !isAsked) core.fail(`${all} messages in an idle second: ${JSON.stringify([...kinds])}`);
   return !core.isOver;
 }

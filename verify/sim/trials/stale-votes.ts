@@ -32,9 +32,11 @@ export async function leaveVotesBehind(core: HealedCore, random: Random): Promis
     await core.until(world.queue.now + 1, () => false);
   }
   await core.mustDo(others, SERVE_MS, "operations without the leader");
-  const isForgotten = () => others.every(({ core: one }) => one!.paxos.state.learner.compactedUpTo >= stale);
+  // A witness keeps its log while the former leader is away (W3).
+  const holders = others.filter(({ isWitness }) => !isWitness);
+  const isForgotten = () => holders.every(({ core: one }) => one!.paxos.state.learner.compactedUpTo >= stale);
   for (let round = 0; round < ROUNDS && !core.isOver && !isForgotten(); round += 1) {
-    await core.askApart(others[round % others.length]!, APART_MS);
+    await core.askApart(holders[round % holders.length]!, APART_MS);
     await core.until(world.queue.now + T_MS, () => core.areClientsIdle);
   }
   for (const wire of wires) Object.assign(wire, GOOD_WIRE);
