@@ -32,3 +32,13 @@ export function explained(error: unknown): unknown {
   const isMissing = code === "MODULE_NOT_FOUND" && message.startsWith("Cannot find module 'lmdb'");
   return isMissing ? new CommandFailed(MISSING_STORE) : error;
 }
+
+/** Resolves with the failure instead of rejecting. Other errors are bugs, and still reject. */
+export async function orFailure<T>(outcome: Promise<T>): Promise<T | CommandFailed> {
+  try {
+    return await outcome;
+  } catch (error) {
+    if (error instanceof CommandFailed) return error;
+    throw error;
+  }
+}

@@ -1,9 +1,15 @@
 // `endpoint status|health|hashkv`: what the servers report about themselves.
 import { Command } from "commander";
-import { ClusterDefinition, KVDefinition, MaintenanceDefinition } from "../../transport/proto/gen/rpc.js";
-import { CommandFailed } from "../failures.js";
+import {
+  KVDefinition,
+  MaintenanceDefinition,
+  type MemberListResponse,
+} from "../../transport/proto/gen/rpc.js";
+import { CommandFailed, orFailure } from "../failures.js";
+import { clusterNotes } from "../print/cluster-notes.js";
 import type { EndpointHash, EndpointHealth, EndpointStatus } from "../print/printer.js";
 import { clusterPrinter } from "../print/printers.js";
+import { membersToShow } from "./member-list.js";
 import { integerFlag } from "./request-commands.js";
 import { getRequest } from "./requests.js";
 import { type ClientFlags, print, withConnection } from "./session.js";
@@ -29,31 +35,29 @@ function endpointStatus(): Command {
     .allowExcessArguments();
   return command.action(async () => {
     const flags = command.optsWithGlobals<EndpointFlags>();
-    const list = await askEach<EndpointStatus>(flags, "status", async (endpoint) => ({
+    const members = await clusterOf(flags);
+    const list = await askEach<EndpointStatus>(endpointsOf(flags, members), "status", async (endpoint) => ({
       endpoint,
       status: await statusOf(flags, endpoint),
     }));
     print((await clusterPrinter(flags.writeOut)).endpointStatus(list));
+    if (members !== null) print(clusterNotes(members, flags.writeOut, process.stdout.isTTY), process.stderr);
   });
 }
 
-/** Asks one endpoint after the other. For those that do not answer, it prints the reason and sets the exit status. */
+/** Asks all endpoints at once. For those that do not answer, it prints the reason and sets the exit status. */
 async function askEach<Answer>(
-  flags: EndpointFlags,
+  endpoints: readonly string[],
   what: string,
   ask: (endpoint: string) => Promise<Answer>,
 ): Promise<Answer[]> {
-  const answers: Answer[] = [];
-  for (const endpoint of await endpointsOf(flags)) {
-    try {
-      answers.push(await ask(endpoint));
-    } catch (error) {
-      if (!(error instanceof CommandFailed)) throw error;
-      print([`Failed to get the ${what} of endpoint ${endpoint} (${error.message})\n`], process.stderr);
-      process.exitCode = 1;
-    }
-  }
-  return answers;
+  const outcomes = await Promise.all(endpoints.map((endpoint) => orFailure(ask(endpoint))));
+  return outcomes.flatMap((outcome, i) => {
+    if (!(outcome instanceof CommandFailed)) return [outcome];
+    print([`Failed to get the ${what} of endpoint ${endpoints[i]} (${outcome.message})\n`], process.stderr);
+    process.exitCode = 1;
+    return [];
+  });
 }
 
 function statusOf(flags: ClientFlags, endpoint: string): Promise<EndpointStatus["status"]> {
@@ -81,7 +85,8 @@ function endpointHashKv(): Command {
     const flags = command.optsWithGlobals<EndpointFlags & { rev: number }>();
     const { methods } = MaintenanceDefinition;
     const request = { revision: flags.rev };
-    const list = await askEach<EndpointHash>(flags, "hash", async (endpoint) => ({
+    const endpoints = endpointsOf(flags, await clusterOf(flags));
+    const list = await askEach<EndpointHash>(endpoints, "hash", async (endpoint) => ({
       endpoint,
       hash: await withConnection(flags, (to) => to.read(MaintenanceDefinition, methods.hashKV, request), [
         endpoint,
@@ -98,7 +103,7 @@ function endpointHealth(): Command {
     .allowExcessArguments();
   return command.action(async () => {
     const flags = command.optsWithGlobals<EndpointFlags>();
-    const endpoints = await endpointsOf(flags);
+    const endpoints = endpointsOf(flags, await clusterOf(flags));
     const list = await Promise.all(endpoints.map((endpoint) => healthOf(flags, endpoint)));
     // As in etcdctl 3.4, the simple format goes to standard error.
     const to = flags.writeOut === "simple" ? process.stderr : process.stdout;
@@ -124,14 +129,14 @@ function failureText(error: unknown): string {
   throw error;
 }
 
-async function endpointsOf(flags: EndpointFlags): Promise<readonly string[]> {
-  if (!flags.cluster) return flags.endpoints;
-  const { methods } = ClusterDefinition;
-  const request = { linearizable: true };
-  const response = await withConnection(flags, (to) =>
-    to.read(ClusterDefinition, methods.memberList, request).catch((error: unknown) => {
-      throw new CommandFailed(`failed to fetch endpoints from cluster member list: ${failureText(error)}`);
-    }),
-  );
-  return response.members.flatMap((member) => member.clientURLs);
+/** Null without `--cluster`. */
+async function clusterOf(flags: EndpointFlags): Promise<MemberListResponse | null> {
+  if (!flags.cluster) return null;
+  return membersToShow(flags).catch((error: unknown) => {
+    throw new CommandFailed(`failed to fetch endpoints from cluster member list: ${failureText(error)}`);
+  });
+}
+
+function endpointsOf(flags: ClientFlags, cluster: MemberListResponse | null): readonly string[] {
+  return cluster?.members.flatMap((member) => member.clientURLs) ?? flags.endpoints;
 }

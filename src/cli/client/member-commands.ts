@@ -1,17 +1,20 @@
-// The `member` commands, with etcdctl's usage and output. `replace` is in `replace-member.ts`.
+// The `member` commands, with etcdctl's usage and output. They also take names for IDs.
 import { Command } from "commander";
 import { parsePeerUrl } from "../../server/etcd/services/peer-url.js";
 import { ClusterDefinition } from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
+import { clusterNotes } from "../print/cluster-notes.js";
 import { memberPrinter } from "../print/member-printer.js";
 import { clusterPrinter } from "../print/printers.js";
-import { parseHexId } from "./go-numbers.js";
-import { change } from "./member-change.js";
-import { settingsText } from "./member-settings.js";
+import { addMember } from "./add-member.js";
+import { change, membersToChange, type Subject } from "./member-change.js";
+import { chosenId } from "./member-choice.js";
+import { fetchMembers, membersToShow } from "./member-list.js";
+import { nextCommand } from "./next-command.js";
 import { memberQuorums } from "./quorums-command.js";
 import { replaceMember } from "./replace-member.js";
-import { type ClientFlags, print, withConnection } from "./session.js";
+import { type ClientFlags, print } from "./session.js";
 
 interface PeerFlags extends ClientFlags {
   readonly peerUrls?: string;
@@ -37,11 +40,25 @@ function subcommand(name: string, description: string, usage: string): Command {
 
 const PEER_URLS = "--peer-urls <url>";
 
-function idOf({ args }: Command): bigint {
+function wordOf({ args }: Command): string {
   if (args.length !== 1) throw new UsageError("member ID is not provided");
-  const id = parseHexId(args[0]!);
-  if ("fault" in id) throw new UsageError(`bad member ID arg (${id.fault}), expecting ID in Hex`);
-  return id.value;
+  return args[0]!;
+}
+
+/** The member that `word` means. `peerUrls`: those that the command gives it. */
+async function subjectOf(
+  command: Command,
+  word: string,
+  peerUrls: readonly string[] = [],
+): Promise<Required<Subject>> {
+  const flags = command.optsWithGlobals<ClientFlags>();
+  const list = await membersToChange(flags);
+  const more = peerUrls.length === 0 ? [] : [`--peer-urls=${peerUrls.join(",")}`];
+  const id = chosenId(word, list.members, {
+    again: (other) => nextCommand(flags, `member ${command.name()}`, other, more),
+    usage: (fault) => `bad member ID arg (${fault}), expecting ID in Hex`,
+  });
+  return { list, id, peerUrls };
 }
 
 function urlsIn(text: string): string[] {
@@ -60,16 +77,22 @@ function peerUrlsOf({ peerUrls = "" }: PeerFlags): string[] {
 }
 
 function list(): Command {
-  const command = subcommand("list", "Lists all members in the cluster", "[options]");
+  const command = subcommand("list", "Lists all members in the cluster", "[options]").option(
+    "--consistency <l|s>",
+    "l: fail without a majority; s: ask only one member (default: l if possible, otherwise s with a warning)",
+  );
   return command.action(async () => {
-    const flags = command.optsWithGlobals<ClientFlags>();
-    const printer = await clusterPrinter(flags.writeOut);
-    const request = { linearizable: true };
-    print(
-      printer.memberList(
-        await withConnection(flags, (to) => to.read(ClusterDefinition, methods.memberList, request)),
-      ),
-    );
+    const flags = command.optsWithGlobals<ClientFlags & { consistency?: string }>();
+    const { consistency, writeOut } = flags;
+    if (consistency !== undefined && consistency !== "l" && consistency !== "s") {
+      throw new UsageError(`unknown consistency flag ${JSON.stringify(consistency)}`);
+    }
+    const printer = await clusterPrinter(writeOut);
+    const members = await (consistency === undefined
+      ? membersToShow(flags)
+      : fetchMembers(flags, consistency === "l"));
+    print(printer.memberList(members));
+    print(clusterNotes(members, writeOut, process.stdout.isTTY), process.stderr);
   });
 }
 
@@ -83,11 +106,12 @@ function add(): Command {
   return command.action(async () => {
     const flags = command.optsWithGlobals<PeerFlags & { learner?: boolean }>();
     const printer = memberPrinter(flags.writeOut);
-    const name = nameOf(command.args);
-    const request = { peerURLs: peerUrlsOf(flags), isLearner: flags.learner === true, replaces: 0n };
-    const response = await change(flags, (to) => to.write(ClusterDefinition, methods.memberAdd, request));
-    print(printer.added(response));
-    if (flags.writeOut === "simple") print(["\n", settingsText(name, response.member!, response.members)]);
+    const asked = {
+      name: nameOf(command.args),
+      peerURLs: peerUrlsOf(flags),
+      isLearner: flags.learner === true,
+    };
+    await addMember(flags, printer, asked);
   });
 }
 
@@ -99,18 +123,21 @@ function nameOf([name, ...more]: readonly string[]): string {
 }
 
 function remove(): Command {
-  const command = subcommand("remove", "Removes a member from the cluster", "[options] <member ID>");
+  const command = subcommand("remove", "Removes a member from the cluster", "[options] <member ID or name>");
   return command.action(async () => {
     const flags = command.optsWithGlobals<ClientFlags>();
     const printer = memberPrinter(flags.writeOut);
-    const ID = idOf(command);
-    const response = await change(flags, (to) => to.write(ClusterDefinition, methods.memberRemove, { ID }));
+    const subject = await subjectOf(command, wordOf(command));
+    const ID = subject.id;
+    const response = await change(flags, subject, (to) =>
+      to.write(ClusterDefinition, methods.memberRemove, { ID }),
+    );
     print(printer.removed(response, ID));
   });
 }
 
 function update(): Command {
-  const usage = "[options] <member ID> --peer-urls=<url>";
+  const usage = "[options] <member ID or name> --peer-urls=<url>";
   const command = subcommand("update", "Tells the cluster the new URL of a member", usage).option(
     PEER_URLS,
     "URL at which the other members reach it",
@@ -118,19 +145,25 @@ function update(): Command {
   return command.action(async () => {
     const flags = command.optsWithGlobals<PeerFlags>();
     const printer = memberPrinter(flags.writeOut);
-    const request = { ID: idOf(command), peerURLs: peerUrlsOf(flags) };
-    const response = await change(flags, (to) => to.write(ClusterDefinition, methods.memberUpdate, request));
+    const subject = await subjectOf(command, wordOf(command), peerUrlsOf(flags));
+    const request = { ID: subject.id, peerURLs: [...subject.peerUrls] };
+    const response = await change(flags, subject, (to) =>
+      to.write(ClusterDefinition, methods.memberUpdate, request),
+    );
     print(printer.updated(response, request.ID));
   });
 }
 
 function promote(): Command {
-  const command = subcommand("promote", "Gives a learner its vote", "[options] <member ID>");
+  const command = subcommand("promote", "Gives a learner its vote", "[options] <member ID or name>");
   return command.action(async () => {
     const flags = command.optsWithGlobals<ClientFlags>();
     const printer = memberPrinter(flags.writeOut);
-    const ID = idOf(command);
-    const response = await change(flags, (to) => to.write(ClusterDefinition, methods.memberPromote, { ID }));
+    const subject = await subjectOf(command, wordOf(command));
+    const ID = subject.id;
+    const response = await change(flags, subject, (to) =>
+      to.write(ClusterDefinition, methods.memberPromote, { ID }),
+    );
     print(printer.promoted(response, ID));
   });
 }

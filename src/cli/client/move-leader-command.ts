@@ -1,33 +1,37 @@
-// `move-leader`, with etcdctl's usage and output.
+// `move-leader`, with etcdctl's usage and output. It also takes a name.
 import { Command } from "commander";
 import { MaintenanceDefinition } from "../../transport/proto/gen/rpc.js";
-import { UsageError } from "../failures.js";
-import { parseHexId } from "./go-numbers.js";
+import { CommandFailed, orFailure, UsageError } from "../failures.js";
+import { change, membersToChange } from "./member-change.js";
+import { chosenId } from "./member-choice.js";
+import { nextCommand, withHints } from "./next-command.js";
 import { type ClientFlags, print, withConnection } from "./session.js";
 
 const { methods } = MaintenanceDefinition;
 
 export function moveLeader(): Command {
-  const command = new Command("move-leader").usage("[options] <member ID>").allowExcessArguments();
+  const command = new Command("move-leader").usage("[options] <member ID or name>").allowExcessArguments();
   return command.action(async () => {
     const flags = command.optsWithGlobals<ClientFlags>();
     if (command.args.length !== 1) throw new UsageError("move-leader command needs 1 argument");
-    const target = parseHexId(command.args[0]!);
-    if ("fault" in target) throw new UsageError(target.fault);
+    const list = await membersToChange(flags);
+    const voters = list.members.filter(({ isLearner, isDisconnected }) => !isLearner && !isDisconnected);
+    const endpoints = voters.flatMap(({ clientURLs }) => clientURLs);
+    const again = (target: bigint): string => nextCommand({ ...flags, endpoints }, "move-leader", target);
+    const id = chosenId(command.args[0]!, list.members, { again, usage: (fault) => fault });
     for (const endpoint of flags.endpoints) {
-      const isDone = await withConnection(
-        flags,
-        async (to) => {
-          const { header, leader } = await to.read(MaintenanceDefinition, methods.status, {});
-          if (header?.memberId !== leader) return false;
-          await to.write(MaintenanceDefinition, methods.moveLeader, { targetID: target.value });
-          print([`Leadership transferred from ${leader.toString(16)} to ${target.value.toString(16)}\n`]);
-          return true;
-        },
-        [endpoint],
+      const there = { ...flags, endpoints: [endpoint] };
+      const status = await orFailure(
+        withConnection(there, (to) => to.read(MaintenanceDefinition, methods.status, {})),
       );
-      if (isDone) return;
+      if (status instanceof CommandFailed || status.header?.memberId !== status.leader) continue;
+      await change(there, { list, id }, (to) =>
+        to.write(MaintenanceDefinition, methods.moveLeader, { targetID: id }),
+      );
+      print([`Leadership transferred from ${status.leader.toString(16)} to ${id.toString(16)}\n`]);
+      return;
     }
-    throw new UsageError(`no leader endpoint given at [${flags.endpoints.join(" ")}]`);
+    const hint = `to ask all members, run: ${again(id)}`;
+    throw new UsageError(withHints(`no leader endpoint given at [${flags.endpoints.join(" ")}]`, [hint]));
   });
 }

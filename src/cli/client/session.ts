@@ -23,11 +23,13 @@ export interface ClientFlags {
   readonly insecureTransport?: boolean;
 }
 
+export const STANDARD_ENDPOINT = "127.0.0.1:2379";
+
 export function addClientFlags(program: Command): void {
   program
     .addOption(
       variableToo(new Option("--endpoints <list>", "addresses of cluster members, separated by commas"))
-        .default(["127.0.0.1:2379"], "127.0.0.1:2379")
+        .default([STANDARD_ENDPOINT], STANDARD_ENDPOINT)
         .argParser(splitList),
     )
     .addOption(

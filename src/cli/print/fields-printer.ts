@@ -13,6 +13,10 @@ export function field(name: string, value: Field): string {
   return `"${name}" : ${value instanceof Uint8Array ? quote(value) : value}\n`;
 }
 
+/** For fields that etcd does not have. */
+const ifKnown = (name: string, value: Field | undefined): Output =>
+  value === undefined ? [] : [field(name, value)];
+
 const text = (value: string): Uint8Array => Buffer.from(value);
 
 export function header(of: ResponseHeader | undefined): Output {
@@ -55,12 +59,15 @@ export const fieldsPrinter: Printer = {
   ],
   memberList: (response) => [
     ...header(response.header),
+    ...ifKnown("AcceptQuorum", response.acceptQuorum),
+    ...ifKnown("PrepareQuorum", response.prepareQuorum),
     ...response.members.flatMap((member) => [
       field("ID", member.ID),
       field("Name", text(member.name)),
       ...member.peerURLs.map((url) => field("PeerURL", text(url))),
       ...member.clientURLs.map((url) => field("ClientURL", text(url))),
       field("IsLearner", member.isLearner),
+      ...ifKnown("IsWitness", member.isWitness),
       "\n",
     ]),
   ],
@@ -75,9 +82,10 @@ export const fieldsPrinter: Printer = {
       field("RaftTerm", status.raftTerm),
       field("RaftAppliedIndex", status.raftAppliedIndex),
       field("Errors", `[${status.errors.join(" ")}]`),
-      ...(status.toleratedFailures === undefined
-        ? []
-        : [field("ToleratedFailures", status.toleratedFailures)]),
+      ...ifKnown("AcceptQuorum", status.acceptQuorum),
+      ...ifKnown("PrepareQuorum", status.prepareQuorum),
+      ...ifKnown("Witness", status.witness),
+      ...ifKnown("ToleratedFailures", status.toleratedFailures),
       field("Endpoint", text(endpoint)),
       "\n",
     ]),

@@ -65,6 +65,7 @@ export function member(of: Member): GoObject {
     peerURLs: of.peerURLs,
     clientURLs: of.clientURLs,
     isLearner: of.isLearner,
+    isWitness: of.isWitness,
   };
 }
 
@@ -81,6 +82,9 @@ function status(of: StatusResponse): GoObject {
     dbSizeInUse: of.dbSizeInUse,
     isLearner: of.isLearner,
     toleratedFailures: of.toleratedFailures === undefined ? undefined : new Present(of.toleratedFailures),
+    acceptQuorum: of.acceptQuorum,
+    prepareQuorum: of.prepareQuorum,
+    witness: of.witness,
   };
 }
 
@@ -115,6 +119,8 @@ export const jsonPrinter: Printer = {
     goJson({
       header: header(response.header),
       members: response.members.map(member),
+      acceptQuorum: response.acceptQuorum,
+      prepareQuorum: response.prepareQuorum,
     }),
     "\n",
   ],

@@ -17,7 +17,7 @@ test("a write survives in every member if all must have it, until that is change
   assert.equal(await client("put", "key", "value", "--command-timeout", "1s").ended, 1);
   // A change is a command, too, so it needs the quorum that it changes.
   await cluster.restart(2, { flags: [] });
-  assert.deepEqual((await client("member", "quorums").succeeded()).split("\n"), [
+  assert.deepEqual((await client("member", "quorums", "--majority").succeeded()).split("\n"), [
     "writes need 2 members and survive 1 failures",
     "elections need 2 members and survive 1 failures",
   ]);

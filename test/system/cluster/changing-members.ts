@@ -186,7 +186,7 @@ class ChangingMembers {
     }
     // Interrupted, it goes on when it is started again.
     const command = await this.#untilItSays(["member", "replace", hex(ID)], /^ {2}synod serve (.*)$/m);
-    await this.#join(i, command.split(" ").slice(2));
+    await this.#join(i, [...command.split(" ").slice(2), "--data-dir", this.#cluster.dataDir(i)]);
     await this.#untilItSays(["member", "replace", hex(ID)], /^Member \w+ (has replaced) member/m);
     assert.ok(isVoter(await this.#list(), name));
   }

@@ -101,8 +101,8 @@ describe("recipes", () => {
   });
 
   test("remove a member", async () => {
-    const id = await listed(/^(\w+), started, d, /m);
-    await output(recipe("Remove a member")[0]!.replace("ID", id));
+    await listed(/^(\w+), started, d, /m);
+    await output(recipe("Remove a member")[0]!);
     assert.equal(await members.get("d")!.ended, 3);
     assert.doesNotMatch(await output("synod member list"), /, d, /);
   });
