@@ -70,6 +70,7 @@ export class DiskSpace {
   #isClosed = false;
   #isQuorumFull = false;
   #snapshotFailedAt = Number.NEGATIVE_INFINITY;
+  #snapshotAlarm = NO_SPACE_FOR_SNAPSHOT;
   #watcher: (isFull: boolean) => void = () => {};
   #timesFull = 0;
   /** How many forwarded commands a leader has dropped. */
@@ -89,7 +90,7 @@ export class DiskSpace {
     const alarms: string[] = [];
     if (this.isFull) alarms.push(this.#alarm);
     if (this.#isQuorumFull) alarms.push(QUORUM_FULL);
-    if (this.#clock.now() < this.#snapshotFailedAt + SNAPSHOT_ALARM_MS) alarms.push(NO_SPACE_FOR_SNAPSHOT);
+    if (this.#clock.now() < this.#snapshotFailedAt + SNAPSHOT_ALARM_MS) alarms.push(this.#snapshotAlarm);
     return alarms;
   }
 
@@ -264,8 +265,10 @@ export class DiskSpace {
   }
 
   /** There was not enough space for a snapshot, and nothing is left of it. */
-  snapshotFailed(): void {
-    if (!this.alarms.includes(NO_SPACE_FOR_SNAPSHOT)) this.#events.onFault(NO_SPACE_FOR_SNAPSHOT);
+  snapshotFailed(error?: unknown): void {
+    const alarm = alarmOfLimit(error) ?? NO_SPACE_FOR_SNAPSHOT;
+    if (!this.alarms.includes(alarm)) this.#events.onFault(alarm);
+    this.#snapshotAlarm = alarm;
     this.#snapshotFailedAt = this.#clock.now();
   }
 

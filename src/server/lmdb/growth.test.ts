@@ -119,7 +119,9 @@ test("a full map grows if the address space allows it; otherwise data is refused
 
   const space = new DiskSpace({ now: () => 0, at: () => 1, cancel: () => {} });
   void space.lacks("the state", refusal);
-  assert.match(space.alarms.join(), /^the store in .* cannot grow in the address space .*ulimit -v/);
+  space.snapshotFailed(refusal);
+  assert.deepEqual(space.alarms, [refusal.message, refusal.message]);
+  assert.match(refusal.message, /^the store in .* cannot grow in the address space .*ulimit -v/);
   await space.close();
 
   lab.spare = 128 * MIB;

@@ -80,7 +80,7 @@ export class StateTransfer<C, R, Q, A> {
       now: () => ports.clock.now(),
       onFault: (text: string) => ports.onFault(text),
       onFailed: (error: Error) => ports.onBroken(error),
-      onNoRoom: () => space.snapshotFailed(),
+      onNoRoom: (error: Error) => space.snapshotFailed(error),
     };
     this.#sender = new SnapshotSender({
       ...common,
