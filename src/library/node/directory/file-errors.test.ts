@@ -67,6 +67,17 @@ test("a directory above that cannot be written", async () => {
   );
 });
 
+test("no recursive command is advised for a directory with other files", async () => {
+  let lib = "";
+  const told = await refusal("lib", (folder) => {
+    lib = join(folder, "lib");
+    mkdirSync(join(lib, "postgresql"), { recursive: true });
+    chmodSync(lib, 0o555);
+  });
+  chmodSync(lib, 0o755);
+  assert.match(told, /mode 555; it contains other files, so give the member a directory of its own$/);
+});
+
 test("a directory in place of a file, and links that lead nowhere", async () => {
   for (const name of ["identity", "reserve"]) {
     const told = await refusal(".", (folder) => mkdirSync(join(folder, name)));

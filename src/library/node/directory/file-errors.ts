@@ -1,10 +1,11 @@
 // Turns an error of the file system into one sentence: the path, the cause, and the way out. For a refused access, it
 // looks up which file or directory is in the way, and whose it is.
-import { lstatSync, readlinkSync, type Stats, statSync } from "node:fs";
+import { lstatSync, readdirSync, readlinkSync, type Stats, statSync } from "node:fs";
 import { userInfo } from "node:os";
 import { dirname, resolve, sep } from "node:path";
 import { isNoSpace } from "../../../base/no-space.js";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
+import { isMemberFile } from "../../wal/member-files.js";
 
 type FileError = NodeJS.ErrnoException;
 
@@ -84,6 +85,9 @@ function denied(wanted: string, dataDir: string | null): string {
   const mode = (stats.mode & 0o777).toString(8).padStart(3, "0");
   const cause = `permission denied to user ${user}, because ${path} has owner ${owner} and mode ${mode}`;
   if (dataDir !== null && isWithin(path, dataDir)) {
+    // Nobody should be advised to take over all of /var/lib.
+    if (isShared(dataDir))
+      return `${cause}; it contains other files, so give the member a directory of its own`;
     // With the slash, the commands follow a data directory that is a link.
     const command = `${isMine ? "chmod -R u+rwX" : `chown -R ${user}`} ${quoted(dataDir + sep)}`;
     return `${cause}; if this is the right directory, correct the owner or mode: ${command}`;
@@ -92,6 +96,17 @@ function denied(wanted: string, dataDir: string | null): string {
     return `${cause}; use another directory, or create this one as root: install -d -m 700 -o ${user} ${quoted(dataDir)}`;
   }
   return `${cause}; correct that owner or mode, or run this command as a user who has access`;
+}
+
+/** Whether the directory is known to contain files, but none of a member. */
+function isShared(directory: string): boolean {
+  try {
+    const names = readdirSync(directory).filter((name) => !["lost+found", "lock"].includes(name));
+    return names.length > 0 && !names.some(isMemberFile);
+  } catch (error) {
+    if (fileErrorIn(error) === null) throw error;
+    return false;
+  }
 }
 
 function missing(wanted: string): string {
