@@ -19,6 +19,7 @@ import { checkOptions, parseAddress } from "./node/replica-options.js";
 import { GreetingNetwork } from "./replica/custom/greeting.js";
 import type { ReplicaNetwork } from "./replica/custom/network.js";
 import type { ReplicaStorage } from "./replica/custom/storage.js";
+import type { ServerOptions } from "./replica/engine/options.js";
 import { Replica } from "./replica/replica.js";
 import type { Logger } from "./replica/status.js";
 
@@ -115,12 +116,13 @@ export function createReplica<
 export function createReplica<Command, Result, Query, Answer>(
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
-  const replica = startReplica(options);
+  const replica = startServerReplica({}, options);
   return embed(replica, { measurements: replica.measurements });
 }
 
 /** The replica itself, for the server, which needs more of it than embedding programs get. */
-export function startReplica<Command, Result, Query, Answer>(
+export function startServerReplica<Command, Result, Query, Answer>(
+  server: ServerOptions,
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): Replica<Command, Result, Query, Answer> & EmbeddedParts {
   const { id, members, join, token, quorum, witness, tcp, ...checked } = checkOptions(options);
@@ -141,6 +143,7 @@ export function startReplica<Command, Result, Query, Answer>(
         });
   const logSyncs = diskTimes();
   const replica = new Replica<Command, Result, Query, Answer>({
+    ...server,
     id,
     cluster,
     ...(join === null

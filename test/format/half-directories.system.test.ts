@@ -68,7 +68,7 @@ for (const [newer, leave, sentence] of NEWER) {
 
 const ANONYMOUS = (what: string) =>
   `this data directory contains ${what}, but the file "identity" is missing: restore it (${IF_LOST}); to start a new ` +
-  "cluster, use empty data directories";
+  "cluster, use other data directories";
 
 /** Removes everything but `kept`, as someone may do who wants to start over. */
 function reset(dataDir: string, ...kept: string[]): void {

@@ -19,7 +19,7 @@ const PARENT_CHECK_MS = 500;
 const DEV_HELP = `
 The first replica listens on --client-port and --peer-port; the ports of each further replica are --port-step
 higher. By default that is 2379, 12379 and 22379 for clients, and 2380, 12380 and 22380 between replicas, all
-on 127.0.0.1. The data is kept for the next run; to start with an empty cluster, delete the data directory.
+on 127.0.0.1. The data is kept for the next run; to start with an empty cluster, use another --data-dir.
 
 Ctrl-C or SIGTERM shuts the cluster down; a second Ctrl-C kills it immediately. A replica that crashes is not
 restarted, so that you can watch how the others cope; the command that restarts it is printed.`;

@@ -8,6 +8,7 @@ import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { UsageError } from "../failures.js";
 import { dataDirFailure } from "./data-dir-failure.js";
 import type { Note } from "./foreign-settings.js";
+import { laterStart } from "./later-start.js";
 import { type Identity, identityOf } from "./serve-plan.js";
 import type { Settings } from "./settings.js";
 import type { AllSettings, GatheredSettings } from "./settings-sources.js";
@@ -20,7 +21,7 @@ export interface Choice {
 
 export async function chooseSettings(gathered: GatheredSettings): Promise<Choice> {
   const given = { settings: gathered.now, note: null };
-  const now = identityOrNull(gathered.now);
+  const now = identityOrNull((await laterStart(gathered.now)).settings);
   const then = identityOrNull(gathered.before);
   if (then === null || !(await hasData(then.dataDir))) return given;
   const isElsewhere = now !== null && resolve(now.dataDir) !== resolve(then.dataDir);

@@ -22,10 +22,17 @@ export async function mayHaveLostDisk({ dataDir, members, isExisting }: ServePla
   }
 }
 
+/** The addresses at which this member can ask for a place. */
+export function othersOf({ name, members, joinAt = [] }: ServePlan): string[] {
+  const others = members.filter((member) => member.name !== name);
+  return [...new Set([...others.map(({ peerUrl }) => hostPortText(peerUrl)), ...joinAt])];
+}
+
 /** Resolves when the other members have reserved an id for the address of this one, unless `end` comes first. */
-export async function untilReplaced({ tls, name, members }: ServePlan, end: AbortSignal): Promise<void> {
+export async function untilReplaced(plan: ServePlan, end: AbortSignal): Promise<void> {
+  const { tls, name, members } = plan;
   const own = members.find((member) => member.name === name)!;
-  const others = members.filter((member) => member !== own).map(({ peerUrl }) => hostPortText(peerUrl));
+  const others = othersOf(plan);
   const inquiry = { address: hostPortText(own.peerUrl) };
   // Most members are ready by then.
   await sleep(ASK_MS);

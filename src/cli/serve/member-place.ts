@@ -3,6 +3,7 @@
 import { hostPortText } from "../../base/host-port.js";
 import type { ReplicaOptions } from "../../library/create-replica.js";
 import { memberMayHaveTakenPart, numberedIn } from "../../library/node/directory/whose-directory.js";
+import { othersOf } from "./lost-disk.js";
 import type { ServePlan } from "./serve-plan.js";
 
 type Place = Pick<
@@ -11,19 +12,14 @@ type Place = Pick<
 >;
 
 /** Rejects with `DataDirectoryError`. */
-export async function placeIn({
-  dataDir,
-  name,
-  token,
-  members,
-  witness,
-  isExisting,
-}: ServePlan): Promise<Place> {
+export async function placeIn(plan: ServePlan): Promise<Place> {
+  const { dataDir, name, token, members, witness, isExisting } = plan;
   const given = members.map((member) => ({ name: member.name, address: hostPortText(member.peerUrl) }));
   const found = await numberedIn(dataDir, { name, token, members: given });
-  const mayJoin = isExisting && given.length > 1;
+  const join = othersOf(plan);
+  const mayJoin = isExisting && join.length > 0;
   if (mayJoin && !(found.isFormed && (await memberMayHaveTakenPart(dataDir)))) {
-    return { join: given.map(({ address }) => address), ...given.find((member) => member.name === name)! };
+    return { join, ...given.find((member) => member.name === name)! };
   }
   return {
     witness: found.isFormed ? undefined : found.members.find((member) => member.name === witness)?.id,

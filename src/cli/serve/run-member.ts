@@ -3,6 +3,7 @@
 import type { Logger } from "pino";
 import { StateCorrupt } from "../../library/machine/machine.js";
 import { fileErrorIn } from "../../library/node/directory/file-errors.js";
+import { Ousted } from "../../library/replica/health/ousted-file.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import { CommandFailed } from "../failures.js";
 import { dataDirFailure } from "./data-dir-failure.js";
@@ -10,6 +11,7 @@ import type { Note } from "./foreign-settings.js";
 import { keepReturningFreedMemory } from "./freed-memory.js";
 import { isJsonLog, relayNativeText } from "./log-output.js";
 import { mayHaveLostDisk, untilReplaced } from "./lost-disk.js";
+import { outlastOusting } from "./ousted-member.js";
 import type { ServePlan } from "./serve-plan.js";
 import { stopAsked } from "./signals.js";
 import { type RunningMember, removalOf, startMember } from "./start-member.js";
@@ -46,12 +48,16 @@ export async function runMember(plan: ServePlan, logger: Logger, notes: readonly
   void stop.then(() => systemd.stopping());
   const repairs: number[] = [];
   const announceOnce = announcement(plan, logger, systemd);
-  for (let isExisting = plan.isExisting; ; ) {
-    const damage = await runOnce({ ...plan, isExisting }, logger, stop, announceOnce);
+  for (let current: ServePlan | null = plan; current !== null; ) {
+    const damage = await runOnce(current, logger, stop, announceOnce);
     if (damage === "stopped") break;
+    if (damage instanceof Ousted) {
+      current = await outlastOusting(damage, current, logger, stop);
+      continue;
+    }
     if (damage === "lost disk") {
       logger.info({}, "this member has lost its data directory: it joins its cluster as a new member");
-      isExisting = true;
+      current = { ...current, isExisting: true };
       continue;
     }
     const since = performance.now() - REPAIRS_WITHIN_MS;
@@ -89,13 +95,13 @@ async function runOnce(
   logger: Logger,
   stop: Promise<string>,
   onReady: (member: RunningMember) => void,
-): Promise<StateCorrupt | "lost disk" | "stopped"> {
+): Promise<StateCorrupt | Ousted | "lost disk" | "stopped"> {
   const mayBeReplaced = await mayHaveLostDisk(plan);
   let member: RunningMember | null;
   try {
     member = await startMember(plan, logger, stop);
   } catch (error) {
-    if (error instanceof StateCorrupt) return error;
+    if (error instanceof StateCorrupt || error instanceof Ousted) return error;
     if (error instanceof MemberRemoved && mayBeReplaced) return "lost disk";
     throw removalOf(error) ?? error;
   }
@@ -124,7 +130,7 @@ async function runOnce(
   // Without its data, it may have started with the id of an earlier member.
   if (end instanceof MemberRemoved && mayBeReplaced) end = "lost disk";
   if (end === "stopped") logger.info({}, `stopping: ${await stop}`);
-  if (end instanceof Error && !(end instanceof StateCorrupt)) {
+  if (end instanceof Error && !(end instanceof StateCorrupt || end instanceof Ousted)) {
     if (fileErrorIn(end) !== null) throw dataDirFailure(end, plan.dataDir);
     throw removalOf(end) ?? new CommandFailed(end.message);
   }

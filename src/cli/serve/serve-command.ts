@@ -5,6 +5,7 @@ import { CLIENT_SETTINGS, type Environment, strayVariables } from "../variables.
 import { chooseSettings } from "./choose-settings.js";
 import { ETCD_SETTINGS, isSwitch } from "./etcd-settings.js";
 import { judgeForeign, type Note, throwRefusals } from "./foreign-settings.js";
+import { laterStart } from "./later-start.js";
 import { earlyLogFormat, isJsonLog } from "./log-output.js";
 import { checkMachine } from "./preflight.js";
 import { planServe, type ServePlan } from "./serve-plan.js";
@@ -75,8 +76,11 @@ async function planOf(gathered: GatheredSettings, notes: Note[]): Promise<ServeP
   notes.push(...judgement.notes);
   if (note !== null) notes.push(note);
   throwRefusals(judgement.refusals);
-  const plan = planServe(settings);
-  notes.push(...shortcomingsOf(plan, settings).map((text): Note => ({ level: "warn", text })));
+  const { settings: current, warnings, ...later } = await laterStart(settings);
+  const plan = { ...planServe(current), ...later };
+  notes.push(
+    ...[...warnings, ...shortcomingsOf(plan, settings)].map((text): Note => ({ level: "warn", text })),
+  );
   return plan;
 }
 

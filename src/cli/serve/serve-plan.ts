@@ -2,6 +2,7 @@
 // them changes nothing on disk.
 import { isIPv4 } from "node:net";
 import { type GivenQuorums, quorumsRefusal } from "../../library/node/quorum-options.js";
+import type { GivenSettings } from "../../library/wal/identity.js";
 import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
 import { type CompactionRule, compactionRuleOf } from "./compaction-schedule.js";
@@ -23,7 +24,14 @@ type Peer = Pick<Member, "name" | "peerUrl">;
 export type LogLevel = "debug" | "info" | "warn" | "error";
 export type LogFormat = "json" | "console";
 
-export interface ServePlan {
+/** What follows from comparing the settings with the data directory: see `later-start.ts`. */
+export interface Later {
+  readonly given?: GivenSettings;
+  /** Whether the settings say nothing new about this member's URL, so that it does not announce one. */
+  readonly keepsUrl?: boolean;
+}
+
+export interface ServePlan extends Later {
   readonly name: string;
   /** The position of its name among all names in sorted order, from 1. */
   readonly replica: number;
@@ -50,6 +58,8 @@ export interface ServePlan {
   readonly compaction: CompactionRule | null;
   /** Whether the settings say that this member already has data. */
   readonly isExisting: boolean;
+  /** More members to ask for a place, as `host:port`. */
+  readonly joinAt?: readonly string[];
   /** In milliseconds. */
   readonly heartbeatMs: number;
   readonly electionMs: number;
@@ -81,6 +91,14 @@ export interface Identity {
 
 /** Throws UsageError. */
 export function identityOf(settings: Settings): Identity {
+  const { name, dataDir } = homeOf(settings);
+  const peers = peersOf(settings, name);
+  const replica = peers.findIndex((peer) => peer.name === name) + 1;
+  return { name, replica, peers, token: getFrom(settings, "initial-cluster-token").text, dataDir };
+}
+
+/** Throws UsageError. */
+export function homeOf(settings: Settings): Pick<Identity, "name" | "dataDir"> {
   const { text: name, source } = getFrom(settings, "name");
   if (name === "") throw new UsageError(`${source} is empty; give the member a name`);
   if (/[,=]/.test(name)) {
@@ -89,9 +107,7 @@ export function identityOf(settings: Settings): Identity {
   const dataDir = settings.get("data-dir")?.text ?? `${name}.synod`;
   if (dataDir === "")
     throw new UsageError(`${settings.get("data-dir")!.source} is empty; specify a directory`);
-  const peers = peersOf(settings, name);
-  const replica = peers.findIndex((peer) => peer.name === name) + 1;
-  return { name, replica, peers, token: getFrom(settings, "initial-cluster-token").text, dataDir };
+  return { name, dataDir };
 }
 
 /** Throws a `UsageError` that names the setting and says what to do. */
@@ -141,7 +157,7 @@ function getFrom(settings: Settings, name: SettingName): Given {
 }
 
 /** A replica has only one address, so there must be one URL. */
-function onePeerUrl(given: Given): HostUrl {
+export function onePeerUrl(given: Given): HostUrl {
   const [url, second] = parseUrls(given.text, given.source);
   if (url !== undefined && second === undefined) return url;
   throw new UsageError(
@@ -180,7 +196,7 @@ function peersOf(settings: Settings, name: string): Peer[] {
 }
 
 /** Parses `name=url,name=url` and sorts the members by name, which determines their replica ids. */
-function parsePeers(given: Given): Peer[] {
+export function parsePeers(given: Given): Peer[] {
   const parts = splitList(given.text);
   if (parts.length === 0) {
     throw new UsageError(`${given.source} lists no members; use name=http://host:port, or remove it`);
@@ -274,7 +290,7 @@ export function witnessOf(given: Given | undefined, members: readonly Peer[]): s
   return text;
 }
 
-function quorumsOf(settings: Settings, members: number): GivenQuorums {
+export function quorumsOf(settings: Settings, members: number): GivenQuorums {
   const sizes: { accept?: number; prepare?: number } = {};
   const sources: string[] = [];
   for (const kind of ["accept", "prepare"] as const) {

@@ -1,11 +1,12 @@
 // Starts a member: the store in its data directory, the replica, and etcd's API on top.
 import type { Logger } from "pino";
 import { hostPortText } from "../../base/host-port.js";
-import { startReplica } from "../../library/create-replica.js";
+import { startServerReplica } from "../../library/create-replica.js";
 import { diskTimes } from "../../library/node/directory/disk-times.js";
 import { ListenError } from "../../library/node/network/listen-error.js";
 import { NodeClock } from "../../library/node/node-clock.js";
 import { Unavailable } from "../../library/replica/calls/errors.js";
+import { Ousted } from "../../library/replica/health/ousted-file.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import { FaultLog } from "../../library/replica/reception.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
@@ -42,7 +43,7 @@ export interface RunningMember {
 
 /**
  * Resolves when the member listens, with or without a quorum, or with null if it was stopped first. Throws
- * `CommandFailed` if an operator must act, `StateCorrupt` if a restart repairs the problem, and `MemberRemoved`.
+ * `CommandFailed` if an operator must act, `StateCorrupt` if a restart repairs it, `MemberRemoved` and `Ousted`.
  */
 export async function startMember(
   plan: ServePlan,
@@ -64,7 +65,8 @@ export async function startMember(
   const names: MemberNames = new MemberNames(plan.name, () => replica);
   const named = names.logger(logger);
   let expiry: ExpiryWatch | undefined;
-  const replica = startReplica({
+  const ofServer = { given: plan.given, keepsUrl: plan.keepsUrl, acknowledged: () => writesOf(state) };
+  const replica = startServerReplica(ofServer, {
     ...place,
     listen: hostPortText(placeOf(plan.listenPeerUrl)),
     ...urlsOf(plan),
@@ -168,6 +170,12 @@ export async function startMember(
   }
 }
 
+/** An empty store has revision 1, and a witness has no store. */
+function writesOf(state: KvMachine | undefined): string | null {
+  const revision = state?.revision ?? 1;
+  return revision === 1 ? null : `the writes up to revision ${revision}`;
+}
+
 function leaseTimesOf(replica: AskingReplica, state: KvMachine, electionMs: number): LeaseTimes {
   return new LeaseTimes({ replica, state, clock: new NodeClock(), timeoutMs: 5_000 + 2 * electionMs });
 }
@@ -204,6 +212,7 @@ export function removalOf(error: unknown): CommandFailed | null {
 }
 
 function mendable(error: unknown, dataDir: string): unknown {
+  if (error instanceof Ousted) return error;
   if (error instanceof ListenError || error instanceof CertificateError || error instanceof Unavailable)
     return new CommandFailed(error.message);
   if (error instanceof UnknownStoreFormat) {

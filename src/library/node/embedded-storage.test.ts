@@ -123,7 +123,7 @@ test("a directory with data is refused, and keeps its data", async (t) => {
   const refused = folder.start(1, "first", { restore: second });
   await assert.rejects(refused.ready(), {
     code: "DATA_DIRECTORY",
-    message: /already has data of a replica .*: to restore .*second\.backup, use an empty one; to continue/,
+    message: /already has data of a replica .*: to restore .*second\.backup, use another one; to continue/,
   });
   const restored = folder.start(1, "third", { restore: first });
   assert.deepEqual(await restored.read(null), ["a"]);

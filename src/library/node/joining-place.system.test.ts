@@ -189,3 +189,32 @@ test("a restored cluster can be joined, and the new member may be started by id 
   assert.equal(await again.propose(1), 7);
   await Promise.all([restored, again].map((member) => member.close()));
 });
+
+test("a first member without its disk stops for good when the others look for its replacement", async () => {
+  const scratch = scratchFolder();
+  const port = await freePorts([0, 1, 2]);
+  const original = first(scratch, 1, [port]);
+  await original.propose(5);
+  const later: Member[] = [];
+  for (const i of [1, 2]) {
+    await original.addMember({ address: `127.0.0.1:${port + i}` });
+    later.push(joining(scratch, `later-${i}`, port + i, [port]));
+  }
+  await until(() => later.every((one) => one.members().filter(({ isVoter }) => isVoter).length === 3));
+  // Until the change is settled, the first member is still needed (V3).
+  for (const one of later) await one.propose(0);
+  await original.close();
+  await later[0]!.addMember({ address: `127.0.0.1:${port}`, replaces: 1 });
+  const empty = { dataDir: join(scratch, "empty"), logger: { info() {}, warn() {}, error() {} } };
+  const alone = first(scratch, 1, [port], empty);
+  const { message } = await alone.crashed;
+  assert.match(message, /its cluster exists already \(at 127\.0\.0\.1:\d+.* acknowledged no writes/);
+  await alone.close();
+  const again = first(scratch, 1, [port], empty);
+  await assert.rejects(again.started(), { code: "DATA_DIRECTORY", message });
+  await again.close();
+  const replacement = joining(scratch, "replacement", port, [port + 1]);
+  await replacement.ready();
+  assert.equal(await replacement.propose(1), 6);
+  await Promise.all([...later, replacement].map((member) => member.close()));
+});

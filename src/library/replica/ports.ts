@@ -1,5 +1,6 @@
 // The driver's ports to the world: time, and the other replicas. `node/` has them for Node.js.
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import type { Caller, Hello } from "../wire/handshake.js";
 import type { Answer, Inquiry } from "../wire/newcomer.js";
 import type { PeerMessage } from "../wire/peer-message.js";
 
@@ -37,6 +38,10 @@ export interface LinkFault {
 }
 
 export interface NetworkHandlers {
+  /** What to add to the hello when this replica connects to `to`. */
+  caller?(to: ReplicaId): Caller | undefined;
+  /** Gets every hello, before it is accepted or refused. */
+  onHello?(hello: Hello): void;
   /** Why `peer` must not connect, for the logs of both sides; null if it may. */
   refusal(peer: Identity): string | null;
   /**

@@ -60,7 +60,7 @@ export class Reception<C extends Connection> {
 
   /** `to` is 0 on the side that answers. */
   hello(to: ReplicaId): Uint8Array {
-    return encodeHello({ ...this.#identity, to });
+    return encodeHello({ ...this.#identity, to, caller: to === 0 ? undefined : this.handlers.caller?.(to) });
   }
 
   /** Returns the hello in `payload` if its sender is accepted. Otherwise it is refused, or counted as a bad frame. */
@@ -72,6 +72,7 @@ export class Reception<C extends Connection> {
       this.#refuseRelease(connection, dialled || result.replica, result.version);
     if (result.kind !== "hello") return null;
     const { hello } = result;
+    this.handlers.onHello?.(hello);
     const refusal = this.admission.refusal(hello, dialled, address) ?? this.#nameRefusal(connection, hello);
     if (refusal !== null) {
       this.refuse(connection, dialled || hello.replica, refusal);
@@ -149,7 +150,7 @@ export class Presence {
   }
 
   /** Each side has accepted the other's hello. Returns whether this replica takes the link. */
-  up({ to: _, ...identity }: Hello): boolean {
+  up({ to: _, caller: __, ...identity }: Hello): boolean {
     if (!this.#handlers.onLinkUp(identity)) return false;
     if (this.#state !== "stopped") this.#become("up");
     return true;

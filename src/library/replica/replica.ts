@@ -29,6 +29,7 @@ import type { EngineOptions } from "./engine/options.js";
 import type { Phase } from "./engine/phase.js";
 import { RosterWatch } from "./engine/roster-watch.js";
 import { Running } from "./engine/running.js";
+import { Ousted } from "./health/ousted-file.js";
 import { othersThan } from "./members/known-peers.js";
 import { MemberRemoved } from "./members/member-error.js";
 import { listMembers, type MemberStatus } from "./members/member-status.js";
@@ -148,7 +149,7 @@ export class Replica<C, R, Q, A> {
         onLinks: () => this.#onLinks(),
         onFault: (text, error) => this.#onFault(text, error),
         onWell: (text) => this.#onWell(text),
-        onBroken: (error) => this.#crash(error),
+        onBroken: (error, recorded) => this.#crash(error, recorded),
       },
       settle: (disk) => this.#settle(disk),
       onExecution: (execution) => {
@@ -670,16 +671,18 @@ export class Replica<C, R, Q, A> {
     this.waiters.wake();
   }
 
-  #crash(error: Error): void {
+  #crash(error: Error, recorded?: Promise<void>): void {
     if (this.#stage === "crashed" || this.#stage === "closed") return;
     const { id, logger } = this.options;
     this.#stage = "crashed";
     this.#failure = error;
     this.#stop();
     this.#failAll(`replica ${id} stopped (${error.message})`);
-    if (!(error instanceof MemberRemoved)) logger?.error({ replica: id, error }, "the replica has stopped");
+    const isForeseen = error instanceof MemberRemoved || error instanceof Ousted;
+    if (!isForeseen) logger?.error({ replica: id, error }, "the replica has stopped");
     this.#onFault(`replica ${id} has stopped: ${error.message}`);
-    this.#tellCrashed(error);
+    if (recorded === undefined) this.#tellCrashed(error);
+    else void recorded.then(() => this.#tellCrashed(error));
     this.close().catch((failure: Error) =>
       this.#onFault(`replica ${id} did not stop cleanly: ${failure.message}`),
     );

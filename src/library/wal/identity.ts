@@ -47,6 +47,13 @@ export interface DirectoryIdentity {
   readonly isWitness?: boolean;
   /** The token of the last start, and the members as last known. Version 0.1.0 did not write it. */
   readonly cluster?: KnownCluster;
+  readonly given?: GivenSettings;
+}
+
+/** What the server's settings for the first start said last. If they still say so, that is no news. */
+export interface GivenSettings {
+  readonly peerUrl?: string | undefined;
+  readonly token?: string | undefined;
 }
 
 export interface RestoredFrom {
@@ -136,6 +143,7 @@ export class DataDirectory {
       ...(old?.restored === undefined ? {} : { restored: old.restored }),
       ...(isWitness ? { isWitness } : {}),
       ...(cluster === undefined ? {} : { cluster: { token: cluster.token, members: cluster.members } }),
+      ...(old?.given === undefined ? {} : { given: old.given }),
       genesisCrc: genesis === null ? 0 : crc32(genesis),
     };
     await replaceFile(disk, IDENTITY_NAME, encodeIdentity(file));
@@ -175,12 +183,14 @@ export class DataDirectory {
     });
   }
 
-  /** Saves who belongs to the cluster, because the settings of the next start may not know. */
-  saveMembers(members: KnownCluster["members"]): Promise<void> {
+  /** Saves who belongs to the cluster, because the settings of the next start may not know, and what `given` has. */
+  saveMembers(members: KnownCluster["members"], given?: GivenSettings): Promise<void> {
     return this.#serialized(async () => {
-      const { cluster } = this.#identity;
-      if (cluster === undefined || JSON.stringify(cluster.members) === JSON.stringify(members)) return;
-      await this.#replaceIdentity({ ...this.#identity, cluster: { ...cluster, members } });
+      const { cluster, given: old } = this.#identity;
+      if (cluster === undefined) return;
+      const noted = given && { peerUrl: given.peerUrl ?? old?.peerUrl, token: given.token ?? old?.token };
+      const next = { ...this.#identity, cluster: { ...cluster, members }, ...(noted && { given: noted }) };
+      if (JSON.stringify(next) !== JSON.stringify(this.#identity)) await this.#replaceIdentity(next);
     });
   }
 
@@ -320,7 +330,7 @@ export async function checkNew(disk: Disk, files: readonly string[]): Promise<vo
 export function identityMissing(found: readonly string[]): DataDirectoryError {
   return new DataDirectoryError(
     `this data directory contains ${found.slice(0, 3).join(", ")}, but the file "${IDENTITY_NAME}" is missing: restore it ` +
-      `(${IF_LOST}); to start a new cluster, use empty data directories`,
+      `(${IF_LOST}); to start a new cluster, use other data directories`,
   );
 }
 

@@ -88,7 +88,7 @@ export function numbered(
   return { replica, members: [...others, here].sort((a, b) => a.id - b.id) };
 }
 
-const WAY_OUT = "or start with an empty directory";
+const WAY_OUT = "or start this member with its own data directory";
 
 /** Describes what differs apart from addresses, and what to do; null if nothing does. */
 function differenceOf(claim: Claim, genesis: Uint8Array | null, owner: Owner): string | null {

@@ -7,6 +7,10 @@ import type { Hello, Sighting } from "./handshake.js";
 /** How many disks are remembered for each replica. There are more only if someone wipes it repeatedly. */
 const MAX_DISKS = 8;
 
+/** Either of the two directories may be the only one with the latest votes. */
+const ONLY_ONE =
+  "stop both, keep both directories, and replace the member; if one of them has never been used, start only the other";
+
 interface SeenRun {
   incarnation: number;
   run: number;
@@ -74,7 +78,7 @@ export class Admission {
       return `${who}: it runs with incarnation ${hello.incarnation}, but ${seen.incarnation} was seen: its data directory is an older copy: restore nothing, replace the replica by one with a new id`;
     }
     if (hello.run !== seen.run || seen.twice) {
-      return `${who}: two processes run with incarnation ${hello.incarnation} from copies of one data directory: stop both, delete the copy, start the other again`;
+      return `${who}: two processes run with incarnation ${hello.incarnation} from copies of one data directory: ${ONLY_ONE}`;
     }
     return null;
   }
@@ -134,5 +138,5 @@ export class Admission {
 }
 
 function twiceText({ replica, incarnation }: Sighting): string {
-  return `replica ${replica} runs twice, from copies of one data directory (incarnation ${incarnation}): stop both processes, delete the copy, start the other again`;
+  return `replica ${replica} runs twice, from copies of one data directory (incarnation ${incarnation}): ${ONLY_ONE}`;
 }

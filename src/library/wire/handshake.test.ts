@@ -44,6 +44,16 @@ const hellos = fc
   .map(([sighting, rest]) => ({ ...sighting, ...rest }));
 
 describe("handshake", () => {
+  test("a hello can say who calls, which cannot add lines to the log", () => {
+    fc.assert(
+      fc.property(hellos, fc.nat(2 ** 32 - 1), (hello, seeks) => {
+        const sent = encodeHello({ ...hello, caller: { address: "a\n:1", seeks } });
+        const expected = { ...hello, caller: { address: "a?:1", seeks } };
+        assert.deepEqual(decodeHello(payloadOf(sent)), { kind: "hello", hello: expected });
+      }),
+    );
+  });
+
   test("hello, sighting and number survive encoding and decoding", () => {
     fc.assert(
       fc.property(hellos, sightings, fc.maxSafeNat(), (hello, sighting, number) => {

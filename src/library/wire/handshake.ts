@@ -2,6 +2,7 @@
 // `message`. Decoding never throws; malformed bytes give null.
 import { assert } from "../../base/assert.js";
 import { ByteReader, type ByteWriter } from "../../base/bytes.js";
+import { encodeUtf8 } from "../../base/utf8.js";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
 import { FRAME_KINDS, type FrameKind, sealFrame, startFrame } from "./frame.js";
 
@@ -26,6 +27,7 @@ const RELEASES: ReadonlyMap<number, string> = new Map([
  */
 const MAGIC = 0x53594e44;
 const MAX_TEXT = 2000;
+const MAX_ADDRESS = 300;
 const MAX_REPLICA = 65535;
 
 /** The first frame that each side of a connection sends. */
@@ -41,6 +43,16 @@ export interface Hello {
   readonly run: number;
   /** The newest protocol version that the sender knows. */
   readonly knownVersion: number;
+  /** Only from the side that connects, once its cluster is formed. Version 0.2.0 neither sends nor reads it. */
+  readonly caller?: Caller | undefined;
+}
+
+/** For a receiver that has lost its disk, and knows nothing of its cluster any more (G4). */
+export interface Caller {
+  /** At which the sender can be asked for a place. */
+  readonly address: string;
+  /** A checksum of the token and of the name of the member that the sender wants to reach; 0 if that has no name. */
+  readonly seeks: number;
 }
 
 /** A run of a replica that the sender has seen. Replicas pass these on so that a copied data directory is noticed. */
@@ -69,6 +81,10 @@ export function encodeHello(hello: Hello): Uint8Array {
   writer.u16(hello.to);
   writeRun(writer, hello);
   writer.u16(hello.knownVersion);
+  if (hello.caller !== undefined && hello.caller.address.length <= MAX_ADDRESS) {
+    writer.u32(hello.caller.seeks);
+    writer.bytes(encodeUtf8(hello.caller.address));
+  }
   return sealFrame(writer);
 }
 
@@ -90,9 +106,14 @@ export function decodeHello(payload: Uint8Array): HelloResult {
     const version = oldest > PROTOCOL_VERSION ? oldest : newest;
     return { kind: "otherVersion", version, replica: run?.replica ?? 0 };
   }
-  return run === null
-    ? { kind: "stranger" }
-    : { kind: "hello", hello: { clusterId, to, ...run, knownVersion: newest } };
+  if (run === null) return { kind: "stranger" };
+  return { kind: "hello", hello: { clusterId, to, ...run, knownVersion: newest, ...readCaller(reader) } };
+}
+
+function readCaller(reader: ByteReader): Pick<Hello, "caller"> {
+  const seeks = reader.u32();
+  const address = String.fromCharCode(...Array.from(reader.bytes().subarray(0, MAX_ADDRESS), printable));
+  return reader.failed || address === "" ? {} : { caller: { address, seeks } };
 }
 
 export function encodeSighting(sighting: Sighting): Uint8Array {

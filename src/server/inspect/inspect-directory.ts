@@ -13,6 +13,7 @@ import {
 } from "../../library/node/directory/whole-directory.js";
 import { checkGenesis } from "../../library/replica/engine/open-directory.js";
 import { FENCE_NAME, readFence } from "../../library/replica/health/fence-file.js";
+import { OUSTED_NAME, Ousted, readOusting } from "../../library/replica/health/ousted-file.js";
 import { WitnessState } from "../../library/replica/state/witness-state.js";
 import { REPLACE_MEMBER } from "../../library/wal/data-directory-error.js";
 import type { Disk } from "../../library/wal/disk.js";
@@ -74,6 +75,8 @@ async function inspect(path: string, disk: NotingDisk, isDeep: boolean): Promise
   await inspectGenesis(disk, files, found.identity, found);
   found.reachesBack = await reachesBack(disk);
   await inspectFence(disk, found);
+  const ousting = await readOusting(disk);
+  if (ousting !== null) found.find(OUSTED_NAME, null, new Ousted(ousting).message);
   const isStore = await hasStore(path);
   await inspectSnapshots(disk, found, !isStore, isDeep);
   if (isStore) await inspectStore(path, found, isDeep);
@@ -185,7 +188,7 @@ async function inspectWorkshop(path: string, found: Inspection): Promise<void> {
     WORKSHOP,
     null,
     "a restore was interrupted, and a member was started here anyway, without the state of the snapshot; " +
-      "restore the snapshot into an empty directory",
+      "restore the snapshot into another directory",
   );
 }
 

@@ -9,14 +9,14 @@ import {
 import { DAMAGED, DIVERGED, NAME, NEW, PART } from "../../library/replica/snapshots/names.js";
 import type { Disk } from "../../library/wal/disk.js";
 import { readPart } from "../../library/wal/unreadable.js";
-import type { Inspection, SnapshotFacts } from "./inspection.js";
+import { type Inspection, KEEP_DAMAGED, type SnapshotFacts } from "./inspection.js";
 
 const LEFT_OVER: readonly [RegExp, string][] = [
   [NEW, "an incomplete snapshot; the next start deletes it"],
   [PART, "a partly received snapshot; the next start deletes it"],
-  [DAMAGED, "a damaged snapshot that was set aside; you may delete it"],
-  [DIVERGED, "a state that differed from the majority's, kept for inspection; you may delete it"],
-  [/^(identity|genesis|diverged|reserve)\.new$/, "an incomplete file, which is never read"],
+  [DAMAGED, `a damaged snapshot that was set aside; ${KEEP_DAMAGED}`],
+  [DIVERGED, `a state that differed from the majority's; ${KEEP_DAMAGED}`],
+  [/^(identity|genesis|diverged|ousted|reserve)\.new$/, "an incomplete file, which is never read"],
 ];
 
 /** `isMachine`: the state of the machine is in the snapshots, not in a store. */

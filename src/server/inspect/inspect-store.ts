@@ -8,7 +8,7 @@ import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { isOutOfMemory, isSignalOfDamage, memoryFlags, reasonOfEnd } from "../lmdb/reader-process.js";
 import { withStoreCopy } from "../lmdb/store-copy.js";
 import { StoreMark } from "../lmdb/store-mark.js";
-import type { Inspection } from "./inspection.js";
+import { type Inspection, KEEP_DAMAGED } from "./inspection.js";
 import type { StoreReport } from "./store-child.js";
 
 const CHILD = fileURLToPath(new URL("store-child.js", import.meta.url));
@@ -44,7 +44,7 @@ async function isOther(path: string, kind: "isFile" | "isDirectory"): Promise<bo
 
 export async function inspectStore(path: string, found: Inspection, isDeep: boolean): Promise<void> {
   for (const file of await setAside(path)) {
-    const text = "a damaged store that was set aside for inspection; you may delete it";
+    const text = `a damaged store that was set aside; ${KEEP_DAMAGED}`;
     found.leftOver.push({ file, offset: null, text });
   }
   if (await isOther(join(path, "store"), "isDirectory")) {

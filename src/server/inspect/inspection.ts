@@ -92,3 +92,6 @@ export class Inspection {
     return this.reachesBack ? "the data will be restored from the log" : this.source;
   }
 }
+
+/** For files that were set aside. Until the state is whole again, they may have the only copy of some of it. */
+export const KEEP_DAMAGED = "keep it until the member serves its data again";

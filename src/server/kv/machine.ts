@@ -72,6 +72,10 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     return new KvMachine(records, store, new RecordCommitter(records, store, head, pace));
   }
 
+  get revision(): number {
+    return this.#store.revision;
+  }
+
   get leases(): Leases {
     return this.#store.leases;
   }

@@ -187,3 +187,45 @@ test("after a lost disk, `synod member replace` is enough for a member that rest
   assert.equal(await replacingAgain.ended, 0);
   assert.equal(new Set([...ids, await idNow()]).size, 3);
 });
+
+test("the first member of a grown cluster loses its disk, stops serving, and is replaced with its old settings", async (t) => {
+  const folder = await CertificateFolder.make(t);
+  const { cert, key } = await folder.issueFiles("member");
+  const tls = ["--peer-cert-file", cert, "--peer-key-file", key, "--peer-trusted-ca-file", folder.caFile];
+  const c = new Cluster(t, await freePorts([0, 1, 2, 3, 4, 5]), tls);
+  const first = c.start(0, "new", []);
+  await first.line("ready");
+  const later: Running[] = [];
+  for (const member of [1, 2]) {
+    await c.ask(0, "cluster/member/add", { peerURLs: [c.peerUrl(member)] });
+    later.push(c.start(member, "existing", [0]));
+    await later.at(-1)!.line("ready");
+  }
+  await c.untilVoters(1, "n0", "n1", "n2");
+  // Until the change is settled, the first member is still needed (V3).
+  for (const member of [1, 2]) await c.ask(member, "kv/put", { key: "YQ==", value: "MQ==" });
+
+  await first.stop();
+  c.loseDisk(0);
+  for (const member of later) member.process.kill("SIGSTOP");
+  const alone = c.start(0, "new", []);
+  await alone.line("ready");
+  await c.ask(0, "kv/put", { key: "YQ==", value: "Mg==" });
+  for (const member of later) member.process.kill("SIGCONT");
+  const told = /acknowledged the writes up to revision 2, .*synod member replace n0.*it waits/;
+  await alone.line(told);
+  await assert.rejects(c.ask(0, "kv/range", { key: "YQ==" }), /fetch failed/);
+  assert.equal(await alone.stop("SIGTERM"), 0);
+
+  const again = c.start(0, "new", []);
+  await again.line(told);
+  await c.ask(1, "kv/range", { key: "YQ==" });
+  await c.replace(1, (await c.members(1)).find(({ name }) => name === "n0")!.ID).succeeded();
+  const [, kept] = /--data-dir ([^"]+)/.exec(await again.line(/synod snapshot save/))!;
+  await again.line("ready");
+  const { kvs } = await c.ask(0, "kv/range", { key: "YQ==" });
+  assert.equal((kvs as { value: string }[])[0]!.value, "MQ==");
+  const backup = join(scratchFolder(), "backup");
+  await startSynod(["snapshot", "save", backup, "--data-dir", kept!]).succeeded();
+  assert.match(await startSynod(["snapshot", "status", backup]).succeeded(), /^\w+, 2, 1, /);
+});

@@ -20,7 +20,7 @@ export const WORKSHOP = "restoring";
 /** The error if `isHalfRestored` is true. */
 export const UNFINISHED =
   `a restore into this data directory was interrupted (it contains "${WORKSHOP}"): run synod snapshot restore again, or ` +
-  "start with an empty directory";
+  "use another directory";
 
 /** Returns the names in the directory that belong to a member. Unrelated files are ignored. */
 export async function memberDataIn(path: string): Promise<string[]> {

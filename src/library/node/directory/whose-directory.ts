@@ -51,6 +51,46 @@ export async function numberedIn(path: string, { name, members }: Described): Pr
   return { ...numbered(members, name, isFormed ? found.identity : null), isFormed };
 }
 
+/** What a data directory knows about its member. */
+export interface Resident extends Pick<DirectoryIdentity, "given"> {
+  readonly own: NamedMember;
+  /** Those with a name, sorted by id. */
+  readonly members: readonly NamedMember[];
+  readonly token: string;
+  readonly isFormed: boolean;
+  readonly isRestored: boolean;
+  /** The witness that the restore has named, if any. Only until the cluster is formed. */
+  readonly witness: ClusterMember | undefined | "unknown";
+}
+
+/** Null unless the member was restored or its cluster is formed, and for version 0.1.0. Throws `DataDirectoryError`. */
+export async function residentOf(path: string): Promise<Resident | null> {
+  const found = await identityIn(path);
+  if (found === null) return null;
+  const { replica, clusterId, cluster, restored, given } = found.identity;
+  const isFormed = found.genesis !== null;
+  if (cluster === undefined || (!isFormed && restored === undefined)) return null;
+  const { token } = cluster;
+  const members = cluster.members.flatMap(({ name, ...rest }) => (name ? [{ name, ...rest }] : []));
+  const own = members.find(({ id }) => id === replica);
+  if (own === undefined) return null;
+  // Only the cluster id says it.
+  const fits = [undefined, ...members].filter((member) => {
+    const config = defaultConfig(token, members, "majority", member?.id);
+    return restored !== undefined && clusterIdOf(restoredConfig(config, restored.sum)) === clusterId;
+  });
+  const witness = fits.length === 0 ? "unknown" : fits[0];
+  return {
+    own,
+    members,
+    token,
+    isFormed,
+    isRestored: restored !== undefined,
+    witness,
+    ...(given && { given }),
+  };
+}
+
 /** With how many members the cluster of this directory was created; 0 if that is not known. */
 export async function foundersIn(path: string): Promise<number> {
   try {

@@ -6,6 +6,7 @@ import type { StateMachine } from "../../machine/machine.js";
 import type { DiskSpace } from "../../wal/disk-space.js";
 import { Overloaded } from "../calls/errors.js";
 import { LostData } from "../health/lost-data.js";
+import { Ousted, writeOusting } from "../health/ousted-file.js";
 import { newDiskText } from "./alarms.js";
 import type { ClosingStep } from "./closing.js";
 import { refusalOf } from "./growth.js";
@@ -13,6 +14,7 @@ import type { Opened } from "./open-directory.js";
 import type { OpenDisk, Opening } from "./opening.js";
 import { Peers } from "./peers.js";
 import type { Phase, PhaseStatus, Surroundings } from "./phase.js";
+import type { Rival } from "./rivals.js";
 
 export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
   readonly surroundings: Surroundings<C, R, Q, A>;
@@ -29,6 +31,8 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
   #onFormed: () => void;
   /** The version of the data directory is being raised. */
   #isRaising: boolean;
+  /** Settles when the file that says so is written; null unless this replica was ousted. */
+  #ousted: Promise<void> | null;
 
   constructor(opening: Opening<C, R, Q, A>, { machine, opened }: OpenDisk<C, R, Q, A>) {
     const { surroundings, space } = opening;
@@ -44,10 +48,14 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
     this.#isStopped = false;
     this.#onFormed = () => {};
     this.#isRaising = false;
+    this.#ousted = null;
     this.peers = new Peers({
       self: options.id,
       members: options.cluster.members,
+      token: options.cluster.token,
       clusterId: opened.identity.clusterId,
+      isRestored: opened.isRestored,
+      onOusted: (rivals) => this.#oust(rivals),
       bootstrap: opened.bootstrap,
       roster: () => this.roster,
       network,
@@ -100,6 +108,29 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
         if (!this.#isStopped) surroundings.events.onBroken(error);
       },
     );
+  }
+
+  /** The replica stops at once, but its owner hears of it only when no restart can undo that (G4). */
+  #oust(rivals: readonly Rival[]): void {
+    const { options, events } = this.surroundings;
+    const ousting = {
+      name: options.cluster.members.find(({ id }) => id === options.id)?.name,
+      addresses: rivals.flatMap(({ address }) => address ?? []),
+      acknowledged: options.acknowledged === undefined ? this.#commands : options.acknowledged(),
+    };
+    const saved = writeOusting(this.opened.disk, ousting).catch((error: Error) =>
+      events.onFault(`cannot record that this replica must stay stopped: ${error.message}`),
+    );
+    this.#ousted = saved;
+    events.onBroken(new Ousted(ousting), saved);
+  }
+
+  /** The state that a start finds does not say how many commands led to it. */
+  get #commands(): string | null {
+    const { executor, heldAtStart } = this.opened;
+    const count = `${executor.executed} ${executor.executed === 1 ? "command" : "commands"}`;
+    if (heldAtStart > 0) return `${count} since its last snapshot, and all before`;
+    return executor.executed === 0 ? null : count;
   }
 
   /** Call this when there may be something to commit. */
@@ -174,6 +205,10 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
   async close(failure: Error | null, beforeLog: readonly ClosingStep[] = []): Promise<void> {
     const { committer } = this.opened;
     const commit = () => committer.finish(failure === null);
-    await this.#opening.close(failure, [...beforeLog, () => this.peers.close()], [commit]);
+    await this.#opening.close(
+      failure,
+      [...beforeLog, () => this.peers.close(), () => this.#ousted ?? undefined],
+      [commit],
+    );
   }
 }

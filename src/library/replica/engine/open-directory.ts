@@ -23,6 +23,7 @@ import {
   DataDirectory,
   type DataDirectoryOptions,
   GENESIS_NAME,
+  type GivenSettings,
   identityMissing,
   readIdentity,
 } from "../../wal/identity.js";
@@ -31,6 +32,7 @@ import { Wal } from "../../wal/wal.js";
 import type { WalOptions } from "../../wal/wal-options.js";
 import { PROTOCOL_VERSION } from "../../wire/handshake.js";
 import { type Fence, readFence } from "../health/fence-file.js";
+import { Ousted, readOusting } from "../health/ousted-file.js";
 import type { OwnPlace } from "../own-place.js";
 import type { Clock, Identity } from "../ports.js";
 import { SnapshotFiles } from "../snapshots/files.js";
@@ -117,6 +119,9 @@ export interface Opened<C, R, Q, A> {
   /** Not null if the state already differed from the majority's when this replica last ran. */
   readonly fence: Fence | null;
   readonly identity: Identity;
+  readonly isRestored: boolean;
+  /** The slot of the state from which the log was replayed. */
+  readonly heldAtStart: Slot;
   readonly wal: Wal;
   readonly executor: Executor<C, R, Q, A>;
   readonly committer: Committer;
@@ -135,7 +140,7 @@ export interface Opened<C, R, Q, A> {
   /** Raises that version. Resolves when this is durable. */
   raiseVersion(to: number): Promise<void>;
   /** Saves who belongs to the cluster, for the next start. */
-  saveMembers(members: ClusterConfig["members"]): Promise<void>;
+  saveMembers(members: ClusterConfig["members"], given?: GivenSettings): Promise<void>;
   /** Rewrites damaged files of the directory itself, and returns their names. */
   repairFiles(): Promise<string[]>;
 }
@@ -169,6 +174,8 @@ async function prepare(
   settle: (disk: Disk) => Promise<void>,
 ): Promise<RecoveredLog> {
   await assertRestored(disk);
+  const ousting = await readOusting(disk);
+  if (ousting !== null) throw new Ousted(ousting);
   await settle(disk);
   await DataDirectory.prepare(disk, await ownedBy(owner, disk));
   await checkFormats(disk);
@@ -268,6 +275,8 @@ export async function open<C, R, Q, A>(
       run: Number.parseInt(randomHex(6), 16),
       knownVersion,
     },
+    isRestored: restored !== undefined,
+    heldAtStart: held.slot,
     disk,
     held: heldMachine,
     fence: await readFence(disk),
@@ -284,7 +293,8 @@ export async function open<C, R, Q, A>(
     },
     version: () => directory.version,
     raiseVersion,
-    saveMembers: (members) => space.allocate("the identity", () => directory.saveMembers(members)),
+    saveMembers: (members, given) =>
+      space.allocate("the identity", () => directory.saveMembers(members, given)),
     saveGenesis: (bytes) => space.allocate("the genesis", () => directory.saveGenesis(bytes)),
     repairFiles: () => directory.repair(),
   };

@@ -2,6 +2,7 @@
 
 import type { PaxosOptions } from "../../../paxos/roles/state.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { GivenSettings } from "../../wal/identity.js";
 import type { WalOptions } from "../../wal/wal-options.js";
 import type { About, CheckAddress } from "../members/requests.js";
 import type { OwnPlace, PlaceFinder } from "../own-place.js";
@@ -9,7 +10,17 @@ import type { Clock, FaultEvents, Network } from "../ports.js";
 import type { Core } from "./command-path.js";
 import type { OpenStorage } from "./open-directory.js";
 
-export interface EngineOptions<C, R, Q, A> extends OwnPlace {
+/** What only the server has. */
+export interface ServerOptions {
+  /** Saved in the data directory once the roster has the `peerUrls` of `about`. */
+  readonly given?: GivenSettings | undefined;
+  /** The roster knows better where this replica is, because it may have been updated while the replica was down. */
+  readonly keepsUrl?: boolean | undefined;
+  /** What the state has, in words, for the operator of a replica that is ousted (G4); null if it is empty. */
+  readonly acknowledged?: (() => string | null) | undefined;
+}
+
+export interface EngineOptions<C, R, Q, A> extends OwnPlace, ServerOptions {
   /** What the other members are to know about this one, besides what `cluster` says. */
   readonly about?: About | undefined;
   /** For addresses of new members. Default: any will do. */
@@ -43,6 +54,6 @@ export interface EngineEvents extends FaultEvents {
   onLeader(leader: ReplicaId, ballot: Ballot): void;
   /** A replica is linked, or is no more. */
   onLinks(): void;
-  /** A failed write, read or assertion, or its removal: the replica must stop. */
-  onBroken(error: Error): void;
+  /** A failed write, read or assertion, or its removal: the replica must stop. `crashed` waits for `recorded`. */
+  onBroken(error: Error, recorded?: Promise<void>): void;
 }

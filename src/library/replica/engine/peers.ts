@@ -13,7 +13,7 @@ import {
   quorumName,
   spareVoters,
 } from "../../../paxos/terms/membership.js";
-import { tooOldText } from "../../wire/handshake.js";
+import { type Caller, type Hello, tooOldText } from "../../wire/handshake.js";
 import type { Answer, Inquiry } from "../../wire/newcomer.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
 import { isProgramMessage, type ProgramMessage } from "../../wire/question-messages.js";
@@ -27,13 +27,14 @@ import { Forming, named } from "./forming.js";
 import { MissingMembers } from "./missing-members.js";
 import { answerTo } from "./newcomers.js";
 import type { EngineEvents } from "./options.js";
+import { Rivals, type RivalsOptions } from "./rivals.js";
 
 /** Longer than the restart of a replica with little data. */
 const RESTART_MS = 3000;
 /** The cluster still works, so this can wait for a replica with much data, or for a reboot. */
 const LONG_RESTART_MS = 30_000;
 
-export interface PeersOptions {
+export interface PeersOptions extends Pick<RivalsOptions, "token" | "isRestored" | "onOusted"> {
   readonly self: ReplicaId;
   readonly members: ClusterConfig["members"];
   readonly clusterId: string;
@@ -61,6 +62,7 @@ export interface Participant {
 export class Peers implements NetworkHandlers {
   readonly #options: PeersOptions;
   readonly #forming: Forming;
+  readonly #rivals: Rivals;
   readonly #majority: MissingMembers;
   readonly #reserve: MissingMembers;
   readonly #linked: Set<ReplicaId>;
@@ -82,6 +84,7 @@ export class Peers implements NetworkHandlers {
     const { members, clock, events, bootstrap } = options;
     const awaited = () => bootstrap.awaited;
     this.#forming = new Forming({ members, clock, events, awaited, isFormed: () => bootstrap.isComplete });
+    this.#rivals = new Rivals(options);
     this.#majority = new MissingMembers({
       ...{ members: () => this.members, clock, events, graceMs: RESTART_MS },
       missing: () => (this.#isFormed && this.toleratedFailures < 0 ? this.#unlinked : []),
@@ -218,6 +221,14 @@ export class Peers implements NetworkHandlers {
     return this.#versions.get(replica) ?? 0;
   }
 
+  caller(to: ReplicaId): Caller | undefined {
+    return this.#rivals.caller(to);
+  }
+
+  onHello(hello: Hello): void {
+    if (!this.#isStopped) this.#rivals.onHello(hello);
+  }
+
   refusal({ replica, knownVersion }: Identity): string | null {
     this.#versions.set(replica, knownVersion);
     const version = this.#options.roster()?.version ?? 0;
@@ -258,6 +269,7 @@ export class Peers implements NetworkHandlers {
     this.#linked.delete(peer);
     this.#down.add(peer);
     this.#options.bootstrap.linkDown(peer);
+    this.#rivals.onLinkDown(peer);
     this.#participant?.post({ kind: "linkDown", peer });
     this.#forming.changed();
     this.#linksChanged();
@@ -276,7 +288,8 @@ export class Peers implements NetworkHandlers {
     } else if (message.kind === "genesis" && bootstrap.isDismissal(message.bytes)) {
       events.onBroken(new MemberRemoved(self));
     } else if (message.kind === "genesis") {
-      this.#do(bootstrap.hear(from, message.bytes));
+      this.#rivals.onGenesis(from, message.bytes);
+      if (!this.#isStopped) this.#do(bootstrap.hear(from, message.bytes));
     } else if (this.#participant === null) {
       this.ignored += 1;
     } else if (isSnapshotMessage(message)) {
@@ -313,7 +326,9 @@ export class Peers implements NetworkHandlers {
       );
     }
     this.#forming.changed();
-    if (bootstrap.isComplete && this.#participant === null) this.#options.onComplete();
+    if (!bootstrap.isComplete || this.#participant !== null) return;
+    this.#rivals.formed();
+    this.#options.onComplete();
   }
 
   #tell(to: readonly ReplicaId[]): void {

@@ -73,7 +73,7 @@ async function begin<C, R, Q, A>(
 ): Promise<void> {
   if (machine.durable !== undefined && machine.durable.held().slot > 0) {
     throw new DataDirectoryError(
-      `the state machine already has a state on disk: to restore ${path}, start with an empty one`,
+      `the state machine already has a state on disk: to restore ${path}, give it another place for its state`,
     );
   }
   await (await disk.open(MARK, true)).close();
@@ -82,7 +82,7 @@ async function begin<C, R, Q, A>(
 
 function isUsed(found: readonly string[], { path }: Backup): DataDirectoryError {
   return new DataDirectoryError(
-    `this data directory already has data of a replica (${found.slice(0, 3).join(", ")}): to restore ${path}, use an empty one; to continue with the data that is there, remove the option restore`,
+    `this data directory already has data of a replica (${found.slice(0, 3).join(", ")}): to restore ${path}, use another one; to continue with the data that is there, remove the option restore`,
   );
 }
 
@@ -161,6 +161,6 @@ export function aboveOldBallots(id: ReplicaId, now: number): Ballot {
 export async function assertRestored(disk: Disk): Promise<void> {
   if (!(await disk.list()).includes(MARK)) return;
   throw new DataDirectoryError(
-    `a restore into this data directory is unfinished (it contains "${MARK}"): start with the option restore again, or with an empty directory`,
+    `a restore into this data directory is unfinished (it contains "${MARK}"): start with the option restore again, or with another directory`,
   );
 }

@@ -72,7 +72,11 @@ export class RosterWatch<C, R, Q, A> {
       if (address === undefined) return [];
       return [name === undefined ? { id, address } : { id, address, name }];
     });
-    opened.saveMembers(known).catch((error: Error) => events.onBroken(error));
+    const own = roster.members.find(({ id }) => id === options.id);
+    const isAnnounced = String(own?.peerUrls) === String(options.about?.peerUrls);
+    opened
+      .saveMembers(known, isAnnounced ? options.given : undefined)
+      .catch((error: Error) => events.onBroken(error));
     this.#peers.know(roster);
     if (!wasRemoved(roster, options.id)) return;
     this.#departing ??= clock.at(clock.now() + DEPART_MS, () =>
@@ -83,14 +87,16 @@ export class RosterWatch<C, R, Q, A> {
   async #introduce(): Promise<void> {
     const replica = this.#replica;
     if (this.#isIntroduced || this.#introducing !== null || replica.leader === 0 || !replica.isOpen) return;
-    const { id, cluster, about, clock } = this.#joined.surroundings.options;
+    const { id, cluster, about, keepsUrl, clock } = this.#joined.surroundings.options;
     this.#introducing = clock.at(clock.now() + INTRODUCE_MS, () => {
       this.#introducing = null;
       void this.#introduce();
     });
     const own = cluster.members.find((member) => member.id === id);
     const clients = this.#running.isWitness ? { clientUrls: [] } : {};
-    const member = { ...own, ...about, ...clients, id, diskId: this.#joined.opened.identity.diskId };
+    const all = { ...own, ...about, ...clients, id, diskId: this.#joined.opened.identity.diskId };
+    const { address: _, peerUrls: __, ...withoutUrl } = all;
+    const member = keepsUrl === true ? withoutUrl : all;
     try {
       const question = encodeRequest({ kind: "introduce", member });
       this.#isIntroduced = decodeAnswer(await replica.askLeader(question, { topic: Topic.members })) === id;

@@ -38,7 +38,7 @@ export class MemberRemoved extends Error {
 
   constructor(id: number) {
     super(
-      `member ${id} was removed from the cluster: to bring it back, add it as a new member and start it with an empty data ` +
+      `member ${id} was removed from the cluster: to bring it back, add it as a new member and start it with another data ` +
         "directory",
     );
   }

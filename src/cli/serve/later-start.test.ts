@@ -1,0 +1,135 @@
+// Once a member has data, the settings for its first start can be missing or out of date.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
+import { NodeDisk } from "../../library/node/directory/node-disk.js";
+import { isMemberOf } from "../../library/node/directory/whose-directory.js";
+import { DataDirectory, type GivenSettings, makeRestored } from "../../library/wal/identity.js";
+import {
+  clusterIdOf,
+  defaultConfig,
+  encodeGenesis,
+  makeGenesis,
+  restoredConfig,
+} from "../../paxos/cluster/genesis.js";
+import { laterStart } from "./later-start.js";
+import { planServe } from "./serve-plan.js";
+import { gatherSettings } from "./settings-sources.js";
+
+const MEMBERS = ["a", "b", "c"].map((name, i) => ({ id: i + 1, name, address: `${name}:2380` }));
+const HOME = "a=http://a:2380,b=http://b:2380,c=http://c:2380";
+const OLD = "a=http://x:2380,b=http://y:2380,c=http://z:2380";
+const SUM = "ab".repeat(32);
+
+interface History {
+  readonly given?: GivenSettings;
+  readonly size?: number;
+  readonly isRestored?: boolean;
+  readonly isFormed?: boolean;
+  readonly witness?: number;
+}
+
+/** Creates the directory of member a, and returns a function that plans a start with it. */
+async function member({ given, size = 3, isRestored = false, isFormed = true, witness }: History = {}) {
+  const dataDir = scratchFolder();
+  const disk = NodeDisk.in(dataDir);
+  const cluster = defaultConfig("own", MEMBERS.slice(0, size), "majority", witness);
+  const config = isRestored ? restoredConfig(cluster, SUM) : cluster;
+  const owner = { clusterId: clusterIdOf(config), replica: 1, cluster, diskId: "1".repeat(32) };
+  if (isRestored) await makeRestored(disk, { ...owner, restored: { slot: 5, sum: SUM } });
+  if (isFormed) {
+    const directory = await DataDirectory.open(disk, { ...owner, randomHex: () => owner.diskId });
+    const disks = new Map(MEMBERS.map(({ id }) => [id, `${id}`.repeat(32)]));
+    await directory.saveGenesis(encodeGenesis(makeGenesis(config, disks)));
+    await directory.saveMembers(cluster.members, given);
+  }
+  return async (flags: Record<string, string> = {}) => {
+    const all = new Map(Object.entries({ name: "a", "data-dir": dataDir, ...flags }));
+    const { settings, warnings, keepsUrl } = await laterStart(gatherSettings(all, {}).now);
+    const plan = planServe(settings);
+    const members = plan.members.map(({ name, peerUrl }) => ({
+      name,
+      address: `${peerUrl.host}:${peerUrl.port}`,
+    }));
+    return {
+      ...{ ...plan, warnings, keepsUrl },
+      cluster: plan.members.map(({ name, peerUrl }) => `${name}=${peerUrl.text}`).join(),
+      isAccepted: await isMemberOf(dataDir, { ...plan, members }),
+    };
+  };
+}
+
+test("without them, a member keeps its URL and its token, wherever it listens", async () => {
+  for (const history of [{}, { isRestored: true }, { isRestored: true, isFormed: false }]) {
+    const start = await member(history);
+    assert.equal((await start()).listenPeerUrl.text, "http://a:2380");
+    for (const listen of ["http://0.0.0.0:2380", "http://localhost:1"]) {
+      const { cluster, token, isAccepted, warnings } = await start({ "listen-peer-urls": listen });
+      assert.deepEqual([cluster, token, isAccepted, warnings], [HOME, "own", true, []]);
+    }
+  }
+  const secure = await member({ given: { peerUrl: "https://a:2380" } });
+  assert.equal((await secure({ "peer-auto-tls": "true" })).listenPeerUrl.text, "https://a:2380");
+  await assert.rejects(secure(), /https:\/\/a:2380 requires a certificate/);
+});
+
+test("a URL that has changed in the settings moves the member, and one that is out of date does not", async () => {
+  for (const history of [{}, { given: { peerUrl: "http://a:2380" } }]) {
+    const moved = await (await member(history))({ "initial-cluster": OLD });
+    assert.deepEqual([moved.cluster, moved.keepsUrl, moved.isAccepted], [OLD, false, true]);
+  }
+  const start = await member({ given: { peerUrl: "http://x:2380" } });
+  for (const more of [{}, { "initial-advertise-peer-urls": "http://a:2380" }]) {
+    const { cluster, keepsUrl, warnings } = await start({ "initial-cluster": OLD, ...more });
+    assert.deepEqual([cluster, keepsUrl], [HOME, true]);
+    assert.match(warnings.join(), /^this member stays at http:\/\/a:2380/);
+  }
+});
+
+test("a single member that was never given a URL is where it listens, if others can reach it there", async () => {
+  const at = async (history: History, listen: string) =>
+    (await (await member({ ...history, size: 1 }))({ "listen-peer-urls": listen })).cluster;
+  assert.equal(await at({}, "http://x:1"), "a=http://x:1");
+  assert.equal(await at({}, "http://localhost:1"), "a=http://a:2380");
+  assert.equal(await at({ given: { peerUrl: "http://a:2380" } }, "http://x:1"), "a=http://a:2380");
+});
+
+test("settings that no longer fit the members do no harm", async () => {
+  const start = await member();
+  const { cluster, isAccepted } = await start({
+    ...{ "initial-cluster": "gone=http://gone:2380", witness: "gone", "quorum-accept": "5" },
+    "cluster-client-urls": "left=http://left:2379,b=http://b:2379",
+  });
+  assert.deepEqual([cluster, isAccepted], [`${HOME},gone=http://gone:2380`, true]);
+});
+
+test("a restored member starts as it was restored, even with the settings of the old cluster", async () => {
+  const old = {
+    ...{ "initial-cluster": OLD, "initial-cluster-token": "old", "initial-cluster-state": "existing" },
+    ...{ witness: "b", "quorum-accept": "3" },
+  };
+  for (const [id, name] of [[undefined, null] as const, [3, "c"] as const]) {
+    const start = await member({ isRestored: true, isFormed: false, ...(id && { witness: id }) });
+    const { cluster, token, isExisting, witness, quorums, warnings } = await start(old);
+    assert.deepEqual([cluster, token, isExisting, witness, quorums], [HOME, "own", false, name, {}]);
+    assert.equal(warnings.length, 2);
+    assert.deepEqual((await start({ "initial-cluster": HOME, "quorum-accept": "3" })).quorums, { accept: 3 });
+  }
+  const later = await member({ isRestored: true, given: { peerUrl: "http://x:2380", token: "old" } });
+  assert.deepEqual([(await later(old)).cluster, (await later(old)).isAccepted], [HOME, true]);
+  const moved = await later({ ...old, "initial-cluster": "a=http://new:2380" });
+  assert.deepEqual([moved.listenPeerUrl.host, moved.isAccepted], ["new", true]);
+});
+
+test("the directory of another member or another cluster is still refused", async () => {
+  for (const isRestored of [false, true]) {
+    const start = await member({ isRestored, given: { peerUrl: "http://a:2380", token: "own" } });
+    const others = [
+      { name: "b" },
+      { name: "b", "initial-cluster-token": "own" },
+      { name: "b", "initial-cluster-token": "own", "initial-cluster": HOME },
+      { "initial-cluster-token": "other", "initial-cluster": OLD },
+    ];
+    for (const flags of others) assert.equal((await start(flags)).isAccepted, false, JSON.stringify(flags));
+  }
+});

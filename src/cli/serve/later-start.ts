@@ -1,0 +1,181 @@
+// Replaces the settings for the first start with what the data directory knows, so that they can be missing or out of
+// date. Rules: a member moves only when its URL in the settings has changed since it last took note of them. And the
+// settings for another member's directory stay as they are, so that the start refuses it.
+import { hostPortText } from "../../base/host-port.js";
+import { type Resident, residentOf } from "../../library/node/directory/whose-directory.js";
+import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import type { NamedMember } from "../../library/wal/ownership.js";
+import { UsageError } from "../failures.js";
+import { splitList } from "../format/lists.js";
+import { homeOf, type Later, onePeerUrl, parsePeers, quorumsOf } from "./serve-plan.js";
+import type { Given, SettingName } from "./settings.js";
+import type { AllSettings } from "./settings-sources.js";
+import { type HostUrl, isLoopback, isWildcard, parseUrl } from "./urls.js";
+
+export interface LaterStart extends Later {
+  readonly settings: AllSettings;
+  /** Which settings are ignored although they differ from the data directory. */
+  readonly warnings: readonly string[];
+}
+
+/** What the settings say about the members. What cannot be read is left out. */
+interface Said {
+  readonly members: readonly NamedMember[];
+  /** This member's URLs: two if the settings contradict each other. */
+  readonly urls: readonly HostUrl[];
+  readonly listen: HostUrl | undefined;
+  readonly token: string | undefined;
+}
+
+export async function laterStart(settings: AllSettings): Promise<LaterStart> {
+  const home = valid(() => homeOf(settings));
+  const said = saidIn(settings, home?.name);
+  const given = { peerUrl: said.urls[0]?.text, token: said.token };
+  const resident = home === undefined ? null : await residentOrNull(home.dataDir);
+  if (resident === null || resident.own.name !== home?.name)
+    return { settings, warnings: [], given, keepsUrl: false };
+  const moved = movedTo(said, resident);
+  const url = urlOf(moved, said, resident, settings);
+  const isOutdated = said.urls.some((one) => hostPortText(one) !== hostPortText(url));
+  const members = membersOf({ ...resident.own, address: hostPortText(url) }, said, resident, isOutdated);
+  const hasToken = said.token === undefined || mayHaveHadToken(said, resident);
+  const later = new Map(settings);
+  const set = (name: SettingName, text: string | undefined): void => {
+    if (text === undefined) later.delete(name);
+    else later.set(name, { text, source: `${name} in the data directory` });
+  };
+  const scheme = url.isSecure ? "https" : "http";
+  set("initial-cluster", members.map(({ name, address }) => `${name}=${scheme}://${address}`).join(","));
+  set("initial-advertise-peer-urls", undefined);
+  set("cluster-client-urls", clientUrlsOf(settings.get("cluster-client-urls"), members));
+  if (hasToken) set("initial-cluster-token", resident.token);
+  if (resident.isRestored) set("initial-cluster-state", undefined);
+  // `snapshot restore` has no flags for the quorum sizes, so they are given when the new cluster is first started.
+  const isCurrent = said.members.length === members.length && said.members.every(isAmong(members));
+  if (resident.isFormed || !isCurrent || valid(() => quorumsOf(settings, members.length)) === undefined) {
+    set("quorum-accept", undefined);
+    set("quorum-prepare", undefined);
+  }
+  if (resident.isFormed) set("witness", undefined);
+  else if (resident.witness !== "unknown") set("witness", resident.witness?.name);
+  const warnings = [
+    ...(isOutdated ? [outdatedText(said, url)] : []),
+    ...(hasToken && (said.token ?? resident.token) !== resident.token ? [tokenText(resident)] : []),
+  ];
+  const keepsUrl = moved === undefined && resident.given?.peerUrl?.startsWith(`${scheme}:`) === true;
+  // Settings that contradict each other say nothing, so correcting either of them counts as a change.
+  const peerUrl = said.urls.length > 1 ? undefined : given.peerUrl;
+  return { settings: later, warnings, given: { ...given, peerUrl }, keepsUrl };
+}
+
+function saidIn(settings: AllSettings, name: string | undefined): Said {
+  const read = <T>(setting: SettingName, parse: (given: Given) => T): T | undefined => {
+    const given = settings.get(setting);
+    return given && valid(() => parse(given));
+  };
+  const peers = read("initial-cluster", parsePeers) ?? [];
+  const listed = peers.find((peer) => peer.name === name)?.peerUrl;
+  const advertised = read("initial-advertise-peer-urls", onePeerUrl);
+  return {
+    members: peers
+      .filter(({ peerUrl }) => !isWildcard(peerUrl))
+      .map((peer) => ({ name: peer.name, address: hostPortText(peer.peerUrl) })),
+    urls: [listed, advertised?.text === listed?.text ? undefined : advertised].flatMap((url) => url ?? []),
+    listen: read("listen-peer-urls", onePeerUrl),
+    token: settings.get("initial-cluster-token")?.text,
+  };
+}
+
+function valid<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof UsageError) return undefined;
+    throw error;
+  }
+}
+
+async function residentOrNull(dataDir: string): Promise<Resident | null> {
+  try {
+    return await residentOf(dataDir);
+  } catch (error) {
+    // The start reports what is wrong with it.
+    if (error instanceof DataDirectoryError || (error instanceof Error && "syscall" in error)) return null;
+    throw error;
+  }
+}
+
+/** The URL that the settings give this member anew; undefined if they do not. */
+function movedTo({ urls, listen }: Said, { own, members, given, isFormed }: Resident): HostUrl | undefined {
+  const [url, second] = urls;
+  if (second !== undefined) return undefined;
+  if (url === undefined) {
+    // A single member that was never given a URL is where it listens, unless nobody else could reach it there.
+    if (members.length > 1 || given?.peerUrl !== undefined || listen === undefined) return undefined;
+    const isHidden = isLoopback(listen) && !isLoopback(parseUrl(`http://${own.address}`, ""));
+    return isWildcard(listen) || isHidden ? undefined : listen;
+  }
+  if (members.length > 1 && isWildcard(url)) return undefined;
+  // The settings are probably older than the restore. But nobody would reach a member where it does not listen.
+  if (!isFormed) return url.text === listen?.text ? url : undefined;
+  return url.text === given?.peerUrl ? undefined : url;
+}
+
+/** The directory has addresses without a scheme. */
+function urlOf(moved: HostUrl | undefined, said: Said, resident: Resident, settings: AllSettings): HostUrl {
+  const isSecure =
+    (said.listen ?? said.urls[0])?.isSecure ??
+    resident.given?.peerUrl?.startsWith("https:") ??
+    (settings.has("peer-cert-file") || settings.get("peer-auto-tls")?.text === "true");
+  const address = moved === undefined ? resident.own.address : hostPortText(moved);
+  return parseUrl(`${isSecure ? "https" : "http"}://${address}`, "the data directory");
+}
+
+/** Each name and each address once. Those of the others may be newer in the settings, as when all have moved. */
+function membersOf(own: NamedMember, said: Said, resident: Resident, isOutdated: boolean): NamedMember[] {
+  if (isWildcard(parseUrl(`http://${own.address}`, ""))) return [own];
+  const isKnown = ({ name }: NamedMember): boolean => resident.members.some((one) => one.name === name);
+  const counts = !isOutdated && (resident.isFormed || own.address !== resident.own.address);
+  // Unknown ones can be asked for a place, but are not among the first members.
+  const listed = counts ? said.members.filter((one) => resident.isFormed || isKnown(one)) : [];
+  const members: NamedMember[] = [];
+  // Of two with the same name or address, the later one replaces the other.
+  for (const one of [own, ...listed, ...resident.members.toReversed()]) {
+    if (!members.some(({ name, address }) => name === one.name || address === one.address)) members.push(one);
+  }
+  return members;
+}
+
+function isAmong(members: readonly NamedMember[]): (member: NamedMember) => boolean {
+  return ({ name, address }) => members.some((one) => one.name === name && one.address === address);
+}
+
+/** Only a restore changes the token. A token that is new here, together with a new URL, is that of another cluster. */
+function mayHaveHadToken({ token, urls }: Said, { isRestored, given, own }: Resident): boolean {
+  const isNew = (url: HostUrl): boolean => url.text !== given?.peerUrl && hostPortText(url) !== own.address;
+  return isRestored && (given === undefined || token === given.token || !urls.some(isNew));
+}
+
+/** Without those of members that have left. */
+function clientUrlsOf(given: Given | undefined, members: readonly NamedMember[]): string | undefined {
+  const hasLeft = (part: string): boolean =>
+    part.includes("=") && !members.some(({ name }) => name === part.split("=")[0]!.trim());
+  return (
+    given &&
+    splitList(given.text)
+      .filter((part) => !hasLeft(part))
+      .join(",")
+  );
+}
+
+function outdatedText({ urls }: Said, url: HostUrl): string {
+  return (
+    `this member stays at ${url.text}, as its data directory says, although the settings for its first start have ` +
+    `${urls.map(({ text }) => text).join(" and ")}. To move it, use "synod member update", or give it a new URL, the ` +
+    "same in --initial-cluster and --initial-advertise-peer-urls"
+  );
+}
+
+function tokenText({ token }: Resident): string {
+  return `ignoring --initial-cluster-token: this member was restored with the token ${JSON.stringify(token)}`;
+}

@@ -1,0 +1,56 @@
+// The file `ousted`, which keeps a replica stopped across restarts: it formed a cluster that existed already (G4).
+// It is JSON, for people too.
+import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
+import { DataDirectoryError } from "../../wal/data-directory-error.js";
+import type { Disk } from "../../wal/disk.js";
+import { replaceFile } from "../../wal/identity.js";
+import { readIntact } from "../../wal/unreadable.js";
+
+export const OUSTED_NAME = "ousted";
+
+export interface Ousting {
+  /** Of this replica; missing if it has none. */
+  readonly name?: string | undefined;
+  /** Of members of the cluster that was there first, as far as they are known. */
+  readonly addresses: readonly string[];
+  /** What only this replica's cluster has, such as "3 commands"; null if there is nothing. */
+  readonly acknowledged: string | null;
+}
+
+/** Why the replica has stopped, and does not start again. */
+export class Ousted extends DataDirectoryError {
+  constructor({ name, addresses, acknowledged }: Ousting) {
+    const where = addresses.length === 0 ? "" : ` (at ${addresses.join(", ")})`;
+    const loss =
+      acknowledged === null
+        ? "It had acknowledged no writes"
+        : `It had acknowledged ${acknowledged}, which that cluster does not have; this data directory keeps them`;
+    // The members of a server have names.
+    const way =
+      name === undefined
+        ? "call addMember with replaces on a member of that cluster, and start this one with join and another dataDir"
+        : `run "synod member replace ${name}" with the --endpoints of that cluster`;
+    super(
+      `this member formed a new cluster, but its cluster exists already${where}, so it has stopped serving. ${loss}. ` +
+        `If its data directory was lost, ${way}. If the new cluster is the one you want, stop the members of the old ` +
+        `one for good, remove the file "${OUSTED_NAME}" from the data directory, and start again`,
+    );
+  }
+}
+
+/** Returns null if there is no such file. A damaged one still keeps the replica stopped. */
+export async function readOusting(disk: Disk): Promise<Ousting | null> {
+  if (!(await disk.list()).includes(OUSTED_NAME)) return null;
+  const text = decodeUtf8((await readIntact(disk, OUSTED_NAME)) ?? new Uint8Array(0));
+  try {
+    const ousting = JSON.parse(text ?? "") as Ousting | null;
+    if (Array.isArray(ousting?.addresses)) return ousting;
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+  }
+  return { addresses: [], acknowledged: "an unknown number of writes" };
+}
+
+export function writeOusting(disk: Disk, ousting: Ousting): Promise<void> {
+  return replaceFile(disk, OUSTED_NAME, encodeUtf8(`${JSON.stringify(ousting)}\n`));
+}
