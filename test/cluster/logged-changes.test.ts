@@ -45,6 +45,23 @@ test("leaders and connections", async () => {
   await c.closeAll();
 });
 
+test("a new link that is replaced at once is no loss, but one that stays away is", async () => {
+  const { c, during } = await started();
+  const leader = await c.leader();
+  const peer = await c.follower();
+  const blink = async () => {
+    await c.start(peer);
+    await c.clock.pass(200);
+    c.crash(peer);
+    await c.clock.pass(200);
+  };
+  const [back, lost] = [`info replica ${peer} is back`, `warn lost the connection to replica ${peer}`];
+  await during(leader, () => c.crash(peer));
+  assert.deepEqual(await during(leader, blink), [back, lost]);
+  assert.deepEqual(await during(leader, () => blink().then(() => c.start(peer))), [back]);
+  await c.closeAll();
+});
+
 test("changes of members, but not those from before a member's time", async () => {
   const { c, during } = await started();
   const here = c.replica(await c.leader());

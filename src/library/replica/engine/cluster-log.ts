@@ -10,6 +10,18 @@ import type { Caller } from "./member-path.js";
 import { quorumsOf } from "./quorum-status.js";
 import type { Running } from "./running.js";
 
+/**
+ * Two replicas connect to each other at once, and a busy machine may be without a link for a moment while they choose
+ * one. So a link younger than this counts as lost only if there is none after this time.
+ */
+const SETTLE_MS = 1000;
+
+interface LoggedLink {
+  isUp: boolean;
+  readonly settledAt: number;
+  timer: unknown;
+}
+
 export class ClusterLog<C, R, Q, A> {
   readonly #logger: Logger;
   readonly #replica: Pick<Caller, "members" | "isOpen">;
@@ -18,8 +30,8 @@ export class ClusterLog<C, R, Q, A> {
   #leader: ReplicaId = 0;
   /** Runs from the loss of the leader until that is logged. */
   #leaderless: unknown = null;
-  /** Whether each replica that has ever been connected is so now. */
-  readonly #links = new Map<ReplicaId, boolean>();
+  /** Of each replica that has ever been connected. */
+  readonly #links = new Map<ReplicaId, LoggedLink>();
   /** Null until they were logged for the first time. */
   #members: readonly MemberStatus[] | null = null;
   #roster: Running<C, R, Q, A>["roster"] | null = null;
@@ -34,7 +46,7 @@ export class ClusterLog<C, R, Q, A> {
   /** A handover or a quick election is one change, so the moment between two leaders is not logged. */
   onLeader(leader: ReplicaId, ballot: Ballot): void {
     const { clock, electionMs } = this.#joined.surroundings.options;
-    this.stop();
+    this.#endLeaderless();
     if (leader === this.#leader) return;
     if (leader !== 0) {
       this.#leader = leader;
@@ -49,18 +61,27 @@ export class ClusterLog<C, R, Q, A> {
   }
 
   onLinks(): void {
+    const { clock } = this.#joined.surroundings.options;
     const { linked } = this.#joined.peers;
     for (const peer of linked.filter((one) => this.#isNeeded(one))) {
-      const was = this.#links.get(peer);
-      this.#links.set(peer, true);
-      if (was === undefined) this.#log("info", { peer }, `connected to replica ${peer}`);
-      if (was === false) this.#log("info", { peer }, `replica ${peer} is back`);
+      const link = this.#links.get(peer);
+      if (link?.isUp === true) continue;
+      this.#links.set(peer, { isUp: true, settledAt: clock.now() + SETTLE_MS, timer: null });
+      this.#log("info", { peer }, link ? `replica ${peer} is back` : `connected to replica ${peer}`);
     }
-    for (const [peer, was] of this.#links) {
-      if (!was || linked.includes(peer)) continue;
-      this.#links.set(peer, false);
-      if (this.#isNeeded(peer)) this.#log("warn", { peer }, `lost the connection to replica ${peer}`);
+    for (const [peer, link] of this.#links) {
+      if (!link.isUp || linked.includes(peer)) continue;
+      if (clock.now() >= link.settledAt) this.#checkLost(peer, link);
+      else link.timer ??= clock.at(clock.now() + SETTLE_MS, () => this.#checkLost(peer, link));
     }
+  }
+
+  #checkLost(peer: ReplicaId, link: LoggedLink): void {
+    if (link.timer !== null) this.#joined.surroundings.options.clock.cancel(link.timer);
+    link.timer = null;
+    if (this.#joined.peers.linked.includes(peer)) return;
+    link.isUp = false;
+    if (this.#isNeeded(peer)) this.#log("warn", { peer }, `lost the connection to replica ${peer}`);
   }
 
   /** A connection does not matter if the member on either side is being removed, or has been. */
@@ -112,6 +133,13 @@ export class ClusterLog<C, R, Q, A> {
   }
 
   stop(): void {
+    this.#endLeaderless();
+    for (const { timer } of this.#links.values()) {
+      if (timer !== null) this.#joined.surroundings.options.clock.cancel(timer);
+    }
+  }
+
+  #endLeaderless(): void {
     if (this.#leaderless !== null) this.#joined.surroundings.options.clock.cancel(this.#leaderless);
     this.#leaderless = null;
   }
