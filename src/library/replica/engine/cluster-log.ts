@@ -1,9 +1,10 @@
 // Logs what happens to the cluster, one line for each change: of the leader, of the members, and of the connections to
 // them. Lines about another replica have its id in the field `peer` or `leader`.
 
-import { wasRemoved } from "../../../paxos/cluster/roster.js";
+import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
-import type { MemberStatus } from "../members/member-status.js";
+import type { Membership } from "../../../paxos/terms/membership.js";
+import { listMembers, type MemberStatus } from "../members/member-status.js";
 import type { Logger } from "../status.js";
 import type { Joining } from "./joining.js";
 import type { Caller } from "./member-path.js";
@@ -24,7 +25,7 @@ interface LoggedLink {
 
 export class ClusterLog<C, R, Q, A> {
   readonly #logger: Logger;
-  readonly #replica: Pick<Caller, "members" | "isOpen">;
+  readonly #replica: Pick<Caller, "isOpen">;
   readonly #joined: Joining<C, R, Q, A>;
   /** The leader that was logged last. */
   #leader: ReplicaId = 0;
@@ -34,10 +35,10 @@ export class ClusterLog<C, R, Q, A> {
   readonly #links = new Map<ReplicaId, LoggedLink>();
   /** Null until they were logged for the first time. */
   #members: readonly MemberStatus[] | null = null;
-  #roster: Running<C, R, Q, A>["roster"] | null = null;
-  #membership: Running<C, R, Q, A>["membership"] | null = null;
+  #roster: Roster | null = null;
+  #membership: Membership | null = null;
 
-  constructor(logger: Logger, replica: Pick<Caller, "members" | "isOpen">, joined: Joining<C, R, Q, A>) {
+  constructor(logger: Logger, replica: Pick<Caller, "isOpen">, joined: Joining<C, R, Q, A>) {
     this.#logger = logger;
     this.#replica = replica;
     this.#joined = joined;
@@ -100,13 +101,15 @@ export class ClusterLog<C, R, Q, A> {
   }
 
   /** It is often called in vain. */
-  #onState({ roster, membership, unsoundReason }: Running<C, R, Q, A>): void {
+  #onState({ roster, unsoundReason }: Running<C, R, Q, A>): void {
+    // These voters belong to the roster. After a snapshot, the core has outdated ones for a moment.
+    const { membership } = this.#joined.opened.executor.memberships!.newest;
     if (roster === this.#roster && membership === this.#membership) return;
-    const { id: self } = this.#joined.surroundings.options;
+    const { id: self, cluster } = this.#joined.surroundings.options;
     // A new member, or one that rebuilds its state, first goes through changes that are long past.
     if (unsoundReason !== null || self >= roster.nextId) return;
     const [before, earlier] = [this.#members, this.#membership];
-    const members = this.#replica.members();
+    const members = listMembers(roster, membership.voters, cluster.members);
     [this.#members, this.#roster, this.#membership] = [members, roster, membership];
     if (before === null || earlier === null) {
       this.#log("info", {}, `the cluster has ${members.map(described).join("; ")}`);

@@ -5,7 +5,6 @@ import { membershipsOf } from "../../../paxos/cluster/genesis.js";
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
-import type { Membership } from "../../../paxos/terms/membership.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
@@ -207,11 +206,6 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   /** The newest voters. */
   get voters(): readonly ReplicaId[] {
     return this.#core.memberships.newest.membership.voters;
-  }
-
-  /** The newest one. The same object until it changes. */
-  get membership(): Membership {
-    return this.#core.memberships.newest.membership;
   }
 
   /** The ballot with which this replica leads; 0: it does not. */
