@@ -148,6 +148,15 @@ test("a dead replica is removed after another one was added", async () => {
   await c.closeAll();
 });
 
+test("of three replicas and a witness, one is replaced while another one is down", async () => {
+  const c = cluster(2);
+  await c.startAll();
+  await join(c, 1, 4);
+  c.crash(2);
+  await join(c, 1, 5, 4);
+  await untilMembers(c, 5, [1, 2, WITNESS, 5]);
+});
+
 test("a new leader, which cannot know that an earlier change was settled, removes and replaces members", async () => {
   const c = cluster(3);
   await c.startAll();

@@ -3,6 +3,7 @@ import type { Mutant } from "./mutant.js";
 
 const MEMBERSHIP = "src/paxos/terms/membership.ts";
 const CHANGING = "src/paxos/steps/changing.ts";
+const FOLLOWING = "src/paxos/steps/following.ts";
 const STEPS = "src/library/replica/members/steps.ts";
 const GOALS = "src/library/replica/members/goals.ts";
 
@@ -101,10 +102,22 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: "V3 voted",
     what: "a replica reports slots that it has only voted for as known to be chosen",
-    file: "src/paxos/steps/following.ts",
+    file: FOLLOWING,
     find: "syncedUpTo: p.durableUpTo,",
-    replace:
-      "syncedUpTo: p.unsyncedChosen.length > 0 || p.membership.witness ? p.durableUpTo : p.contiguousAt(m.ballot),",
+    replace: "syncedUpTo: Math.max(p.durableUpTo, p.voted?.ballot === m.ballot ? p.voted.upTo : 0),",
+    also: [
+      {
+        file: FOLLOWING,
+        find: "const slots = [];",
+        replace:
+          "const slots = []; if (!p.membership.witness) p.voting = { turn: out.turn, ballot: m.ballot, upTo };",
+      },
+      {
+        file: "src/paxos/steps/proposing.ts",
+        find: "while (p.unsyncedChosen.length",
+        replace: "if (p.voting?.turn <= turn) p.voted = p.voting; while (p.unsyncedChosen.length",
+      },
+    ],
   },
   {
     name: "V3 all",

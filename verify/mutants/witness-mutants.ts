@@ -26,12 +26,19 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "V3 witness",
-    what: "a witness does not count towards the quorum that settles a change",
+    what: "with a witness, a change waits for a dead member, and the removal of that member for the change",
     file: "src/paxos/steps/changing.ts",
     find: "if (!canSettle(membership, synced))",
     replace:
       "const n = synced.filter((id) => id !== membership.witness).length;\n" +
       "if (n < membership.phase2 && n < membership.voters.length - (membership.witness ? 1 : 0))",
+    also: [
+      {
+        file: "src/library/replica/members/steps.ts",
+        find: "if (next !== undefined &&",
+        replace: "if ((isSettled || !view.membership.witness) && next !== undefined &&",
+      },
+    ],
   },
   {
     name: "W2 never",
