@@ -213,6 +213,8 @@ export class Paxos {
     announceChosen(p, now, outbox);
     askForMissing(p, now, outbox);
     if (p.learner.chosenUpTo > p.recordedUpTo) {
+      // A change of the voters is settled only when their disks say that it applies (V3).
+      if (p.memberships.isPending(p.recordedUpTo)) outbox.hasten();
       p.recordedUpTo = p.learner.chosenUpTo;
       outbox.records.push({ kind: "chosen", upTo: p.recordedUpTo });
       p.unsyncedChosen.push({ turn: outbox.turn, upTo: p.recordedUpTo });

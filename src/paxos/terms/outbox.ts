@@ -113,8 +113,10 @@ export class Outbox {
   readonly #afterSync: Envelope<DurableMessage>[];
   /** Called just before the after-sync messages are released, if set. */
   onRelease: ((proof: Synced) => void) | null;
+  #isHastened: boolean;
 
   constructor(turn: number) {
+    this.#isHastened = false;
     this.turn = turn;
     this.promise = 0;
     this.records = [];
@@ -148,9 +150,14 @@ export class Outbox {
     this.#afterSync.push({ to, message });
   }
 
+  /** The watermark in this turn's records is awaited, although no message waits for it. */
+  hasten(): void {
+    this.#isHastened = true;
+  }
+
   /** Whether something waits for the disk, so that the log must sync without delay. */
   get isUrgent(): boolean {
-    if (this.promise !== 0 || this.#afterSync.length > 0) return true;
+    if (this.#isHastened || this.promise !== 0 || this.#afterSync.length > 0) return true;
     for (const record of this.records) if (record.kind !== "chosen") return true;
     return false;
   }

@@ -14,7 +14,7 @@ function waitingAtLeader(numbers: readonly number[]): PaxosState {
     acceptor: { votes: none },
     learner: { above: none },
     reads: { open: none, attempts: [], waiting: [], rounds: [] },
-    unsyncedUpTo: [],
+    unsyncedChosen: [],
   };
   return state as unknown as PaxosState;
 }
