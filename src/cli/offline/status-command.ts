@@ -1,5 +1,7 @@
 // `synod status DIR`: summarizes a data directory, without changing it or checking more than it has to read.
+
 import { Command } from "commander";
+import { synodCommand } from "../../base/shell-words.js";
 import type { Inspection } from "../../server/inspect/inspect-directory.js";
 import { UsageError } from "../failures.js";
 import { formatSize } from "../format/byte-size.js";
@@ -22,7 +24,7 @@ export function statusCommand(): Command {
     if (found.findings.length > 0) {
       const count = found.findings.length;
       console.error(
-        `found ${count} ${count === 1 ? "problem" : "problems"}; for details run: synod check ${path}`,
+        `found ${count} ${count === 1 ? "problem" : "problems"}; for details run: ${synodCommand("check", path)}`,
       );
       process.exitCode = 1;
     }

@@ -1,6 +1,8 @@
 // Texts of the library, as the server logs them.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { REPLACE_LOST } from "../../library/wal/data-directory-error.js";
 import { memberIdOf } from "../../server/etcd/calls/member-id.js";
 import { MemberNames } from "./member-names.js";
 
@@ -55,4 +57,14 @@ test("ids of another cluster, or of one that is not known yet, get no names of t
   assert.match(names.reword(refusal("ffff")), /^this member refuses a member of another cluster \(h\)/);
   assert.match(names.reword(refusal(CLUSTER)), /^a member of another cluster refuses this member \(h\)/);
   assert.equal(namesOf(three(), 0).reword("member 2 has started"), "member 2 has started");
+});
+
+test("the advice to replace a member is a command that works as printed", () => {
+  const names = namesOf(three());
+  assert.match(
+    names.reword(`its votes are unknown: ${REPLACE_LOST}`),
+    /: run "synod member replace a" with /,
+  );
+  const ofPeer = names.reword(`replica 2 has another data directory (00) than before: ${REPLACE_LOST}`);
+  assert.match(ofPeer, new RegExp(`^member b has .*: run "synod member replace ${hex(2)}" with `));
 });

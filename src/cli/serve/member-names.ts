@@ -1,6 +1,8 @@
 // The library says "replica 5", and so do the refusals that other members send. Operators know a member as `member
 // list` shows it: by name, or by etcd's id until it has one. Every text of the replica passes through here.
+import { synodCommand } from "../../base/shell-words.js";
 import type { Logger } from "../../library/replica/status.js";
+import { REPLACE_LOST } from "../../library/wal/data-directory-error.js";
 import { memberIdOf } from "../../server/etcd/calls/member-id.js";
 
 interface Listed {
@@ -45,7 +47,11 @@ export class MemberNames {
         : `this member refuses a member of another cluster${rest}`,
     );
     // Until a new member has found its place, it cannot tell what an id stands for.
-    return reworded(sides, cluster.options.id === 0 ? String : (id) => this.#nameOf(id));
+    if (cluster.options.id === 0) return reworded(sides, String);
+    const lost = /^replica (\d+) has another data directory/.exec(text)?.[1];
+    const named = reworded(sides, (id) => this.#nameOf(id));
+    // Its replacement may have the same name by now.
+    return withReplaceCommand(named, lost === undefined ? this.#own : this.idOf(Number(lost)));
   }
 
   /** Passes the replica's lines on to `logger`, with names in their texts and fields. */
@@ -94,4 +100,10 @@ export function reworded(text: string, nameOf: (id: number) => string): string {
     });
     return word.replace("replica", "member") + names;
   });
+}
+
+/** Turns the library's advice to replace a member into the command that replaces `who`. */
+export function withReplaceCommand(text: string, who: string): string {
+  const command = synodCommand("member replace", who);
+  return text.replace(REPLACE_LOST, () => `run "${command}" with the --endpoints of the other members`);
 }

@@ -23,7 +23,7 @@ import { startAutoCompaction } from "./auto-compaction.js";
 import { ExpiryWatch } from "./certificate-expiry.js";
 import { dataDirFailure } from "./data-dir-failure.js";
 import { isForeseen } from "./logger.js";
-import { MemberNames, reworded } from "./member-names.js";
+import { MemberNames, reworded, withReplaceCommand } from "./member-names.js";
 import { placeIn } from "./member-place.js";
 import { openTls } from "./open-tls.js";
 import type { ServePlan } from "./serve-plan.js";
@@ -99,7 +99,10 @@ export async function startMember(
   // First in line, so that everyone else gets the error with names. The ids in a directory may be of another cluster.
   void replica.crashed.then((error) => {
     const { message } = error;
-    error.message = error instanceof DataDirectoryError ? reworded(message, String) : names.reword(message);
+    error.message =
+      error instanceof DataDirectoryError
+        ? withReplaceCommand(reworded(message, String), plan.name)
+        : names.reword(message);
   });
   try {
     // On a full disk it waits until there is space or it is stopped.
