@@ -10,10 +10,12 @@ import {
   LeaseGrantResponse,
   RangeRequest,
   RangeResponse,
+  ResponseHeader,
   TxnResponse,
   WatchResponse,
 } from "../../transport/proto/gen/rpc.js";
 import { ClusterChanged, connect, LeaseLost, op, type Watch } from "../index.js";
+import { Histories } from "./history.js";
 
 const NEW_ID = {
   code: "CLUSTER_CHANGED",
@@ -203,4 +205,15 @@ test("a lease alone notices a revision that went back, but outlasts a member tha
   renewNow();
   await until(() => signal.aborted);
   assert.match((signal.reason as Error).message, WENT_BACK.message);
+});
+
+test("a late answer of the old cluster ends nothing of the new one", () => {
+  const histories = new Histories();
+  const from = (clusterId: bigint) => ResponseHeader.fromPartial({ clusterId, revision: 5 });
+  histories.note(from(0xan), histories.seen, true);
+  const early = histories.seen;
+  histories.note(from(0xbn), histories.seen, true);
+  const { current } = histories;
+  histories.note(from(0xan), early, true);
+  assert.deepEqual([histories.current === current, current.end], [true, null]);
 });

@@ -51,6 +51,8 @@ export class Histories {
     if (header === undefined) return;
     const { current } = this;
     const { clusterId, revision } = header;
+    // A late answer from a cluster that has been replaced already.
+    if (before.history !== current && clusterId === before.history.clusterId) return;
     // Proxies leave out the id in some responses.
     if (clusterId !== 0n && current.clusterId !== 0n && clusterId !== current.clusterId) {
       const [from, to] = [current.clusterId, clusterId].map((id) => id.toString(16));
