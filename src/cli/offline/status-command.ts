@@ -24,7 +24,7 @@ export function statusCommand(): Command {
     if (found.findings.length > 0) {
       const count = found.findings.length;
       console.error(
-        `found ${count} ${count === 1 ? "problem" : "problems"}; for details run: ${synodCommand("check", path)}`,
+        `found ${count} ${count === 1 ? "problem" : "problems"}; for details run: ${synodCommand("check", path ?? null)}`,
       );
       process.exitCode = 1;
     }

@@ -27,10 +27,19 @@ interface History {
   readonly isRestored?: boolean;
   readonly isFormed?: boolean;
   readonly witness?: number;
+  /** The roster, if it has changed. */
+  readonly members?: typeof MEMBERS;
 }
 
 /** Creates the directory of member a, and returns a function that plans a start with it. */
-async function member({ given, size = 3, isRestored = false, isFormed = true, witness }: History = {}) {
+async function member({
+  given,
+  size = 3,
+  isRestored = false,
+  isFormed = true,
+  witness,
+  members,
+}: History = {}) {
   const dataDir = scratchFolder();
   const disk = NodeDisk.in(dataDir);
   const cluster = defaultConfig("own", MEMBERS.slice(0, size), "majority", witness);
@@ -41,7 +50,7 @@ async function member({ given, size = 3, isRestored = false, isFormed = true, wi
     const directory = await DataDirectory.open(disk, { ...owner, randomHex: () => owner.diskId });
     const disks = new Map(MEMBERS.map(({ id }) => [id, `${id}`.repeat(32)]));
     await directory.saveGenesis(encodeGenesis(makeGenesis(config, disks)));
-    await directory.saveMembers(cluster.members, given);
+    await directory.saveMembers(members ?? cluster.members, given);
   }
   return async (flags: Record<string, string> = {}) => {
     const all = new Map(Object.entries({ name: "a", "data-dir": dataDir, ...flags }));
@@ -101,6 +110,31 @@ test("settings that no longer fit the members do no harm", async () => {
     "cluster-client-urls": "left=http://left:2379,b=http://b:2379",
   });
   assert.deepEqual([cluster, isAccepted], [`${HOME},gone=http://gone:2380`, true]);
+});
+
+test("a member starts whatever mistakes the roster has", async () => {
+  const [a, b] = MEMBERS;
+  const others = [
+    { ...b!, address: "0.0.0.0:1" },
+    { id: 4, name: "x,y", address: "x:1" },
+  ];
+  const { cluster, isAccepted } = await (await member({ members: [a!, ...others] }))();
+  assert.deepEqual([cluster, isAccepted], ["a=http://a:2380", true]);
+  const mistyped = await member({
+    members: [{ ...a!, address: "a:2379" }],
+    given: { peerUrl: "http://a:2380" },
+  });
+  const flags = { "initial-advertise-peer-urls": "http://a:2380", "listen-client-urls": "http://a:2379" };
+  assert.equal((await mistyped(flags)).listenPeerUrl.text, "http://a:2380");
+});
+
+test("a member warns if it listens where nobody looks for it, and never drops TLS by mistake", async () => {
+  const start = await member();
+  const { cluster, warnings } = await start({ "listen-peer-urls": "http://a:1" });
+  assert.equal(cluster, HOME);
+  assert.match(warnings.join(), /listens at http:\/\/a:1, but the others look for it at http:\/\/a:2380/);
+  const mixed = { "initial-advertise-peer-urls": "https://a:2380", "listen-peer-urls": "http://a:2380" };
+  await assert.rejects(start({ ...mixed, "peer-auto-tls": "true" }), /https/);
 });
 
 test("a restored member starts as it was restored, even with the settings of the old cluster", async () => {

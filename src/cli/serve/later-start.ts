@@ -10,7 +10,7 @@ import { splitList } from "../format/lists.js";
 import { homeOf, type Later, onePeerUrl, parsePeers, quorumsOf } from "./serve-plan.js";
 import type { Given, SettingName } from "./settings.js";
 import type { AllSettings } from "./settings-sources.js";
-import { type HostUrl, isLoopback, isWildcard, parseUrl } from "./urls.js";
+import { type HostUrl, isLoopback, isSamePlace, isWildcard, parseUrl, parseUrls } from "./urls.js";
 
 export interface LaterStart extends Later {
   readonly settings: AllSettings;
@@ -24,6 +24,7 @@ interface Said {
   /** This member's URLs: two if the settings contradict each other. */
   readonly urls: readonly HostUrl[];
   readonly listen: HostUrl | undefined;
+  readonly clientUrls: readonly HostUrl[];
   readonly token: string | undefined;
 }
 
@@ -47,6 +48,9 @@ export async function laterStart(settings: AllSettings): Promise<LaterStart> {
   const scheme = url.isSecure ? "https" : "http";
   set("initial-cluster", members.map(({ name, address }) => `${name}=${scheme}://${address}`).join(","));
   set("initial-advertise-peer-urls", undefined);
+  // After a `member update` to its client port, the member must still start, so that this can be corrected.
+  if (said.listen === undefined && said.clientUrls.some((one) => isSamePlace(one, url)))
+    set("listen-peer-urls", said.urls[0]?.text);
   set("cluster-client-urls", clientUrlsOf(settings.get("cluster-client-urls"), members));
   if (hasToken) set("initial-cluster-token", resident.token);
   if (resident.isRestored) set("initial-cluster-state", undefined);
@@ -58,7 +62,10 @@ export async function laterStart(settings: AllSettings): Promise<LaterStart> {
   }
   if (resident.isFormed) set("witness", undefined);
   else if (resident.witness !== "unknown") set("witness", resident.witness?.name);
+  const listened = onlyListenedAt(said, resident);
+  const isElsewhere = listened !== undefined && hostPortText(listened) !== hostPortText(url);
   const warnings = [
+    ...(isElsewhere ? [elsewhereText(listened, url)] : []),
     ...(isOutdated ? [outdatedText(said, url)] : []),
     ...(hasToken && (said.token ?? resident.token) !== resident.token ? [tokenText(resident)] : []),
   ];
@@ -82,6 +89,7 @@ function saidIn(settings: AllSettings, name: string | undefined): Said {
       .map((peer) => ({ name: peer.name, address: hostPortText(peer.peerUrl) })),
     urls: [listed, advertised?.text === listed?.text ? undefined : advertised].flatMap((url) => url ?? []),
     listen: read("listen-peer-urls", onePeerUrl),
+    clientUrls: read("listen-client-urls", ({ text, source }) => parseUrls(text, source)) ?? [],
     token: settings.get("initial-cluster-token")?.text,
   };
 }
@@ -106,25 +114,30 @@ async function residentOrNull(dataDir: string): Promise<Resident | null> {
 }
 
 /** The URL that the settings give this member anew; undefined if they do not. */
-function movedTo({ urls, listen }: Said, { own, members, given, isFormed }: Resident): HostUrl | undefined {
+function movedTo(said: Said, resident: Resident): HostUrl | undefined {
+  const { urls, listen } = said;
+  const { members, given, isFormed } = resident;
   const [url, second] = urls;
   if (second !== undefined) return undefined;
-  if (url === undefined) {
-    // A single member that was never given a URL is where it listens, unless nobody else could reach it there.
-    if (members.length > 1 || given?.peerUrl !== undefined || listen === undefined) return undefined;
-    const isHidden = isLoopback(listen) && !isLoopback(parseUrl(`http://${own.address}`, ""));
-    return isWildcard(listen) || isHidden ? undefined : listen;
-  }
+  // A single member that was never given a URL is where it listens.
+  if (url === undefined) return members.length > 1 ? undefined : onlyListenedAt(said, resident);
   if (members.length > 1 && isWildcard(url)) return undefined;
   // The settings are probably older than the restore. But nobody would reach a member where it does not listen.
   if (!isFormed) return url.text === listen?.text ? url : undefined;
   return url.text === given?.peerUrl ? undefined : url;
 }
 
-/** The directory has addresses without a scheme. */
+/** Where a member listens that was never given a URL, unless nobody else could reach it there. */
+function onlyListenedAt({ urls, listen }: Said, { own, given }: Resident): HostUrl | undefined {
+  if (urls.length > 0 || given?.peerUrl !== undefined || listen === undefined) return undefined;
+  const isHidden = isLoopback(listen) && !isLoopback(parseUrl(`http://${own.address}`, ""));
+  return isWildcard(listen) || isHidden ? undefined : listen;
+}
+
+/** The directory has addresses without a scheme. If the settings have both, https wins, so that TLS stays on. */
 function urlOf(moved: HostUrl | undefined, said: Said, resident: Resident, settings: AllSettings): HostUrl {
   const isSecure =
-    (said.listen ?? said.urls[0])?.isSecure ??
+    (said.urls[0]?.isSecure === true || (said.listen ?? said.urls[0])?.isSecure) ??
     resident.given?.peerUrl?.startsWith("https:") ??
     (settings.has("peer-cert-file") || settings.get("peer-auto-tls")?.text === "true");
   const address = moved === undefined ? resident.own.address : hostPortText(moved);
@@ -140,10 +153,16 @@ function membersOf(own: NamedMember, said: Said, resident: Resident, isOutdated:
   const listed = counts ? said.members.filter((one) => resident.isFormed || isKnown(one)) : [];
   const members: NamedMember[] = [];
   // Of two with the same name or address, the later one replaces the other.
-  for (const one of [own, ...listed, ...resident.members.toReversed()]) {
+  for (const one of [own, ...listed, ...resident.members.filter(isListable).toReversed()]) {
     if (!members.some(({ name, address }) => name === one.name || address === one.address)) members.push(one);
   }
   return members;
+}
+
+/** The roster may have what no setting can say, and that must not keep other members from starting. */
+function isListable({ name, address }: NamedMember): boolean {
+  const [peer] = valid(() => parsePeers({ text: `${name}=http://${address}`, source: "" })) ?? [];
+  return peer?.name === name && !isWildcard(peer.peerUrl);
 }
 
 function isAmong(members: readonly NamedMember[]): (member: NamedMember) => boolean {
@@ -172,7 +191,15 @@ function outdatedText({ urls }: Said, url: HostUrl): string {
   return (
     `this member stays at ${url.text}, as its data directory says, although the settings for its first start have ` +
     `${urls.map(({ text }) => text).join(" and ")}. To move it, use "synod member update", or give it a new URL, the ` +
-    "same in --initial-cluster and --initial-advertise-peer-urls"
+    "same in --initial-cluster and --initial-advertise-peer-urls. It also listens there, unless --listen-peer-urls " +
+    "has another URL"
+  );
+}
+
+function elsewhereText(listen: HostUrl, url: HostUrl): string {
+  return (
+    `this member listens at ${listen.text}, but the others look for it at ${url.text}. To move it, start it with ` +
+    `--initial-advertise-peer-urls ${listen.text}`
   );
 }
 
