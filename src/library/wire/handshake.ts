@@ -51,7 +51,7 @@ export interface Hello {
 export interface Caller {
   /** At which the sender can be asked for a place. */
   readonly address: string;
-  /** A checksum of the token and of the name of the member that the sender wants to reach; 0 if that has no name. */
+  /** A checksum of the name of the member that the sender wants to reach; 0 if that has no name. */
   readonly seeks: number;
 }
 

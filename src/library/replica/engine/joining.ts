@@ -52,7 +52,6 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
     this.peers = new Peers({
       self: options.id,
       members: options.cluster.members,
-      token: options.cluster.token,
       clusterId: opened.identity.clusterId,
       isRestored: opened.isRestored,
       onOusted: (rivals) => this.#oust(rivals),

@@ -34,7 +34,7 @@ const RESTART_MS = 3000;
 /** The cluster still works, so this can wait for a replica with much data, or for a reboot. */
 const LONG_RESTART_MS = 30_000;
 
-export interface PeersOptions extends Pick<RivalsOptions, "token" | "isRestored" | "onOusted"> {
+export interface PeersOptions extends Pick<RivalsOptions, "isRestored" | "onOusted"> {
   readonly self: ReplicaId;
   readonly members: ClusterConfig["members"];
   readonly clusterId: string;

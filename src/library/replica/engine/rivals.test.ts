@@ -47,7 +47,7 @@ test("later members that look for a replacement at this address count, but only 
   assert.equal(seen.ousted.length, 2);
 });
 
-test("a cluster with another id ends only a new member with the token and the name that it looks for", () => {
+test("a cluster with another id ends only a new member with the name that it looks for, whatever its token", () => {
   const isOusted = (settings: Parameters<typeof alone>[0], after = 0, sought = alone()): boolean => {
     const { rivals, seen } = alone(settings);
     seen.now = after;
@@ -55,8 +55,8 @@ test("a cluster with another id ends only a new member with the token and the na
     return seen.ousted.length > 0;
   };
   assert.equal(isOusted({}), true);
-  for (const other of [{ name: "b" }, { token: "u" }, { isRestored: true }])
-    assert.equal(isOusted(other), false);
+  assert.equal(isOusted({ token: "u" }), true);
+  for (const other of [{ name: "b" }, { isRestored: true }]) assert.equal(isOusted(other), false);
   assert.equal(isOusted({}, 60_000), false);
   assert.equal(isOusted({ name: "" }, 0, alone({ name: "" })), false);
 });

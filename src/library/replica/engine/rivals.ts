@@ -23,7 +23,7 @@ export interface Rival {
   readonly address?: string | undefined;
 }
 
-export interface RivalsOptions extends Pick<ClusterConfig, "token" | "members"> {
+export interface RivalsOptions extends Pick<ClusterConfig, "members"> {
   readonly self: ReplicaId;
   readonly clusterId: string;
   /** A restored cluster is meant to take the place of another one. */
@@ -59,24 +59,24 @@ export class Rivals {
 
   /** What this replica says when it connects to `to`, in case that one has lost its disk. */
   caller(to: ReplicaId): Caller | undefined {
-    const { self, members, token, bootstrap, roster } = this.#options;
+    const { self, members, bootstrap, roster } = this.#options;
     const address = members.find(({ id }) => id === self)?.address;
     if (!bootstrap.isComplete || address === undefined) return undefined;
     const all = roster()!.members.map((member) => completed(member, members));
     const sought = all.find(({ id }) => id === to);
     // A replacement has no name until it has started.
     const name = sought?.name ?? all.find(({ id }) => id === sought?.replaces)?.name;
-    return { address, seeks: markOf(token, name) };
+    return { address, seeks: markOf(name) };
   }
 
   /** Takes every hello, even one that is then refused. */
   onHello({ clusterId, replica, to, caller }: Hello): void {
-    const { self, token, members, isRestored, clock, onOusted } = this.#options;
+    const { self, members, isRestored, clock, onOusted } = this.#options;
     const nextId = this.#firstLaterId();
     if (nextId === null) return;
     if (clusterId !== this.#options.clusterId) {
       // The settings do not lead to the id of a cluster that was restored, or of one whose members they no longer list.
-      const own = markOf(token, members.find(({ id }) => id === self)?.name);
+      const own = markOf(members.find(({ id }) => id === self)?.name);
       const isSought = own !== 0 && caller?.seeks === own;
       if (isSought && members.length === 1 && !isRestored && this.#isYoung)
         onOusted([{ id: replica, address: caller.address }]);
@@ -121,7 +121,10 @@ export class Rivals {
   }
 }
 
-/** 0 without a name, because an address alone may have been taken over by anybody. */
-function markOf(token: string, name: string | undefined): number {
-  return name === undefined ? 0 : crc32(encodeUtf8(JSON.stringify([token, name])));
+/**
+ * 0 without a name, because an address alone may have been taken over by anybody. The token is no part of it: members
+ * that joined later, or have dropped their first settings, do not know it.
+ */
+function markOf(name: string | undefined): number {
+  return name === undefined ? 0 : crc32(encodeUtf8(name));
 }

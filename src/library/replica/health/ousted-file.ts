@@ -1,5 +1,6 @@
 // The file `ousted`, which keeps a replica stopped across restarts: it formed a cluster that existed already (G4).
 // It is JSON, for people too.
+import { synodCommand } from "../../../base/shell-words.js";
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
 import type { Disk } from "../../wal/disk.js";
@@ -29,10 +30,11 @@ export class Ousted extends DataDirectoryError {
     const way =
       name === undefined
         ? "call addMember with replaces on a member of that cluster, and start this one with join and another dataDir"
-        : `run "synod member replace ${name}" with the --endpoints of that cluster`;
+        : `run "${synodCommand("member replace", name)}" with the --endpoints of that cluster`;
     super(
       `this member formed a new cluster, but its cluster exists already${where}, so it has stopped serving. ${loss}. ` +
-        `If its data directory was lost, ${way}. If the new cluster is the one you want, stop the members of the old ` +
+        `If its data directory was lost, ${way}; without a majority there, restore from a member that is left. ` +
+        "If the new cluster is the one you want, stop the members of the old " +
         `one for good, remove the file "${OUSTED_NAME}" from the data directory, and start again`,
     );
   }
