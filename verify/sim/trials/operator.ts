@@ -85,7 +85,8 @@ export class Operator {
   async #mend({ id, isVoter, isWitness, replaces }: MemberStatus): Promise<void> {
     const remove = () => this.ask(`remove ${id}`, (replica) => replica.removeMember(id));
     if (!isVoter) {
-      await (replaces === undefined ? remove() : this.add(id));
+      // To replace a running member may have to wait for the missing ones, and is no repair.
+      await (replaces !== undefined && this.#isGone(replaces) ? this.add(id) : remove());
       return;
     }
     // Only a replacement makes a witness.
