@@ -66,7 +66,7 @@ function someWatch(random: Random, revision: number): Partial<WatchCreateRequest
       start < 3 ? 0 : start < 7 ? Math.max(1, revision + 1 - random.below(12)) : revision + random.below(6),
     filters: chance(random, 4) ? [pick(random, [0, 1] as const)] : [],
     prevKv: chance(random, 2),
-    watchId: chance(random, 3) ? random.below(7) - 1 : 0,
+    watchId: chance(random, 3) ? BigInt(random.below(7) - 1) : 0n,
     fragment: chance(random, 4),
   };
 }
@@ -95,14 +95,14 @@ function create({ key = bytes("a"), ...more }: Partial<WatchCreateRequest>): Ste
     progressNotify: false,
     filters: [],
     prevKv: false,
-    watchId: 0,
+    watchId: 0n,
     fragment: false,
   };
   return { request: { createRequest: { key, ...request, ...more } } };
 }
 
 function cancel(watchId: number): Step {
-  return { request: { cancelRequest: { watchId } } };
+  return { request: { cancelRequest: { watchId: BigInt(watchId) } } };
 }
 
 function run(...commands: Operation[]): Step {
@@ -134,16 +134,16 @@ export const watchCorners: readonly Step[] = [
   run(put("b", "1")),
   PROGRESS,
   // Ids.
-  create({ watchId: 2 }),
-  create({ watchId: 3 }),
+  create({ watchId: 2n }),
+  create({ watchId: 3n }),
   create({}),
   create({}),
   cancel(0),
   cancel(0),
   create({}),
-  create({ watchId: 1 }),
+  create({ watchId: 1n }),
   cancel(-1),
-  create({ watchId: -7 }),
+  create({ watchId: -7n }),
   run(put("a", "4")),
   cancel(-7),
   RESTART,
@@ -173,16 +173,16 @@ export const watchCorners: readonly Step[] = [
   RESTART,
   // Compactions.
   create({ startRevision: -1 }),
-  create({ ...ALL, startRevision: 100, watchId: 5 }),
+  create({ ...ALL, startRevision: 100, watchId: 5n }),
   run(compact(8)),
   create({ ...ALL, startRevision: 7, prevKv: true }),
   create({ ...ALL, startRevision: 8, prevKv: true }),
   create({ ...ALL, startRevision: 9, prevKv: true }),
-  create({ ...ALL, startRevision: 1, watchId: 4 }),
-  create({ watchId: 4 }),
+  create({ ...ALL, startRevision: 1, watchId: 4n }),
+  create({ watchId: 4n }),
   cancel(4),
   cancel(4),
-  create({ watchId: 4 }),
+  create({ watchId: 4n }),
   cancel(0),
   PROGRESS,
   RESTART,
@@ -194,11 +194,11 @@ export const watchCorners: readonly Step[] = [
   run({ kind: "leaseRevoke", request: { ID: 1n } }),
   RESTART,
   // Fragments: with the values before, the second event is too large for one response.
-  create({ ...ALL, watchId: 1, prevKv: true }),
-  create({ ...ALL, watchId: 2, prevKv: true, fragment: true }),
+  create({ ...ALL, watchId: 1n, prevKv: true }),
+  create({ ...ALL, watchId: 2n, prevKv: true, fragment: true }),
   run(LARGE_TXN),
   run(LARGE_TXN),
-  create({ ...ALL, watchId: 3, startRevision: 21, fragment: true }),
+  create({ ...ALL, watchId: 3n, startRevision: 21, fragment: true }),
   run(del("a", "d")),
   RESTART,
 ];

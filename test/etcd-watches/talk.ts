@@ -33,7 +33,7 @@ class Stream {
   #wake = (): void => {};
   #failure: Error | null = null;
   /** By watch: the revision up to which it has everything, and whether the next response continues the last one. */
-  readonly #watches = new Map<number, { upTo: number; isFragment: boolean }>();
+  readonly #watches = new Map<bigint, { upTo: number; isFragment: boolean }>();
 
   constructor(client: Client) {
     this.#call = client.makeBidiStreamRequest(
@@ -117,7 +117,7 @@ function short(value: unknown): Plain {
 
 function summary(step: Step, responses: readonly WatchResponse[]): Told {
   const answers: Plain[] = [];
-  const watches = new Map<number, { revision: number; events: unknown[] }>();
+  const watches = new Map<bigint, { revision: number; events: unknown[] }>();
   const isOneChange = "commands" in step && step.commands.length === 1;
   const asksProgress = "request" in step && step.request.progressRequest !== undefined;
   for (const { header, events, fragment: _fragment, ...rest } of responses) {
@@ -133,7 +133,9 @@ function summary(step: Step, responses: readonly WatchResponse[]): Told {
   return {
     step: short(step),
     answers,
-    watches: [...watches].sort(([a], [b]) => a - b).map(([watchId, watch]) => short({ watchId, ...watch })),
+    watches: [...watches]
+      .sort(([a], [b]) => Number(a - b))
+      .map(([watchId, watch]) => short({ watchId, ...watch })),
   };
 }
 

@@ -32,3 +32,8 @@ function literalOf(digits: string, base: 0 | 10 | 16): string | null {
   if (/^\d+$/.test(digits)) return base === 0 && /^0[0-7]+$/.test(digits) ? `0o${digits}` : digits;
   return base === 0 && /^0(?:x[\da-f]+|o[0-7]+|b[01]+)$/i.test(digits) ? digits : null;
 }
+
+/** For revisions and TTLs. No real one comes near 2^53, so the server's answer is the same. */
+export function nearestSafe(value: bigint): number {
+  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number(value), Number.MAX_SAFE_INTEGER));
+}

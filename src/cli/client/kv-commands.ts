@@ -3,7 +3,7 @@ import { Command } from "commander";
 import { KVDefinition } from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { kvPrinter } from "../print/printers.js";
-import { parseInteger } from "./go-numbers.js";
+import { nearestSafe, parseInteger } from "./go-numbers.js";
 import { delCommand, getCommand, putCommand } from "./request-commands.js";
 import {
   type DelFlags,
@@ -75,7 +75,7 @@ export function compaction(): Command {
     const parsed = parseInteger(text, 10);
     if ("fault" in parsed) throw new UsageError(parsed.fault);
     const flags = command.optsWithGlobals<ClientFlags & { physical?: boolean }>();
-    const request = { revision: Number(parsed.value), physical: flags.physical === true };
+    const request = { revision: nearestSafe(parsed.value), physical: flags.physical === true };
     await withConnection(flags, (to) => to.write(KVDefinition, methods.compact, request));
     print([`compacted revision ${parsed.value}\n`]);
   });

@@ -3,7 +3,7 @@ import { Command } from "commander";
 import { LeaseDefinition } from "../../transport/proto/gen/rpc.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { leasePrinter, leaseText } from "../print/lease-printer.js";
-import { parseInteger } from "./go-numbers.js";
+import { nearestSafe, parseInteger } from "./go-numbers.js";
 import { renewals } from "./lease-renewals.js";
 import { type ClientFlags, print, withConnection } from "./session.js";
 
@@ -48,7 +48,7 @@ function grant(): Command {
     if (command.args.length !== 1) throw new UsageError("lease grant command needs TTL argument");
     const ttl = parseInteger(command.args[0]!, 10);
     if ("fault" in ttl) throw new UsageError(`bad TTL (${ttl.fault})`);
-    const request = { TTL: Number(ttl.value), ID: 0n };
+    const request = { TTL: nearestSafe(ttl.value), ID: 0n };
     const response = await withConnection(flags, (to) =>
       to.write(LeaseDefinition, methods.leaseGrant, request).catch(failedTo("grant")),
     );

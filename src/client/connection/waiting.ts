@@ -1,8 +1,7 @@
 // Waits with a timeout, until a signal is aborted.
-import type { CancelSignal } from "../../base/cancel.js";
 
-/** The longest possible delay of a timer in Node.js. */
-export const MAX_TIMER_MS = 2 ** 31 - 1;
+import type { CancelSignal } from "../../base/cancel.js";
+import { MAX_TIMER_MS } from "../../base/timer-limit.js";
 
 /** Resolves like `promise`, or with null after `ms`. Rejects with the signal's reason when it is aborted. */
 export function within<T>(

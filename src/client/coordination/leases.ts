@@ -1,11 +1,11 @@
 // Creates leases and renews them. Rule: a lease counts as lost as soon as it may have expired. Its time is counted from
 // when the last successful renewal was sent, not from when it was answered.
+import { MAX_TIMER_MS } from "../../base/timer-limit.js";
 import { LeaseDefinition, type LeaseGrantResponse } from "../../transport/proto/gen/rpc.js";
 import type { CallOptions } from "../api/call-options.js";
 import { InvalidArgument, LeaseLost, LeaseNotFound, TimedOut, Unavailable } from "../api/errors.js";
 import type { Lease, LossSignal } from "../api/lease.js";
 import type { Calls } from "../calls/calls.js";
-import { MAX_TIMER_MS } from "../connection/waiting.js";
 
 const { methods } = LeaseDefinition;
 /** A lease is renewed after a third of its time, which leaves time to try other servers. */

@@ -1,4 +1,5 @@
 // One watch: keeps events until they are read, and knows from which revision to continue on another server.
+import { MAX_TIMER_MS } from "../../base/timer-limit.js";
 import { type Event, Event_EventType } from "../../transport/proto/gen/kv.js";
 import {
   type WatchCreateRequest,
@@ -9,7 +10,6 @@ import { InvalidArgument, Unavailable } from "../api/errors.js";
 import type { Watch, WatchBatch, WatchEvent, WatchOptions } from "../api/watch.js";
 import { checkCallOptions } from "../calls/calls.js";
 import type { Histories } from "../calls/history.js";
-import { MAX_TIMER_MS } from "../connection/waiting.js";
 import type { KeySpan } from "./key-spans.js";
 import { wholeNumber } from "./requests.js";
 import { StoredKeyValue } from "./stored-key-value.js";
@@ -109,7 +109,7 @@ export class EventQueue implements Watch, Watcher {
       progressNotify: true,
       filters: type === undefined ? [] : [type === "put" ? NODELETE : NOPUT],
       prevKv,
-      watchId: 0,
+      watchId: 0n,
       fragment: false,
     };
   }

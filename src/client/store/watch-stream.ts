@@ -28,14 +28,14 @@ export interface Watcher {
 
 const FIRST_PAUSE_MS = 10;
 const MAX_PAUSE_MS = 500;
-const FOR_ALL = -1;
+const FOR_ALL = -1n;
 
 export class WatchStream {
   readonly #calls: Calls;
   readonly #watchers: Set<Watcher>;
   /** The watches that the server has created, by its IDs. */
-  readonly #taken: Map<number, Watcher>;
-  readonly #ids: Map<Watcher, number>;
+  readonly #taken: Map<bigint, Watcher>;
+  readonly #ids: Map<Watcher, bigint>;
   /** The watches whose creation was requested, in order. Null for those that were removed since. */
   #asked: (Watcher | null)[];
   #call: ClientCall | null;
@@ -99,12 +99,12 @@ export class WatchStream {
     this.#send({ createRequest: watcher.request() });
   }
 
-  #cancel(watchId: number): void {
+  #cancel(watchId: bigint): void {
     this.#forget(watchId);
     this.#send({ cancelRequest: { watchId } });
   }
 
-  #forget(watchId: number): void {
+  #forget(watchId: bigint): void {
     const watcher = this.#taken.get(watchId);
     if (watcher === undefined) return;
     this.#taken.delete(watchId);

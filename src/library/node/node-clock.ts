@@ -1,6 +1,12 @@
 // Implements the Clock port with Node.js: a monotonic clock, timers, and callbacks at the end of a turn of the event
 // loop.
+import { MAX_TIMER_MS } from "../../base/timer-limit.js";
 import type { Clock } from "../replica/ports.js";
+
+/** A long wait takes several timers, one after the other. */
+interface Wait {
+  timer?: NodeJS.Timeout;
+}
 
 export class NodeClock implements Clock {
   now(): number {
@@ -11,12 +17,18 @@ export class NodeClock implements Clock {
     return Date.now();
   }
 
-  at(at: number, task: () => void): NodeJS.Timeout {
-    return setTimeout(task, Math.max(0, Math.ceil(at - performance.now())));
+  at(at: number, task: () => void): Wait {
+    const wait: Wait = {};
+    const start = (): void => {
+      const ms = Math.max(0, Math.ceil(at - performance.now()));
+      wait.timer = ms > MAX_TIMER_MS ? setTimeout(start, MAX_TIMER_MS) : setTimeout(task, ms);
+    };
+    start();
+    return wait;
   }
 
   cancel(handle: unknown): void {
-    clearTimeout(handle as NodeJS.Timeout);
+    clearTimeout((handle as Wait | null | undefined)?.timer);
   }
 
   soon(task: () => void): void {

@@ -5,7 +5,7 @@ import {
   type DescMessage,
   type FileRegistry,
   fromBinary,
-  fromJsonString,
+  fromJson,
   type JsonValue,
   toBinary,
   toJson,
@@ -13,9 +13,11 @@ import {
 import { BinaryReader, base64Decode } from "@bufbuild/protobuf/wire";
 import { FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { DESCRIPTORS } from "./gen/descriptors.js";
+import { MAX_JSON_DEPTH, parseRequest } from "./json-request.js";
 
 /** Long messages are translated in parts of about this size, each of which takes about 2 ms. */
 const PART_BYTES = 64 << 10;
+const DEPTH = { recursionLimit: MAX_JSON_DEPTH };
 
 export class JsonMethod {
   readonly #input: DescMessage;
@@ -33,7 +35,8 @@ export class JsonMethod {
 
   /** Ignores unknown fields. Throws an error whose message says what is wrong. */
   encodeRequest(json: string): Uint8Array {
-    return toBinary(this.#input, fromJsonString(this.#input, json, { ignoreUnknownFields: true }));
+    const fields = parseRequest(this.#input, json);
+    return toBinary(this.#input, fromJson(this.#input, fields, { ...DEPTH, ignoreUnknownFields: true }));
   }
 
   /** Calls `pause` between the parts of a long response. */
@@ -42,7 +45,7 @@ export class JsonMethod {
     const fields = new Map<string, string[]>();
     const repeated = new Set<string>();
     for (const part of partsOf(bytes)) {
-      const values = toJson(this.#output, fromBinary(this.#output, part), { useProtoFieldName: true });
+      const values = toJson(this.#output, fromBinary(this.#output, part, DEPTH), { useProtoFieldName: true });
       for (const [name, value] of Object.entries(values as Record<string, JsonValue>)) {
         const texts = fields.get(name) ?? [];
         fields.set(name, texts);

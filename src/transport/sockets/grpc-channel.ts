@@ -1,5 +1,7 @@
 // A gRPC client's connection to one server. It does not reconnect: the caller decides when to, and to which server.
+
 import type { Socket } from "node:net";
+import { MAX_TIMER_MS } from "../../base/timer-limit.js";
 import { GrpcClient } from "../grpc/client.js";
 import { Http2Connection } from "../http2/connection.js";
 import { type ConnectionLimits, DEFAULT_CONNECTION_LIMITS } from "../http2/limits.js";
@@ -47,7 +49,10 @@ export function connectGrpc(socket: Socket, options: ChannelOptions): Promise<Gr
   return new Promise((resolve, reject) => {
     socket.setNoDelay(true);
     const { channel, connection } = join(socket, options);
-    const timer = setTimeout(() => socket.destroy(new Error(NO_ANSWER)), options.timeoutMs);
+    const timer = setTimeout(
+      () => socket.destroy(new Error(NO_ANSWER)),
+      Math.min(options.timeoutMs, MAX_TIMER_MS),
+    );
     // Runs after the connection has processed the bytes.
     socket.on("data", () => {
       if (connection.fault !== null) socket.destroy();

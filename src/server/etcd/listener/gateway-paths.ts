@@ -1,4 +1,6 @@
 // The paths of etcd's HTTP gateway, and the gRPC methods behind them. Some of them Synod does not have.
+import { targetOf } from "./target.js";
+
 const METHODS: Readonly<Record<string, string>> = {
   "/v3/watch": "/etcdserverpb.Watch/Watch",
   "/v3/kv/range": "/etcdserverpb.KV/Range",
@@ -53,12 +55,14 @@ const METHODS: Readonly<Record<string, string>> = {
   "/v3/election/resign": "/v3electionpb.Election/Resign",
 };
 
-export function isGatewayPath(path: string): boolean {
-  return path.startsWith("/v3/");
+/** Other requests are for the routes, which also answer OPTIONS and redirect. */
+export function isForGateway(method: string, url: string): boolean {
+  const target = targetOf(url);
+  return method !== "OPTIONS" && target?.redirect === null && target.path.startsWith("/v3/");
 }
 
-/** Null if the gateway has nothing at this path. */
-export function methodPathOf(path: string): string | null {
-  const [place = ""] = path.split("?");
-  return Object.hasOwn(METHODS, place) ? METHODS[place]! : null;
+/** Null if the gateway has nothing at this URL. */
+export function methodPathOf(url: string): string | null {
+  const path = targetOf(url)?.path ?? "";
+  return Object.hasOwn(METHODS, path) ? METHODS[path]! : null;
 }

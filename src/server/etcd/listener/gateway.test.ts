@@ -1,8 +1,11 @@
 // The HTTP gateway as curl and programs without gRPC use it, over both versions of HTTP.
 import assert from "node:assert/strict";
 import { connect as connectHttp2 } from "node:http2";
-import { test } from "node:test";
+import { connect } from "node:net";
+import { type TestContext, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "../../../../test/support/until.js";
+import { DEFAULT_LIMITS } from "../calls/limits.js";
 import { type Running, run } from "../client-for-tests.js";
 
 interface Answer {
@@ -141,6 +144,118 @@ test("a watch ends with a reason when the server closes", async (t) => {
   assert.equal(JSON.parse(created!).result.created, true);
   const { code, message } = JSON.parse(last!).error;
   assert.deepEqual([code, message], [14, "etcdserver: server stopped"]);
+});
+
+/** One connection of HTTP/1.1, which sends exactly what it is given. */
+function rawConnection(t: TestContext, { port }: Running) {
+  const socket = connect({ host: "127.0.0.1", port, noDelay: true });
+  t.after(() => socket.destroy());
+  let received = "";
+  socket.on("data", (data) => {
+    received += data;
+  });
+  /** Sends each part in its own packet, and returns what has arrived once it matches `end`. */
+  return async (parts: readonly string[], end: RegExp): Promise<string> => {
+    received = "";
+    for (const part of parts) {
+      socket.write(part);
+      await sleep(10);
+    }
+    await until(() => end.test(received) || socket.closed);
+    return received;
+  };
+}
+
+function request(line: string, body = "", fields = ""): [head: string, body: string] {
+  return [`${line} HTTP/1.1\r\nhost: a\r\n${fields}content-length: ${body.length}\r\n\r\n`, body];
+}
+
+const KEY = '{"key":"YQ=="}';
+const WATCH = `{"create_request":${KEY}}`;
+
+test("the answer is the same, and the connection stays open, however a request is cut", async (t) => {
+  const running = await run(t);
+  const h2c = "connection: Upgrade, HTTP2-Settings\r\nupgrade: h2c\r\nhttp2-settings: AA\r\n";
+  const cases: [[string, string], number, RegExp][] = [
+    [request("POST /v3/kv/range", `${KEY} and more`), 200, /"revision".*\}$/],
+    [request("POST /v3/kv/range", KEY, h2c), 200, /"revision".*\}$/],
+    [request("POST /v3/kv/range", "not JSON at all"), 400, /JSON object"\}$/],
+    [request("POST /v3/nothing", KEY), 404, /Not Found"\}$/],
+    [request("POST /version", KEY), 405, /Not Allowed\n$/],
+    [request("POST /v3/lease/keepalive", '{"ID":5} x'), 200, /"ID":"5".*"error":\{.*\r\n0\r\n\r\n$/s],
+    [request("POST /v3/watch", WATCH), 200, /"created":true/],
+  ];
+  for (const isCut of [false, true]) {
+    const ask = rawConnection(t, running);
+    for (const [[head, body], status, end] of cases) {
+      const answer = await ask(isCut ? [head, body.slice(0, 8), body.slice(8)] : [head + body], end);
+      assert.ok(answer.startsWith(`HTTP/1.1 ${status} `), `${head}${answer}`);
+      assert.doesNotMatch(answer, /^connection: close|^keep-alive:/im, head);
+    }
+  }
+});
+
+test("a connection that was used may be idle for longer than a header may take, but not for ever", async (t) => {
+  const patient = rawConnection(t, await run(t, { limits: { headerTimeoutMs: 1_000 } }));
+  assert.match(await patient(request("GET /version"), /\}$/), /^HTTP\/1\.1 200/);
+  const http2 = { ...DEFAULT_LIMITS.http2, idleTimeoutMs: 50 };
+  const strict = rawConnection(t, await run(t, { limits: { http2 } }));
+  assert.match(await strict(request("GET /version"), /it is closed instead/), /^HTTP\/1\.1 200/);
+  await sleep(1_100);
+  assert.match(await patient(request("GET /version"), /\}$/), /^HTTP\/1\.1 200/);
+});
+
+test("methods and paths are understood as by etcd", async (t) => {
+  const running = await run(t);
+  for (const [line, expected] of Object.entries({
+    "OPTIONS /": /^\S+ 200/,
+    "OPTIONS *": /^\S+ 200/,
+    "OPTIONS /v3/kv/range": /^\S+ 200/,
+    "POST /v3beta/kv/range?a=b": /^\S+ 200/,
+    "POST /v3/kv/%72ange": /^\S+ 200/,
+    "POST http://a:1/v3/kv/range": /^\S+ 200/,
+    "GET http://a:1/readyz?verbose": /^\S+ 200/,
+    "POST //v3/kv/range?a": /^\S+ 307.*location: \/v3\/kv\/range\?a\r/s,
+    "POST /v3/x/../kv/range": /^\S+ 307.*location: \/v3\/kv\/range\r/s,
+    "POST /v3/kv/range/": /^\S+ 404/,
+    "POST /v3alpha/kv/range": /^\S+ 404/,
+    "GET /%zz": /^\S+ 400/,
+  })) {
+    const answer = await rawConnection(t, running)(request(line, KEY), /\r\n\r\n/);
+    assert.match(answer, expected, line);
+    assert.doesNotMatch(answer, /access-control/i);
+  }
+});
+
+test("Grpc-Timeout limits calls and streams", async (t) => {
+  const running = await run(t);
+  const range = (timeout: string) => post(running, "/v3/kv/range", KEY, { "grpc-timeout": timeout });
+  for (const timeout of ["0S", "99999999H", "500000000000n"])
+    assert.equal((await range(timeout)).status, 200);
+  assert.equal((await range("soon")).body.message, "invalid grpc-timeout: soon");
+  const headers = { "grpc-timeout": "50m" };
+  const watch = await fetch(`http://${running.address}/v3/watch`, { method: "POST", headers, body: WATCH });
+  assert.match(await watch.text(), /"code":4,"message":"context deadline exceeded"\}\}?\n?$/);
+  running.replica.isHolding = true;
+  for (const timeout of ["1n", "50m"]) {
+    const { status, body } = await range(timeout);
+    assert.deepEqual([status, body.code, body.message], [504, 4, "context deadline exceeded"]);
+  }
+});
+
+test("a malformed request for a stream of responses gets a plain error", async (t) => {
+  const { status, body } = await post(await run(t), "/v3/election/observe", "x");
+  assert.deepEqual([status, body.code], [400, 3]);
+});
+
+test("waiting for a lock with the longest lease overflows no timer", async (t) => {
+  const running = await run(t);
+  const warnings = t.mock.method(process, "emitWarning");
+  await post(running, "/v3/lease/grant", '{"ID":6917529027641081857,"TTL":9000000000}');
+  await post(running, "/v3/lock/lock", { name: "YQ==" });
+  const lock = '{"name":"YQ==","lease":6917529027641081857}';
+  assert.equal((await post(running, "/v3/lock/lock", lock, { "grpc-timeout": "100m" })).status, 504);
+  assert.equal(warnings.mock.callCount(), 0);
 });
 
 test("a server without the gateway", async (t) => {

@@ -1,6 +1,9 @@
 // etcd's HTTP gateway: the calls of the gRPC services as POST requests with JSON, for languages without gRPC.
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
+import { type Deadlines, Timed } from "../../../transport/grpc/deadlines.js";
+import { parseTimeout } from "../../../transport/grpc/header-text.js";
 import type { JsonMethod } from "../../../transport/proto/json.js";
+import { runDeadlines } from "../../../transport/sockets/deadline-timer.js";
 import type { Dispatch, Origin } from "../calls/dispatch.js";
 import { requestTooLarge } from "../calls/errors.js";
 import type { Method } from "../calls/service.js";
@@ -44,9 +47,11 @@ const pause = (): Promise<void> => new Promise((resolve) => setImmediate(resolve
 
 export class Gateway {
   readonly #options: GatewayOptions;
+  readonly #deadlines: Deadlines;
 
   constructor(options: GatewayOptions) {
     this.#options = options;
+    this.#deadlines = runDeadlines();
   }
 
   /** Rejects only because of a bug. */
@@ -77,22 +82,32 @@ export class Gateway {
     if (json === null || method === undefined) {
       throw new GrpcError(GrpcCode.unimplemented, `this server does not have ${path.slice(1)}`);
     }
+    const origin = new WebOrigin(web, this.#deadlines);
     const refusal = budget.begin(json.takesStream);
     if (refusal !== null) throw refusal;
     try {
-      answer.isStream = json.givesStream;
-      await this.#invoke(web, answer, json, method);
+      await this.#invoke(web, origin, answer, json, method);
+    } catch (error) {
+      throw error instanceof GrpcError && origin.isLate ? deadlineExceeded() : error;
     } finally {
+      origin.stopTimer();
       budget.end(json.takesStream);
     }
   }
 
-  async #invoke(web: WebExchange, answer: Answer, json: JsonMethod, method: Method): Promise<void> {
+  async #invoke(
+    web: WebExchange,
+    origin: WebOrigin,
+    answer: Answer,
+    json: JsonMethod,
+    method: Method,
+  ): Promise<void> {
     const { dispatch, budget, maxMessageBytes, arrivalTimeoutMs, requestTimeoutMs } = this.#options;
     let held = 0;
+    let isOver = false;
     const read = async (): Promise<Uint8Array | null> => {
       const bytes = await web.read();
-      if (bytes === null) return null;
+      if (bytes === null || isOver) return null;
       if (!budget.hold(bytes.length)) throw budget.tooMuch();
       held += bytes.length;
       return bytes;
@@ -107,22 +122,40 @@ export class Gateway {
       }
     };
     const texts = jsonTexts(read, maxMessageBytes * JSON_GROWTH);
-    const origin = new WebOrigin(web);
     try {
       if (method.kind === "exchange") {
+        let isFirst = true;
+        let malformed: unknown = null;
         const next = async (): Promise<Uint8Array | null> => {
-          const { value, done } = await texts.next();
-          return done ? null : this.#encode(json, value);
+          try {
+            const { value, done } = await texts.next();
+            const message = done ? null : this.#encode(json, value);
+            isFirst = false;
+            // A stream may last for any number of requests.
+            budget.hold(-held);
+            held = 0;
+            return message;
+          } catch (error) {
+            if (isFirst || (error as GrpcError).code !== GrpcCode.invalidArgument) throw error;
+            // As in etcd, the requests before it are served. Otherwise that would depend on when the bytes arrive.
+            malformed = error;
+            return null;
+          }
         };
         const sendAll = async (messages: readonly (readonly Uint8Array[])[]): Promise<void> => {
           for (const parts of messages) await send(Buffer.concat(parts));
         };
+        answer.isStream = json.givesStream;
+        origin.limitTime(Number.POSITIVE_INFINITY);
         await dispatch.exchange(method, { next, sendAll }, origin);
+        if (malformed !== null) throw malformed;
         return;
       }
-      const request = this.#encode(json, await firstOf(texts, arrivalTimeoutMs));
+      const request = this.#encode(json, await firstOf(texts, web, arrivalTimeoutMs));
+      // Only now, because etcd reports a malformed request as it does for a call with one response.
+      answer.isStream = json.givesStream;
+      origin.limitTime(method.kind === "unary" ? requestTimeoutMs : Number.POSITIVE_INFINITY);
       if (method.kind === "unary") {
-        origin.limitTime(requestTimeoutMs);
         const response = new Promise<Uint8Array>((reply, reject) => {
           const fail = (code: number, message: string): void => reject(new GrpcError(code, message));
           dispatch.unary(method, request, origin, { reply, fail });
@@ -132,8 +165,9 @@ export class Gateway {
         for await (const message of dispatch.stream(method, request, origin)) await send(message);
       }
     } finally {
-      origin.stopTimer();
+      isOver = true;
       budget.hold(-held);
+      held = 0;
     }
   }
 
@@ -150,16 +184,16 @@ export class Gateway {
 }
 
 /** The first object of a body, which is read to its end. An empty body stands for an empty object. */
-async function firstOf(texts: AsyncIterable<string>, withinMs: number): Promise<string> {
+async function firstOf(texts: AsyncIterator<string>, web: WebExchange, withinMs: number): Promise<string> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     const error = new GrpcError(GrpcCode.unavailable, "the request did not arrive in time");
     timer = setTimeout(() => reject(error), withinMs);
   });
   const read = async (): Promise<string> => {
-    let first: string | null = null;
-    for await (const text of texts) first ??= text;
-    return first ?? "{}";
+    const { value, done } = await texts.next();
+    while ((await web.read()) !== null);
+    return done ? "{}" : value;
   };
   try {
     return await Promise.race([read(), late]);
@@ -168,26 +202,50 @@ async function firstOf(texts: AsyncIterable<string>, withinMs: number): Promise<
   }
 }
 
-class WebOrigin implements Origin {
-  readonly #web: WebExchange;
-  #timer: NodeJS.Timeout | undefined;
-  #cancel: (isGone: boolean) => void;
-  dueAt: number;
+const deadlineExceeded = (): GrpcError =>
+  new GrpcError(GrpcCode.deadlineExceeded, "context deadline exceeded");
 
-  constructor(web: WebExchange) {
+/** In milliseconds. Unlike in gRPC itself, it may have any number of digits, and 0 means none. */
+function timeoutOf(text: string): number {
+  if (text === "") return Number.POSITIVE_INFINITY;
+  const [, count, unit] = /^([+-]?\d+)([HMSmun])$/.exec(text) ?? [];
+  if (count === undefined) throw new GrpcError(GrpcCode.invalidArgument, `invalid grpc-timeout: ${text}`);
+  return Number(count) * parseTimeout(`1${unit}`)! || Number.POSITIVE_INFINITY;
+}
+
+class WebOrigin extends Timed implements Origin {
+  readonly #web: WebExchange;
+  readonly #deadlines: Deadlines;
+  readonly #clientDueAt: number;
+  #cancel: (isGone: boolean) => void;
+  /** The call was canceled because the client's own deadline had passed. */
+  isLate: boolean;
+
+  /** Throws `GrpcError` if the client's timeout is malformed. */
+  constructor(web: WebExchange, deadlines: Deadlines) {
+    super();
     this.#web = web;
+    this.#deadlines = deadlines;
+    this.#clientDueAt = performance.now() + timeoutOf(web.field("grpc-timeout") ?? "");
     this.#cancel = () => {};
-    this.dueAt = Number.POSITIVE_INFINITY;
+    this.isLate = false;
     web.onGone = () => this.#cancel(true);
   }
 
+  /** Cancels the call after `ms`, or at the client's deadline. Throws `GrpcError` if that has passed already. */
   limitTime(ms: number): void {
-    this.dueAt = performance.now() + ms;
-    this.#timer = setTimeout(() => this.#cancel(false), ms);
+    const now = performance.now();
+    if (now >= this.#clientDueAt) throw deadlineExceeded();
+    this.#deadlines.add(this, Math.min(now + ms, this.#clientDueAt));
+  }
+
+  override expire(): void {
+    this.isLate = this.dueAt === this.#clientDueAt;
+    this.#cancel(false);
   }
 
   stopTimer(): void {
-    clearTimeout(this.#timer);
+    this.#deadlines.remove(this);
   }
 
   metadata(key: string): string | undefined {

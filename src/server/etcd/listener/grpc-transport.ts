@@ -13,7 +13,7 @@ import { type Limits, MESSAGE_OVERHEAD_BYTES } from "../calls/limits.js";
 import type { ExchangeMethod, Method, StreamMethod } from "../calls/service.js";
 import type { SharedBudget } from "../calls/shared-budget.js";
 import type { Gateway } from "./gateway.js";
-import { isGatewayPath } from "./gateway-paths.js";
+import { isForGateway } from "./gateway-paths.js";
 import { fieldsOf, type Routes } from "./routes.js";
 import { Http2Exchange } from "./web-exchange.js";
 
@@ -49,7 +49,7 @@ export class GrpcTransport {
       limits: limits.http2,
       acceptPlain: (stream, list) => {
         const fail = (error: unknown): void => stream.reset(ErrorCode.internalError, String(error));
-        if (gateway !== null && isGatewayPath(list.get(":path")!)) {
+        if (gateway !== null && isForGateway(list.get(":method")!, list.get(":path")!)) {
           const exchange = new Http2Exchange(stream, list);
           gateway.serve(exchange).catch(fail);
           return exchange;

@@ -27,9 +27,12 @@ test("objects that follow one another", async () => {
 });
 
 test("anything else is refused", async () => {
-  for (const text of ['"a"', "1", "{}}", "null", "a=b"]) {
+  for (const text of ['"a"', "1", "{}}", "null", "a=b", ",{}"]) {
     await assert.rejects(textsOf(text, 2), /is not a JSON object/);
   }
   await assert.rejects(textsOf('{"a":1', 3), /has no end/);
-  await assert.rejects(textsOf(`{"a":"${"b".repeat(2_000)}"}`, 100), /request is too large/);
+  for (const partBytes of [100, 10_000]) {
+    await assert.rejects(textsOf(`{"a":"${"b".repeat(2_000)}"}`, partBytes), /request is too large/);
+  }
+  await assert.rejects(jsonTexts(async () => Buffer.from('{"a":"\xff"}', "latin1"), 100).next(), /UTF-8/);
 });

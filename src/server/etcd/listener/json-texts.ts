@@ -1,4 +1,5 @@
 // Cuts a stream of bytes into the JSON objects that follow one another in it.
+import { decodeUtf8 } from "../../../base/utf8.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { requestTooLarge } from "../calls/errors.js";
 
@@ -6,8 +7,9 @@ const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const OPEN = [0x7b, 0x5b];
 const CLOSE = [0x7d, 0x5d];
-/** White space, and the comma that some clients write between objects. */
-const BETWEEN = [0x20, 0x09, 0x0a, 0x0d, 0x2c];
+const SPACE = [0x20, 0x09, 0x0a, 0x0d];
+/** Some clients write one between objects. */
+const COMMA = 0x2c;
 
 /** Throws `GrpcError` if there is anything else, or if one object has more than `maxBytes`. */
 export async function* jsonTexts(
@@ -19,6 +21,7 @@ export async function* jsonTexts(
   let isEscaped = false;
   let pieces: Uint8Array[] = [];
   let length = 0;
+  let isFirst = true;
   for (let bytes = await read(); bytes !== null; bytes = await read()) {
     let start = 0;
     for (let i = 0; i < bytes.length; i += 1) {
@@ -36,11 +39,15 @@ export async function* jsonTexts(
         depth -= 1;
         if (depth > 0) continue;
         pieces.push(bytes.subarray(start, i + 1));
-        yield Buffer.concat(pieces).toString();
+        if (length + i + 1 - start > maxBytes) throw requestTooLarge();
+        const text = decodeUtf8(Buffer.concat(pieces));
+        if (text === null) throw new GrpcError(GrpcCode.invalidArgument, "the request is not valid UTF-8");
+        yield text;
+        isFirst = false;
         pieces = [];
         length = 0;
         start = i + 1;
-      } else if (depth === 0 && !BETWEEN.includes(byte)) {
+      } else if (depth === 0 && !SPACE.includes(byte) && (isFirst || byte !== COMMA)) {
         throw new GrpcError(GrpcCode.invalidArgument, "the request is not a JSON object");
       }
     }

@@ -4,11 +4,14 @@ import { AlarmType } from "../../../transport/proto/gen/rpc.js";
 import { activeAlarms } from "../calls/alarms.js";
 import { type KvReplica, withNames } from "../calls/kv-replica.js";
 import { storeStatusOf } from "../calls/store-status.js";
+import type { Target } from "./target.js";
 
 export interface Reply {
   readonly status: number;
   readonly contentType: string;
   readonly body: string;
+  /** Of a redirect. */
+  readonly location?: string;
 }
 
 export const JSON_TYPE = "application/json";
@@ -37,16 +40,16 @@ export class Probes {
   }
 
   /** Null: there is no check at this path. */
-  handlerOf({ pathname, searchParams }: URL): (() => Promise<Reply>) | null {
-    const excluded = searchParams.getAll("exclude");
-    if (pathname === "/health") {
-      return () => this.#health(searchParams.get("serializable") === "true", excluded);
+  handlerOf({ path, query }: Target): (() => Promise<Reply>) | null {
+    const excluded = query.getAll("exclude");
+    if (path === "/health") {
+      return () => this.#health(query.get("serializable") === "true", excluded);
     }
-    const [, group, , only] = /^(\/[^/]*)(\/([^/]+))?$/.exec(pathname) ?? [];
+    const [, group, , only] = /^(\/[^/]*)(\/([^/]+))?$/.exec(path) ?? [];
     const checks = Object.hasOwn(this.#checks, group ?? "") ? [...this.#checks[group!]!] : [];
     const asked = checks.filter(([name]) => (only === undefined ? !excluded.includes(name) : name === only));
     if (checks.length === 0 || (only !== undefined && asked.length === 0)) return null;
-    return () => run(asked, searchParams.has("verbose"));
+    return () => run(asked, query.has("verbose"));
   }
 
   /**

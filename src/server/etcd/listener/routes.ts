@@ -2,6 +2,7 @@
 import type { KvReplica } from "../calls/kv-replica.js";
 import { API_CLUSTER_VERSION, API_VERSION, packageVersion } from "../calls/version.js";
 import { JSON_TYPE, Probes, type Reply, TEXT_TYPE } from "./probes.js";
+import { type Target, targetOf } from "./target.js";
 
 export interface RoutesOptions {
   readonly replica: KvReplica;
@@ -22,16 +23,22 @@ export class Routes {
     this.#probes = new Probes(options.replica, options.requestTimeoutMs);
   }
 
-  async reply(method: string, path: string): Promise<Reply> {
-    const url = `http://localhost${path}`;
-    const handler = URL.canParse(url) ? this.#handlerOf(new URL(url)) : null;
+  async reply(method: string, url: string): Promise<Reply> {
+    // HAProxy's default health check. Without CORS headers, the answer allows web pages nothing.
+    if (method === "OPTIONS") return { status: 200, contentType: TEXT_TYPE, body: "" };
+    const target = targetOf(url);
+    if (target === null)
+      return { status: 400, contentType: TEXT_TYPE, body: "400 Bad Request: malformed URL\n" };
+    if (target.redirect !== null)
+      return { status: 307, contentType: TEXT_TYPE, body: "", location: target.redirect };
+    const handler = this.#handlerOf(target);
     if (handler === null) return { status: 404, contentType: TEXT_TYPE, body: "404 page not found\n" };
     if (METHODS.includes(method)) return handler();
     return { status: 405, contentType: TEXT_TYPE, body: "Method Not Allowed\n" };
   }
 
-  #handlerOf(at: URL): (() => Promise<Reply>) | null {
-    switch (at.pathname) {
+  #handlerOf(at: Target): (() => Promise<Reply>) | null {
+    switch (at.path) {
       case "/version":
         return async () => version();
       case "/metrics":
@@ -46,11 +53,12 @@ export class Routes {
 }
 
 /** Response headers, with names in lower case. */
-export function fieldsOf({ status, contentType, body }: Reply): Record<string, string> {
+export function fieldsOf({ status, contentType, body, location }: Reply): Record<string, string> {
   return {
     "content-type": contentType,
     "content-length": String(Buffer.byteLength(body)),
     ...(status === 405 ? { allow: METHODS.join(", ") } : {}),
+    ...(location === undefined ? {} : { location }),
   };
 }
 

@@ -65,11 +65,7 @@ export class Http1Exchange implements WebExchange {
   }
 
   begin(status: number, fields: Readonly<Record<string, string>>): void {
-    // After a request that has not been read to its end, the connection cannot be used again.
-    this.#response.writeHead(status, {
-      ...fields,
-      ...(this.#request.complete ? {} : { connection: "close" }),
-    });
+    this.#response.writeHead(status, fields);
   }
 
   write(text: string): Promise<void> {
@@ -90,6 +86,12 @@ export class Http1Exchange implements WebExchange {
 
   end(): void {
     this.#response.end();
+    void this.#skipBody();
+  }
+
+  /** The next request on the connection comes after it. */
+  async #skipBody(): Promise<void> {
+    while ((await this.read()) !== null);
   }
 }
 

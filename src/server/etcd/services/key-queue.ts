@@ -1,8 +1,10 @@
 // The queue behind a lock or an election, with etcd's keys: everyone who waits has a key under the name, which exists
 // no longer than a lease, and the oldest key is at the front. Source: etcd's client/v3/concurrency.
+
 import { concatBytes } from "../../../base/bytes.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import { bytesOfLatin1 } from "../../../base/latin1.js";
+import { MAX_TIMER_MS } from "../../../base/timer-limit.js";
 import { Event_EventType as EventType, type KeyValue } from "../../../transport/proto/gen/kv.js";
 import {
   Compare,
@@ -117,7 +119,7 @@ export class KeyQueue {
       // While no leader answers, the lease does not end either.
       const ttl = await this.#options.times.renew(lease, signal).catch(() => 1);
       if (ttl === 0) return;
-      await sleep((1000 * ttl) / 3, signal);
+      await sleep(Math.min((1000 * ttl) / 3, MAX_TIMER_MS), signal);
     }
   }
 

@@ -44,7 +44,8 @@ class Watcher {
   /** Revision, id, and what is set besides. */
   async told(): Promise<Partial<WatchResponse> & { revision: number; changes: string[] }> {
     const { header, events, ...rest } = await this.next();
-    const isSet = ([, value]: [string, unknown]) => value !== false && value !== "" && value !== 0;
+    const isSet = ([, value]: [string, unknown]) =>
+      value !== false && value !== "" && value !== 0 && value !== 0n;
     const changes = events.map(({ type, kv }) =>
       type === 1 ? `-${text(kv!.key)}` : `${text(kv!.key)}=${text(kv!.value)}`,
     );
@@ -90,8 +91,8 @@ test("a watch is created, gets what follows, and is canceled", async (t) => {
   await replica.propose(put("c", "1"));
   await replica.propose(del("a", "z"));
   assert.deepEqual(await watcher.told(), { revision: 5, changes: ["-a", "-b"] });
-  await watcher.send({ cancelRequest: { watchId: 7 } });
-  await watcher.send({ cancelRequest: { watchId: 0 } });
+  await watcher.send({ cancelRequest: { watchId: 7n } });
+  await watcher.send({ cancelRequest: { watchId: 0n } });
   assert.deepEqual(await watcher.told(), { revision: 5, canceled: true, changes: [] });
   assert.deepEqual(replica.watches.counts, { open: 0, behind: 0 });
 });
@@ -99,15 +100,15 @@ test("a watch is created, gets what follows, and is canceled", async (t) => {
 test("ids are the client's or the next free ones, and the answers come in the order of the requests", async (t) => {
   const { watcher, replica } = await open(t);
   const nothing = { revision: 1, changes: [] };
-  await watcher.create("a", { watchId: 1 });
+  await watcher.create("a", { watchId: 1n });
   // This one waits for a quorum, the next one does not.
   await watcher.create("a");
   await watcher.create("a", { startRevision: 1 });
-  await watcher.create("a", { watchId: 2 });
-  assert.deepEqual(await watcher.told(), { ...nothing, watchId: 1, created: true });
+  await watcher.create("a", { watchId: 2n });
+  assert.deepEqual(await watcher.told(), { ...nothing, watchId: 1n, created: true });
   assert.deepEqual(await watcher.told(), { ...nothing, created: true });
-  assert.deepEqual(await watcher.told(), { ...nothing, watchId: 2, created: true });
-  const refused = { ...nothing, watchId: -1, created: true, canceled: true };
+  assert.deepEqual(await watcher.told(), { ...nothing, watchId: 2n, created: true });
+  const refused = { ...nothing, watchId: -1n, created: true, canceled: true };
   const cancelReason = "mvcc: duplicate watch ID provided on the WatchStream";
   assert.deepEqual(await watcher.told(), { ...refused, cancelReason });
   await watcher.create("b", { rangeEnd: bytes("b") });
@@ -122,36 +123,49 @@ test("a watch starts in the past, at a revision to come, or ends because the pas
   const { watcher, replica } = await open(t);
   for (const value of ["1", "2", "3"]) await replica.propose(put("a", value));
   await replica.propose(compact(3));
-  await watcher.create("a", { startRevision: 3, watchId: 3, prevKv: true });
-  await watcher.create("a", { startRevision: 2, watchId: 2 });
-  await watcher.create("a", { startRevision: 6, watchId: 6 });
+  await watcher.create("a", { startRevision: 3, watchId: 3n, prevKv: true });
+  await watcher.create("a", { startRevision: 2, watchId: 2n });
+  await watcher.create("a", { startRevision: 6, watchId: 6n });
   const answers = [];
   for (let i = 0; i < 5; i += 1) answers.push(await watcher.told());
   assert.deepEqual(
     answers.filter(({ created }) => created).map(({ watchId, revision }) => [watchId, revision]),
     [
-      [3, 4],
-      [2, 4],
-      [6, 4],
+      [3n, 4],
+      [2n, 4],
+      [6n, 4],
     ],
   );
-  const others = answers.filter(({ created }) => !created).sort((a, b) => a.watchId! - b.watchId!);
+  const others = answers.filter(({ created }) => !created).sort((a, b) => Number(a.watchId! - b.watchId!));
   assert.deepEqual(others, [
-    { revision: 0, watchId: 2, canceled: true, compactRevision: 3, changes: [] },
-    { revision: 4, watchId: 3, changes: ["a=2", "a=3"] },
+    { revision: 0, watchId: 2n, canceled: true, compactRevision: 3, changes: [] },
+    { revision: 4, watchId: 3n, changes: ["a=2", "a=3"] },
   ]);
-  await watcher.send({ cancelRequest: { watchId: 3 } });
+  await watcher.send({ cancelRequest: { watchId: 3n } });
   await watcher.told();
   await replica.propose(put("a", "5"));
   await replica.propose(put("a", "6"));
-  assert.deepEqual(await watcher.told(), { revision: 6, watchId: 6, changes: ["a=6"] });
+  assert.deepEqual(await watcher.told(), { revision: 6, watchId: 6n, changes: ["a=6"] });
+});
+
+test("ids are exact over the whole range of 64 bits", async (t) => {
+  const { watcher } = await open(t);
+  const ids = [2n ** 63n - 1n, 2n ** 63n - 2n, -(2n ** 63n)];
+  for (const watchId of ids) {
+    await watcher.create("a", { watchId });
+    assert.deepEqual(await watcher.told(), { revision: 1, changes: [], watchId, created: true });
+  }
+  for (const watchId of ids) {
+    await watcher.send({ cancelRequest: { watchId } });
+    assert.deepEqual(await watcher.told(), { revision: 1, changes: [], watchId, canceled: true });
+  }
 });
 
 test("progress is reported when asked for, and from time to time", async (t) => {
   const { watcher, replica } = await open(t, { watchProgressMs: 100 });
   // Without a watch there is no progress.
   await watcher.send({ progressRequest: {} });
-  await watcher.create("a", { progressNotify: true, watchId: 5 });
+  await watcher.create("a", { progressNotify: true, watchId: 5n });
   await watcher.told();
   await replica.propose(put("b", "1"));
   await watcher.send({ progressRequest: {} });
@@ -160,16 +174,16 @@ test("progress is reported when asked for, and from time to time", async (t) => 
     revision,
   ]);
   assert.deepEqual(reports.sort(), [
-    [-1, 2],
-    [5, 2],
+    [-1n, 2],
+    [5n, 2],
   ]);
 });
 
 test("a response is split only if the client allows it", async (t) => {
   const { watcher, replica } = await open(t, { limits: { maxRequestBytes: 1_000 } });
   const value = "v".repeat(400_000);
-  await watcher.create("a", { rangeEnd: bytes("z"), watchId: 1 });
-  await watcher.create("a", { rangeEnd: bytes("z"), watchId: 2, fragment: true });
+  await watcher.create("a", { rangeEnd: bytes("z"), watchId: 1n });
+  await watcher.create("a", { rangeEnd: bytes("z"), watchId: 2n, fragment: true });
   await watcher.told();
   await watcher.told();
   const puts = ["a", "b", "c"].map((key) => ({ requestPut: putRequest(key, value) }));
@@ -178,10 +192,10 @@ test("a response is split only if the client allows it", async (t) => {
   for (let i = 0; i < 4; i += 1) answers.push(await watcher.told());
   const shown = answers.map(({ watchId, fragment = false, changes }) => [watchId, fragment, changes.length]);
   assert.deepEqual(shown.sort(), [
-    [1, false, 3],
-    [2, false, 1],
-    [2, true, 1],
-    [2, true, 1],
+    [1n, false, 3],
+    [2n, false, 1],
+    [2n, true, 1],
+    [2n, true, 1],
   ]);
 });
 

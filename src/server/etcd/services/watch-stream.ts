@@ -28,7 +28,7 @@ export interface WatchHost {
   readonly progressIntervalMs: number;
 }
 
-const NO_WATCH = -1;
+const NO_WATCH = -1n;
 const KEY_ZERO = Uint8Array.of(0);
 const EMPTY = WatchResponse.create();
 const FRAGMENT = encodeMessage(WatchResponse, { ...EMPTY, fragment: true });
@@ -37,7 +37,7 @@ const MAX_UNANSWERED = 1000;
 
 class OpenWatch implements Watcher {
   readonly #stream: WatchStream;
-  readonly id: number;
+  readonly id: bigint;
   /** The field `watch_id` of its responses. */
   readonly encodedId: Uint8Array;
   readonly isFragmented: boolean;
@@ -49,7 +49,7 @@ class OpenWatch implements Watcher {
   constructor(
     stream: WatchStream,
     watches: Watches,
-    id: number,
+    id: bigint,
     bounds: Bounds,
     request: WatchCreateRequest,
   ) {
@@ -82,13 +82,13 @@ export class WatchStream {
   readonly #host: WatchHost;
   readonly #exchange: Exchange<WatchRequest, WatchResponse>;
   readonly #call: CallContext;
-  readonly #watches: Map<number, OpenWatch>;
+  readonly #watches: Map<bigint, OpenWatch>;
   /** Watches that a compaction has ended. As in etcd, their ids are taken until the client cancels them. */
-  readonly #compacted: Set<number>;
+  readonly #compacted: Set<bigint>;
   readonly #outbox: WatchOutbox;
   /** They get events again once there is room in the outbox. */
   #blocked: OpenWatch[];
-  #nextId: number;
+  #nextId: bigint;
   #progressTimer: NodeJS.Timeout | undefined;
   /** Ends the search for a moment at which all watches are up to date. */
   #stopWaiting: (() => void) | null;
@@ -103,7 +103,7 @@ export class WatchStream {
     this.#compacted = new Set();
     this.#outbox = new WatchOutbox(exchange, () => this.#resume());
     this.#blocked = [];
-    this.#nextId = 0;
+    this.#nextId = 0n;
     this.#stopWaiting = null;
     this.fail = () => {};
   }
@@ -173,24 +173,24 @@ export class WatchStream {
 
   #refusalOf({ watchId, startRevision }: WatchCreateRequest, { start, end }: Bounds): string | null {
     if (end !== null && end <= start) return "mvcc: watcher range is empty";
-    if (this.#isTaken(watchId) && watchId !== 0)
+    if (this.#isTaken(watchId) && watchId !== 0n)
       return "mvcc: duplicate watch ID provided on the WatchStream";
     return startRevision < 0 ? REFUSALS.compacted.text : null;
   }
 
   /** 0: the client leaves the choice to the server. */
-  #idFor(asked: number): number {
-    if (asked !== 0) return asked;
-    while (this.#isTaken(this.#nextId)) this.#nextId += 1;
-    this.#nextId += 1;
-    return this.#nextId - 1;
+  #idFor(asked: bigint): bigint {
+    if (asked !== 0n) return asked;
+    while (this.#isTaken(this.#nextId)) this.#nextId += 1n;
+    this.#nextId += 1n;
+    return this.#nextId - 1n;
   }
 
-  #isTaken(id: number): boolean {
+  #isTaken(id: bigint): boolean {
     return this.#watches.has(id) || this.#compacted.has(id);
   }
 
-  #cancel(id: number): void {
+  #cancel(id: bigint): void {
     const open = this.#watches.get(id);
     if (open !== undefined) {
       this.#host.watches.close(open.watch);

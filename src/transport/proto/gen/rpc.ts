@@ -199,7 +199,7 @@ export interface WatchCreateRequest {
   filters: WatchCreateRequest_FilterType[];
   prevKv: boolean;
   /** If 0, the server chooses one. */
-  watchId: number;
+  watchId: bigint;
   /** The events of a revision may be split over several responses. */
   fragment: boolean;
 }
@@ -215,7 +215,7 @@ export namespace WatchCreateRequest_FilterType {
 }
 
 export interface WatchCancelRequest {
-  watchId: number;
+  watchId: bigint;
 }
 
 export interface WatchProgressRequest {
@@ -223,7 +223,7 @@ export interface WatchProgressRequest {
 
 export interface WatchResponse {
   header: ResponseHeader | undefined;
-  watchId: number;
+  watchId: bigint;
   created: boolean;
   canceled: boolean;
   /** Set if the watch was canceled because its start revision has been compacted. */
@@ -2032,7 +2032,7 @@ function createBaseWatchCreateRequest(): WatchCreateRequest {
     progressNotify: false,
     filters: [],
     prevKv: false,
-    watchId: 0,
+    watchId: 0n,
     fragment: false,
   };
 }
@@ -2064,11 +2064,11 @@ export const WatchCreateRequest: MessageFns<WatchCreateRequest> = {
     if (message.prevKv !== false) {
       writer.uint32(48).bool(message.prevKv);
     }
-    if (message.watchId !== 0) {
-      if (BigInt.asIntN(64, BigInt(message.watchId)) !== BigInt(message.watchId)) {
-        throw new globalThis.Error("value provided for field BigInt(message.watchId) of type int64 too large");
+    if (message.watchId !== 0n) {
+      if (BigInt.asIntN(64, message.watchId) !== message.watchId) {
+        throw new globalThis.Error("value provided for field message.watchId of type int64 too large");
       }
-      writer.uint32(56).int64(BigInt(message.watchId));
+      writer.uint32(56).int64(message.watchId);
     }
     if (message.fragment !== false) {
       writer.uint32(64).bool(message.fragment);
@@ -2152,7 +2152,7 @@ export const WatchCreateRequest: MessageFns<WatchCreateRequest> = {
               break;
             }
 
-            message.watchId = longToNumber(reader.int64());
+            message.watchId = reader.int64() as bigint;
             continue;
           }
           case 8: {
@@ -2186,23 +2186,23 @@ export const WatchCreateRequest: MessageFns<WatchCreateRequest> = {
     message.progressNotify = object.progressNotify ?? false;
     message.filters = object.filters?.map((e) => e) || [];
     message.prevKv = object.prevKv ?? false;
-    message.watchId = object.watchId ?? 0;
+    message.watchId = (object.watchId !== undefined && object.watchId !== null) ? BigInt(object.watchId) : 0n;
     message.fragment = object.fragment ?? false;
     return message;
   },
 };
 
 function createBaseWatchCancelRequest(): WatchCancelRequest {
-  return { watchId: 0 };
+  return { watchId: 0n };
 }
 
 export const WatchCancelRequest: MessageFns<WatchCancelRequest> = {
   encode(message: WatchCancelRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.watchId !== 0) {
-      if (BigInt.asIntN(64, BigInt(message.watchId)) !== BigInt(message.watchId)) {
-        throw new globalThis.Error("value provided for field BigInt(message.watchId) of type int64 too large");
+    if (message.watchId !== 0n) {
+      if (BigInt.asIntN(64, message.watchId) !== message.watchId) {
+        throw new globalThis.Error("value provided for field message.watchId of type int64 too large");
       }
-      writer.uint32(8).int64(BigInt(message.watchId));
+      writer.uint32(8).int64(message.watchId);
     }
     return writer;
   },
@@ -2225,7 +2225,7 @@ export const WatchCancelRequest: MessageFns<WatchCancelRequest> = {
               break;
             }
 
-            message.watchId = longToNumber(reader.int64());
+            message.watchId = reader.int64() as bigint;
             continue;
           }
         }
@@ -2245,7 +2245,7 @@ export const WatchCancelRequest: MessageFns<WatchCancelRequest> = {
   },
   fromPartial<I extends Exact<DeepPartial<WatchCancelRequest>, I>>(object: I): WatchCancelRequest {
     const message = createBaseWatchCancelRequest();
-    message.watchId = object.watchId ?? 0;
+    message.watchId = (object.watchId !== undefined && object.watchId !== null) ? BigInt(object.watchId) : 0n;
     return message;
   },
 };
@@ -2296,7 +2296,7 @@ export const WatchProgressRequest: MessageFns<WatchProgressRequest> = {
 function createBaseWatchResponse(): WatchResponse {
   return {
     header: undefined,
-    watchId: 0,
+    watchId: 0n,
     created: false,
     canceled: false,
     compactRevision: 0,
@@ -2311,11 +2311,11 @@ export const WatchResponse: MessageFns<WatchResponse> = {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
-    if (message.watchId !== 0) {
-      if (BigInt.asIntN(64, BigInt(message.watchId)) !== BigInt(message.watchId)) {
-        throw new globalThis.Error("value provided for field BigInt(message.watchId) of type int64 too large");
+    if (message.watchId !== 0n) {
+      if (BigInt.asIntN(64, message.watchId) !== message.watchId) {
+        throw new globalThis.Error("value provided for field message.watchId of type int64 too large");
       }
-      writer.uint32(16).int64(BigInt(message.watchId));
+      writer.uint32(16).int64(message.watchId);
     }
     if (message.created !== false) {
       writer.uint32(24).bool(message.created);
@@ -2367,7 +2367,7 @@ export const WatchResponse: MessageFns<WatchResponse> = {
               break;
             }
 
-            message.watchId = longToNumber(reader.int64());
+            message.watchId = reader.int64() as bigint;
             continue;
           }
           case 3: {
@@ -2438,7 +2438,7 @@ export const WatchResponse: MessageFns<WatchResponse> = {
     message.header = (object.header !== undefined && object.header !== null)
       ? ResponseHeader.fromPartial(object.header)
       : undefined;
-    message.watchId = object.watchId ?? 0;
+    message.watchId = (object.watchId !== undefined && object.watchId !== null) ? BigInt(object.watchId) : 0n;
     message.created = object.created ?? false;
     message.canceled = object.canceled ?? false;
     message.compactRevision = object.compactRevision ?? 0;

@@ -1,0 +1,24 @@
+// Times further away than one of Node's timers can wait.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MAX_TIMER_MS } from "../../base/timer-limit.js";
+import { NodeClock } from "./node-clock.js";
+
+test("a task that is due in months runs then, unless it is canceled meanwhile", (t) => {
+  let now = 0;
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  t.mock.method(performance, "now", () => now);
+  const pass = (ms: number): void => {
+    now += ms;
+    t.mock.timers.tick(ms);
+  };
+  const clock = new NodeClock();
+  const ran: string[] = [];
+  clock.at(MAX_TIMER_MS + 10, () => ran.push("kept"));
+  const canceled = clock.at(MAX_TIMER_MS + 10, () => ran.push("canceled"));
+  pass(MAX_TIMER_MS);
+  assert.equal(ran.length, 0);
+  clock.cancel(canceled);
+  pass(10);
+  assert.deepEqual(ran, ["kept"]);
+});
