@@ -75,7 +75,7 @@ export function connect(options: ConnectOptions): Client {
     tls,
     auth,
     timeoutMs = TIMEOUT_MS,
-    connectTimeoutMs = CONNECT_TIMEOUT_MS,
+    connectTimeoutMs = options?.timeoutMs ?? CONNECT_TIMEOUT_MS,
   } = options ?? {};
   const list = typeof endpoints === "string" ? endpoints.split(",").map((each) => each.trim()) : endpoints;
   if (!Array.isArray(list) || list.length === 0) {

@@ -136,6 +136,43 @@ export const LOCK_CASES: readonly ClientCase[] = [
     },
   },
   {
+    name: "the holder of a lock or leadership is told if its key is deleted or its lease revoked, but not of a release",
+    run: async (client) => {
+      // No renewal comes in time to find out.
+      const options = { ttlSeconds: 6000 };
+      const released = await client.acquireLock("released", options);
+      await released.release();
+      const work = async (lock: Pick<Lease, "signal">): Promise<void> => {
+        await client.delete({ prefix: "l/" });
+        assert.ok((await lossOf(lock)) instanceof LockLost);
+      };
+      await assert.rejects(client.lock("l", work, options), LockLost);
+      const leadership = await client.election("e").campaign("a", options);
+      await endLeaseOf(client, "e/");
+      assert.ok((await lossOf(leadership)) instanceof LeaseLost);
+      const compacted = await client.acquireLock("c", options);
+      await client.delete({ prefix: "c/" });
+      await client.compact((await client.put("a", "1")).revision);
+      assert.ok((await lossOf(compacted)) instanceof LockLost);
+      assert.equal(released.signal.aborted, false);
+    },
+  },
+  {
+    name: "the candidates of an election with a longer name do not lead",
+    run: async (client) => {
+      const election = client.election("db");
+      const other = await client.election("db/eu").campaign("other");
+      assert.equal(await election.leader(), null);
+      const observed = election.observe()[Symbol.asyncIterator]();
+      const first = observed.next();
+      const own = await election.campaign("own");
+      assert.equal((await election.leader())?.value, "own");
+      assert.equal((await first).value.value, "own");
+      await observed.return?.();
+      await Promise.all([own.resign(), other.resign()]);
+    },
+  },
+  {
     name: "an election has one leader at a time, and observers see each of them",
     run: async (client) => {
       const election = client.election("e");

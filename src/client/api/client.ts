@@ -20,7 +20,10 @@ export interface ConnectOptions {
   readonly auth?: { readonly username: string; readonly password: string } | undefined;
   /** Milliseconds until a call gives up. Default: 10000. */
   readonly timeoutMs?: number | undefined;
-  /** Milliseconds until a call gives up if no endpoint can be reached. Default: 5000. */
+  /**
+   * Milliseconds until a call without its own `timeoutMs` gives up if no endpoint can be reached. Default: `timeoutMs`
+   * if that is set, otherwise 5000.
+   */
   readonly connectTimeoutMs?: number | undefined;
 }
 

@@ -1,12 +1,14 @@
 // Tests which calls are retried on another server, and which errors callers get for the others.
 import assert from "node:assert/strict";
-import { createServer } from "node:net";
+import { connect as connectSocket, createServer } from "node:net";
+import { pipeline } from "node:stream";
 import { type TestContext, test } from "node:test";
 import { answerKv, type ScriptedServer, serveScript } from "../../../test/client/scripted-server.js";
 import { freePort } from "../../../test/support/free-port.js";
 import { until } from "../../../test/support/until.js";
 import { GrpcCode } from "../../transport/grpc/codes.js";
 import type { ServerCall } from "../../transport/grpc/server-call.js";
+import { LeaseGrantResponse, WatchResponse } from "../../transport/proto/gen/rpc.js";
 import type { Client } from "../index.js";
 import { connect, OutcomeUnknown, TimedOut, Unavailable } from "../index.js";
 
@@ -37,6 +39,8 @@ const failing =
     call.fail(code, text);
 const breaking: Answer = (_, __, server) => server.disconnect();
 const silent: Answer = () => {};
+const CREATED = WatchResponse.encode(WatchResponse.fromPartial({ created: true })).finish();
+const GRANTED = LeaseGrantResponse.encode(LeaseGrantResponse.fromPartial({ ID: 1n, TTL: 600 })).finish();
 
 test("a read is repeated after any failure that may pass", async (t) => {
   const failures = [
@@ -50,6 +54,79 @@ test("a read is repeated after any failure that may pass", async (t) => {
     assert.equal(await client.get("a"), null);
     assert.deepEqual(called(), ["Range", "Range"]);
   }
+});
+
+test("every call that may be repeated leaves a server that hangs", async (t) => {
+  const calls: ((client: Client) => Promise<unknown>)[] = [
+    (client) => client.list({ prefix: "" }),
+    (client) => client.count({ prefix: "" }),
+    (client) => client.txn().do().commit(),
+    (client) => client.compact(1),
+    (client) => client.lease({ ttlSeconds: 600 }),
+    (client) => client.revokeLease(1n),
+    (client) => client.watch("a", { startRevision: 1 }).ready(),
+  ];
+  const leaves = async (call: (typeof calls)[number]): Promise<void> => {
+    let hanging: ScriptedServer | undefined;
+    const answer: Answer = (call, name, server) => {
+      hanging ??= server;
+      if (server === hanging) return;
+      if (name === "Watch") void call.send(CREATED);
+      else if (name === "LeaseGrant") call.reply(GRANTED);
+      else answerKv(call, name);
+    };
+    const servers = [await serveScript(t, answer), await serveScript(t, answer)];
+    const client = connect({ endpoints: servers.map(({ endpoint }) => endpoint) });
+    t.after(() => client.close());
+    await call(client);
+  };
+  await Promise.all(calls.map(leaves));
+});
+
+test("an open watch leaves the server that another call found hanging", async (t) => {
+  const watched: ScriptedServer[] = [];
+  const answer: Answer = (call, name, server) => {
+    if (name === "Watch") {
+      watched.push(server);
+      void call.send(CREATED);
+    } else if (server !== watched[0]) answerKv(call, name);
+  };
+  const servers = [await serveScript(t, answer), await serveScript(t, answer)];
+  const client = connect({ endpoints: servers.map(({ endpoint }) => endpoint) });
+  t.after(() => client.close());
+  await client.watch("a", { startRevision: 1 }).ready();
+  await client.get("a");
+  await until(() => watched.some((server) => server !== watched[0]));
+});
+
+test("a slow read is not repeated while its server answers others", async (t) => {
+  let slow: ServerCall | undefined;
+  const { client, called } = await clientOfTwo(t, (call) => {
+    slow = call;
+  });
+  let isDone = false;
+  const list = client.list({ prefix: "" }).finally(() => {
+    isDone = true;
+  });
+  await until(() => isDone || called().length > 3);
+  assert.equal(isDone, false);
+  answerKv(slow!, "Range");
+  await list;
+});
+
+test("a call's own timeout outlasts `connectTimeoutMs`", async (t) => {
+  const { endpoint } = await serveScript(t, answerKv);
+  const port = await freePort();
+  const client = connect({ endpoints: `127.0.0.1:${port}`, connectTimeoutMs: 500 });
+  t.after(() => client.close());
+  const patient = [client.get("a", { timeoutMs: 60_000 }), client.put("a", "1", { timeoutMs: 60_000 })];
+  await assert.rejects(client.put("a", "1"), Unavailable);
+  const late = createServer((socket) => {
+    const server = connectSocket(Number(endpoint.split(":")[1]), "127.0.0.1");
+    pipeline(socket, server, socket, () => {});
+  }).listen(port, "127.0.0.1");
+  t.after(() => late.close());
+  await Promise.all(patient);
 });
 
 test("a write is repeated only if the server certainly did not execute it", async (t) => {

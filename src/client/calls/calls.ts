@@ -2,7 +2,7 @@
 // if the first attempt certainly had no effect. Everything else is retried until it times out.
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import type { ClientCall } from "../../transport/grpc/client-call.js";
-import { GrpcError } from "../../transport/grpc/codes.js";
+import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
 import { encodeMessage, type MessageEncoder } from "../../transport/proto/encode.js";
 import { KVDefinition, RangeRequest, type ResponseHeader } from "../../transport/proto/gen/rpc.js";
 import type { CallOptions } from "../api/call-options.js";
@@ -11,6 +11,7 @@ import type { Connections } from "../connection/connections.js";
 import type { Link } from "../connection/link.js";
 import { sleep } from "../connection/waiting.js";
 import { Histories } from "./history.js";
+import { probe } from "./probe.js";
 import { isHarmless, isLate, isLoggedOut, isPassing, isPassingRefusal, refusalIn } from "./server-errors.js";
 import type { CallEnd, NumberedWrite, WriteSessions } from "./write-session.js";
 
@@ -39,6 +40,8 @@ export interface CallsOptions {
 export interface Handling extends CallOptions {
   /** A healthy server answers this call at once. If it does not, the next server is tried early. */
   readonly isQuick?: boolean;
+  /** For a repeatable write that must not be executed late, after the next one: it is sent like a put. */
+  readonly isOrdered?: boolean;
   /** A server without a leader refuses the call instead of waiting for one. Default: true. */
   readonly needsLeader?: boolean;
   /** Default: true. */
@@ -57,7 +60,7 @@ interface Exchange extends Omit<Handling, "timeoutMs" | "signal">, CallEnd {
 }
 
 const LEADER_NEEDED = { hasleader: "true" };
-/** How long the first server has to answer a quick call. Each later one has twice as long. */
+/** How long the first server has to answer a quick call, or a probe. Each later one has twice as long. */
 const FIRST_ATTEMPT_MS = 1_000;
 const PAUSE_MS = 20;
 /** A server that is behind may not know the latest login or user yet, so one attempt is not enough. */
@@ -112,13 +115,16 @@ export class Calls {
     const request = encodeMessage(method.requestType, message);
     const deadline = performance.now() + timeoutMs;
     const path = pathOf(service, method);
-    const exchange = { ...handling, timeoutMs, deadline, path, request, write: null };
+    const hasOwnTimeout = handling.timeoutMs !== undefined;
+    const exchange = { ...handling, timeoutMs, hasOwnTimeout, deadline, path, request, write: null };
     const { seen } = this.histories;
     const bytes =
-      isRepeatable || this.sessions === null
+      (isRepeatable && !handling.isOrdered) || this.sessions === null
         ? await this.#exchange(exchange)
-        : await this.sessions.run(exchange, (write) =>
-            this.#exchange({ ...exchange, write, isQuick: write !== null }),
+        : await this.sessions.run(
+            exchange,
+            (write) => this.#exchange({ ...exchange, write, isQuick: write !== null }),
+            () => this.#connect(exchange),
           );
     const response = method.responseType.decode(bytes);
     const { header } = response as { readonly header?: ResponseHeader };
@@ -138,16 +144,20 @@ export class Calls {
 
   async #exchange(exchange: Exchange): Promise<Uint8Array> {
     const { isQuick = false, isRepeatable, write, signal, timeoutMs, deadline } = exchange;
-    let attemptMs = isQuick && this.#connections.size > 1 ? FIRST_ATTEMPT_MS : Number.POSITIVE_INFINITY;
+    const mayLeave = (isQuick || (isRepeatable && !exchange.isOrdered)) && this.#connections.size > 1;
+    let attemptMs = mayLeave ? FIRST_ATTEMPT_MS : Number.POSITIVE_INFINITY;
     let pauseMs = PAUSE_MS;
     let loginsLeft = this.#options.auth === undefined || exchange.needsLogin === false ? 0 : MAX_LOGINS;
     for (let attempt = 1; ; attempt += 1) {
       if (signal?.aborted) throw signal.reason;
+      // The login is shared by all calls, so it does not wait for a connection as long as this one may.
+      if (loginsLeft > 0) await this.#connect(exchange);
       const metadata = await this.#metadata(exchange);
-      const link = this.#connections.current() ?? (await this.#connect(deadline, signal));
+      const link = this.#connections.current() ?? (await this.#connect(exchange));
+      const leftMs = deadline - performance.now();
       try {
-        const leftMs = Math.min(attemptMs, deadline - performance.now());
-        return await ask(link, exchange, { ...metadata, ...write?.metadata }, leftMs);
+        if (!isQuick && attemptMs < leftMs) return await askAndProbe(link, exchange, metadata, attemptMs);
+        return await ask(link, exchange, { ...metadata, ...write?.metadata }, Math.min(attemptMs, leftMs));
       } catch (error) {
         if (!(error instanceof GrpcError)) throw error;
         if (loginsLeft > 0 && isLoggedOut(error.message)) {
@@ -161,6 +171,7 @@ export class Calls {
         if (refusal !== null && !mayPass) throw refusal;
         if (signal?.aborted && isRepeatable) throw signal.reason;
         this.#connections.avoid(link);
+        if (isLate(error) && attemptMs < leftMs) for (const leave of link.atHang) leave();
         if (write !== null && !isHarmless(error)) write.isCutOff = true;
         const mayRepeat = isRepeatable || write !== null ? mayPass || isPassing(error) : isHarmless(error);
         const isOver = performance.now() + pauseMs >= deadline;
@@ -201,9 +212,10 @@ export class Calls {
     this.#token = null;
   }
 
-  #connect(deadline: number, signal: CancelSignal | undefined): Promise<Link> {
+  #connect({ deadline, hasOwnTimeout, signal }: Omit<CallEnd, "timeoutMs">): Promise<Link> {
     const leftMs = deadline - performance.now();
-    return this.#connections.open(Math.min(leftMs, this.#options.connectTimeoutMs), signal);
+    const ms = hasOwnTimeout ? leftMs : Math.min(leftMs, this.#options.connectTimeoutMs);
+    return this.#connections.open(ms, signal);
   }
 
   /** Opens a call with any number of messages in both directions. */
@@ -215,12 +227,18 @@ export class Calls {
     const { timeoutMs = Number.POSITIVE_INFINITY } = handling;
     const deadline = performance.now() + timeoutMs;
     const metadata = await this.#metadata(handling);
-    const link = this.#connections.current() ?? (await this.#connect(deadline, undefined));
+    const link = this.#connections.current() ?? (await this.#connect({ deadline, hasOwnTimeout: false }));
     const call = link.channel!.client.open(pathOf(service, method), {
       timeoutMs: deadline - performance.now(),
       metadata,
     });
-    return { call, avoid: () => this.#connections.avoid(link) };
+    return {
+      call,
+      link,
+      avoid: () => this.#connections.avoid(link),
+      probe: (onHang) =>
+        this.#connections.size > 1 ? probe(link, metadata, FIRST_ATTEMPT_MS, onHang) : () => {},
+    };
   }
 
   /** Calls `listener` when the client is closed. Returns a function that removes it. */
@@ -239,6 +257,9 @@ export interface StreamingCall {
   readonly call: ClientCall;
   /** Makes the next call use another server. For when this one has failed. */
   avoid(): void;
+  readonly link: Link;
+  /** Calls `onHang` if the server hangs and there is another one. Returns a function that stops probing. */
+  probe(onHang: () => void): () => void;
 }
 
 function ask(
@@ -249,6 +270,30 @@ function ask(
 ): Promise<Uint8Array> {
   const options = { timeoutMs: Math.max(1, timeoutMs), signal, metadata };
   return link.channel!.client.unary(path, request, options);
+}
+
+/** Waits for the answer as long as the server answers other calls within `patienceMs`. */
+async function askAndProbe(
+  link: Link,
+  exchange: Exchange,
+  metadata: Record<string, string>,
+  patienceMs: number,
+): Promise<Uint8Array> {
+  const { signal, deadline } = exchange;
+  const attempt = new AbortController();
+  const cancel = (): void => attempt.abort();
+  const stopProbing = probe(link, metadata, patienceMs, cancel);
+  signal?.addEventListener("abort", cancel);
+  if (signal?.aborted) cancel();
+  try {
+    return await ask(link, { ...exchange, signal: attempt.signal }, metadata, deadline - performance.now());
+  } catch (error) {
+    const hangs = attempt.signal.aborted && !signal?.aborted;
+    throw hangs ? new GrpcError(GrpcCode.deadlineExceeded, "the server does not answer") : error;
+  } finally {
+    stopProbing();
+    signal?.removeEventListener("abort", cancel);
+  }
 }
 
 /** The error for the caller. */

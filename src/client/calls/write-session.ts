@@ -3,14 +3,18 @@
 import type { CancelSignal } from "../../base/cancel.js";
 import { GrpcCode } from "../../transport/grpc/codes.js";
 import type { SessionOpenResponse } from "../../transport/proto/gen/session.js";
-import { Compacted, OutcomeUnknown, Refused, TimedOut } from "../api/errors.js";
-import { within } from "../connection/waiting.js";
+import { Compacted, OutcomeUnknown, Refused, TimedOut, Unavailable } from "../api/errors.js";
+import { sleep, within } from "../connection/waiting.js";
 import { SessionClosed } from "./server-errors.js";
+
+const REOPEN_MS = 200;
 
 /** When a call must end, in the time of `performance.now()`. */
 export interface CallEnd {
   readonly deadline: number;
   readonly timeoutMs: number;
+  /** The caller has set `timeoutMs` for this call, so the client's timeouts do not end it. */
+  readonly hasOwnTimeout: boolean;
   readonly signal?: CancelSignal | undefined;
 }
 
@@ -41,12 +45,29 @@ export class WriteSessions {
     this.#open = open;
   }
 
-  /** Calls `send`, which repeats the write as it sees fit. It gets null if it can be sent only once. */
-  async run<T>(end: CallEnd, send: (write: NumberedWrite | null) => Promise<T>): Promise<T> {
+  /**
+   * Calls `send`, which repeats the write as it sees fit. It gets null if it can be sent only once. `connect` waits
+   * for a connection as long as the write may.
+   */
+  async run<T>(
+    end: CallEnd,
+    send: (write: NumberedWrite | null) => Promise<T>,
+    connect: () => Promise<unknown>,
+  ): Promise<T> {
     for (;;) {
       this.#session ??= this.#begin();
       const opened = this.#session;
-      const session = await waitFor(opened, end);
+      const session = await waitFor(opened, end).catch((error: unknown) => {
+        // All writes share the opening, which has the client's timeouts. This write may have more time.
+        const isPassing = error instanceof Unavailable || error instanceof TimedOut;
+        if (!isPassing || !end.hasOwnTimeout || performance.now() + REOPEN_MS >= end.deadline) throw error;
+        return undefined;
+      });
+      if (session === undefined) {
+        await sleep(REOPEN_MS, end.signal);
+        await connect();
+        continue;
+      }
       if (session === null) return send(null);
       const write = await session.begin(end);
       try {

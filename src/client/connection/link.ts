@@ -30,6 +30,8 @@ export class Link {
   refusal: Refusal | null;
   /** Called when an open connection has ended. */
   onEnd: () => void;
+  /** Called when a call has given up on the server, so that streams leave it too. */
+  readonly atHang = new Set<() => void>();
 
   constructor(endpoint: Endpoint, options: LinkOptions) {
     this.endpoint = endpoint;

@@ -11,17 +11,24 @@ const { methods } = LeaseDefinition;
 /** A lease is renewed after a third of its time, which leaves time to try other servers. */
 const RENEWALS = 3;
 const RETRY_MS = 100;
+const CHECK_MS = 500;
+const ENDED = "the lease has expired or was revoked";
 const ANY_KEY = Uint8Array.of(0);
 
 export async function grantLease(calls: Calls, ttlSeconds: number, options: CallOptions): Promise<KeptLease> {
   if (!Number.isSafeInteger(ttlSeconds) || ttlSeconds < 1) {
     throw new InvalidArgument(`ttlSeconds is ${ttlSeconds}; use a whole number of seconds from 1`);
   }
-  const sentAt = performance.now();
   // This may be retried: a lease that was granted without our knowledge expires.
   const request = { TTL: ttlSeconds, ID: 0n };
-  const response = await calls.repeatable(LeaseDefinition, methods.leaseGrant, request, options);
-  return new KeptLease(calls, response, sentAt);
+  const grant = (): Promise<LeaseGrantResponse> =>
+    calls.repeatable(LeaseDefinition, methods.leaseGrant, request, { ...options, isQuick: true });
+  const sentAt = performance.now();
+  const response = await grant();
+  const answeredAt = performance.now();
+  // If finding a server took most of the lease's time, it would count as lost before it could be renewed.
+  const isStale = answeredAt - sentAt > (response.TTL * 1000) / 2;
+  return isStale ? new KeptLease(calls, await grant(), answeredAt) : new KeptLease(calls, response, sentAt);
 }
 
 export class KeptLease implements Lease {
@@ -59,7 +66,9 @@ export class KeptLease implements Lease {
     if (leftMs <= MAX_TIMER_MS) {
       this.#expiry = setTimeout(() => this.#lose("no server has confirmed the lease in time"), leftMs);
     }
-    this.#renewal = setTimeout(() => void this.#renew(), Math.min(ttlMs / RENEWALS, MAX_TIMER_MS));
+    // A slow answer has used up some of the time.
+    const pauseMs = Math.max(0, Math.min(ttlMs / RENEWALS, leftMs / 2, MAX_TIMER_MS));
+    this.#renewal = setTimeout(() => void this.#renew(), pauseMs);
   }
 
   async #renew(): Promise<void> {
@@ -76,7 +85,7 @@ export class KeptLease implements Lease {
       );
       if (this.#isRevoked || this.signal.aborted) return;
       if (TTL > 0) this.#renewed(sentAt);
-      else this.#lose("the lease has expired or was revoked");
+      else this.#lose(ENDED);
       // The renewal holds whether or not this is answered, and the next one asks again.
       if (histories.isBehind(header, seen)) this.#calls.checkRevision(ANY_KEY).catch(() => {});
     } catch (error) {
@@ -85,6 +94,15 @@ export class KeptLease implements Lease {
       if (isPassing) this.#renewal = setTimeout(() => void this.#renew(), RETRY_MS);
       else this.#lose("the lease cannot be kept alive", error);
     }
+  }
+
+  /** Aborts the signal if a server says at once that the lease has ended. Otherwise the next renewal finds out. */
+  async check(): Promise<void> {
+    const request = { ID: this.id, keys: false };
+    const answer = await this.#calls
+      .repeatable(LeaseDefinition, methods.leaseTimeToLive, request, { timeoutMs: CHECK_MS })
+      .catch(() => null);
+    if (answer !== null && answer.TTL < 0) this.#lose(ENDED);
   }
 
   #lose(text: string, cause?: unknown): void {
@@ -110,7 +128,7 @@ export class KeptLease implements Lease {
 /** Also succeeds if the lease has already ended. */
 export async function revokeLease(calls: Calls, id: bigint, options: CallOptions): Promise<void> {
   try {
-    await calls.repeatable(LeaseDefinition, methods.leaseRevoke, { ID: id }, options);
+    await calls.repeatable(LeaseDefinition, methods.leaseRevoke, { ID: id }, { ...options, isQuick: true });
   } catch (error) {
     if (!(error instanceof LeaseNotFound)) throw error;
   }

@@ -16,7 +16,7 @@ import type { LossSignal } from "../api/lease.js";
 import type { LockOptions } from "../api/lock.js";
 import type { Txn } from "../api/txn.js";
 import type { History } from "../calls/history.js";
-import { within } from "../connection/waiting.js";
+import { sleep, within } from "../connection/waiting.js";
 import { bytesOf, spanOf } from "../store/key-spans.js";
 import type { RemoteStore } from "../store/remote-store.js";
 import {
@@ -33,13 +33,21 @@ import { beginTxn } from "../store/txn-builder.js";
 import { grantLease, type KeptLease } from "./leases.js";
 
 const DEFAULT_TTL_SECONDS = 10;
-/** How long a caller who gave up waits at most for the cluster to know it. */
-const LEAVING_MS = 1000;
+/** How long a caller who gave up waits at most for the cluster to know it. Enough to leave a server that hangs. */
+const LEAVING_MS = 2000;
+/** The holder's key is watched only after this time, so that short uses of a lock cost no watch. */
+const UNWATCHED_MS = 50;
+const REWATCH_MS = 500;
 const SLASH = "/".charCodeAt(0);
 
 /** The prefix of all keys in the queue `name`. */
 export function queuePrefix(name: Bytes): Uint8Array {
   return concatBytes([bytesOf(name, "the name"), Uint8Array.of(SLASH)]);
+}
+
+/** The range of a queue also has the keys of those with longer names, such as `a/b` for `a`. */
+export function isInQueue({ keyBytes }: KeyValue, prefix: Uint8Array): boolean {
+  return !keyBytes.includes(SLASH, prefix.length);
 }
 
 /** Enters the queue and waits until it is first. */
@@ -63,10 +71,11 @@ export async function waitInQueue(
   try {
     const key = concatBytes([prefix, encodeUtf8(lease.id.toString(16))]);
     const revision = await enter(store, key, value, lease, stop.signal);
-    await waitForOthers(store, { prefix, key, revision }, performance.now() + waitMs, stop.signal);
+    const place = { prefix, key, revision };
+    const firstAt = await waitForOthers(store, place, performance.now() + waitMs, stop.signal);
     // The last answer may have come from another cluster.
     if (lease.signal.aborted) throw lease.signal.reason;
-    return new QueueEntry(store, lease, key, revision);
+    return new QueueEntry(store, lease, place, firstAt);
   } catch (error) {
     // This also deletes the key, before the caller can close the client. If it fails, the lease expires.
     await lease.revoke({ timeoutMs: LEAVING_MS }).catch(() => {});
@@ -91,7 +100,7 @@ async function enter(
     success: [{ requestPut: putRequest(key, value, { lease }, namespace) }],
     failure: [{ requestRange: getRequest(key, {}, namespace) }],
   };
-  const { header, succeeded, responses } = await store.execute(request, { signal }, true);
+  const { header, succeeded, responses } = await store.execute(request, { signal }, true, { isQuick: true });
   return succeeded ? header!.revision : responses[0]!.responseRange!.kvs[0]!.createRevision;
 }
 
@@ -106,15 +115,16 @@ interface Place {
   readonly revision: number;
 }
 
+/** Returns a revision at which our key was first. */
 async function waitForOthers(
   store: RemoteStore,
   place: Place,
   deadline: number,
   signal: CancelSignal,
-): Promise<void> {
+): Promise<number> {
   for (;;) {
     const { before, revision } = await nextInFront(store, place, signal);
-    if (before === null) return;
+    if (before === null) return revision;
     const leftMs = deadline - performance.now();
     if (leftMs <= 0) throw new LockHeld("someone else holds it");
     const watch = store.watch(before.keyBytes, { startRevision: revision + 1, type: "delete", signal });
@@ -144,16 +154,15 @@ async function nextInFront(
     limit: 2,
   });
   let list = await store.range(request, { signal }, true);
-  const isOther = ({ keyBytes }: KeyValue): boolean => keyBytes.includes(SLASH, prefix.length);
-  // The range also has the keys of queues with longer names, such as `a/b` for `a`.
-  if (list.kvs.some(isOther)) list = await store.range({ ...request, limit: 0 }, { signal }, true);
-  const [own, before = null] = list.kvs.filter((kv) => !isOther(kv));
+  const isOurs = (kv: KeyValue): boolean => isInQueue(kv, prefix);
+  if (!list.kvs.every(isOurs)) list = await store.range({ ...request, limit: 0 }, { signal }, true);
+  const [own, before = null] = list.kvs.filter(isOurs);
   if (own === undefined || !bytesEqual(own.keyBytes, key))
     throw new LockLost("the key was deleted while waiting");
   return { before, revision: list.revision };
 }
 
-/** The first place in the queue, which lasts until the lease ends. */
+/** The first place in the queue, which lasts until the lease ends or someone deletes the key. */
 export class QueueEntry {
   readonly key: Uint8Array;
   readonly revision: number;
@@ -161,14 +170,57 @@ export class QueueEntry {
   readonly #store: RemoteStore;
   readonly #lease: KeptLease;
   readonly #history: History;
+  readonly #loss = new AbortController();
+  /** Aborted when the place is lost or given up. */
+  readonly #over = new AbortController();
 
-  constructor(store: RemoteStore, lease: KeptLease, key: Uint8Array, revision: number) {
+  constructor(store: RemoteStore, lease: KeptLease, { key, revision }: Place, firstAt: number) {
     this.#store = store;
     this.#lease = lease;
     this.#history = store.parts.calls.histories.current;
     this.key = key;
     this.revision = revision;
-    this.signal = lease.signal;
+    this.signal = this.#loss.signal;
+    lease.signal.addEventListener("abort", () => this.#lose(lease.signal.reason));
+    // It rejects only when `#over` is aborted.
+    this.#untilDeleted(firstAt).then(
+      () => this.#onDeleted(),
+      () => {},
+    );
+  }
+
+  /** Resolves when the key, which existed at revision `seenAt`, is gone. */
+  async #untilDeleted(seenAt: number): Promise<void> {
+    const { signal } = this.#over;
+    await sleep(UNWATCHED_MS, signal);
+    for (let revision: number | null = seenAt; ; revision = null) {
+      try {
+        if (revision === null) {
+          const now = await this.#store.list(this.key, { keysOnly: true, signal });
+          if (now.kvs[0]?.createRevision !== this.revision) return;
+          revision = now.revision;
+        }
+        const options = { startRevision: revision + 1, type: "delete", signal } as const;
+        for await (const _ of this.#store.watch(this.key, options)) return;
+      } catch {
+        // The history was compacted, or no server answers. If that lasts, the lease is lost.
+        await sleep(REWATCH_MS, signal);
+      }
+    }
+  }
+
+  async #onDeleted(): Promise<void> {
+    // If the key has ended with its lease, that is the better reason.
+    if (!this.#over.signal.aborted) await this.#lease.check();
+    if (this.#over.signal.aborted) return;
+    this.#lose(new LockLost("its key was deleted"));
+    // If this fails, the lease expires.
+    this.#lease.revoke().catch(() => {});
+  }
+
+  #lose(reason: unknown): void {
+    this.#over.abort();
+    this.#loss.abort(reason);
   }
 
   /** A transaction that is executed only while we are first. Otherwise it rejects with `LockLost`. */
@@ -180,7 +232,10 @@ export class QueueEntry {
       const inner = txnRequest(steps, namespace);
       const request = { compare: [isOurs], success: [{ requestTxn: inner }], failure: [] };
       const { header, succeeded, responses } = await this.#store.execute(request, options, isReadOnly(steps));
-      if (!succeeded) throw new LockLost("not executed: the lock is no longer held");
+      if (!succeeded) {
+        await this.#onDeleted();
+        throw new LockLost("not executed: the lock is no longer held");
+      }
       return txnResultOf(steps, { ...responses[0]!.responseTxn!, header }, namespace);
     }, true);
   }
@@ -194,8 +249,10 @@ export class QueueEntry {
       success: [{ requestPut: putRequest(this.key, value, { lease: this.#lease }, namespace) }],
       failure: [],
     };
-    const { succeeded } = await this.#store.execute(request, options, true);
-    if (!succeeded) throw new LockLost("not executed: this candidate no longer leads");
+    const { succeeded } = await this.#store.execute(request, options, true, { isOrdered: true });
+    if (succeeded) return;
+    await this.#onDeleted();
+    throw new LockLost("not executed: this candidate no longer leads");
   }
 
   /** A backup may have our key, even from a time when others were in front of it. */
@@ -206,6 +263,7 @@ export class QueueEntry {
 
   /** Leaves the queue, so that the next one is first. */
   end(): Promise<void> {
+    this.#over.abort();
     return this.#lease.revoke();
   }
 }

@@ -12,7 +12,7 @@ import type { History } from "../calls/history.js";
 import { spanOf } from "../store/key-spans.js";
 import type { RemoteStore } from "../store/remote-store.js";
 import { rangeRequest } from "../store/requests.js";
-import { type QueueEntry, queuePrefix, waitInQueue } from "./lock-queue.js";
+import { isInQueue, type QueueEntry, queuePrefix, waitInQueue } from "./lock-queue.js";
 
 class HeldLeadership implements Leadership {
   readonly #entry: QueueEntry;
@@ -64,8 +64,10 @@ export class NamedElection implements Election {
       sortOrder: RangeRequest_SortOrder.ASCEND,
       limit: 1,
     });
-    const { kvs, revision } = await this.#store.range(request, options, true);
-    return { leader: kvs[0] ?? null, revision };
+    const isOurs = (kv: KeyValue): boolean => isInQueue(kv, this.#prefix);
+    let list = await this.#store.range(request, options, true);
+    if (!list.kvs.every(isOurs)) list = await this.#store.range({ ...request, limit: 0 }, options, false);
+    return { leader: list.kvs.find(isOurs) ?? null, revision: list.revision };
   }
 
   async *observe(options: { readonly signal?: CancelSignal } = {}): AsyncGenerator<KeyValue, void> {

@@ -131,12 +131,17 @@ export class RemoteStore implements Store {
   }
 
   /** Set `isRepeatable` if it is safe to execute the transaction more than once. */
-  execute(request: TxnRequest, options: CallOptions, isRepeatable: boolean): Promise<TxnResponse> {
+  execute(
+    request: TxnRequest,
+    options: CallOptions,
+    isRepeatable: boolean,
+    more: Pick<Handling, "isQuick" | "isOrdered"> = {},
+  ): Promise<TxnResponse> {
     const { calls } = this.parts;
     // etcd answers a transaction without operations from the member's own state.
     const handling = handlingOf(options, request.success.length + request.failure.length > 0);
     return isRepeatable
-      ? calls.repeatable(KVDefinition, methods.txn, request, handling)
+      ? calls.repeatable(KVDefinition, methods.txn, request, { ...handling, ...more })
       : calls.once(KVDefinition, methods.txn, request, handling);
   }
 
@@ -149,7 +154,7 @@ export class RemoteStore implements Store {
     const { signal, timeoutMs = this.parts.timeoutMs } = options;
     const currentRevision = async (): Promise<number> => {
       const request = rangeRequest({ key: span.key, countOnly: true });
-      return (await this.range(request, { signal, timeoutMs }, true)).revision;
+      return (await this.range(request, { signal, timeoutMs: options.timeoutMs }, true)).revision;
     };
     const start = { stream: watches, span, namespaceBytes: namespace.length, currentRevision, timeoutMs };
     return new EventQueue({ ...start, histories: calls.histories }, options);

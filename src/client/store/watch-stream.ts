@@ -1,5 +1,5 @@
-// The stream that all watches of a client share. When it breaks, a new one is opened on another server, where each
-// watch continues from the next revision that it needs.
+// The stream that all watches of a client share. When it breaks or its server hangs, a new one is opened on another
+// server, where each watch continues from the next revision that it needs.
 import type { ClientCall } from "../../transport/grpc/client-call.js";
 import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
 import { encodeMessage } from "../../transport/proto/encode.js";
@@ -39,6 +39,10 @@ export class WatchStream {
   /** The watches whose creation was requested, in order. Null for those that were removed since. */
   #asked: (Watcher | null)[];
   #call: ClientCall | null;
+  /** Starts probing the server of `#call`, and returns a function that stops it. */
+  #probe: () => () => void = () => () => {};
+  /** Set while the server is probed, which is while it owes an answer. */
+  #stopProbing: (() => void) | null = null;
   #isRunning: boolean;
   #isClosed: boolean;
 
@@ -87,7 +91,13 @@ export class WatchStream {
   #hangUp(): void {
     const call = this.#call;
     this.#call = null;
+    this.#endProbing();
     call?.cancel();
+  }
+
+  #endProbing(): void {
+    this.#stopProbing?.();
+    this.#stopProbing = null;
   }
 
   #send(request: WatchRequest): void {
@@ -96,6 +106,7 @@ export class WatchStream {
 
   #ask(watcher: Watcher): void {
     this.#asked.push(watcher);
+    this.#stopProbing ??= this.#probe();
     this.#send({ createRequest: watcher.request() });
   }
 
@@ -117,8 +128,11 @@ export class WatchStream {
     while (this.#watchers.size > 0) {
       let stream: StreamingCall | null = null;
       let hasServed = false;
+      const leave = (): void => stream?.call.cancel();
       try {
         stream = await this.#calls.stream(WatchDefinition, WatchDefinition.methods.watch);
+        stream.link.atHang.add(leave);
+        this.#probe = stream.probe.bind(stream, leave);
         this.#begin(stream.call);
         const { histories } = this.#calls;
         const { seen } = histories;
@@ -137,6 +151,7 @@ export class WatchStream {
       } catch (error) {
         if (stream === null || this.#call === stream.call) this.#judge(error);
       }
+      stream?.link.atHang.delete(leave);
       const isOurs = stream !== null && this.#call !== stream.call;
       this.#hangUp();
       if (isOurs) continue;
@@ -196,6 +211,7 @@ export class WatchStream {
   /** Servers answer in the order of the requests. */
   #created(response: WatchResponse): void {
     const watcher = this.#asked.shift();
+    if (this.#asked.length === 0) this.#endProbing();
     if (watcher === undefined || watcher === null) {
       if (!response.canceled) this.#cancel(response.watchId);
       return;
