@@ -1,6 +1,6 @@
 // The commands `lock` and `elect`.
 import { Command } from "commander";
-import { ClusterChanged } from "../../client/api/errors.js";
+import { ClusterChanged, LockLost } from "../../client/api/errors.js";
 import { type QueueEntry, waitInQueue } from "../../client/coordination/lock-queue.js";
 import { NamedElection } from "../../client/coordination/named-election.js";
 import { getRequest } from "../../client/store/requests.js";
@@ -20,7 +20,8 @@ const ELECTION_TTL_SECONDS = 60;
 const LOCK_HELP = `
 Waits for the lock, then runs the command and exits with its status. Without a command, it prints the lock's key
 and holds the lock until Ctrl-C. The command finds the key in the variable ETCD_LOCK_KEY and its revision in
-ETCD_LOCK_REV. Its transactions can check that the key still exists, in case the lock is lost.`;
+ETCD_LOCK_REV. Its transactions can check that the key still exists, in case the lock is lost.
+With --stop-on-loss, the command then gets SIGTERM, and SIGKILL after 5 seconds, and the exit status is 1.`;
 
 const ELECT_HELP = `
 Waits until this candidate leads, then prints its key and value. It leads until Ctrl-C.`;
@@ -57,13 +58,14 @@ export function lock(): Command {
       integerFlag("--ttl"),
       10,
     )
+    .option("--stop-on-loss", "stop the command and fail if the lock is lost")
     .addHelpText("after", LOCK_HELP);
   return command.action(async () => {
     const [name, ...program] = command.args;
     if (name === undefined) {
       throw new UsageError("lock takes a lock name argument and an optional command to execute");
     }
-    const flags = command.optsWithGlobals<ClientFlags & { ttl: number }>();
+    const flags = command.optsWithGlobals<ClientFlags & { ttl: number; stopOnLoss?: boolean }>();
     if (flags.ttl < 1) throw new UsageError(`--ttl is ${flags.ttl}; use a whole number of seconds from 1`);
     const printer = await kvPrinter(flags.writeOut, flags.hex === true);
     await withConnection(flags, async (to) => {
@@ -71,7 +73,7 @@ export function lock(): Command {
       const options = { ttlSeconds: flags.ttl, signal };
       const entry = await waitInQueue(storeOf(to, flags), bytesOfText(name), "", options).catch(fail);
       if (program.length > 0) {
-        await runLocked(entry, program);
+        await runLocked(entry, program, flags.stopOnLoss === true);
         return;
       }
       print(printer.get(await read(to, entry.key), false));
@@ -80,21 +82,28 @@ export function lock(): Command {
   });
 }
 
-async function runLocked(entry: QueueEntry, program: readonly string[]): Promise<void> {
+async function runLocked(entry: QueueEntry, program: readonly string[], stopsOnLoss: boolean): Promise<void> {
   const variables = { ETCD_LOCK_KEY: textOfBytes(entry.key), ETCD_LOCK_REV: String(entry.revision) };
   // Ctrl-C also reaches the command. The lock is kept until it has ended.
   process.on("SIGINT", () => {});
-  const failure = await runCommand(program, variables);
+  const failure = await runCommand(program, variables, stopsOnLoss ? entry.signal : undefined);
+  if (entry.signal.aborted && stopsOnLoss) {
+    // There is nothing to release, and the cluster may be out of reach.
+    const { message } = entry.signal.reason as Error;
+    throw new CommandFailed(`the lock was lost while the command was running: ${message}`);
+  }
   if (entry.signal.aborted) console.error("Warning: the lock was lost while the command was running");
   await entry.end().catch(fail);
   if (failure !== null) throw new CommandFailed(failure.text, failure.status);
 }
 
-/** Waits for SIGINT or SIGTERM, then releases the lock. `lost` is the error message if the lease ends before that. */
+/** Waits for SIGINT or SIGTERM, then releases the lock. `lost` is the error message if it is lost before that. */
 async function holdEntry(entry: QueueEntry, signal: AbortSignal, lost: string): Promise<void> {
   await Promise.race([aborted(signal), aborted(entry.signal)]);
   if (!signal.aborted) {
-    const { cause } = entry.signal.reason as Error;
+    const reason = entry.signal.reason as Error;
+    if (reason instanceof LockLost) throw new CommandFailed(`${textOfBytes(entry.key)} was deleted`);
+    const { cause } = reason;
     throw new CommandFailed(cause instanceof ClusterChanged ? `${lost}: ${cause.message}` : lost);
   }
   await entry.end().catch(fail);

@@ -134,6 +134,26 @@ test("a second Ctrl-C ends a command that cannot release its lock", async (t) =>
   assert.deepEqual(await exit, [null, "SIGINT"]);
 });
 
+test("`lock --stop-on-loss` stops its command and fails when the key is deleted", async (t) => {
+  const { address } = await run(t);
+  const synod = [PROGRAM, `--endpoints=${address}`];
+  const command = [
+    "sh",
+    "-c",
+    '"$@" del "$ETCD_LOCK_KEY" && exec sleep 600',
+    "sh",
+    process.execPath,
+    ...synod,
+  ];
+  await assert.rejects(
+    execute(process.execPath, [...synod, "lock", "--stop-on-loss", "l", "--", ...command]),
+    {
+      code: 1,
+      stderr: "Error: the lock was lost while the command was running: its key was deleted\n",
+    },
+  );
+});
+
 test("`watch -i` reports the end of its input as the only error", async (t) => {
   const { address } = await run(t);
   const watching = execute(process.execPath, [PROGRAM, `--endpoints=${address}`, "watch", "-i"]);
