@@ -78,6 +78,19 @@ test("a client may answer every message of a long call with a ping", () => {
   assert.equal(messages, 1000);
 });
 
+test("a client may answer the messages of many streams with small window updates, all at once", () => {
+  const peer = new RawPeer(LIMITS);
+  for (let id = 1; id < 3000; id += 2) peer.request(id, false);
+  for (const { stream } of peer.served) stream.sendData(new Uint8Array(10));
+  peer.read();
+  peer.pass(1);
+  for (const { stream } of peer.served) {
+    peer.widen(stream.id, 10);
+    peer.widen(0, 10);
+  }
+  assert.deepEqual([peer.served.length, peer.faultCode], [1500, null]);
+});
+
 test("CVE-2019-9515: a flood of settings ends the connection", () => {
   const peer = new RawPeer(LIMITS);
   const many = Array.from({ length: 2000 }, () => [Setting.initialWindowSize, 1] as const);

@@ -16,6 +16,10 @@ const IDLE_FRAME = 1;
 const STREAM_FAULT = 20;
 /** A window update below this size is not worth the work of reading it. */
 const TINY_UPDATE_BYTES = 1024;
+/** A client may answer each message with an update for its stream and one for the connection, as gRPC's C core does. */
+const UPDATES_PER_MESSAGE = 2;
+/** Most clients send far fewer, and must not save up for a flood without end. */
+const MAX_UPDATES_TO_COME = 1_000_000;
 /** Streams that this end finished first are remembered, so that frames still on their way to them are ignored. */
 const MAX_LEFT = 4096;
 
@@ -46,6 +50,8 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
   #lastTakenId: number;
   /** Streams that the other end has not reset. It may still reset each of them, even if the stream has just ended. */
   #resetsToCome: number;
+  /** Tiny window updates that sent messages have paid for. Thousands of streams may answer at once. */
+  #updatesToCome = 0;
   now: number;
 
   constructor(options: StreamsOptions<Meaning>, now: number) {
@@ -215,7 +221,10 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
   }
 
   windowUpdate(id: number, more: number): void {
-    if (more < TINY_UPDATE_BYTES) this.#floodBudget.spend(IDLE_FRAME);
+    if (more < TINY_UPDATE_BYTES) {
+      if (this.#updatesToCome > 0) this.#updatesToCome -= 1;
+      else this.#floodBudget.spend(IDLE_FRAME);
+    }
     if (id === 0) {
       if (more === 0) throw new ConnectionFault(ErrorCode.protocolError, "a window update of 0");
       if (this.sender.widen(more)) return;
@@ -308,6 +317,7 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
     sender.out.data(stream.id, prefix, body, false);
     sender.out.headers(stream.id, tail, true);
     sender.window -= bytes;
+    this.#expectUpdates();
     stream.isEnding = true;
     this.#sent(stream);
     this.#options.onOutput();
@@ -323,8 +333,13 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
     if (stream.isClosed || stream.isEnding || bytes.length === 0) return;
     // A client may answer each message with a ping and window updates, as Go's does.
     this.#floodBudget.earn(EARNED);
+    this.#expectUpdates();
     this.sender.add(stream, bytes, this.now);
     this.#options.onOutput();
+  }
+
+  #expectUpdates(): void {
+    this.#updatesToCome = Math.min(this.#updatesToCome + UPDATES_PER_MESSAGE, MAX_UPDATES_TO_COME);
   }
 
   sendEnd(stream: Stream<Meaning>, trailers: Uint8Array | null): void {
