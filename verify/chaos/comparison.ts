@@ -76,7 +76,9 @@ async function alarmsOf(members: readonly Member[]): Promise<string[]> {
   const answers = await Promise.all(
     members.map((member) => unary(clientOf(member), path, StatusRequest, StatusResponse, {})),
   );
-  return answers.flatMap(({ errors }, i) => errors.map((text) => `${members[i]!.name}: ${text}`));
+  return answers.flatMap(({ errors, alarms }, i) =>
+    [...errors, ...alarms].map((text) => `${members[i]!.name}: ${text}`),
+  );
 }
 
 interface Cycles {

@@ -60,9 +60,13 @@ async function askEach<Answer>(
   });
 }
 
-function statusOf(flags: ClientFlags, endpoint: string): Promise<EndpointStatus["status"]> {
+/** Synod's own alarms are shown among the errors. */
+async function statusOf(flags: ClientFlags, endpoint: string): Promise<EndpointStatus["status"]> {
   const { methods } = MaintenanceDefinition;
-  return withConnection(flags, (to) => to.read(MaintenanceDefinition, methods.status, {}), [endpoint]);
+  const status = await withConnection(flags, (to) => to.read(MaintenanceDefinition, methods.status, {}), [
+    endpoint,
+  ]);
+  return { ...status, errors: [...status.errors, ...status.alarms] };
 }
 
 const HASH_HELP = `

@@ -44,7 +44,7 @@ async function statusOf(connection: Connection): Promise<LiveMember["status"]> {
       appliedUpTo: Number(status.raftAppliedIndex),
       storeBytes: Number(status.dbSize),
       latencyMs: performance.now() - start,
-      problems: status.errors,
+      problems: [...status.errors, ...status.alarms],
     };
   } catch (error) {
     if (error instanceof CommandFailed) return null;

@@ -156,7 +156,14 @@ test("member list", async () => {
 
 const status = {
   ...{ header, version: "3.6.0", dbSize: 20480, leader: 17681153939110656363n, raftIndex: 22, raftTerm: 2 },
-  ...{ raftAppliedIndex: 21, errors: [], dbSizeInUse: 16384, isLearner: false, storageVersion: "3.6.0" },
+  ...{
+    raftAppliedIndex: 21,
+    errors: [],
+    alarms: [],
+    dbSizeInUse: 16384,
+    isLearner: false,
+    storageVersion: "3.6.0",
+  },
   ...{ dbSizeQuota: 0, downgradeInfo: undefined, toleratedFailures: undefined, copiedPercent: undefined },
 };
 

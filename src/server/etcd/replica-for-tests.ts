@@ -98,14 +98,18 @@ export class ReplicaForTests implements KvReplica {
     return this.leader === 1 ? 7 : 0;
   }
 
-  #answer: (question: Uint8Array) => Promise<Uint8Array> = () => Promise.reject(new Unavailable("nobody"));
+  readonly #answers = new Map<number, (question: Uint8Array) => Promise<Uint8Array>>();
 
-  answerQuestions(answer: (question: Uint8Array) => Promise<Uint8Array>): void {
-    this.#answer = answer;
+  answerQuestions(answer: (question: Uint8Array) => Promise<Uint8Array>, topic = 0): void {
+    this.#answers.set(topic, answer);
   }
 
-  askLeader(question: Uint8Array): Promise<Uint8Array> {
-    return this.leader === 1 ? this.#answer(question) : Promise.reject(new Unavailable("no leader"));
+  askLeader(
+    question: Uint8Array,
+    options: { readonly topic?: number; readonly signal?: unknown } = {},
+  ): Promise<Uint8Array> {
+    const answer = this.leader === 1 ? this.#answers.get(options.topic ?? 0) : undefined;
+    return answer?.(question) ?? Promise.reject(new Unavailable("no leader"));
   }
 
   static async open(): Promise<ReplicaForTests> {

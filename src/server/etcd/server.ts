@@ -16,6 +16,7 @@ import { HttpFace } from "./listener/http.js";
 import { ClientPort, type ListenAddress } from "./listener/port.js";
 import { Routes } from "./listener/routes.js";
 import { type CertificateExpiry, Metrics } from "./metrics/metrics.js";
+import { AlarmBoard } from "./services/alarm-board.js";
 import { ClusterService, type MemberInfo } from "./services/cluster-service.js";
 import { ElectionService } from "./services/election-service.js";
 import { healthMethods } from "./services/health-service.js";
@@ -97,6 +98,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
   const { watches, leases: times } = options;
   const leases = new LeaseService(store, times, electionMs);
   const queue = new KeyQueue({ store, watches, leases, times });
+  const alarms = new AlarmBoard(replica);
   const methods = [
     ...new KvService(store).methods(),
     ...watch.methods(),
@@ -105,17 +107,17 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
     ...leases.methods(),
     ...lockMethods(store, queue),
     ...new ElectionService(store, queue, watches).methods(),
-    ...maintenanceMethods(replica, store, options.disk, headers, options.clusterId),
+    ...maintenanceMethods(replica, store, options.disk, headers, options.clusterId, alarms),
     ...new ClusterService(replica, headers, options.members).methods(),
   ];
   const services = new Set(methods.map(({ path }) => path.split("/")[1]!));
   const dispatch = new Dispatch([...methods, ...healthMethods(replica, services)], {
-    refusalWithoutLeader: () => leaderLoss.refusal(),
+    refusalWithoutLeader: (isStream) => leaderLoss.refusal(isStream),
     isLearner: () => replica.isLearner,
     onBug: options.onBug ?? (() => {}),
   });
   const sessions = new SessionKeeper(replica, (error) => options.onBug?.(error, "closing sessions"));
-  const leaderLoss = new LeaderLoss(replica, electionMs, () => dispatch.leaderLost());
+  const leaderLoss = new LeaderLoss(replica, electionMs, (failure) => dispatch.leaderLost(failure));
   const routes = new Routes({ replica, requestTimeoutMs, metrics: () => metrics.text() });
   const shared = { dispatch, budget, routes, limits, requestTimeoutMs };
   const gateway =
@@ -167,6 +169,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
     port.stopAccepting();
     metricsPort.stopAccepting();
     sessions.stop();
+    alarms.stop();
     leaderLoss.stop();
     dispatch.close();
     grpc.close();

@@ -197,10 +197,8 @@ test("a member whose state differs from the majority's reports it and serves not
   await call(client, PUT, puts, putRequest("k", "v"));
   replica.fence = "the state differs";
   const status = await call(client, "/etcdserverpb.Maintenance/Status", [StatusRequest, StatusResponse], {});
-  assert.deepEqual(status.errors, [
-    `memberID:${status.header!.memberId} alarm:CORRUPT `,
-    "the state differs",
-  ]);
+  assert.deepEqual(status.errors, [`memberID:${status.header!.memberId} alarm:CORRUPT `]);
+  assert.deepEqual(status.alarms, ["the state differs"]);
   assert.equal(status.header!.revision, 0);
   const check = [HealthCheckRequest, HealthCheckResponse] as const;
   const health = await call(client, "/grpc.health.v1.Health/Check", check, { service: "" });

@@ -3,7 +3,7 @@ import type { CancelSignal } from "../../../base/cancel.js";
 import { Histogram } from "../../../base/histogram.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { CallSignal } from "./call-signal.js";
-import { failureOf, noLeader, notForLearners, stopped } from "./errors.js";
+import { failureOf, nestedTooDeeply, notForLearners, stopped } from "./errors.js";
 import {
   BadMessage,
   type Call,
@@ -39,7 +39,7 @@ const SECONDS_BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
 export interface DispatchOptions {
   /** Why a call whose client needs a leader is refused; null: it is not. */
-  refusalWithoutLeader(): GrpcError | null;
+  refusalWithoutLeader(isStream: boolean): GrpcError | null;
   /** Whether this member has no vote. */
   isLearner(): boolean;
   /** Called with errors that a replica never returns, which are bugs. The call ends with `Unknown`. */
@@ -120,8 +120,8 @@ export class Dispatch {
   }
 
   /** Ends the streams whose clients asked for a leader (`hasleader`). */
-  leaderLost(): void {
-    this.#endStreams(noLeader(), ({ needsLeader }) => needsLeader);
+  leaderLost(failure: GrpcError): void {
+    this.#endStreams(failure, ({ needsLeader }) => needsLeader);
   }
 
   #endStreams(failure: GrpcError, isMeant: (stream: OpenStream) => boolean): void {
@@ -239,10 +239,10 @@ export class Dispatch {
     return counts;
   }
 
-  #admit({ path }: Method, origin: Origin): void {
+  #admit({ path, kind }: Method, origin: Origin): void {
     if (this.#isClosing) throw stopped();
     if (this.#options.isLearner() && !FOR_LEARNERS.has(path)) throw notForLearners();
-    const refusal = needsLeader(origin) ? this.#options.refusalWithoutLeader() : null;
+    const refusal = needsLeader(origin) ? this.#options.refusalWithoutLeader(kind !== "unary") : null;
     if (refusal !== null) throw refusal;
   }
 
@@ -254,6 +254,8 @@ export class Dispatch {
 
   #failureOf(path: string, error: unknown, isCanceled: boolean): GrpcError {
     if (error instanceof BadMessage) {
+      // Only transactions can contain themselves.
+      if (error.message.includes("recursion limit")) return nestedTooDeeply();
       return new GrpcError(
         GrpcCode.internal,
         `grpc: failed to unmarshal the received message: ${error.message}`,

@@ -54,6 +54,12 @@ export interface KvReplica {
   updateMember(id: number, to: NewAddress): Promise<void>;
   changeQuorums(sizes: { readonly accept?: number; readonly prepare?: number }): Promise<void>;
   transferLeadership(to: number): Promise<void>;
+  /** Rejects if there is no leader, or if it has no answer. */
+  askLeader(
+    question: Uint8Array,
+    options: { readonly topic: number; readonly signal: CancelSignal },
+  ): Promise<Uint8Array>;
+  answerQuestions(answer: (question: Uint8Array) => Promise<Uint8Array>, topic: number): void;
   measurements(): ReplicaMeasurements;
   on(event: "leader", listener: (event: { readonly leader: number }) => void): unknown;
   on(event: "fault", listener: () => void): unknown;

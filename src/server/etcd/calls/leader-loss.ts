@@ -1,6 +1,6 @@
 // Decides when clients who need a leader (`hasleader`) should try another member. An election is no reason: on the
 // error `no leader`, etcd's Go client ends its watches for good. Source: etcd's api/v3rpc/interceptor.go, which waits
-// for three election timeouts.
+// for three election timeouts, and serves no streams before it has had its first leader.
 import type { GrpcError } from "../../../transport/grpc/codes.js";
 import { noLeader, notServing } from "./errors.js";
 import type { KvReplica } from "./kv-replica.js";
@@ -10,13 +10,18 @@ const ELECTION_TIMEOUTS = 3;
 export class LeaderLoss {
   readonly #replica: Pick<KvReplica, "on" | "status">;
   readonly #waitMs: number;
-  readonly #onLost: () => void;
+  readonly #onLost: (failure: GrpcError) => void;
+  #hasHadLeader = false;
   #timer: NodeJS.Timeout | undefined;
   #isLost: boolean;
   #isOver: boolean;
 
-  /** `onLost` is called when the member has known no leader for too long. */
-  constructor(replica: Pick<KvReplica, "on" | "status">, electionMs: number, onLost: () => void) {
+  /** `onLost` is called with the error for streams when the member has known no leader for too long. */
+  constructor(
+    replica: Pick<KvReplica, "on" | "status">,
+    electionMs: number,
+    onLost: (failure: GrpcError) => void,
+  ) {
     this.#replica = replica;
     this.#waitMs = ELECTION_TIMEOUTS * electionMs;
     this.#onLost = onLost;
@@ -27,9 +32,15 @@ export class LeaderLoss {
   }
 
   /** Why a call that needs a leader is refused; null: it is not. */
-  refusal(): GrpcError | null {
+  refusal(isStream: boolean): GrpcError | null {
     if (this.#isStarting) return notServing();
-    return this.#isLost ? noLeader() : null;
+    if (!this.#isLost) return null;
+    return isStream ? this.#streamFailure() : noLeader();
+  }
+
+  /** After a restart of the cluster, the first member that is back must leave its clients trying. */
+  #streamFailure(): GrpcError {
+    return this.#hasHadLeader ? noLeader() : notServing();
   }
 
   stop(): void {
@@ -43,6 +54,7 @@ export class LeaderLoss {
 
   #follow(leader: number): void {
     clearTimeout(this.#timer);
+    this.#hasHadLeader ||= leader !== 0;
     if (leader !== 0) this.#isLost = false;
     else if (!this.#isOver) this.#timer = setTimeout(() => this.#lose(), this.#waitMs).unref();
   }
@@ -54,6 +66,6 @@ export class LeaderLoss {
       return;
     }
     this.#isLost = true;
-    this.#onLost();
+    this.#onLost(this.#streamFailure());
   }
 }

@@ -31,15 +31,17 @@ async function serve(
   t: TestContext,
   handle: (messages: Messages, call: CallContext) => Promise<void> = echo,
   electionMs = 20,
+  leader = 1,
 ) {
   const replica = await ReplicaForTests.open();
+  replica.lead(leader);
   const bugs: unknown[] = [];
   const dispatch = new Dispatch([exchange(PATH, SnapshotResponse, SnapshotResponse, handle)], {
     isLearner: () => false,
-    refusalWithoutLeader: () => leaderLoss.refusal(),
+    refusalWithoutLeader: (isStream) => leaderLoss.refusal(isStream),
     onBug: (error) => bugs.push(error),
   });
-  const leaderLoss = new LeaderLoss(replica, electionMs, () => dispatch.leaderLost());
+  const leaderLoss = new LeaderLoss(replica, electionMs, (failure) => dispatch.leaderLost(failure));
   t.after(() => leaderLoss.stop());
   const budget = new SharedBudget(DEFAULT_LIMITS);
   const transport = new GrpcTransport({
@@ -121,6 +123,17 @@ test("without a leader, streams that need one end after three election timeouts"
   await other.send(request(2));
   assert.equal(await reply(other), 2);
   assert.deepEqual(bugs, []);
+});
+
+test("before its first leader, a member ends streams with an error after which clients try again", async (t) => {
+  const { open, replica } = await serve(t, echo, 20, 0);
+  const ending = (): Promise<string> => endOf(open({ hasleader: "true" }));
+  // The first is open when the time is over, and the second comes later.
+  assert.equal(await ending(), "14 etcdserver: this member cannot serve its state now");
+  assert.equal(await ending(), "14 etcdserver: this member cannot serve its state now");
+  replica.lead(2);
+  replica.lead(0);
+  assert.equal(await ending(), "14 etcdserver: no leader");
 });
 
 test("an election does not disturb streams that need a leader, old or new", async (t) => {

@@ -206,3 +206,20 @@ test("the largest int64 is accepted as a very large number", async (t) => {
   const request = Uint8Array.from([0x0a, 1, ...bytes("k"), ...most]);
   assert.equal(RangeResponse.decode(await callBytes(client, RANGE, request)).count, 1);
 });
+
+test("transactions can be nested 49 levels deep, and deeper ones are refused with that limit", async (t) => {
+  const { client } = await run(t);
+  const nested = (levels: number): TxnRequest =>
+    txnRequest(
+      [],
+      [levels === 1 ? { requestPut: putRequest("k", "v") } : { requestTxn: nested(levels - 1) }],
+    );
+  assert.equal((await call(client, TXN, txns, nested(49))).succeeded, true);
+  for (const levels of [50, 128, 500]) {
+    const { code, text } = await failureOfCall(call(client, TXN, txns, nested(levels)));
+    assert.deepEqual(
+      [code, text],
+      [3, "etcdserver: txn request is nested too deeply; use at most 49 levels"],
+    );
+  }
+});

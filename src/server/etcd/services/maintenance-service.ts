@@ -1,4 +1,4 @@
-// The Maintenance service: status, alarms and snapshots of the member that is asked.
+// The Maintenance service: status and snapshots of the member that is asked, and the alarms of all.
 
 import { createHash } from "node:crypto";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
@@ -28,6 +28,7 @@ import { type KvReplica, withNames } from "../calls/kv-replica.js";
 import { type Call, type Method, serverStream, unary } from "../calls/service.js";
 import { NO_STORE_STATUS, type StoreDisk, storeSizeOf, storeStatusOf } from "../calls/store-status.js";
 import { API_CLUSTER_VERSION, API_VERSION } from "../calls/version.js";
+import type { AlarmBoard } from "./alarm-board.js";
 import { ENCODED, SnapshotResponses } from "./snapshot-responses.js";
 import type { StoreCalls } from "./store-calls.js";
 
@@ -37,6 +38,7 @@ export function maintenanceMethods(
   disk: StoreDisk,
   headers: Headers,
   clusterId: string,
+  board: AlarmBoard,
 ): Method[] {
   const status = async (): Promise<StatusResponse> => {
     const { store: size, limit } = await storeSizeOf(replica, disk);
@@ -56,7 +58,8 @@ export function maintenanceMethods(
       raftIndex: chosenUpTo,
       raftTerm: round,
       raftAppliedIndex: appliedUpTo,
-      errors: [...(leader === 0 ? ["etcdserver: no leader"] : []), ...etcdAlarms, ...alarms],
+      errors: [...(leader === 0 ? ["etcdserver: no leader"] : []), ...etcdAlarms],
+      alarms,
       dbSizeInUse: size.sizeInUse,
       isLearner: replica.isLearner,
       storageVersion: API_CLUSTER_VERSION,
@@ -70,14 +73,14 @@ export function maintenanceMethods(
     };
   };
   const alarm = async (request: AlarmRequest): Promise<AlarmResponse> => {
-    const known = replica.status();
-    const active = activeAlarms(known).filter(
-      (type) => request.alarm === AlarmType.NONE || request.alarm === type,
-    );
-    if (request.action !== AlarmAction.GET) refuseChange(request, active);
-    const memberID = headers.memberId(known.id);
-    const alarms =
-      request.action === AlarmAction.GET ? active.map((type) => ({ memberID, alarm: type })) : [];
+    const active = (await board.list())
+      .filter(({ alarm }) => request.alarm === AlarmType.NONE || request.alarm === alarm)
+      .map(({ id, alarm }) => ({ memberID: headers.memberId(id), alarm }));
+    if (request.action !== AlarmAction.GET) {
+      const meant = active.filter(({ memberID }) => request.memberID === 0n || request.memberID === memberID);
+      refuseChange(request, [...new Set(meant.map(({ alarm }) => alarm))]);
+    }
+    const alarms = request.action === AlarmAction.GET ? active : [];
     const { revision } = (await storeStatusOf(replica)) ?? NO_STORE_STATUS;
     return { header: headers.at(revision), alarms };
   };

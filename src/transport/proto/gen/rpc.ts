@@ -485,7 +485,11 @@ export interface StatusResponse {
     | number
     | undefined;
   /** Not in etcd: the ID of the member that only votes, if there is one. */
-  witness?: bigint | undefined;
+  witness?:
+    | bigint
+    | undefined;
+  /** Not in etcd: problems that an operator should know about. Tools take a member with `errors` for broken. */
+  alarms: string[];
 }
 
 function createBaseResponseHeader(): ResponseHeader {
@@ -5094,6 +5098,7 @@ function createBaseStatusResponse(): StatusResponse {
     acceptQuorum: undefined,
     prepareQuorum: undefined,
     witness: undefined,
+    alarms: [],
   };
 }
 
@@ -5178,6 +5183,9 @@ export const StatusResponse: MessageFns<StatusResponse> = {
         throw new globalThis.Error("value provided for field message.witness of type uint64 too large");
       }
       writer.uint32(8032).uint64(message.witness);
+    }
+    for (const v of message.alarms) {
+      writer.uint32(8042).string(v!);
     }
     return writer;
   },
@@ -5339,6 +5347,14 @@ export const StatusResponse: MessageFns<StatusResponse> = {
             message.witness = reader.uint64() as bigint;
             continue;
           }
+          case 1005: {
+            if (tag !== 8042) {
+              break;
+            }
+
+            message.alarms.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5378,6 +5394,7 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     message.acceptQuorum = object.acceptQuorum ?? undefined;
     message.prepareQuorum = object.prepareQuorum ?? undefined;
     message.witness = (object.witness !== undefined && object.witness !== null) ? BigInt(object.witness) : undefined;
+    message.alarms = object.alarms?.map((e) => e) || [];
     return message;
   },
 };
