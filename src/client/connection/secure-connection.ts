@@ -1,7 +1,8 @@
 // TLS connections: loads the client's certificate, and checks the server's.
-import { isIP, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
 import { Credentials } from "../../transport/tls/credentials.js";
+import { serverNameOf } from "../../transport/tls/host-names.js";
 import type { Material } from "../../transport/tls/material.js";
 import { protocolOptions } from "../../transport/tls/protocol-options.js";
 import { faultOfShown } from "../../transport/tls/shown-certificate.js";
@@ -25,7 +26,7 @@ export function connectSecurely(target: SecureTarget, material: Material, skipsV
   const { host, port } = target;
   const socket = connect({
     ...(target.socket === null ? { host, port } : { socket: target.socket }),
-    ...(isIP(host) === 0 ? { servername: host } : {}),
+    ...serverNameOf(host),
     secureContext: material.context,
     ALPNProtocols: ["h2"],
     // It is checked below, with clearer errors.

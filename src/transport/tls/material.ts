@@ -51,6 +51,9 @@ export function readMaterial(
     secureOptions: constants.SSL_OP_NO_TICKET,
     // As in Go, every CA in the file is trusted, even one that was signed by another CA.
     allowPartialTrustChain: true,
+    // What `tls.Server` would add to a context of its own.
+    honorCipherOrder: true,
+    sessionIdContext: "synod",
   };
   if (cert !== undefined && key !== undefined) Object.assign(options, readPair(cert, key, usages));
   if (ca !== undefined) options.ca = readAuthorities(ca);

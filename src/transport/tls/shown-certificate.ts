@@ -1,8 +1,8 @@
 // Checks the certificate that the other side of a connection has presented. OpenSSL checks signatures, dates and usage;
 // this file checks names and revocation, and explains every problem.
 import { X509Certificate } from "node:crypto";
-import { isIP } from "node:net";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
+import { isValidFor } from "./host-names.js";
 import type { Material } from "./material.js";
 
 export interface NameRules {
@@ -39,13 +39,9 @@ export function nameFaultOf(certificate: X509Certificate, { hosts, commonNames }
   return `does not have the common name ${commonNames.join(" or ")}`;
 }
 
-function isValidFor(certificate: X509Certificate, host: string): boolean {
-  if (isIP(host) !== 0) return certificate.checkIP(host) !== undefined;
-  return certificate.checkHost(host, { subject: "never" }) !== undefined;
-}
-
-function commonNameOf({ subject }: X509Certificate): string {
-  return /^CN=(.*)$/m.exec(subject ?? "")?.[1] ?? "";
+/** Without the escapes that `subject` has. Of several, Go takes the last. */
+function commonNameOf(certificate: X509Certificate): string {
+  return [certificate.toLegacyObject().subject?.CN ?? ""].flat().at(-1)!;
 }
 
 /** On one line, because the text comes from the other side. */

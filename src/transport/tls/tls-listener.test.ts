@@ -1,9 +1,13 @@
-// Certificate files are also checked while nobody connects.
+// The server side of TLS: whom it trusts, and that certificate files are also checked while nobody connects.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
-import { CertificateFolder } from "./certificates-for-tests.js";
+import { connect } from "node:tls";
+import { CertificateFolder, daysFromNow, makeAuthority } from "./certificates-for-tests.js";
 import { Credentials } from "./credentials.js";
 import { protocolOptions } from "./protocol-options.js";
+import { faultOfShown } from "./shown-certificate.js";
 import { TlsListener } from "./tls-listener.js";
 
 test("a damaged file is reported within a minute, even if no client connects", async (t) => {
@@ -32,4 +36,44 @@ test("a damaged file is reported within a minute, even if no client connects", a
     news.join(),
     /member\.key is not a private key in PEM format: it is empty; the previous certificates stay in use/,
   );
+});
+
+test("an intermediate CA is trusted without its root, also after a reload, but its siblings are not", async (t) => {
+  const folder = await CertificateFolder.make(t);
+  const first = await makeAuthority("first", { issuer: folder.ca });
+  const second = await makeAuthority("second", { issuer: folder.ca });
+  const credentials = await Credentials.open({
+    ...(await folder.issueFiles("member")),
+    ca: folder.write("trusted.crt", first.cert),
+    usages: ["server"],
+    protocol: protocolOptions({}),
+    tell: () => {},
+  });
+  const listener = new TlsListener({
+    credentials,
+    asksForCertificate: true,
+    handshakeMs: 60_000,
+    onSecure: (socket, material) =>
+      socket.end(faultOfShown(socket, material, { commonNames: ["Doe, J."] }) ?? "accepted"),
+    onFailed: () => {},
+  });
+  const server = createServer((socket) => listener.accept(socket)).listen(0, "127.0.0.1");
+  t.after(() => {
+    listener.close();
+    server.close();
+  });
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  const verdict = async (issuer: typeof first, notAfter = daysFromNow(1)): Promise<string> => {
+    const { cert, key } = await folder.issue({ commonName: "Doe, J.", issuer, notAfter });
+    const chain = cert + issuer.cert + folder.ca.cert;
+    const socket = connect({ host: "127.0.0.1", port, cert: chain, key, ca: folder.ca.cert });
+    return (await socket.toArray()).join("");
+  };
+  assert.equal(await verdict(first), "accepted");
+  assert.match(await verdict(first, daysFromNow(-1)), /expired/);
+  assert.match(await verdict(second), /untrusted CA/);
+  folder.write("trusted.crt", `${second.cert}\n\n\n\n\n\n`);
+  assert.equal(await verdict(second), "accepted");
+  assert.match(await verdict(first), /untrusted CA/);
 });

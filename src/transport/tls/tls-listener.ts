@@ -44,6 +44,7 @@ export class TlsListener {
       handshakeTimeout: handshakeMs,
       ...(protocols === undefined ? {} : { ALPNProtocols: protocols }),
     });
+    this.#shareContext();
     this.#server.on("secureConnection", (socket) => {
       this.#pending.delete(originOf(socket));
       // Connection errors need no handling beyond closing.
@@ -66,6 +67,15 @@ export class TlsListener {
     if (material === this.#material) return;
     this.#server.setSecureContext(material.options);
     this.#material = material;
+    this.#shareContext();
+  }
+
+  /**
+   * `tls.Server` takes no context, and makes its own without `allowPartialTrustChain`. If a later Node.js renames this
+   * field, intermediate CAs are no longer trusted by themselves, and nothing else changes.
+   */
+  #shareContext(): void {
+    Object.assign(this.#server, { _sharedCreds: this.#material.context });
   }
 
   /** Anything already read from the socket must have been put back. */

@@ -1,11 +1,12 @@
 // TLS for the peer port. Both sides present a certificate, which is checked before anything else is sent. While a
 // cluster changes to TLS, the port accepts both: replicas try TLS first, and report every connection without it.
-import { isIP, type Socket, type TcpNetConnectOpts } from "node:net";
+import type { Socket, TcpNetConnectOpts } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Credentials } from "../../../transport/tls/credentials.js";
 import { beginsWithTls } from "../../../transport/tls/first-bytes.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
+import { serverNameOf } from "../../../transport/tls/host-names.js";
 import type { Material } from "../../../transport/tls/material.js";
 import { openPeerCredentials } from "../../../transport/tls/peer-credentials.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
@@ -123,7 +124,12 @@ export class SecureLinks {
       secureContext: material.context,
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
-      ...(isIP(host) === 0 ? { servername: host } : {}),
+      ...serverNameOf(host),
+    });
+    // `tls.connect` drops these options.
+    socket.once("connect", () => {
+      socket.setNoDelay(options.noDelay ?? false);
+      socket.setKeepAlive(options.keepAlive, options.keepAliveInitialDelay);
     });
     socket.once("secureConnect", () => onReady(this.#faultOf(socket, material, host)));
     socket.once("error", ({ code = "" }: NodeJS.ErrnoException) => {
