@@ -20,3 +20,15 @@ export function parseHostPort(text: string): HostPort | null {
 export function hostPortText({ host, port }: HostPort): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
+
+/** The other side of a socket, for messages. A port for both families reports 10.0.0.1 as ::ffff:10.0.0.1. */
+export function plainAddress(remoteAddress: string | undefined): string {
+  return remoteAddress?.replace(/^::ffff:(?=.*\.)/, "") ?? "an unknown address";
+}
+
+/** Reads `unix://path`, or `unixs://path` for TLS; the slashes are optional. Returns null for anything else. */
+export function parseSocketUrl(text: string): { readonly path: string; readonly isSecure: boolean } | null {
+  // unix:2379 is a host and a port.
+  const [, secure, path] = /^unix(s?):(?:\/\/|(?!\/\/|\d+\/*$))(.+)$/i.exec(text) ?? [];
+  return path === undefined ? null : { path, isSecure: secure !== "" };
+}

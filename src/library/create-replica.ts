@@ -12,7 +12,7 @@ import { diskTimes, timingInto } from "./node/directory/disk-times.js";
 import { ofDataDirectory } from "./node/directory/file-errors.js";
 import { embeddedStorage, type MachineSource } from "./node/embedded-storage.js";
 import { JoiningPlace } from "./node/joining-place.js";
-import { networkCounters, TcpNetwork } from "./node/network/tcp-network.js";
+import { networkCounters, type SeveralAddresses, TcpNetwork } from "./node/network/tcp-network.js";
 import { NodeClock } from "./node/node-clock.js";
 import { randomHex } from "./node/random-hex.js";
 import { checkOptions, parseAddress } from "./node/replica-options.js";
@@ -122,7 +122,7 @@ export function createReplica<Command, Result, Query, Answer>(
 
 /** The replica itself, for the server, which needs more of it than embedding programs get. */
 export function startServerReplica<Command, Result, Query, Answer>(
-  server: ServerOptions,
+  { several, ...server }: ServerOptions & { readonly several?: SeveralAddresses },
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): Replica<Command, Result, Query, Answer> & EmbeddedParts {
   const { id, members, join, token, quorum, witness, tcp, ...checked } = checkOptions(options);
@@ -134,7 +134,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
   const clock = new NodeClock();
   const network =
     checked.network === null
-      ? new TcpNetwork({ ...tcp!, counters, tls: tls ?? undefined })
+      ? new TcpNetwork({ ...tcp!, several, counters, tls: tls ?? undefined })
       : new GreetingNetwork({
           network: checked.network,
           members: new Map(members.map((member) => [member.id, member.address])),

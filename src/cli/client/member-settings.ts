@@ -5,7 +5,7 @@ import { shellWord, synodCommand } from "../../base/shell-words.js";
 import type { Member, MemberListResponse } from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { nameOf } from "../print/cluster-notes.js";
-import { type HostUrl, isLoopback, isWildcard, listenHost, parseUrl } from "../serve/urls.js";
+import { type HostUrl, isLoopback, isWildcard, listenHost, parseClientUrl } from "../serve/urls.js";
 
 export interface Newcomer {
   readonly name: string;
@@ -14,9 +14,10 @@ export interface Newcomer {
   readonly list: MemberListResponse;
 }
 
-const urlOf = (text: string): HostUrl => parseUrl(text, "the member list");
+const urlOf = (text: string): HostUrl => parseClientUrl(text, "the member list");
 const peerUrlOf = ({ peerURLs }: Member): HostUrl => urlOf(peerURLs[0]!);
-const isSecure = (url: string): boolean => /^https:/i.test(url);
+const hasPort = (url: string): boolean => urlOf(url).path === undefined;
+const isSecure = (url: string): boolean => /^(?:https|unixs):/i.test(url);
 
 /** Throws a `UsageError` if `--initial-cluster` cannot have this name. */
 export function checkName(name: string): void {
@@ -83,6 +84,7 @@ export function startCommand(newcomer: Newcomer): string {
     added.peerURLs.some(isSecure) && !othersOf(newcomer).every((one) => one.peerURLs.every(isSecure));
   return synodCommand("serve", null, [
     ...["--name", name, "--initial-cluster", initialCluster(newcomer), "--initial-cluster-state", "existing"],
+    ...(added.peerURLs.length > 1 ? ["--initial-advertise-peer-urls", added.peerURLs.join(",")] : []),
     ...(clientUrls.length === 0 ? [] : ["--listen-client-urls", clientUrls.join(",")]),
     ...(isMixed ? ["--peer-allow-plaintext"] : []),
     // An earlier member with this name may have left the default directory behind.
@@ -142,9 +144,9 @@ export function clientUrlsOf({ added, list }: Omit<Newcomer, "name">): string[] 
   const kept = old?.clientURLs.filter((url) => !isWildcard(urlOf(url))) ?? [];
   if (kept.length > 0) return kept;
   const neighbours = others.filter((member) => member !== old && isSameMachine(peerUrlOf(member), own));
-  const model = [...neighbours, ...others].find(({ clientURLs }) => clientURLs.length > 0);
+  const model = [...neighbours, ...others].find(({ clientURLs }) => clientURLs.some(hasPort));
   if (model === undefined) return [];
-  const theirs = urlOf(model.clientURLs[0]!);
+  const theirs = urlOf(model.clientURLs.find(hasPort)!);
   const urls = neighbours.flatMap(({ peerURLs, clientURLs }) => [...peerURLs, ...clientURLs]);
   const used = [own, ...urls.map(urlOf)].map(({ port }) => port);
   const alike = own.port + theirs.port - peerUrlOf(model).port;

@@ -1,4 +1,4 @@
-// Settings of etcd 3.4 to 3.6 that Synod does not have. With them, flags, files and environments made for etcd also
+// Settings of etcd 3.4 to 3.7 that Synod does not have. With them, flags, files and environments made for etcd also
 // work for Synod: some values have no meaning here, the others are reported or refused.
 
 /**
@@ -39,11 +39,6 @@ const GROUPS: readonly Group[] = [
     outcome: "refused",
     reason: "the log is always stored in --data-dir; remove this setting",
     settings: { "wal-dir": "" },
-  },
-  {
-    outcome: "refused",
-    reason: "--listen-client-urls also serves HTTP; for a port without gRPC use --listen-metrics-urls",
-    settings: { "listen-client-http-urls": "" },
   },
   {
     outcome: "refused",
@@ -89,12 +84,16 @@ const GROUPS: readonly Group[] = [
   {
     outcome: "missing",
     reason: "logs go to standard error; redirect them in the shell or the service manager",
-    settings: { "log-outputs": "default|stderr|systemd/journal", "enable-log-rotation": OFF },
+    settings: {
+      "log-outputs": "default|stderr|systemd/journal",
+      "log-output": "default|stderr",
+      "enable-log-rotation": OFF,
+    },
   },
   {
     outcome: "missing",
     reason: "use --log-level debug instead",
-    settings: { debug: OFF, "log-package-levels": "" },
+    settings: { "log-package-levels": "" },
   },
   {
     outcome: "missing",
@@ -120,6 +119,7 @@ const GROUPS: readonly Group[] = [
       "max-wals": "5",
       "snapshot-catchup-entries": "5000",
       "experimental-snapshot-catchup-entries": "5000",
+      "experimental-snapshot-catch-up-entries": "5000",
     },
   },
   {
@@ -155,7 +155,7 @@ const GROUPS: readonly Group[] = [
       "experimental-set-member-localaddr": OFF,
       "downgrade-check-time": "5s",
       "experimental-downgrade-check-time": "5s",
-      "v2-deprecation": "not-yet|write-only|write-only-drop-data|gone",
+      "v2-deprecation": "not-yet|write-only|write-only-skip-check|write-only-drop-data|gone",
     },
   },
   {
@@ -166,6 +166,7 @@ const GROUPS: readonly Group[] = [
       "socket-reuse-port": OFF,
       "socket-reuse-address": EITHER,
       "socket-options": OFF,
+      "grpc-additional-server-options": "",
     },
   },
   {
@@ -178,13 +179,12 @@ const GROUPS: readonly Group[] = [
       "experimental-compact-hash-check-time": "1m|1m0s",
       "experimental-initial-corrupt-check": EITHER,
       "experimental-compact-hash-check-enabled": EITHER,
-      "feature-gates": "InitialCorruptCheck=true|CompactHashCheck=true",
     },
   },
   {
     outcome: "noEffect",
-    reason: "use --watch-progress-notify-interval instead",
-    settings: { "experimental-watch-progress-notify-interval": "10m|10m0s" },
+    reason: "Synod has no feature gates",
+    settings: { "feature-gates": "InitialCorruptCheck=true|CompactHashCheck=true" },
   },
   {
     outcome: "noEffect",
@@ -210,11 +210,6 @@ const GROUPS: readonly Group[] = [
     settings: { "client-cert-file": "", "client-key-file": "" },
   },
   {
-    outcome: "missing",
-    reason: "use --peer-skip-client-san-verification instead",
-    settings: { "experimental-peer-skip-client-san-verification": OFF },
-  },
-  {
     outcome: "noEffect",
     reason: "writes are always synced to disk",
     settings: { "unsafe-no-fsync": OFF },
@@ -223,6 +218,10 @@ const GROUPS: readonly Group[] = [
     outcome: "ignored",
     reason: "",
     settings: {
+      // These take effect under their current names: see `RENAMED`.
+      debug: OFF,
+      "experimental-peer-skip-client-san-verification": OFF,
+      "experimental-watch-progress-notify-interval": "",
       // These belong to discovery, the proxy, authentication, traces and log files.
       "self-signed-cert-validity": "",
       "discovery-fallback": "",
@@ -263,6 +262,12 @@ const GROUPS: readonly Group[] = [
     },
   },
 ];
+
+/** The current names of settings that etcd has renamed. `debug: true` has become `log-level: debug`. */
+export const RENAMED: ReadonlyMap<string, string> = new Map([
+  ["experimental-peer-skip-client-san-verification", "peer-skip-client-san-verification"],
+  ["experimental-watch-progress-notify-interval", "watch-progress-notify-interval"],
+]);
 
 export const ETCD_SETTINGS: ReadonlyMap<string, EtcdSetting> = new Map(
   GROUPS.flatMap(({ outcome, reason, settings }) =>

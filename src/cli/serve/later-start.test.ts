@@ -167,3 +167,15 @@ test("the directory of another member or another cluster is still refused", asyn
     for (const flags of others) assert.equal((await start(flags)).isAccepted, false, JSON.stringify(flags));
   }
 });
+
+test("a member keeps all its peer URLs at a later start", async () => {
+  const start = await member({ given: { peerUrl: "http://a:2380" } });
+  const { listenPeerUrl, otherListenPeerUrls } = await start({
+    "initial-cluster": `a=http://z:2380,${HOME}`,
+    "initial-advertise-peer-urls": "http://z:2380,http://a:2380",
+  });
+  assert.deepEqual(
+    [listenPeerUrl, ...otherListenPeerUrls].map(({ host }) => host),
+    ["a", "z"],
+  );
+});

@@ -7,10 +7,19 @@ import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import type { NamedMember } from "../../library/wal/ownership.js";
 import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
-import { homeOf, type Later, onePeerUrl, parsePeers, quorumsOf } from "./serve-plan.js";
+import { type Peer, parsePeers, parsePeerUrls, peerAt } from "./peer-urls.js";
+import { homeOf, type Later, quorumsOf } from "./serve-plan.js";
 import type { Given, SettingName } from "./settings.js";
 import type { AllSettings } from "./settings-sources.js";
-import { type HostUrl, isLoopback, isSamePlace, isWildcard, parseUrl, parseUrls } from "./urls.js";
+import {
+  type HostUrl,
+  isLoopback,
+  isSamePlace,
+  isWildcard,
+  parseClientUrl,
+  parseUrl,
+  parseUrls,
+} from "./urls.js";
 
 export interface LaterStart extends Later {
   readonly settings: AllSettings;
@@ -21,6 +30,8 @@ export interface LaterStart extends Later {
 /** What the settings say about the members. What cannot be read is left out. */
 interface Said {
   readonly members: readonly NamedMember[];
+  /** With all their URLs. Everything else here has only the first of each member. */
+  readonly peers: readonly Peer[];
   /** This member's URLs: two if the settings contradict each other. */
   readonly urls: readonly HostUrl[];
   readonly listen: HostUrl | undefined;
@@ -46,8 +57,13 @@ export async function laterStart(settings: AllSettings): Promise<LaterStart> {
     else later.set(name, { text, source: `${name} in the data directory` });
   };
   const scheme = url.isSecure ? "https" : "http";
-  set("initial-cluster", members.map(({ name, address }) => `${name}=${scheme}://${address}`).join(","));
-  set("initial-advertise-peer-urls", undefined);
+  const urlsOf = (member: NamedMember): string[] =>
+    addressesOf(member, said).map((one) => `${scheme}://${one}`);
+  set(
+    "initial-cluster",
+    members.flatMap((one) => urlsOf(one).map((text) => `${one.name}=${text}`)).join(","),
+  );
+  set("initial-advertise-peer-urls", urlsOf(members[0]!).join(","));
   // After a `member update` to its client port, the member must still start, so that this can be corrected.
   if (said.listen === undefined && said.clientUrls.some((one) => isSamePlace(one, url)))
     set("listen-peer-urls", said.urls[0]?.text);
@@ -82,16 +98,26 @@ function saidIn(settings: AllSettings, name: string | undefined): Said {
   };
   const peers = read("initial-cluster", parsePeers) ?? [];
   const listed = peers.find((peer) => peer.name === name)?.peerUrl;
-  const advertised = read("initial-advertise-peer-urls", onePeerUrl);
+  const advertisedUrls = read("initial-advertise-peer-urls", parsePeerUrls);
+  const advertised = advertisedUrls?.[0];
+  const listens = read("listen-peer-urls", parsePeerUrls);
   return {
+    peers: advertisedUrls === undefined ? peers : [...peers, peerAt(name ?? "", advertisedUrls)],
     members: peers
       .filter(({ peerUrl }) => !isWildcard(peerUrl))
       .map((peer) => ({ name: peer.name, address: hostPortText(peer.peerUrl) })),
     urls: [listed, advertised?.text === listed?.text ? undefined : advertised].flatMap((url) => url ?? []),
-    listen: read("listen-peer-urls", onePeerUrl),
-    clientUrls: read("listen-client-urls", ({ text, source }) => parseUrls(text, source)) ?? [],
+    listen: listens?.find(({ text }) => text === (listed ?? advertised)?.text) ?? listens?.[0],
+    clientUrls:
+      read("listen-client-urls", ({ text, source }) => parseUrls(text, source, parseClientUrl)) ?? [],
     token: settings.get("initial-cluster-token")?.text,
   };
+}
+
+/** Its address, and the others that the settings have beside it. */
+function addressesOf({ name, address }: NamedMember, { peers }: Said): string[] {
+  const peer = peers.find((one) => one.name === name && hostPortText(one.peerUrl) === address);
+  return peer?.peerUrls.map(hostPortText) ?? [address];
 }
 
 function valid<T>(read: () => T): T | undefined {

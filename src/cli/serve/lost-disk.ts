@@ -25,7 +25,7 @@ export async function mayHaveLostDisk({ dataDir, members, isExisting }: ServePla
 /** The addresses at which this member can ask for a place. */
 export function othersOf({ name, members, joinAt = [] }: ServePlan): string[] {
   const others = members.filter((member) => member.name !== name);
-  return [...new Set([...others.map(({ peerUrl }) => hostPortText(peerUrl)), ...joinAt])];
+  return [...new Set([...others.flatMap(({ peerUrls }) => peerUrls.map(hostPortText)), ...joinAt])];
 }
 
 /** Resolves when the other members have reserved an id for the address of this one, unless `end` comes first. */

@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { dirname, resolve } from "node:path";
 import { otherStoreIn } from "../../library/node/directory/other-stores.js";
 import { memberDataIn } from "../../library/node/directory/whole-directory.js";
-import { ListenError } from "../../library/node/network/listen-error.js";
+import { listenAt } from "../../library/node/network/listen.js";
 import { CommandFailed } from "../failures.js";
 import { dataDirFailure } from "./data-dir-failure.js";
 import { checkCertificates } from "./open-tls.js";
@@ -14,8 +14,8 @@ import { type HostUrl, listenHost } from "./urls.js";
 /** Throws `CommandFailed`, which names the port or directory and says what to do. */
 export async function checkMachine(plan: ServePlan): Promise<void> {
   await checkCertificates(plan.tls);
-  for (const url of plan.listenClientUrls) await checkPort(url, "clients");
-  await checkPort(plan.listenPeerUrl, "members");
+  for (const url of [...plan.listenClientUrls, ...plan.listenHttpUrls]) await checkPort(url, "clients");
+  for (const url of [plan.listenPeerUrl, ...plan.otherListenPeerUrls]) await checkPort(url, "members");
   for (const url of plan.listenMetricsUrls) await checkPort(url, "metrics");
   await checkDataDir(plan).catch((error) => {
     throw dataDirFailure(error, plan.dataDir);
@@ -24,14 +24,11 @@ export async function checkMachine(plan: ServePlan): Promise<void> {
 
 /** Listens briefly. If the port is taken between this check and the start, the start reports the same error. */
 export async function checkPort(url: HostUrl, what: string): Promise<void> {
-  const server = createServer();
-  const host = listenHost(url);
-  await new Promise<void>((done, fail) => {
-    server.once("error", (error) =>
-      fail(new CommandFailed(new ListenError(what, host, url.port, error).message)),
-    );
-    server.listen({ host, port: url.port, exclusive: true }, () => server.close(() => done()));
+  const server = createServer((socket) => socket.destroy());
+  await listenAt(server, { ...url, host: listenHost(url) }, what).catch((error: Error) => {
+    throw new CommandFailed(error.message);
   });
+  await new Promise((done) => server.close(done));
 }
 
 async function checkDataDir({ dataDir, isExisting, name, members }: ServePlan): Promise<void> {

@@ -94,9 +94,12 @@ function shortcomingsOf(plan: ServePlan, settings: Settings): string[] {
     );
   }
   texts.push(...unusedCertificates(settings, plan.tls));
-  const open = [...plan.listenClientUrls, plan.listenPeerUrl].filter(
-    (one) => !one.isSecure && !isLoopback(one),
-  );
+  const open = [
+    ...plan.listenClientUrls,
+    ...plan.listenHttpUrls,
+    plan.listenPeerUrl,
+    ...plan.otherListenPeerUrls,
+  ].filter((one) => !one.isSecure && !isLoopback(one));
   if (open.length > 0) {
     const urls = open.map(({ text }) => text).join(" and ");
     texts.push(`${urls} without TLS: anyone who can connect can read and change all data`);

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import type { Environment } from "../variables.js";
+import { judgeForeign } from "./foreign-settings.js";
 import { planServe, type ServePlan } from "./serve-plan.js";
 import { gatherSettings } from "./settings-sources.js";
 
@@ -27,6 +28,7 @@ test("without settings, a single member runs on localhost, as with etcd", () => 
         { text: "http://localhost:2379", host: "localhost", port: 2379, isSecure: false },
       ],
       listenPeerUrl: { text: "http://localhost:2380", host: "localhost", port: 2380, isSecure: false },
+      ...{ otherListenPeerUrls: [], listenHttpUrls: [] },
       tls: { clients: null, peers: null },
       ...{ listenMetricsUrls: [], maxRequestBytes: 1_572_864, compaction: null },
       pings: { minPingIntervalMs: 5_000, pingIntervalMs: 7_200_000, pingTimeoutMs: 20_000 },
@@ -74,14 +76,16 @@ test("switches are on or off", () => {
   assert.throws(() => plan({ "enable-grpc-gateway": "maybe" }), /use true or false/);
 });
 
-test("ping times must be durations above 0", () => {
+test("ping times must be durations; as in etcd, 0 means the default, and short progress intervals are raised", () => {
   assert.equal(plan({ "grpc-keepalive-interval": "1m30s" }).pings.pingIntervalMs, 90_000);
   assert.equal(plan({ "watch-progress-notify-interval": "1s" }).watchProgressMs, 1_000);
+  assert.equal(plan({ "watch-progress-notify-interval": "10ms" }).watchProgressMs, 100);
+  assert.equal(plan({ "grpc-keepalive-timeout": "0" }).pings.pingTimeoutMs, 20_000);
   assert.throws(
-    () => plan({ "watch-progress-notify-interval": "10ms" }),
+    () => plan({ "watch-progress-notify-interval": "241h" }),
     /use a duration from 100ms to 240h/,
   );
-  for (const text of ["0", "-1s", "20", "soon"]) {
+  for (const text of ["20ns", "-1s", "20", "soon"]) {
     assert.throws(
       () => plan({ "grpc-keepalive-timeout": text }),
       /use a positive duration, such as 20s or 2h/,
@@ -181,4 +185,77 @@ log-level:
     ["from-flag", "env-dir", 20, "info", [1, 2]],
   );
   assert.equal(plan({}, { SYNOD_CONFIG_FILE: file }).name, "from-file");
+});
+
+const texts = (urls: readonly { readonly text: string }[]): string[] => urls.map(({ text }) => text);
+
+test("a file as k3s and RKE2 write it takes effect", () => {
+  const file = join(scratchFolder(), "config");
+  writeFileSync(
+    file,
+    `initial-advertise-peer-urls: http://10.0.0.1:2380
+listen-peer-urls: http://127.0.0.1:2380,http://10.0.0.1:2380
+listen-client-http-urls: http://127.0.0.1:2382
+experimental-watch-progress-notify-interval: 5000000000
+grpc-keepalive-timeout: 1500000000
+downgrade-check-time: 5000000000
+corrupt-check-time: 0
+experimental-initial-corrupt-check: true
+`,
+  );
+  const settings = gatherSettings(new Map([["config-file", file]]), {}).now;
+  assert.deepEqual(judgeForeign(settings), { refusals: [], notes: [] });
+  const { watchProgressMs, pings, listenHttpUrls, listenPeerUrl, otherListenPeerUrls } = planServe(settings);
+  assert.deepEqual([watchProgressMs, pings.pingTimeoutMs], [5000, 1500]);
+  assert.deepEqual(texts([...listenHttpUrls, listenPeerUrl, ...otherListenPeerUrls]), [
+    "http://127.0.0.1:2382",
+    "http://10.0.0.1:2380",
+    "http://127.0.0.1:2380",
+  ]);
+  assert.throws(
+    () => plan({ "listen-client-http-urls": "http://127.0.0.1:2379" }),
+    /is set for both gRPC and/,
+  );
+});
+
+test("old names take effect, unless the current one is in the same or a stronger source", () => {
+  const [old, current] = ["experimental-watch-progress-notify-interval", "watch-progress-notify-interval"];
+  assert.equal(plan({ [old]: "1s" }, { ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL: "2s" }).watchProgressMs, 1000);
+  assert.equal(plan({ [current]: "2s", [old]: "1s" }).watchProgressMs, 2000);
+  assert.deepEqual([plan({ debug: "true" }).logLevel, plan({ debug: "false" }).logLevel], ["debug", "info"]);
+  const secure = { "listen-peer-urls": "https://a:1", "peer-auto-tls": "true" };
+  const { tls } = plan(secure, { ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION: "true" });
+  assert.equal(tls.peers?.skipAddressCheck, true);
+});
+
+test("clients can use Unix sockets, which are advertised only if there is no port", () => {
+  const both = plan({ "listen-client-urls": "unix:///run/a,unix://localhost:2379,http://localhost:2379" });
+  assert.deepEqual(
+    both.listenClientUrls.map(({ path }) => path),
+    ["/run/a", "localhost:2379", undefined],
+  );
+  assert.deepEqual(texts(both.advertiseClientUrls), ["http://localhost:2379"]);
+  assert.deepEqual(texts(plan({ "listen-client-urls": "unix://a" }).advertiseClientUrls), ["unix://a"]);
+  assert.throws(() => plan({ "listen-client-urls": "unixs://a" }), /requires a certificate/);
+  assert.throws(() => plan({ "listen-client-urls": `unix://${"a".repeat(108)}` }), /at most 107 bytes/);
+  assert.throws(() => plan({ "listen-peer-urls": "unix://a" }), /which only clients can use/);
+});
+
+test("0.0.0.0 covers the addresses of IPv6", () => {
+  const flags = { "listen-client-urls": "http://[::1]:1,http://0.0.0.0:1,http://[::]:1" };
+  const { listenClientUrls } = plan({ ...flags, "advertise-client-urls": "http://a:1" });
+  assert.deepEqual(texts(listenClientUrls), ["http://0.0.0.0:1"]);
+});
+
+test("a member can have several peer URLs, in any order", () => {
+  const flags = { name: "a", "initial-cluster": "a=http://y:1,b=http://b:1,a=http://x:1" };
+  const advertising = (urls: string): ServePlan => plan({ ...flags, "initial-advertise-peer-urls": urls });
+  const { members, listenPeerUrl, otherListenPeerUrls } = advertising("http://y:1,http://x:1");
+  assert.deepEqual(
+    members.map(({ peerUrls }) => texts(peerUrls)),
+    [["http://x:1", "http://y:1"], ["http://b:1"]],
+  );
+  assert.deepEqual(texts([listenPeerUrl, ...otherListenPeerUrls]), ["http://x:1", "http://y:1"]);
+  assert.throws(() => advertising("http://x:1"), /they must be the same/);
+  assert.throws(() => advertising("http://x:1,https://y:1"), /use one scheme/);
 });

@@ -1,25 +1,30 @@
 // Turns settings into a plan: all members with their replica ids and addresses. Only reads the settings, so an error in
 // them changes nothing on disk.
-import { isIPv4 } from "node:net";
 import { type GivenQuorums, quorumsRefusal } from "../../library/node/quorum-options.js";
 import type { GivenSettings } from "../../library/wal/identity.js";
 import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
 import { type CompactionRule, compactionRuleOf } from "./compaction-schedule.js";
+import { type Peer, parseEntry, parsePeers, parsePeerUrls, peerAt, urlsText } from "./peer-urls.js";
 import { durationOf, type PingTimes, pingTimesOf } from "./ping-times.js";
 import { type Given, SETTINGS, type SettingName, type Settings } from "./settings.js";
 import { isOn } from "./switches.js";
 import { planTls, type TlsPlan } from "./tls-plan.js";
-import { type HostUrl, isSamePlace, isWildcard, listenHost, parseUrl, parseUrls } from "./urls.js";
+import {
+  type HostUrl,
+  isSamePlace,
+  isWildcard,
+  parseClientUrl,
+  parseUrl,
+  parseUrls,
+  placesAmong,
+  refuseWildcard,
+} from "./urls.js";
 
-export interface Member {
-  readonly name: string;
-  readonly peerUrl: HostUrl;
+export interface Member extends Peer {
   /** Empty if this member does not know them. */
   readonly clientUrls: readonly HostUrl[];
 }
-
-type Peer = Pick<Member, "name" | "peerUrl">;
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 export type LogFormat = "json" | "console";
@@ -46,6 +51,9 @@ export interface ServePlan extends Later {
   readonly listenClientUrls: readonly HostUrl[];
   readonly advertiseClientUrls: readonly HostUrl[];
   readonly listenPeerUrl: HostUrl;
+  readonly otherListenPeerUrls: readonly HostUrl[];
+  /** Additional URLs for everything but gRPC. */
+  readonly listenHttpUrls: readonly HostUrl[];
   /** Additional URLs for metrics and health checks. */
   readonly listenMetricsUrls: readonly HostUrl[];
   readonly tls: TlsPlan;
@@ -73,7 +81,7 @@ const STANDARD_PEER_URL = "http://localhost:2380";
 const MAX_ELECTION_MS = 50_000;
 /** The maximum that etcd recommends, because a command is sent between members in one piece. */
 const MAX_REQUEST_BYTES = 10 * 1024 * 1024;
-/** etcd's limit. */
+/** etcd raises shorter ones to this. */
 const MIN_WATCH_PROGRESS_MS = 100;
 const MAX_WATCH_PROGRESS_MS = 240 * 3_600_000;
 const LOG_LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error"];
@@ -114,29 +122,20 @@ export function homeOf(settings: Settings): Pick<Identity, "name" | "dataDir"> {
 export function planServe(settings: Settings): ServePlan {
   const get = (name: SettingName): Given => getFrom(settings, name);
   const { name, replica, peers, token, dataDir } = identityOf(settings);
-  const listenClientUrls = placesAmong(
-    parseUrls(get("listen-client-urls").text, get("listen-client-urls").source),
-  );
-  const advertiseClientUrls = advertisedOf(settings, listenClientUrls);
+  const listen = listenUrlsOf(settings, peers[replica - 1]!);
+  const advertiseClientUrls = advertisedOf(settings, listen.listenClientUrls);
   const clientUrls = clientUrlsOf(settings.get("cluster-client-urls"), peers);
   clientUrls.set(name, advertiseClientUrls);
   const members = peers.map((peer) => ({ ...peer, clientUrls: clientUrls.get(peer.name) ?? [] }));
-  const listenPeerUrl = listenPeerUrlOf(settings, peers[replica - 1]!.peerUrl);
-  const metrics = settings.get("listen-metrics-urls");
-  // Client URLs always serve metrics.
-  const listenMetricsUrls = (metrics?.text ? parseUrls(metrics.text, metrics.source) : []).filter(
-    (url) => !listenClientUrls.some((other) => isSamePlace(url, other)),
-  );
-  refuseShared(listenPeerUrl, listenClientUrls, "clients", "--listen-client-urls");
-  refuseShared(listenPeerUrl, listenMetricsUrls, "metrics", "--listen-metrics-urls");
   return {
     ...{ name, members, replica, token, dataDir },
     quorums: quorumsOf(settings, members.length),
     witness: witnessOf(settings.get("witness"), members),
-    ...{ listenClientUrls, advertiseClientUrls, listenPeerUrl, listenMetricsUrls },
+    ...listen,
+    advertiseClientUrls,
     tls: planTls(settings, {
-      clients: [...listenClientUrls, ...listenMetricsUrls],
-      listenPeer: listenPeerUrl,
+      clients: [...listen.listenClientUrls, ...listen.listenHttpUrls, ...listen.listenMetricsUrls],
+      listenPeer: listen.listenPeerUrl,
       members,
     }),
     maxRequestBytes: requestBytesOf(get("max-request-bytes")),
@@ -156,27 +155,17 @@ function getFrom(settings: Settings, name: SettingName): Given {
   return settings.get(name) ?? { text: standard, source: `--${name}` };
 }
 
-/** A replica has only one address, so there must be one URL. */
-export function onePeerUrl(given: Given): HostUrl {
-  const [url, second] = parseUrls(given.text, given.source);
-  if (url !== undefined && second === undefined) return url;
-  throw new UsageError(
-    `${given.source} has more than one URL, but a Synod member can have only one; remove the others`,
-  );
-}
-
 /** No other member needs to reach a single one, so any address is allowed. */
-function aloneAt(settings: Settings): HostUrl {
+function aloneAt(settings: Settings): HostUrl[] {
   const advertised = settings.get("initial-advertise-peer-urls");
-  if (advertised !== undefined) return onePeerUrl(advertised);
-  const listened = settings.get("listen-peer-urls");
-  const url = listened === undefined ? parseUrl(STANDARD_PEER_URL, "") : onePeerUrl(listened);
-  return isWildcard(url) ? parseUrl(`http://localhost:${url.port}`, "") : url;
+  if (advertised !== undefined) return parsePeerUrls(advertised);
+  const url = parsePeerUrls(settings.get("listen-peer-urls") ?? { text: STANDARD_PEER_URL, source: "" })[0]!;
+  return [isWildcard(url) ? parseUrl(`http://localhost:${url.port}`, "") : url];
 }
 
 function peersOf(settings: Settings, name: string): Peer[] {
   const given = settings.get("initial-cluster");
-  if (given === undefined) return [{ name, peerUrl: aloneAt(settings) }];
+  if (given === undefined) return [peerAt(name, aloneAt(settings))];
   const advertised = settings.get("initial-advertise-peer-urls");
   const members = parsePeers(given);
   const own = members.find((member) => member.name === name);
@@ -186,56 +175,27 @@ function peersOf(settings: Settings, name: string): Peer[] {
       `${given.source} lists ${names}, but not this member, "${name}"; add it or correct --name`,
     );
   }
-  if (advertised !== undefined && onePeerUrl(advertised).text !== own.peerUrl.text) {
+  // A name that was repeated by mistake would silently make the cluster smaller.
+  if (advertised === undefined && own.peerUrls.length > 1) {
     throw new UsageError(
-      `${given.source} has ${own.peerUrl.text} for ${name}, but ${advertised.source} is ${advertised.text}; ` +
+      `${given.source} lists "${name}" twice; each member needs a unique name. If this member has several URLs, ` +
+        "also list them in --initial-advertise-peer-urls",
+    );
+  }
+  if (advertised !== undefined && urlsText(parsePeerUrls(advertised)) !== urlsText(own.peerUrls)) {
+    throw new UsageError(
+      `${given.source} has ${urlsText(own.peerUrls)} for ${name}, but ${advertised.source} is ${advertised.text}; ` +
         "they must be the same",
     );
   }
   return members;
 }
 
-/** Parses `name=url,name=url` and sorts the members by name, which determines their replica ids. */
-export function parsePeers(given: Given): Peer[] {
-  const parts = splitList(given.text);
-  if (parts.length === 0) {
-    throw new UsageError(`${given.source} lists no members; use name=http://host:port, or remove it`);
-  }
-  const members = parts.map((part): Peer => {
-    const { name, url: peerUrl } = parsePart(part, given.source);
-    if (parts.length > 1)
-      refuseWildcard(peerUrl, `${given.source} of ${name}`, "use an address of that member");
-    return { name, peerUrl };
-  });
-  members.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
-  members.forEach((member, i) => {
-    const sameName = members[i - 1]?.name === member.name;
-    if (sameName) {
-      throw new UsageError(`${given.source} lists "${member.name}" twice; each member needs a unique name`);
-    }
-    const other = members.slice(0, i).find((one) => one.peerUrl.text === member.peerUrl.text);
-    if (other === undefined) return;
-    throw new UsageError(
-      `${given.source} has the same URL for ${other.name} and ${member.name}, ${member.peerUrl.text}; ` +
-        "each member needs its own",
-    );
-  });
-  return members;
-}
-
-function parsePart(part: string, source: string): { name: string; url: HostUrl } {
-  const [, name, url] = /^([^=]*[^=\s])\s*=\s*(.*)$/.exec(part) ?? [];
-  if (name === undefined || url === undefined) {
-    throw new UsageError(`${source}: "${part}" is not a valid member; use name=http://host:port`);
-  }
-  return { name, url: parseUrl(url, `${source} of ${name}`) };
-}
-
 /** A member may appear several times, with different URLs. */
 function clientUrlsOf(given: Given | undefined, peers: readonly Peer[]): Map<string, readonly HostUrl[]> {
   const urls = new Map<string, readonly HostUrl[]>();
   for (const part of splitList(given?.text ?? "")) {
-    const { name, url } = parsePart(part, given!.source);
+    const { name, url } = parseEntry(part, given!.source, parseClientUrl);
     if (!peers.some((peer) => peer.name === name)) {
       throw new UsageError(
         `${given!.source} lists "${name}", which is not a member of the cluster; correct or remove it`,
@@ -246,37 +206,52 @@ function clientUrlsOf(given: Given | undefined, peers: readonly Peer[]): Map<str
   return urls;
 }
 
-function refuseWildcard(url: HostUrl, source: string, wayOut: string): void {
-  if (!isWildcard(url)) return;
-  throw new UsageError(`${source}: other machines cannot connect to ${url.text}; ${wayOut}`);
-}
+type ListenUrls = Pick<
+  ServePlan,
+  "listenClientUrls" | "listenHttpUrls" | "listenMetricsUrls" | "listenPeerUrl" | "otherListenPeerUrls"
+>;
 
-function refuseShared(peerUrl: HostUrl, urls: readonly HostUrl[], users: string, setting: string): void {
-  const shared = urls.find((url) => isSamePlace(url, peerUrl));
-  if (shared === undefined) return;
-  throw new UsageError(`${shared.text} is set for both ${users} and members; use another port in ${setting}`);
-}
-
-/** Removes URLs that another one already covers, such as 127.0.0.1 next to localhost or 0.0.0.0. */
-function placesAmong(urls: readonly HostUrl[]): HostUrl[] {
-  const serves = (one: HostUrl, other: HostUrl): boolean =>
-    one.port === other.port &&
-    (listenHost(one) === listenHost(other) || (isWildcard(one) && isIPv4(listenHost(other))));
-  return urls.filter(
-    (url, i) => !urls.some((other, j) => serves(other, url) && (serves(url, other) ? j < i : j !== i)),
+function listenUrlsOf(settings: Settings, own: Peer): ListenUrls {
+  const urlsOf = (name: SettingName): HostUrl[] => {
+    const { text, source } = getFrom(settings, name);
+    const isOff = text === "" && name !== "listen-client-urls";
+    return isOff ? [] : placesAmong(parseUrls(text, source, parseClientUrl));
+  };
+  const [clients, http] = [urlsOf("listen-client-urls"), urlsOf("listen-client-http-urls")];
+  // Those always serve metrics.
+  const metrics = urlsOf("listen-metrics-urls").filter(
+    (url) => ![...clients, ...http].some((other) => isSamePlace(url, other)),
   );
+  const given = settings.get("listen-peer-urls");
+  const peers = placesAmong(given === undefined ? own.peerUrls : parsePeerUrls(given));
+  refuseShared(peers, clients, "clients and members", "--listen-client-urls");
+  refuseShared(peers, http, "clients and members", "--listen-client-http-urls");
+  refuseShared(peers, metrics, "metrics and members", "--listen-metrics-urls");
+  refuseShared(clients, http, "gRPC and HTTP only", "--listen-client-http-urls");
+  return {
+    ...{ listenClientUrls: clients, listenHttpUrls: http, listenMetricsUrls: metrics },
+    ...{ listenPeerUrl: peers[0]!, otherListenPeerUrls: peers.slice(1) },
+  };
 }
 
-function listenPeerUrlOf(settings: Settings, own: HostUrl): HostUrl {
-  const given = settings.get("listen-peer-urls");
-  return given === undefined ? own : onePeerUrl(given);
+function refuseShared(
+  taken: readonly HostUrl[],
+  urls: readonly HostUrl[],
+  users: string,
+  setting: string,
+): void {
+  const shared = urls.find((url) => taken.some((other) => isSamePlace(url, other)));
+  if (shared === undefined) return;
+  throw new UsageError(`${shared.text} is set for both ${users}; use another port in ${setting}`);
 }
 
 function advertisedOf(settings: Settings, listened: readonly HostUrl[]): readonly HostUrl[] {
   const given = settings.get("advertise-client-urls");
-  if (given !== undefined) return parseUrls(given.text, given.source);
+  if (given !== undefined) return parseUrls(given.text, given.source, parseClientUrl);
   for (const url of listened) refuseWildcard(url, "--listen-client-urls", "set --advertise-client-urls");
-  return listened;
+  // A path means nothing on other machines.
+  const ports = listened.filter(({ path }) => path === undefined);
+  return ports.length > 0 ? ports : listened;
 }
 
 export function witnessOf(given: Given | undefined, members: readonly Peer[]): string | null {
@@ -346,8 +321,8 @@ function requestBytesOf(given: Given): number {
 }
 
 function watchProgressOf(given: Given): number {
-  const ms = durationOf(given);
-  if (ms >= MIN_WATCH_PROGRESS_MS && ms <= MAX_WATCH_PROGRESS_MS) return ms;
+  const ms = Math.max(durationOf(given, "watch-progress-notify-interval"), MIN_WATCH_PROGRESS_MS);
+  if (ms <= MAX_WATCH_PROGRESS_MS) return ms;
   throw new UsageError(`${given.source} is ${JSON.stringify(given.text)}; use a duration from 100ms to 240h`);
 }
 

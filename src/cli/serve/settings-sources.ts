@@ -1,7 +1,9 @@
 // Combines settings from all sources. Flags take precedence over SYNOD_ variables, then come the file, ETCD_ variables
 // and the defaults. etcd ignores its variables if there is a file; here they provide what the file lacks.
+import { parseBoolean } from "../format/go-boolean.js";
+import { formatDuration } from "../format/go-duration.js";
 import { type Environment, type Prefix, variableName } from "../variables.js";
-import { ETCD_SETTINGS } from "./etcd-settings.js";
+import { ETCD_SETTINGS, RENAMED } from "./etcd-settings.js";
 import { type Given, SETTINGS } from "./settings.js";
 import { type FileValue, readSettingsFile } from "./settings-file.js";
 
@@ -40,15 +42,17 @@ export function gatherSettings(
   const fileBefore = new Map<string, Given>();
   for (const [name, { text, asNumber, place }] of values) {
     const source = `${place} in ${path}`;
-    file.set(name, { text: isNumber(name) ? asNumber : text, source });
-    if (ownPath !== undefined) fileBefore.set(name, { text: asNumber, source });
+    // Go writes durations as numbers of nanoseconds.
+    const duration = isDuration(name) && /^\d+$/.test(asNumber) ? formatDuration(BigInt(asNumber)) : null;
+    file.set(name, { text: duration ?? (isNumber(name) ? asNumber : text), source });
+    if (ownPath !== undefined) fileBefore.set(name, { text: duration ?? asNumber, source });
   }
   for (const variables of [etcd, own]) variables.delete(CONFIG_FILE);
   const what = path ? `${path} contains no settings` : "is empty";
   const warning = `--config-file ${what}, so only flags, environment variables and defaults apply`;
   return {
-    now: new Map([...etcd, ...file, ...own]),
-    before: new Map([...fileBefore, ...own]),
+    now: new Map([etcd, file, own].flatMap(withCurrentNames)),
+    before: new Map([fileBefore, own].flatMap(withCurrentNames)),
     warning: path !== undefined && values.size === 0 ? warning : null,
   };
 }
@@ -63,6 +67,24 @@ function variablesOf(environment: Environment, prefix: Prefix): Map<string, Give
     if (text) found.set(name, { text, source });
   }
   return found;
+}
+
+/** Adds what was given under old names. The current name wins, but `debug` overrides the level, as in etcd. */
+function withCurrentNames(settings: AllSettings): [string, Given][] {
+  const renamed = [...RENAMED].flatMap(([old, name]): [string, Given][] => {
+    const given = settings.get(old);
+    return given === undefined ? [] : [[name, given]];
+  });
+  const debug = settings.get("debug");
+  const isDebug = debug !== undefined && parseBoolean(debug.text.trim()) === true;
+  const all = [...renamed, ...settings];
+  return isDebug ? [...all, ["log-level", { ...debug, text: "debug" }]] : all;
+}
+
+function isDuration(name: string): boolean {
+  const own = SETTINGS.find((setting) => setting.name === (RENAMED.get(name) ?? name));
+  if (own !== undefined) return own.placeholder === "duration";
+  return ETCD_SETTINGS.get(name)?.idle.some((value) => /^\d+m?s$|^\d+m$/.test(value)) === true;
 }
 
 function isNumber(name: string): boolean {

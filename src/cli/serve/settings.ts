@@ -30,6 +30,12 @@ export const SETTINGS = [
     standard: "http://localhost:2379",
   },
   {
+    name: "listen-client-http-urls",
+    placeholder: "urls",
+    description: "additional URLs that serve clients everything but gRPC",
+    standard: "",
+  },
+  {
     name: "advertise-client-urls",
     placeholder: "urls",
     description: "URLs to advertise to clients (default: --listen-client-urls)",
@@ -37,14 +43,14 @@ export const SETTINGS = [
   },
   {
     name: "listen-peer-urls",
-    placeholder: "url",
-    description: "URL to listen on for the other members (default: --initial-advertise-peer-urls)",
+    placeholder: "urls",
+    description: "URLs to listen on for the other members (default: --initial-advertise-peer-urls)",
     standard: "",
   },
   {
     name: "initial-advertise-peer-urls",
-    placeholder: "url",
-    description: "URL at which the other members reach this one (default: its URL in --initial-cluster)",
+    placeholder: "urls",
+    description: "URLs at which the other members reach this one (default: its URL in --initial-cluster)",
     standard: "",
   },
   {

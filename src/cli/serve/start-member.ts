@@ -1,6 +1,6 @@
 // Starts a member: the store in its data directory, the replica, and etcd's API on top.
 import type { Logger } from "pino";
-import { hostPortText } from "../../base/host-port.js";
+import { type HostPort, hostPortText } from "../../base/host-port.js";
 import { startServerReplica } from "../../library/create-replica.js";
 import { diskTimes } from "../../library/node/directory/disk-times.js";
 import { ListenError } from "../../library/node/network/listen-error.js";
@@ -11,6 +11,7 @@ import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import { FaultLog } from "../../library/replica/reception.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type EtcdServer, type ListenAddress, startEtcdServer } from "../../server/etcd/server.js";
+import { parsePeerUrl } from "../../server/etcd/services/peer-url.js";
 import { type AskingReplica, LeaseTimes } from "../../server/kv/expiry/lease-times.js";
 import type { KvMachine } from "../../server/kv/machine.js";
 import { UnknownStoreFormat } from "../../server/kv/records/record-store.js";
@@ -65,7 +66,16 @@ export async function startMember(
   const names: MemberNames = new MemberNames(plan.name, () => replica);
   const named = names.logger(logger);
   let expiry: ExpiryWatch | undefined;
-  const ofServer = { given: plan.given, keepsUrl: plan.keepsUrl, acknowledged: () => writesOf(state) };
+  const several = {
+    alsoListen: plan.otherListenPeerUrls.map(placeOf),
+    othersOf: (address: HostPort): HostPort[] => addressesBeside(address, replica.members(), plan),
+  };
+  const ofServer = {
+    given: plan.given,
+    keepsUrl: plan.keepsUrl,
+    acknowledged: () => writesOf(state),
+    several,
+  };
   const replica = startServerReplica(ofServer, {
     ...place,
     listen: hostPortText(placeOf(plan.listenPeerUrl)),
@@ -117,7 +127,7 @@ export async function startMember(
     const { id, clusterId } = replica.status();
     const ids = { clusterId, memberId: names.idOf(id) };
     if (state === undefined) {
-      const place = `for members on ${hostPortText(plan.listenPeerUrl)}`;
+      const place = `for members on ${peerPlacesText(plan)}`;
       logger.info(ids, `listening ${place}; this member is a witness, and serves no clients`);
       return {
         ready: () => replica.ready(),
@@ -151,7 +161,7 @@ export async function startMember(
       onBug: (error, path) => logger.error({ error }, `${path} failed`),
       onRefused: (text) => refusals.tell(0, text),
     });
-    const places = `for clients on ${server.addresses.join(", ")} and for members on ${hostPortText(plan.listenPeerUrl)}`;
+    const places = `for clients on ${server.addresses.join(", ")} and for members on ${peerPlacesText(plan)}`;
     logger.info(ids, `listening ${places}`);
     const stopCompaction =
       plan.compaction === null ? () => {} : startAutoCompaction(plan.compaction, replica, logger);
@@ -190,8 +200,28 @@ async function closeBoth(server: EtcdServer, replica: { close(): Promise<void> }
 
 /** What the other members are to know, so that each can list the URLs of all. */
 function urlsOf({ name, members }: ServePlan): { peerUrls: string[]; clientUrls: string[] } {
-  const { peerUrl, clientUrls } = members.find((member) => member.name === name)!;
-  return { peerUrls: [peerUrl.text], clientUrls: clientUrls.map((url) => url.text) };
+  const { peerUrls, clientUrls } = members.find((member) => member.name === name)!;
+  return { peerUrls: peerUrls.map((url) => url.text), clientUrls: clientUrls.map((url) => url.text) };
+}
+
+/** All addresses of the member whose first one is `address`, according to the cluster and to the settings. */
+function addressesBeside(
+  address: HostPort,
+  members: readonly { readonly address: string; readonly peerUrls: readonly string[] }[],
+  plan: ServePlan,
+): HostPort[] {
+  const text = hostPortText(address);
+  const listed = members
+    .filter((one) => one.address === text)
+    .flatMap(({ peerUrls }) => peerUrls.map(parsePeerUrl));
+  const planned = plan.members.find(({ peerUrl }) => hostPortText(peerUrl) === text)?.peerUrls ?? [];
+  return [...listed, ...planned].flatMap((one) =>
+    typeof one === "string" ? [] : { host: one.host, port: one.port },
+  );
+}
+
+function peerPlacesText({ listenPeerUrl, otherListenPeerUrls }: ServePlan): string {
+  return [listenPeerUrl, ...otherListenPeerUrls].map(hostPortText).join(", ");
 }
 
 function memberInfos(
@@ -200,9 +230,9 @@ function memberInfos(
 ): { id: number; name: string; peerUrls: string[]; clientUrls: string[] }[] {
   const scheme = listenPeerUrl.isSecure ? "https" : "http";
   return members.map(({ id, name = "", address }) => {
-    const { peerUrl, clientUrls = [] } = planned.find((member) => member.name === name) ?? {};
+    const { peerUrls, clientUrls = [] } = planned.find((member) => member.name === name) ?? {};
     return {
-      ...{ id, name, peerUrls: [peerUrl?.text ?? `${scheme}://${address}`] },
+      ...{ id, name, peerUrls: peerUrls?.map((url) => url.text) ?? [`${scheme}://${address}`] },
       clientUrls: clientUrls.map((url) => url.text),
     };
   });
@@ -229,9 +259,10 @@ function placeOf(url: HostUrl): ListenAddress {
   return { ...url, host: listenHost(url) };
 }
 
-function listenUrlsOf({ listenClientUrls, listenMetricsUrls }: ServePlan) {
+function listenUrlsOf({ listenClientUrls, listenHttpUrls, listenMetricsUrls }: ServePlan) {
   return {
     listenClientUrls: listenClientUrls.map(placeOf),
+    listenHttpUrls: listenHttpUrls.map(placeOf),
     listenMetricsUrls: listenMetricsUrls.map(placeOf),
   };
 }

@@ -1,5 +1,5 @@
 // The addresses of servers, as users write them.
-import { type HostPort, parseHostPort } from "../../base/host-port.js";
+import { type HostPort, parseHostPort, parseSocketUrl } from "../../base/host-port.js";
 import { InvalidArgument } from "../api/errors.js";
 import { proxyFor } from "./proxy.js";
 
@@ -10,10 +10,17 @@ export interface Endpoint extends HostPort {
   readonly authority: string;
   readonly proxy: URL | null;
   readonly isSecure: boolean;
+  /** Of a Unix socket. As in etcd, its file name is the host for which a certificate must be valid. */
+  readonly path?: string;
 }
 
 /** `usesTls` applies to endpoints without a scheme. Throws `InvalidArgument`. */
 export function parseEndpoint(text: string, usesTls: boolean): Endpoint {
+  const socket = parseSocketUrl(text);
+  if (socket !== null) {
+    const host = socket.path.replace(/^.*\/|:\d+$/g, "");
+    return { ...socket, host, port: 0, text, authority: "localhost", proxy: null };
+  }
   const [, givenScheme, rest] = /^(?:([a-z]+):\/\/)?([^/]+)\/*$/i.exec(text) ?? [];
   const scheme = givenScheme?.toLowerCase();
   if (/\s/.test(text)) {

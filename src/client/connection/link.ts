@@ -63,9 +63,10 @@ export class Link {
     const { timeoutMs, advice } = this.#options;
     const secure = endpoint.isSecure ? await this.#openSecuring() : null;
     try {
-      const { authority, host, port, proxy } = endpoint;
+      const { authority, host, port, path, proxy } = endpoint;
       const proxied = proxy === null ? null : await throughProxy(proxy, endpoint, timeoutMs);
-      const socket = secure === null ? (proxied ?? connect(port, host)) : secure(proxied);
+      const opened = path === undefined ? proxied : connect({ path });
+      const socket = secure === null ? (opened ?? connect(port, host)) : secure(opened);
       const channel = await connectGrpc(socket, {
         authority,
         timeoutMs,

@@ -17,7 +17,7 @@ export function openCredentials({ ca, cert, key }: TlsOptions): Promise<Credenti
 export interface SecureTarget {
   readonly host: string;
   readonly port: number;
-  /** A connection through a proxy; null if a new one must be opened. */
+  /** A connection through a proxy or to a Unix socket; null if a new one must be opened. */
   readonly socket: Socket | null;
 }
 

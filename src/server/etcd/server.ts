@@ -1,5 +1,4 @@
 // Serves etcd's API for one replica: the services, and the client port for gRPC and HTTP/1.1.
-import { hostPortText } from "../../base/host-port.js";
 import type { LeaseTimes } from "../kv/expiry/lease-times.js";
 import type { Watches } from "../kv/watch/watches.js";
 import { Dispatch } from "./calls/dispatch.js";
@@ -51,6 +50,8 @@ export interface EtcdServerOptions {
   readonly members: () => readonly MemberInfo[];
   /** Port 0 stands for any free port. */
   readonly listenClientUrls: readonly ListenAddress[];
+  /** Additional addresses that serve everything but gRPC. */
+  readonly listenHttpUrls?: readonly ListenAddress[];
   /** Additional addresses that serve only health checks, version and metrics. */
   readonly listenMetricsUrls?: readonly ListenAddress[];
   /** Calls that take longer end with "request timed out". etcd's limit is 5 s plus twice the election timeout. */
@@ -128,28 +129,25 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
           maxMessageBytes: limits.maxRequestBytes + MESSAGE_OVERHEAD_BYTES,
         });
   const grpc = new GrpcTransport({ ...shared, served: dispatch.methods, gateway });
+  const httpOnly = new GrpcTransport({ ...shared, served: new Map(), gateway });
   const metricsOnly = new GrpcTransport({ ...shared, served: new Map(), gateway: null });
   const http = new HttpFace(routes, gateway, limits);
   const metricsHttp = new HttpFace(routes, null, limits);
   const { onRefused = () => {} } = options;
-  const port = new ClientPort(
-    {
-      onHttp2: (socket) => grpc.accept(socket),
-      onHttp1: (socket) => http.accept(socket),
-      onRefused,
-    },
-    limits,
-    options.tls,
-  );
-  const metricsPort = new ClientPort(
-    {
-      onHttp2: (socket) => metricsOnly.accept(socket),
-      onHttp1: (socket) => metricsHttp.accept(socket),
-      onRefused,
-    },
-    limits,
+  const portOf = (http2: GrpcTransport, http1: HttpFace, tls: ClientTls | undefined): ClientPort =>
+    new ClientPort(
+      { onHttp2: (socket) => http2.accept(socket), onHttp1: (socket) => http1.accept(socket), onRefused },
+      limits,
+      tls,
+    );
+  const port = portOf(grpc, http, options.tls);
+  const httpPort = portOf(httpOnly, http, options.tls);
+  const metricsPort = portOf(
+    metricsOnly,
+    metricsHttp,
     options.tls && { ...options.tls, asksForCertificate: false },
   );
+  const ports = [port, httpPort, metricsPort];
   const { name } = options;
   const sources = {
     name,
@@ -166,22 +164,23 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
   };
   const metrics = new Metrics(sources);
   const close = async (): Promise<void> => {
-    port.stopAccepting();
-    metricsPort.stopAccepting();
+    for (const one of ports) one.stopAccepting();
     sessions.stop();
     alarms.stop();
     leaderLoss.stop();
     dispatch.close();
     grpc.close();
+    httpOnly.close();
     metricsOnly.close();
     http.close();
     metricsHttp.close();
     metrics.close();
-    await Promise.all([port.closed(limits.drainMs), metricsPort.closed(limits.drainMs)]);
+    await Promise.all(ports.map((one) => one.closed(limits.drainMs)));
   };
   const addresses: string[] = [];
   try {
-    for (const url of options.listenClientUrls) addresses.push(hostPortText(await port.listen(url)));
+    for (const url of options.listenClientUrls) addresses.push(await port.listen(url));
+    for (const url of options.listenHttpUrls ?? []) await httpPort.listen(url);
     for (const url of options.listenMetricsUrls ?? []) await metricsPort.listen(url);
   } catch (error) {
     await close();

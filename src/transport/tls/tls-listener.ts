@@ -1,6 +1,7 @@
 // The server side of TLS, for connections that were already accepted.
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
+import { plainAddress } from "../../base/host-port.js";
 import type { Credentials } from "./credentials.js";
 import { handshakeFault } from "./handshake-fault.js";
 import type { Material } from "./material.js";
@@ -52,7 +53,7 @@ export class TlsListener {
       options.onSecure(socket, this.#material);
     });
     this.#server.on("tlsClientError", (error, socket) => {
-      options.onFailed(handshakeFault(error), socket.remoteAddress ?? "an unknown address");
+      options.onFailed(handshakeFault(error), plainAddress(socket.remoteAddress));
       socket.destroy();
     });
   }

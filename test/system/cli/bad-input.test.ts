@@ -129,7 +129,8 @@ const ROWS: readonly Row[] = [
   {
     args: "serve --name a --initial-cluster a=http://127.0.0.1:1,a=http://127.0.0.1:2",
     status: 2,
-    sentence: /^--initial-cluster lists "a" twice; each member needs a unique name$/,
+    sentence:
+      /^--initial-cluster lists "a" twice; each member needs a unique name. If this member has several URLs, also list them in --initial-advertise-peer-urls$/,
   },
   {
     args: "serve --name a --initial-cluster a=http://127.0.0.1:1,b=http://127.0.0.1:1",

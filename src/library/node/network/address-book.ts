@@ -12,10 +12,13 @@ interface Attempt {
 
 export class AddressBook {
   readonly #settings: Addresses;
+  readonly #othersOf: (address: HostPort) => readonly HostPort[];
   #listed: Addresses;
   readonly #attempts: Map<ReplicaId, Attempt>;
 
-  constructor(settings: Addresses) {
+  /** `othersOf` says where else the replica with an address can be reached. */
+  constructor(settings: Addresses, othersOf: (address: HostPort) => readonly HostPort[] = () => []) {
+    this.#othersOf = othersOf;
     this.#settings = settings;
     this.#listed = settings;
     this.#attempts = new Map();
@@ -64,7 +67,8 @@ export class AddressBook {
   #of(replica: ReplicaId): HostPort[] {
     const [first, second] = [this.#listed.get(replica), this.#settings.get(replica)];
     if (first === undefined) return [];
-    return second === undefined || isSame(first, second) ? [first] : [first, second];
+    const all = [first, second ?? first].flatMap((address) => [address, ...this.#othersOf(address)]);
+    return all.filter((address, i) => all.findIndex((other) => isSame(other, address)) === i);
   }
 
   #isTakenOver(replica: ReplicaId, address: HostPort): boolean {

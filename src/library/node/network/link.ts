@@ -2,6 +2,7 @@
 // progress at a time, so frames of the same turn leave together, and a slow reader costs no more than the queue.
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
+import { plainAddress } from "../../../base/host-port.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { beginsWithTls } from "../../../transport/tls/first-bytes.js";
 import {
@@ -106,8 +107,7 @@ export class Link {
 
   /** The other side's address, for messages. */
   get address(): string {
-    const { remoteAddress } = this.#socket;
-    return remoteAddress === undefined ? "an unknown address" : remoteAddress;
+    return plainAddress(this.#socket.remoteAddress);
   }
 
   /** Null without TLS. */

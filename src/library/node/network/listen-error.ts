@@ -7,14 +7,27 @@ export class ListenError extends Error {
   override readonly name = "ListenError";
   readonly code: string;
 
-  constructor(what: string, host: string, port: number, cause: Error & { code?: string | undefined }) {
+  /** `path`: of a Unix socket, in place of host and port. */
+  constructor(
+    what: string,
+    host: string,
+    port: number,
+    cause: Error & { code?: string | undefined },
+    path?: string,
+  ) {
     const code = cause.code ?? "UNKNOWN";
-    super(
-      `cannot listen for ${what} at ${hostPortText({ host, port })} (${code}): ${wayOut(code, host, port)}`,
-      { cause },
-    );
+    const way = path === undefined ? wayOut(code, host, port) : wayOutForSocket(code);
+    super(`cannot listen for ${what} at ${path ?? hostPortText({ host, port })} (${code}): ${way}`, {
+      cause,
+    });
     this.code = code;
   }
+}
+
+function wayOutForSocket(code: string): string {
+  return code === "EADDRINUSE"
+    ? "another process listens there, or a file is in the way: stop or move it, or choose another path"
+    : "its directory must exist, and this user must be allowed to write to it";
 }
 
 function wayOut(code: string, host: string, port: number): string {

@@ -16,7 +16,7 @@ import type { PeerMessage } from "../../wire/peer-message.js";
 import { NodeClock } from "../node-clock.js";
 import { AddressBook } from "./address-book.js";
 import { Link, type LinkEvents } from "./link.js";
-import { ListenError } from "./listen-error.js";
+import { listenAt } from "./listen.js";
 import { Peer } from "./peer.js";
 import { lookUpPeer } from "./peer-names.js";
 import { SecureLinks } from "./secure-links.js";
@@ -57,8 +57,16 @@ export function networkCounters(): NetworkCounters {
   return { badFrames: 0, droppedMessages: 0, refusedHellos: 0 };
 }
 
+/** For replicas that have more than one address. */
+export interface SeveralAddresses {
+  readonly alsoListen: readonly HostPort[];
+  /** Where else the replica with this address can be reached. */
+  readonly othersOf: (address: HostPort) => readonly HostPort[];
+}
+
 export interface TcpNetworkOptions {
   readonly listen: HostPort;
+  readonly several?: SeveralAddresses | undefined;
   /** Peer addresses of all members. This replica does not connect to its own. */
   readonly members: ReadonlyMap<ReplicaId, HostPort>;
   readonly counters: NetworkCounters;
@@ -78,7 +86,7 @@ export interface TcpNetworkOptions {
 
 export class TcpNetwork implements Network {
   readonly #options: TcpNetworkOptions & { readonly stallMs: number; readonly silenceMs: number };
-  readonly #server: Server;
+  readonly #servers: Server[] = [];
   readonly #clock = new NodeClock();
   readonly #peers = new Map<ReplicaId, Peer>();
   readonly #addresses: AddressBook;
@@ -99,8 +107,7 @@ export class TcpNetwork implements Network {
 
   constructor(options: TcpNetworkOptions) {
     this.#options = { stallMs: 10_000, silenceMs: 5000, ...options };
-    this.#server = createServer(SOCKET_OPTIONS);
-    this.#addresses = new AddressBook(options.members);
+    this.#addresses = new AddressBook(options.members, options.several?.othersOf);
     this.#events = {
       onPayload: (link, payload) => this.#onPayload(link, payload),
       onBadFrame: (link, fault) => this.#onBadFrame(link, `${fault} frame`),
@@ -116,7 +123,7 @@ export class TcpNetwork implements Network {
 
   /** The address on which it listens, with the actual port if 0 was requested. Only available after `start`. */
   get address(): HostPort {
-    const { address, port } = this.#server.address() as AddressInfo;
+    const { address, port } = this.#servers[0]!.address() as AddressInfo;
     return { host: address, port };
   }
 
@@ -149,19 +156,21 @@ export class TcpNetwork implements Network {
       if (this.#closing === null) await this.#listen();
     } catch (error) {
       secure?.close();
+      await this.#stopListening();
       throw error;
     }
     if (this.#closing !== null) {
-      this.#server.close();
       secure?.close();
+      await this.#stopListening();
       return;
     }
     this.#secure = secure;
     for (const id of addresses.ids) if (id !== identity.replica) this.#addPeer(id);
-    this.#server.on("connection", (socket) => this.#onConnection(socket));
-    this.#server.on("error", (error) =>
-      this.#reception.faults.tell(0, `cannot accept connections on the peer port: ${error.message}`),
-    );
+    for (const server of this.#servers) {
+      server.on("error", (error) =>
+        this.#reception.faults.tell(0, `cannot accept connections on the peer port: ${error.message}`),
+      );
+    }
     this.#lookTimer = setInterval(() => this.#look(), this.#options.silenceMs / LOOKS);
     for (const peer of this.#peers.values()) peer.dial();
   }
@@ -177,16 +186,19 @@ export class TcpNetwork implements Network {
     });
   }
 
-  #listen(): Promise<void> {
-    const { host, port } = this.#options.listen;
-    return new Promise((resolve, reject) => {
-      const fail = (error: Error) => reject(new ListenError("replicas", host, port, error));
-      this.#server.once("error", fail);
-      this.#server.listen({ host, port }, () => {
-        this.#server.off("error", fail);
-        resolve();
-      });
-    });
+  async #listen(): Promise<void> {
+    for (const place of [this.#options.listen, ...(this.#options.several?.alsoListen ?? [])]) {
+      // Until the start is complete, nobody would take the connection.
+      const server = createServer(SOCKET_OPTIONS, (socket) =>
+        this.#lookTimer === undefined ? socket.destroy() : this.#onConnection(socket),
+      );
+      await listenAt(server, place, "replicas");
+      this.#servers.push(server);
+    }
+  }
+
+  async #stopListening(): Promise<void> {
+    await Promise.all(this.#servers.map((server) => new Promise((resolve) => server.close(resolve))));
   }
 
   #addPeer(id: ReplicaId): Peer {
@@ -423,8 +435,7 @@ export class TcpNetwork implements Network {
     }
     for (const link of this.#links) link.drop();
     this.#secure?.close();
-    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
-    await closed;
+    await this.#stopListening();
     if (this.#links.size > 0) {
       await new Promise<void>((resolve) => {
         this.#onEmpty = resolve;

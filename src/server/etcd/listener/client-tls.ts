@@ -1,5 +1,6 @@
 // TLS on the client port. Clients whose certificate is missing or wrong are refused, and the reason is logged.
 import type { Socket } from "node:net";
+import { plainAddress } from "../../../base/host-port.js";
 import type { Credentials } from "../../../transport/tls/credentials.js";
 import { faultOfShown } from "../../../transport/tls/shown-certificate.js";
 import { TlsListener } from "../../../transport/tls/tls-listener.js";
@@ -58,5 +59,5 @@ export function turnAway(socket: Socket, usesTls: boolean): string {
 }
 
 function refusalText(address: string | undefined, fault: string): string {
-  return `refused a client at ${address}: ${fault}`;
+  return `refused a client at ${plainAddress(address)}: ${fault}`;
 }

@@ -3,14 +3,14 @@
 // and counted.
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { assert } from "../../../base/assert.js";
-import type { HostPort } from "../../../base/host-port.js";
-import { ListenError } from "../../../library/node/network/listen-error.js";
+import { hostPortText } from "../../../base/host-port.js";
+import { type ListenPlace, listenAt } from "../../../library/node/network/listen.js";
 import type { TlsListener } from "../../../transport/tls/tls-listener.js";
 import type { Limits } from "../calls/limits.js";
 import { type ClientTls, listenerFor, turnAway } from "./client-tls.js";
 import { protocolOf } from "./first-bytes.js";
 
-export interface ListenAddress extends HostPort {
+export interface ListenAddress extends ListenPlace {
   readonly isSecure: boolean;
 }
 
@@ -64,17 +64,13 @@ export class ClientPort {
   }
 
   /** Resolves with the actual address, which matters for port 0. Rejects with `ListenError`. */
-  listen({ host, port, isSecure }: ListenAddress): Promise<HostPort> {
+  async listen({ isSecure, ...place }: ListenAddress): Promise<string> {
     const secure = isSecure ? this.#secure : null;
     assert(!isSecure || secure !== null, "a port with TLS needs a certificate");
     const server = createServer({ noDelay: true }, (socket) => this.#accept(socket, secure));
-    return new Promise((resolve, reject) => {
-      server.once("error", (error) => reject(new ListenError("clients", host, port, error)));
-      server.listen(port, host, () => {
-        this.#listeners.push(server);
-        resolve({ host, port: (server.address() as AddressInfo).port });
-      });
-    });
+    await listenAt(server, place, "clients");
+    this.#listeners.push(server);
+    return place.path ?? hostPortText({ host: place.host, port: (server.address() as AddressInfo).port });
   }
 
   #accept(socket: Socket, secure: TlsListener | null): void {

@@ -144,6 +144,7 @@ test("refusals have etcd's codes and texts", async (t) => {
     ["http://host:1/path"],
     ["ftp://host:1"],
     [URL, URL],
+    ["http://host:1", "https://host:2"],
   ]) {
     assert.deepEqual(await failureOfCall(add(running, { peerURLs: urls })), bad, urls.join());
     assert.deepEqual(await failureOfCall(update(running, idOf(2), urls)), bad, urls.join());
@@ -232,4 +233,14 @@ test("the members over HTTP", async (t) => {
   assert.equal((await post("update", { ID: member!.ID, peerURLs: ["http://h:1"] })).members!.length, 3);
   assert.equal((await post("remove", { ID: member!.ID })).members!.length, 2);
   assert.equal((await post("remove", { ID: member!.ID })).message, "etcdserver: member not found");
+});
+
+test("a member can have several peer URLs, but none of another member", async (t) => {
+  const running = await run(t);
+  const { member } = await add(running, { peerURLs: ["http://y:1", "http://x:1"] });
+  assert.deepEqual(member!.peerURLs, ["http://x:1", "http://y:1"]);
+  const taken = { code: 9, text: "etcdserver: Peer URLs already exists" };
+  assert.deepEqual(await failureOfCall(add(running, { peerURLs: ["http://y:1"] })), taken);
+  assert.deepEqual(await failureOfCall(update(running, idOf(2), ["http://w:1", "http://x:1"])), taken);
+  await update(running, member!.ID, ["http://y:1"]);
 });

@@ -78,6 +78,7 @@ export class ClusterService {
     const name = request.name || undefined;
     const place = placeOf(request.peerURLs);
     const replaces = request.replaces === 0n ? undefined : await this.#find(request.replaces, call);
+    await this.#refuseTaken(place.peerUrls, replaces, call);
     const adding = this.#replica.addMember({ ...place, name, learner: isLearner, replaces });
     const added = await unlessEnded(adding, call.signal).catch(async (error: unknown) => {
       // The leader has one code for an address and a name that are taken, but etcd's text fits only the first.
@@ -103,7 +104,9 @@ export class ClusterService {
 
   async #update({ ID, peerURLs }: MemberUpdateRequest, call: Call): Promise<MemberUpdateResponse> {
     const id = await this.#find(ID, call);
-    await unlessEnded(this.#replica.updateMember(id, placeOf(peerURLs)), call.signal);
+    const place = placeOf(peerURLs);
+    await this.#refuseTaken(place.peerUrls, id, call);
+    await unlessEnded(this.#replica.updateMember(id, place), call.signal);
     await this.#catchUp(call);
     return this.#members();
   }
@@ -111,6 +114,17 @@ export class ClusterService {
   async #promote({ ID }: MemberPromoteRequest, call: Call): Promise<MemberPromoteResponse> {
     await unlessEnded(this.#replica.promoteMember(await this.#find(ID, call)), call.signal);
     return this.#members();
+  }
+
+  /** The leader compares only the first URL of each member. `owner` may have them. */
+  async #refuseTaken(urls: readonly string[], owner: number | undefined, call: Call): Promise<void> {
+    const isTaken = (): boolean =>
+      this.#replica.members().some(({ id, peerUrls }) => {
+        return id !== owner && peerUrls[0] !== urls[0] && peerUrls.some((url) => urls.includes(url));
+      });
+    if (!isTaken()) return;
+    await this.#catchUp(call);
+    if (isTaken()) throw new MemberError("MEMBER_EXISTS", "another member has one of these URLs");
   }
 
   /** Any quorum read proves that this member is up to date. */
@@ -159,12 +173,19 @@ export class ClusterService {
   }
 }
 
-/** A Synod member has one URL for the others. */
-function placeOf(peerUrls: readonly string[]): { address: string; peerUrls: readonly string[] } {
-  const [url = "", ...more] = peerUrls;
-  const parsed = parsePeerUrl(url);
-  if (more.length > 0 || typeof parsed === "string") throw badMemberUrls();
-  return { address: hostPortText(parsed), peerUrls: [url.trim()] };
+/** The first in sorted order is the member's address, as in the settings of `synod serve`. */
+function placeOf(given: readonly string[]): { address: string; peerUrls: readonly string[] } {
+  const places = given.map((text) => {
+    const url = text.trim();
+    const parsed = parsePeerUrl(url);
+    if (typeof parsed === "string") throw badMemberUrls();
+    return { url, address: hostPortText(parsed) };
+  });
+  // No member could start with an address twice, or with both schemes.
+  if (new Set(places.map(({ address }) => address)).size < places.length) throw badMemberUrls();
+  if (new Set(places.map(({ url }) => /^https/i.test(url))).size !== 1) throw badMemberUrls();
+  places.sort((a, b) => (a.address < b.address ? -1 : 1));
+  return { address: places[0]!.address, peerUrls: places.map(({ url }) => url) };
 }
 
 /** If the call ends early, the members go on changing. */
