@@ -64,6 +64,7 @@ export const LAYOUT: Layout = {
     "prom-client": "src/server/etcd",
     lmdb: "src/server",
     "sorted-btree": "src/server/kv",
+    ws: "src/server/etcd",
     preact: "src/playground/page",
     "@preact/signals": "src/playground/page",
     asn1js: "src/transport/tls",

@@ -1,4 +1,5 @@
 // etcd's HTTP gateway: the calls of the gRPC services as POST requests with JSON, for languages without gRPC.
+import type { IncomingMessage } from "node:http";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { type Deadlines, Timed } from "../../../transport/grpc/deadlines.js";
 import { parseTimeout } from "../../../transport/grpc/header-text.js";
@@ -11,7 +12,7 @@ import type { SharedBudget } from "../calls/shared-budget.js";
 import { methodPathOf } from "./gateway-paths.js";
 import { jsonTexts } from "./json-texts.js";
 import { JSON_TYPE } from "./probes.js";
-import type { WebExchange } from "./web-exchange.js";
+import { skipBody, type WebExchange } from "./web-exchange.js";
 
 export interface GatewayOptions {
   readonly dispatch: Dispatch;
@@ -64,6 +65,17 @@ export class Gateway {
       await answer.fail(error);
     }
     web.end();
+  }
+
+  /** Takes over the connection of a request for a WebSocket. Rejects only because of a bug. */
+  async upgrade(request: IncomingMessage, head: Buffer, stallTimeoutMs: number): Promise<void> {
+    // Loaded only now, because few clients need it.
+    const { acceptWebSocket } = await import("./web-socket.js");
+    const { budget, maxMessageBytes } = this.#options;
+    const limits = { budget, maxMessageBytes: maxMessageBytes * JSON_GROWTH, stallTimeoutMs };
+    acceptWebSocket(request, head, limits, (web) => {
+      this.serve(web).catch((error) => request.socket.destroy(error));
+    });
   }
 
   async #call(web: WebExchange, answer: Answer): Promise<void> {
@@ -136,7 +148,8 @@ export class Gateway {
             held = 0;
             return message;
           } catch (error) {
-            if (isFirst || (error as GrpcError).code !== GrpcCode.invalidArgument) throw error;
+            if (isFirst || web.isEndless || (error as GrpcError).code !== GrpcCode.invalidArgument)
+              throw error;
             // As in etcd, the requests before it are served. Otherwise that would depend on when the bytes arrive.
             malformed = error;
             return null;
@@ -192,7 +205,8 @@ async function firstOf(texts: AsyncIterator<string>, web: WebExchange, withinMs:
   });
   const read = async (): Promise<string> => {
     const { value, done } = await texts.next();
-    while ((await web.read()) !== null);
+    const skipped = skipBody(web);
+    if (!web.isEndless) await skipped;
     return done ? "{}" : value;
   };
   try {

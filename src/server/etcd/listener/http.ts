@@ -1,5 +1,5 @@
 // HTTP/1.1 on the client port, for health checks, Prometheus and the gateway.
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { createServer, IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Limits } from "../calls/limits.js";
 import type { Gateway } from "./gateway.js";
@@ -17,6 +17,21 @@ interface Connection {
   timer: NodeJS.Timeout | undefined;
 }
 
+/**
+ * Node.js hands a request to the listener for upgrades if its `upgrade` is true, which it would be for any protocol.
+ * But Java and curl offer h2c with ordinary requests, and requests from web pages must get the gateway's refusal.
+ */
+class GatewayRequest extends IncomingMessage {
+  get upgrade(): boolean {
+    const { method, url = "", headers } = this;
+    const isAsked =
+      headers.upgrade?.toLowerCase() === "websocket" && /\bupgrade\b/i.test(headers.connection ?? "");
+    return isAsked && method === "GET" && headers.origin === undefined && isForGateway(method, url);
+  }
+
+  set upgrade(_isAsked: boolean) {}
+}
+
 export class HttpFace {
   readonly #routes: Routes;
   readonly #gateway: Gateway | null;
@@ -28,8 +43,20 @@ export class HttpFace {
   constructor(routes: Routes, gateway: Gateway | null, limits: Pick<Limits, "headerTimeoutMs" | "http2">) {
     this.#routes = routes;
     this.#gateway = gateway;
-    const options = { keepAliveTimeout: 0, maxHeaderSize: limits.http2.maxHeaderListBytes };
+    const options = {
+      keepAliveTimeout: 0,
+      maxHeaderSize: limits.http2.maxHeaderListBytes,
+      IncomingMessage: gateway === null ? IncomingMessage : GatewayRequest,
+    };
     this.#server = createServer(options, (request, response) => this.#serve(request, response));
+    if (gateway !== null) {
+      this.#server.on("upgrade", (request: IncomingMessage, socket: Socket, head: Buffer) => {
+        this.#use(socket);
+        // Node.js has removed its own listener.
+        socket.on("error", () => socket.destroy());
+        gateway.upgrade(request, head, limits.http2.stallTimeoutMs).catch((error) => socket.destroy(error));
+      });
+    }
     this.#limits = limits;
     this.#connections = new Map();
     this.#isClosing = false;

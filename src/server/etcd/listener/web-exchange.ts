@@ -10,6 +10,8 @@ export interface WebExchange {
   readonly method: string;
   /** With the query. */
   readonly path: string;
+  /** The body ends only with the connection, as that of a WebSocket does. */
+  readonly isEndless: boolean;
   /** The first value of a header field, whose name must be in lower case. */
   field(name: string): string | undefined;
   /** The next part of the body; null at its end, or when the client is gone. */
@@ -24,6 +26,10 @@ export interface WebExchange {
   onGone: () => void;
 }
 
+export async function skipBody(web: WebExchange): Promise<void> {
+  while ((await web.read()) !== null);
+}
+
 export class Http1Exchange implements WebExchange {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
@@ -31,6 +37,7 @@ export class Http1Exchange implements WebExchange {
   readonly #stallTimeoutMs: number;
   readonly method: string;
   readonly path: string;
+  readonly isEndless = false;
   isGone = false;
   onGone: () => void = () => {};
 
@@ -86,12 +93,8 @@ export class Http1Exchange implements WebExchange {
 
   end(): void {
     this.#response.end();
-    void this.#skipBody();
-  }
-
-  /** The next request on the connection comes after it. */
-  async #skipBody(): Promise<void> {
-    while ((await this.read()) !== null);
+    // The next request on the connection comes after it.
+    void skipBody(this);
   }
 }
 
@@ -105,6 +108,7 @@ export class Http2Exchange implements WebExchange, StreamReceiver<RequestHead> {
   #isClosed: boolean;
   readonly method: string;
   readonly path: string;
+  readonly isEndless = false;
   isGone = false;
   onGone: () => void = () => {};
 
