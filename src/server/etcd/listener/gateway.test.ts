@@ -86,6 +86,19 @@ test("errors have etcd's statuses, codes and texts", async (t) => {
   assert.deepEqual(running.bugs, []);
 });
 
+test("a request that is too large has etcd's status, which depends on its size", async (t) => {
+  const running = await run(t, { limits: { maxRequestBytes: 1_000 } });
+  for (const [length, status] of [
+    [2_000, 400],
+    [800_000, 429],
+    [2_000_000, 429],
+  ] as const) {
+    const answer = await post(running, "/v3/kv/put", { key: "YQ==", value: "A".repeat(length) });
+    assert.equal(answer.status, status);
+    assert.match(answer.body.message, /request is too large/);
+  }
+});
+
 test("a call that takes too long fails", async (t) => {
   const running = await run(t, { requestTimeoutMs: 50 });
   running.replica.isHolding = true;

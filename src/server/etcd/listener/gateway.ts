@@ -6,11 +6,10 @@ import { parseTimeout } from "../../../transport/grpc/header-text.js";
 import type { JsonMethod } from "../../../transport/proto/json.js";
 import { runDeadlines } from "../../../transport/sockets/deadline-timer.js";
 import type { Dispatch, Origin } from "../calls/dispatch.js";
-import { requestTooLarge } from "../calls/errors.js";
 import type { Method } from "../calls/service.js";
 import type { SharedBudget } from "../calls/shared-budget.js";
 import { methodPathOf } from "./gateway-paths.js";
-import { jsonTexts } from "./json-texts.js";
+import { jsonTexts, messageTooLarge } from "./json-texts.js";
 import { JSON_TYPE } from "./probes.js";
 import { skipBody, type WebExchange } from "./web-exchange.js";
 
@@ -191,7 +190,8 @@ export class Gateway {
     } catch (error) {
       throw new GrpcError(GrpcCode.invalidArgument, (error as Error).message);
     }
-    if (message.length > this.#options.maxMessageBytes) throw requestTooLarge();
+    const { maxMessageBytes } = this.#options;
+    if (message.length > maxMessageBytes) throw messageTooLarge(maxMessageBytes);
     return message;
   }
 }

@@ -1,7 +1,6 @@
 // Cuts a stream of bytes into the JSON objects that follow one another in it.
 import { decodeUtf8 } from "../../../base/utf8.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
-import { requestTooLarge } from "../calls/errors.js";
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -10,6 +9,13 @@ const CLOSE = [0x7d, 0x5d];
 const SPACE = [0x20, 0x09, 0x0a, 0x0d];
 /** Some clients write one between objects. */
 const COMMA = 0x2c;
+
+/** With the code that gRPC has for it, as in etcd. */
+export const messageTooLarge = (maxBytes: number): GrpcError =>
+  new GrpcError(
+    GrpcCode.resourceExhausted,
+    `the request is too large: more than ${maxBytes} bytes; see --max-request-bytes`,
+  );
 
 /** Throws `GrpcError` if there is anything else, or if one object has more than `maxBytes`. */
 export async function* jsonTexts(
@@ -39,7 +45,7 @@ export async function* jsonTexts(
         depth -= 1;
         if (depth > 0) continue;
         pieces.push(bytes.subarray(start, i + 1));
-        if (length + i + 1 - start > maxBytes) throw requestTooLarge();
+        if (length + i + 1 - start > maxBytes) throw messageTooLarge(maxBytes);
         const text = decodeUtf8(Buffer.concat(pieces));
         if (text === null) throw new GrpcError(GrpcCode.invalidArgument, "the request is not valid UTF-8");
         yield text;
@@ -53,7 +59,7 @@ export async function* jsonTexts(
     }
     if (depth === 0) continue;
     length += bytes.length - start;
-    if (length > maxBytes) throw requestTooLarge();
+    if (length > maxBytes) throw messageTooLarge(maxBytes);
     pieces.push(bytes.subarray(start));
   }
   if (depth > 0) throw new GrpcError(GrpcCode.invalidArgument, "the JSON object in the request has no end");
