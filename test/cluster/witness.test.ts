@@ -6,7 +6,7 @@ import { MemoryCluster } from "../support/memory-cluster.js";
 
 const WITNESS = 3;
 
-function cluster(later = 0) {
+function cluster(later = 0, snapshotBytes = 8192) {
   const machine = (id: number) => {
     assert.notEqual(id, WITNESS, "the machine is never opened at the witness");
     return jsonMachine({
@@ -20,7 +20,7 @@ function cluster(later = 0) {
   };
   return new MemoryCluster({
     ...{ replicas: 3, later, machine, witness: WITNESS },
-    ...{ segmentBytes: 4096, tailBytes: 16_384, snapshotBytes: 8192 },
+    ...{ segmentBytes: 4096, tailBytes: 16_384, snapshotBytes },
   });
 }
 
@@ -88,6 +88,30 @@ for (const [name, outage] of [
     await c.closeAll();
   });
 }
+
+test("a restarted witness fetches no snapshot that is older than its log", async () => {
+  const c = cluster(0, 1 << 20);
+  await c.startAll();
+  await add(c, 1);
+  await c.clock.settle(c.replica(1).snapshot());
+  c.crash(2);
+  await add(c, 1, 20);
+  await c.start(2);
+  await wait(c, 3000);
+  // The next leader does not know what replica 2 has, so it cannot tell the witness.
+  for (const id of c.ids) c.crash(id);
+  for (const id of [1, WITNESS]) await c.start(id);
+  const snapshots = () =>
+    c.disks
+      .get(WITNESS)!
+      .names()
+      .filter((name) => /^snapshot-\d+$/.test(name));
+  while (snapshots().length === 0) {
+    await add(c, 1, 20);
+    await wait(c, 500);
+  }
+  assert.ok(Number(snapshots()[0]!.slice("snapshot-".length)) > 21, snapshots().join());
+});
 
 test("a lost replica is replaced, and then the other one can fail", async () => {
   const c = cluster(1);

@@ -144,7 +144,8 @@ export class WitnessKeeper<C, R, Q, A> implements Timed {
   /** If the log is too long, a snapshot is to take its place. */
   #limit(): void {
     const { core, send } = this.#ports;
-    const slot = this.#keptAfter + 1;
+    // After a restart, only the log tells what was dropped already. An older snapshot would free nothing.
+    const slot = Math.max(this.#keptAfter, this.#opened.wal.compactedUpTo) + 1;
     this.#leastBytes = Math.min(this.#leastBytes, this.#opened.wal.size);
     if (!this.#isTooLong || this.#opened.executor.appliedUpTo < slot || core.leader === 0) return;
     send([core.leader], { kind: "snapshotRequest", slot, bytes: 0, sum: 0, offset: 0 });
