@@ -85,12 +85,15 @@ export function heal(world: World, random: Random, { core, outside, slowDisk }: 
   for (const host of world.hosts.values()) {
     host.disk.onSync = () => {};
     host.onRestored = () => {};
+    // A machine that was never used may still get a new member.
+    if (core.includes(host.id) || host.starts === 0) {
+      host.disk.heal();
+      host.free();
+    }
     if (!core.includes(host.id)) {
       if (outside === "dead") host.kill();
       continue;
     }
-    host.disk.heal();
-    host.free();
     // The replica may have been stopped by a fault that ended just now.
     if (host.id === slowDisk && host.core !== null)
       host.disk.manners.slowness = SLOW_MS[0] + random.below(SLOW_MS[1]);

@@ -113,9 +113,6 @@ export class Operator {
     const added = await this.ask(what, (replica) => replica.addMember({ address, replaces }));
     if (added === undefined) return 0;
     world.provide(added.id);
-    // Faults also hit machines that are not in use.
-    world.host(added.id).disk.heal();
-    world.host(added.id).free();
     if (starts) world.join(added.id, added.isWitness === true);
     this.regroup();
     return added.id;

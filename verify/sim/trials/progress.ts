@@ -110,6 +110,8 @@ async function newOperations(core: HealedCore, end: number, isCalm: boolean): Pr
     const ms = isCalm && round > 0 ? CALM_MS : end - core.world.queue.now;
     // An operation that a disk began while it was slow may end later than everything else heals.
     if (isCalm && round === 1) await core.until(slowUntil(core) + CALM_MS, () => false);
+    // A command that a leader dropped while its disk was full is sent again late, and new ones may queue behind it.
+    if (isCalm && round === 1 && hasPending(core)) await core.until(end, () => !hasPending(core));
     const what = `new operations, round ${round}`;
     const isDone = isCalm
       ? await core.mustDo(core.hosts, ms, what)
@@ -117,6 +119,10 @@ async function newOperations(core: HealedCore, end: number, isCalm: boolean): Pr
     if (!isDone) return false;
   }
   return true;
+}
+
+function hasPending({ hosts }: HealedCore): boolean {
+  return hosts.some(({ core }) => (core?.paxos.state.forwarding.pending.size ?? 0) > 0);
 }
 
 function slowUntil({ hosts }: HealedCore): number {
