@@ -312,3 +312,14 @@ test("a call ends when its replica is closed, also if that replica leads", async
   await c.clock.settle(c.replica(1).close());
   await c.clock.settle(ended);
 });
+
+test("a leader that is closed during a change leaves no timer behind", async () => {
+  const c = cluster(1, 1);
+  await c.startAll();
+  await c.clock.settle(c.replica(1).addMember({ address: "memory:2" }));
+  const moving = assert.rejects(c.replica(1).updateMember(2, { address: "moved:2" }));
+  await c.closeAll();
+  await c.clock.settle(moving);
+  await c.clock.pass(60_000);
+  assert.equal(c.clock.queue.next, Number.POSITIVE_INFINITY);
+});

@@ -272,7 +272,7 @@ export class MembershipReconciler<C, R, Q, A> {
       return done;
     } finally {
       this.#isBusy = false;
-      if (this.#core.isLeading) this.#reconcileLater();
+      if (this.#core.isLeading && !this.#isStopped) this.#reconcileLater();
     }
   }
 
@@ -302,7 +302,8 @@ export class MembershipReconciler<C, R, Q, A> {
 
   /** Call this when something has changed: the leader, the roster, the voters or the connections. */
   reconcile(): void {
-    if (!this.#core.isLeading) {
+    // The core of a stopped replica may still say that it leads.
+    if (!this.#core.isLeading || this.#isStopped) {
       this.#forget();
       return;
     }
