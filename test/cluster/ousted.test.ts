@@ -31,7 +31,7 @@ async function grown(founders: number, later: number) {
       c.disks.delete(id);
     }
   };
-  /** The later members are down while the first ones start anew, and are used for a while. */
+  /** The first members restart with empty disks and serve for a while, with the later members down. */
   const beginAnew = async (): Promise<void> => {
     for (const id of joiners) c.crash(id);
     loseDisks();

@@ -75,7 +75,7 @@ test("a leader does not wait for a witness to take over", async () => {
 
 test("a replica without a link to the leader prefers a way that has the values to the witness", async () => {
   const c = await cluster({ replicas: 5, witness: 5 });
-  // Only the third refusal ends a canvass, so the witness's is the last one that counts.
+  // A canvass ends only at the third refusal, which here comes from the witness.
   c.network.wire(5, 2).delay = 1;
   c.network.cut(1, 2);
   await wait(c, 2 * T);

@@ -20,7 +20,7 @@ export function startAutoCompaction(
     try {
       await compactIfDue(schedule, replica, logger);
     } catch (error) {
-      // A member that stops rejects what is in flight, and there is no next time.
+      // A member that is stopping rejects the requests in flight, and will not try again.
       if (!isStopped) logger.warn({ error }, "could not compact the key history; will retry");
     }
     isBusy = false;

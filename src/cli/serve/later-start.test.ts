@@ -82,7 +82,7 @@ test("without them, a member keeps its URL and its token, wherever it listens", 
   await assert.rejects(secure(), /https:\/\/a:2380 requires a certificate/);
 });
 
-test("a URL that has changed in the settings moves the member, and one that is out of date does not", async () => {
+test("a changed URL in the settings moves the member, but a stale one does not", async () => {
   for (const history of [{}, { given: { peerUrl: "http://a:2380" } }]) {
     const moved = await (await member(history))({ "initial-cluster": OLD });
     assert.deepEqual([moved.cluster, moved.keepsUrl, moved.isAccepted], [OLD, false, true]);

@@ -139,7 +139,7 @@ async function residentOrNull(dataDir: string): Promise<Resident | null> {
   }
 }
 
-/** The URL that the settings give this member anew; undefined if they do not. */
+/** This member's new URL, if the settings have changed it. */
 function movedTo(said: Said, resident: Resident): HostUrl | undefined {
   const { urls, listen } = said;
   const { members, given, isFormed } = resident;
@@ -148,7 +148,7 @@ function movedTo(said: Said, resident: Resident): HostUrl | undefined {
   // A single member that was never given a URL is where it listens.
   if (url === undefined) return members.length > 1 ? undefined : onlyListenedAt(said, resident);
   if (members.length > 1 && isWildcard(url)) return undefined;
-  // The settings are probably older than the restore. But nobody would reach a member where it does not listen.
+  // The settings probably predate the restore, so their URL counts only if the member also listens there.
   if (!isFormed) return url.text === listen?.text ? url : undefined;
   return url.text === given?.peerUrl ? undefined : url;
 }

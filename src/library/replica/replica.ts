@@ -51,7 +51,7 @@ export interface ReplicaOptions<C, R, Q, A> extends EngineOptions<C, R, Q, A> {
   readonly logger?: Logger | undefined;
   /** Gets the faults that neither a logger nor a listener gets. */
   readonly onUnheard?: ((fault: string) => void) | undefined;
-  /** Turns an error that prevents the start into one that tells the operator what to do. */
+  /** Adds advice for the operator to a startup error. */
   readonly explainFailure?: ((error: Error) => Error) | undefined;
   /** Added to the counters of the status. */
   readonly counters?: () => Readonly<Record<string, number>>;

@@ -1,4 +1,4 @@
-// The server side of TLS: whom it trusts, and that certificate files are also checked while nobody connects.
+// The server side of TLS: which clients it trusts, and that it checks its certificate files even while idle.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";

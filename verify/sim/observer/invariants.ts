@@ -387,7 +387,7 @@ function isOnDisk(ghost: Ghost, id: ReplicaId, slot: Slot): boolean {
 
 /**
  * Settled (18, V3): a quorum of the newest voters has everything from before them on disk, and knows that it is chosen.
- * So nobody else is needed any more.
+ * The former voters can then be removed.
  */
 export function settled(ghost: Ghost, id: ReplicaId, from: Slot): void {
   const { voters, phase1, phase2, witness } = ghost.memberships.of(from);

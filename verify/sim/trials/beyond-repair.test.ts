@@ -61,7 +61,7 @@ test("a chosen value that one replica can show is learned from it; one that it c
   assert.match(blockedSlot(states({ chosenUpTo: 1, compactedUpTo: 1 }, hurt(0), {}), FIVE)!, /^slot 1:/);
 });
 
-test("what only a witness lacks is no excuse", () => {
+test("slots that only the witness lacks do not excuse a stuck cluster", () => {
   const dropped = { chosenUpTo: 1, compactedUpTo: 1 };
   assert.equal(blockedSlot(states(dropped, dropped, {}), withWitness(FIVE, 3)), null);
   assert.match(blockedSlot(states(dropped, hurt(0), {}), withWitness(FIVE, 3))!, /^slot 1:/);

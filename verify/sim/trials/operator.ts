@@ -85,7 +85,7 @@ export class Operator {
   async #mend({ id, isVoter, isWitness, replaces }: MemberStatus): Promise<void> {
     const remove = () => this.ask(`remove ${id}`, (replica) => replica.removeMember(id));
     if (!isVoter) {
-      // To replace a running member may have to wait for the missing ones, and is no repair.
+      // Replacing a running member repairs nothing, and may be refused while others are missing.
       await (replaces !== undefined && this.#isGone(replaces) ? this.add(id) : remove());
       return;
     }

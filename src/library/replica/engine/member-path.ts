@@ -201,7 +201,7 @@ export class MembershipReconciler<C, R, Q, A> {
           ? `a change of the members is waiting for ${names}: start, replace or remove those that are not running`
           : `a change of the members is waiting for ${names} to catch up with the leader`,
       relief: () =>
-        core.isLeading && !this.#isStopped ? "the change of the members is no longer waiting" : null,
+        core.isLeading && !this.#isStopped ? "the change of members is no longer blocked" : null,
     });
     this.#isBusy = false;
     this.#isStopped = false;
