@@ -1,0 +1,68 @@
+// `npm run test:programs [-- PROGRAM...]`: runs programs that were written for etcd against three real members, which are
+// killed and paused under them. All run at the same time, each on its own cluster, because they mostly wait.
+import { parseArgs } from "node:util";
+import { findEtcd } from "../../bench/against/etcd-program.js";
+import { helpIfAsked } from "../support/help.js";
+import { haproxy } from "./haproxy.js";
+import { type Program, Trial, type TrialOptions } from "./trial.js";
+
+const PROGRAMS: readonly Program[] = [haproxy];
+
+const USAGE = `npm run test:programs -- [--quick] [--etcd] [PROGRAM...]
+
+Runs these programs, or only the given ones:
+${PROGRAMS.map(({ name, what }) => `  ${name.padEnd(12)}${what}`).join("\n")}
+
+Options:
+  --quick   run the short form of each
+  --etcd    run them against etcd, as a control`;
+
+interface Choice {
+  readonly programs: readonly Program[];
+  readonly isQuick: boolean;
+  readonly isControl: boolean;
+}
+
+/** Ends the process if the arguments are invalid. */
+function readArguments(): Choice {
+  try {
+    const { values, positionals } = parseArgs({
+      options: { quick: { type: "boolean", default: false }, etcd: { type: "boolean", default: false } },
+      allowPositionals: true,
+    });
+    const names = PROGRAMS.map(({ name }) => name);
+    const unknown = positionals.find((word) => !names.includes(word));
+    if (unknown !== undefined) throw new Error(`${unknown} is not one of the programs ${names.join(", ")}`);
+    const programs = PROGRAMS.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
+    return { programs, isQuick: values.quick, isControl: values.etcd };
+  } catch (error) {
+    console.error(`Error: ${(error as Error).message}\nUsage: ${USAGE}`);
+    process.exit(2);
+  }
+}
+
+async function tryProgram(
+  program: Program,
+  options: TrialOptions,
+): Promise<{ passed: number; failed: number }> {
+  const trial = new Trial(program.name, options);
+  try {
+    await program.run(trial);
+    return { passed: trial.passed, failed: 0 };
+  } catch (error) {
+    console.log(`\n${program.name}:`, error, "\n");
+    return { passed: trial.passed, failed: 1 };
+  } finally {
+    await trial.end();
+  }
+}
+
+helpIfAsked(USAGE);
+const { programs, isQuick, isControl } = readArguments();
+const etcd = isControl ? findEtcd(console.log).path : null;
+const results = await Promise.all(programs.map((program) => tryProgram(program, { etcd, isQuick })));
+const passed = results.reduce((sum, result) => sum + result.passed, 0);
+const failed = results.reduce((sum, result) => sum + result.failed, 0);
+// Also in the format of Node's test runner, which `.ci/run` adds up.
+console.log(`\npass ${passed}\nfail ${failed}\n${passed} passed, ${failed} failed`);
+process.exitCode = failed === 0 ? 0 : 1;

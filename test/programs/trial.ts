@@ -1,0 +1,81 @@
+// What a program under test is given: three real members of Synod or of etcd, faults for them, and a way to run steps.
+import { type ClusterOptions, RealCluster } from "../support/real-cluster.js";
+
+export interface Program {
+  readonly name: string;
+  readonly what: string;
+  /** Rejects at the first step that fails, because each step builds on those before it. */
+  readonly run: (trial: Trial) => Promise<void>;
+}
+
+export interface TrialOptions {
+  /** The path of etcd if this is the control, otherwise null. */
+  readonly etcd: string | null;
+  readonly isQuick: boolean;
+}
+
+/** `kill -9` and a restart, or SIGSTOP and SIGCONT. */
+export type Fault = "killed" | "paused";
+
+export const FAULTS: readonly Fault[] = ["killed", "paused"];
+
+/** One run of one program. */
+export class Trial {
+  readonly etcd: string | null;
+  readonly isQuick: boolean;
+  /** How many steps have passed. */
+  passed = 0;
+  readonly #name: string;
+  readonly #cleanups: (() => unknown)[] = [];
+
+  constructor(name: string, { etcd, isQuick }: TrialOptions) {
+    this.#name = name;
+    this.etcd = etcd;
+    this.isQuick = isQuick;
+  }
+
+  /** Starts three members, which are stopped when the trial ends. */
+  async startCluster(options: ClusterOptions = {}): Promise<RealCluster> {
+    const cluster = await RealCluster.start(3, {
+      ...options,
+      ...(this.etcd === null ? {} : { command: [this.etcd] }),
+    });
+    this.atEnd(() => cluster.close());
+    return cluster;
+  }
+
+  async step<T>(what: string, work: () => Promise<T>): Promise<T> {
+    const start = performance.now();
+    try {
+      const result = await work();
+      this.passed += 1;
+      console.log(`${this.#name}: ${what} (${((performance.now() - start) / 1000).toFixed(0)} s)`);
+      return result;
+    } catch (cause) {
+      throw new Error(`failed: ${what}`, { cause });
+    }
+  }
+
+  /** What was added last runs first. */
+  atEnd(cleanup: () => unknown): void {
+    this.#cleanups.unshift(cleanup);
+  }
+
+  async end(): Promise<void> {
+    for (const cleanup of this.#cleanups.splice(0)) await cleanup();
+  }
+}
+
+/** Kills or pauses member `i`, runs `meanwhile`, brings the member back, and waits until all members serve. */
+export async function whileMemberIs(
+  fault: Fault,
+  cluster: RealCluster,
+  i: number,
+  meanwhile: () => Promise<unknown>,
+): Promise<void> {
+  await cluster.signal(i, fault === "killed" ? "SIGKILL" : "SIGSTOP");
+  await meanwhile();
+  if (fault === "killed") cluster.launch(i);
+  else await cluster.signal(i, "SIGCONT");
+  await cluster.ready();
+}
