@@ -1,8 +1,8 @@
 // Makes sure that the clusters of a benchmark end with it, whatever happens. Their processes are ended by their ids, at
 // the latest when the benchmark's time is over.
 
+import { ETCD_VERSION, etcdProgram } from "../test/support/go-programs.js";
 import { type ClusterOptions, RealCluster } from "../test/support/real-cluster.js";
-import { findEtcd } from "./against/etcd-program.js";
 
 /** Measures a new cluster of three members of Synod, and then one of etcd if that is wanted. */
 export async function forEachSystem(
@@ -12,8 +12,7 @@ export async function forEachSystem(
 ): Promise<void> {
   const systems: [string, ClusterOptions][] = [["Synod", {}]];
   if (withEtcd) {
-    const { path, description } = findEtcd((line) => console.error(line));
-    systems.push([description, { command: [path, "--logger", "zap", "--log-level", "error"] }]);
+    systems.push([`etcd ${ETCD_VERSION}`, { command: [etcdProgram("etcd"), "--log-level", "error"] }]);
   }
   for (const [name, options] of systems) {
     const cluster = await RealCluster.start(3, options);

@@ -8,12 +8,12 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { makeCertificate } from "../../src/transport/tls/make-certificate.js";
 import { PROGRAM } from "../../test/support/checkout.js";
+import { ETCD_VERSION, etcdProgram } from "../../test/support/go-programs.js";
 import { RealCluster } from "../../test/support/real-cluster.js";
 import { withClusters } from "../clusters.js";
 import { readMemory } from "../store/process-figures.js";
 import { chartOf } from "./chart.js";
 import { busyWarning, type Figures, figuresLine, jsonOf, type RowFigures, tableOf } from "./comparison.js";
-import { findEtcd } from "./etcd-program.js";
 import { readMachineUse, shareOfOthers } from "./machine-use.js";
 import { type ComparisonPlan, readComparisonPlan } from "./plan.js";
 import { FIRST_ROW, type Row } from "./rows.js";
@@ -39,12 +39,9 @@ export async function benchAgainst(args: string[]): Promise<number> {
     if (spawnSync("h2load", ["--version"], { stdio: "ignore" }).status !== 0) {
       throw new Error("there is no program h2load, which makes the load: install Debian's nghttp2-client");
     }
-    const etcd = findEtcd(say);
-    console.log(`compared with ${etcd.description}`);
-    systems = [
-      { name: "etcd", command: [etcd.path, "--logger", "zap", "--log-level", "error"] },
-      ...plan.nodes.map(synodOn),
-    ];
+    const etcd = etcdProgram("etcd");
+    console.log(`compared with etcd ${ETCD_VERSION}`);
+    systems = [{ name: "etcd", command: [etcd, "--log-level", "error"] }, ...plan.nodes.map(synodOn)];
   } catch (error) {
     console.error((error as Error).message);
     return 2;
@@ -61,10 +58,6 @@ export async function benchAgainst(args: string[]): Promise<number> {
   }
   tell(plan, systems, rows);
   return 0;
-}
-
-function say(line: string): void {
-  console.error(line);
 }
 
 function synodOn(node: string): System {

@@ -2,8 +2,8 @@
 // for ratios. Whatever happens, its folder is removed and its processes are ended, by their ids, at the latest when its
 // time is over.
 
+import { ETCD_VERSION, etcdProgram } from "../../test/support/go-programs.js";
 import { type ClusterOptions, RealCluster } from "../../test/support/real-cluster.js";
-import { type EtcdProgram, findEtcd } from "../against/etcd-program.js";
 import { withClusters } from "../clusters.js";
 import { type StoreFigures, StoreMeasurement } from "./measure.js";
 import { readStorePlan, type StorePlan } from "./plan.js";
@@ -15,10 +15,10 @@ const ETCD_FLAGS = ["--snapshot-count", "10000", "--quota-backend-bytes", String
 /** Returns the exit status. */
 export async function benchStore(args: string[]): Promise<number> {
   let plan: StorePlan;
-  let program: EtcdProgram | null = null;
+  let program: string | null = null;
   try {
     plan = readStorePlan(args);
-    if (plan.withEtcd) program = findEtcd((line) => console.error(line));
+    if (plan.withEtcd) program = etcdProgram("etcd");
   } catch (error) {
     console.error((error as Error).message);
     return 2;
@@ -27,13 +27,13 @@ export async function benchStore(args: string[]): Promise<number> {
   let etcd: StoreFigures | null = null;
   let failure: unknown = null;
   try {
-    if (program !== null) etcd = await measure(plan, "etcd", { command: [program.path, ...ETCD_FLAGS] });
+    if (program !== null) etcd = await measure(plan, "etcd", { command: [program, ...ETCD_FLAGS] });
   } catch (error) {
     // The results so far are still reported.
     failure = error;
   }
   console.log(`${plan.keys} keys with values of ${plan.valueBytes} bytes, three members on this machine`);
-  if (program !== null) console.log(`compared with ${program.description}`);
+  if (program !== null) console.log(`compared with etcd ${ETCD_VERSION}`);
   for (const line of report(synod, etcd)) console.log(line);
   if (failure !== null) console.error(`etcd: ${String(failure)}`);
   return failure === null ? 0 : 1;

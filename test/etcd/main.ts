@@ -1,7 +1,7 @@
 // `npm run test:etcd [-- PART...]`: compares Synod with a real etcd, and uses it with clients that were written for
 // etcd. It needs etcd and etcdctl 3.4, and fails without them.
 import { parseArgs } from "node:util";
-import { hasGo, runGoClient } from "../go-client/run.js";
+import { runGoClient } from "../go/client/run.js";
 import { helpIfAsked } from "../support/help.js";
 import { growAndShrink, type MemberTool, replaceEach } from "../system/cluster/changing-members.js";
 import { runClientCases } from "./client.js";
@@ -17,8 +17,7 @@ interface Part {
   readonly what: string;
   /** Left out with `--quick`. */
   readonly isSlow?: true;
-  /** Returns a string if the part cannot run: the reason. */
-  readonly run: () => Promise<Pick<Tally, "passed" | "failed"> | string>;
+  readonly run: () => Promise<Pick<Tally, "passed" | "failed">>;
 }
 
 async function testMembers(): Promise<Tally> {
@@ -36,7 +35,7 @@ const PARTS: readonly Part[] = [
     name: "go",
     what: "etcd's Go client, with members that are killed",
     isSlow: true,
-    run: async () => (hasGo() ? runGoClient(null) : "Go is not installed"),
+    run: () => runGoClient(null),
   },
   { name: "client", what: "`synod/client` with etcd", run: runClientCases },
   { name: "etcdctl", what: "etcdctl against Synod, compared with etcd", run: compareServers },
@@ -49,7 +48,7 @@ const PARTS: readonly Part[] = [
   { name: "etcd3", what: "the npm package etcd3", run: runEtcd3Cases },
   {
     name: "tools",
-    what: "mirrors, interactive watches and the performance check of etcdctl 3.4 and 3.6",
+    what: "mirrors, interactive watches and the performance check of etcdctl",
     isSlow: true,
     run: testTools,
   },
@@ -99,10 +98,6 @@ async function run(parts: readonly Part[]): Promise<number> {
     for (let part = waiting.shift(); part !== undefined; part = waiting.shift()) {
       const start = performance.now();
       const ended = await part.run();
-      if (typeof ended === "string") {
-        console.log(`${part.name}: left out, because ${ended}`);
-        continue;
-      }
       const seconds = ((performance.now() - start) / 1000).toFixed(0);
       console.log(`${part.name}: ${ended.passed} passed, ${ended.failed} failed, ${seconds} s`);
       all.passed += ended.passed;

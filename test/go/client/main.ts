@@ -1,4 +1,4 @@
-// `node dist/test/go-client/main.js [--server PROGRAM] [OPTION...]`: runs only the tests with etcd's Go client, against
+// `node dist/test/go/client/main.js [--server PROGRAM] [OPTION...]`: runs only the tests with etcd's Go client, against
 // Synod or another server with etcd's flags. The options are those of `go test`.
 import { runGoClient } from "./run.js";
 

@@ -1,23 +1,17 @@
 // Runs the Go tests of this folder: etcd's Go client, with its packages for locks, elections and Kubernetes, against
 // three members that the tests kill and restart.
 
-import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { ROOT } from "../support/checkout.js";
-import { start } from "../support/process.js";
-import { RealCluster } from "../support/real-cluster.js";
+import { GO_MODULE } from "../../support/go-programs.js";
+import { start } from "../../support/process.js";
+import { RealCluster } from "../../support/real-cluster.js";
 
 const TIME_LIMIT = "10m";
 /** So many tests wait for the same failover, however few cores there are. */
 const MAX_PARALLEL = 10;
-
-export function hasGo(): boolean {
-  return spawnSync("go", ["version"]).status === 0;
-}
 
 /** The server is Synod, or `program` with etcd's flags. Returns how many tests passed and failed. */
 export async function runGoClient(
@@ -34,14 +28,14 @@ export async function runGoClient(
       ORDERS: `http://127.0.0.1:${port}`,
     };
     const limits = [`-timeout=${TIME_LIMIT}`, `-parallel=${MAX_PARALLEL}`];
-    const args = ["test", "-count=1", "-v", ...limits, ...options, "."];
+    const args = ["test", "-count=1", "-v", ...limits, ...options, "./client"];
     const tally = { passed: 0, failed: 0 };
     const onLine = (line: string): void => {
       if (/^ *--- PASS/.test(line)) tally.passed += 1;
       else if (/^ *--- FAIL/.test(line)) tally.failed += 1;
       if (!/^ *(=== |--- PASS|PASS|ok)/.test(line)) console.log(line);
     };
-    const status = await start("go", args, { cwd: join(ROOT, "test/go-client"), env, onLine }).ended;
+    const status = await start("go", args, { cwd: GO_MODULE, env, onLine }).ended;
     // It did not compile, or a test ended the program.
     if (status !== 0 && tally.failed === 0) tally.failed = 1;
     return tally;
