@@ -1,4 +1,4 @@
-// HAProxy in front of the members. Its health check is `OPTIONS /health` in HTTP/1.0, as `option httpchk /health` sends it.
+// HAProxy in front of the members. Its health check is `OPTIONS /health` in HTTP/1.0.
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
-// `npm run test:programs [-- PROGRAM...]`: runs programs that were written for etcd against three real members, which are
-// killed and paused under them. All run at the same time, each on its own cluster, because they mostly wait.
+// `npm run test:programs [-- PROGRAM...]`: runs programs that were written for etcd against three real members, and
+// kills and pauses the members. All run at the same time, each on its own cluster, because they mostly wait.
 import { parseArgs } from "node:util";
 import { findEtcd } from "../../bench/against/etcd-program.js";
 import { helpIfAsked } from "../support/help.js";
