@@ -1,7 +1,7 @@
 // `npm run test:programs [-- PROGRAM...]`: runs programs that were written for etcd against three real members, and
 // kills and pauses the members. All run at the same time, each on its own cluster, because they mostly wait.
 import { parseArgs } from "node:util";
-import { findEtcd } from "../../bench/against/etcd-program.js";
+import { etcdProgram } from "../support/go-programs.js";
 import { helpIfAsked } from "../support/help.js";
 import { haproxy } from "./haproxy.js";
 import { type Program, Trial, type TrialOptions } from "./trial.js";
@@ -59,7 +59,7 @@ async function tryProgram(
 
 helpIfAsked(USAGE);
 const { programs, isQuick, isControl } = readArguments();
-const etcd = isControl ? findEtcd(console.log).path : null;
+const etcd = isControl ? etcdProgram("etcd") : null;
 const results = await Promise.all(programs.map((program) => tryProgram(program, { etcd, isQuick })));
 const passed = results.reduce((sum, result) => sum + result.passed, 0);
 const failed = results.reduce((sum, result) => sum + result.failed, 0);
