@@ -224,6 +224,10 @@ export class LmdbRecordStore implements RecordStore {
     return sealed === undefined ? undefined : unseal(sealed, main, sub, recordName);
   }
 
+  peek(main: number, sub: number): Uint8Array | undefined {
+    return this.#values.lend(() => this.read(main, sub));
+  }
+
   scan(main: number, sub: number, limit: number): ReadRecord[] {
     const found: ReadRecord[] = [];
     this.#walk(this.#range(main, sub, limit), (main, sub, body) => found.push({ main, sub, body }) > 0);

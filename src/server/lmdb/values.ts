@@ -22,11 +22,11 @@ export class ValueCopies {
   }
 
   /** During `read`, each value is valid only until the next one. */
-  lend(read: () => void): void {
+  lend<T>(read: () => T): T {
     assert(!this.#isLending, "lent values are gone when lmdb reads something else");
     this.#isLending = true;
     try {
-      read();
+      return read();
     } finally {
       this.#isLending = false;
     }

@@ -163,6 +163,10 @@ export class MemoryRecordStore implements RecordStore {
     return row?.sealed === undefined ? undefined : bodyOf(row.sealed, row);
   }
 
+  peek(main: number, sub: number): Uint8Array | undefined {
+    return this.read(main, sub);
+  }
+
   #each(main: number, sub: number, take: TakeRecord): void {
     const rows = this.#records.rows;
     for (let at = this.#records.find(main, sub); at < rows.length; at += 1) {

@@ -128,6 +128,7 @@ export const recordStoreContract: readonly RecordStoreCase[] = [
       await test.store.commit(batch(20, records));
       const store = await test.reopen();
       for (const [i, value] of values.entries()) expectBytes(store.read(2 + i, 0), value, `value ${i}`);
+      for (const [i, value] of values.entries()) expectBytes(store.peek(2 + i, 0), value, `value ${i}, lent`);
       const scanned = store.scan(0, 0, values.length);
       let visited = 0;
       store.visit(0, 0, (main, _, lent) => {
@@ -263,6 +264,7 @@ export const recordStoreContract: readonly RecordStoreCase[] = [
       expectCorrupt(() => store.read(3, 1), "revision 3.1");
       expectCorrupt(() => store.scan(0, 0, 10), "revision 3.1");
       expectCorrupt(() => store.visit(0, 0, () => true), "revision 3.1");
+      expectCorrupt(() => store.peek(3, 1), "revision 3.1");
       expectBytes(store.read(2, 0), record(2).sealed.subarray(4), "record 2.0");
       expectBytes(store.read(4, 0), record(4).sealed.subarray(4), "record 4.0");
       await test.dispose();

@@ -93,6 +93,8 @@ export interface RecordStore extends Pick<DurableState, "commitAfter"> {
   head(): Uint8Array | undefined;
   /** The record's bytes without the seal, a copy. Undefined when there is none. Throws `StoreCorrupt`. */
   read(main: number, sub: number): Uint8Array | undefined;
+  /** Like `read`, but without the copy: the bytes are valid only until the store is used again. */
+  peek(main: number, sub: number): Uint8Array | undefined;
   /** At most `limit` records from revision (`main`, `sub`) on, ascending. Throws `StoreCorrupt`. */
   scan(main: number, sub: number, limit: number): ReadRecord[];
   /**
