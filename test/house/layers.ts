@@ -63,7 +63,6 @@ export const LAYOUT: Layout = {
     yaml: "src/cli",
     "prom-client": "src/server/etcd",
     lmdb: "src/server",
-    "sorted-btree": "src/server/kv",
     ws: "src/server/etcd",
     preact: "src/playground/page",
     "@preact/signals": "src/playground/page",

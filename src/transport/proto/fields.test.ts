@@ -1,3 +1,4 @@
+// The writers of fields must give the bytes that the generated codecs give.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../test/support/seeded.js";

@@ -26,7 +26,7 @@ function filled(): { index: KeyIndex; chunks: Uint8Array[] } {
     }
     if (i % 7 > 0) continue;
     main += 1;
-    index.delete(index.find(key), main, 0);
+    index.delete(key, index.find(key), main, 0);
   }
   const store = new MvccStore(new MemoryRecordStore(), index, main, NEVER_COMPACTED, FRESH_DIGEST, 0);
   const chunks: Uint8Array[] = [];
@@ -66,7 +66,7 @@ test("the rebuilt index is equal to the original, and takes further changes in t
     one.put("before", 9_000, 0);
     one.put(keyOf(5), 9_001, 0);
     one.put(`${keyOf(500)}-after`, 9_002, 0);
-    one.delete(one.find(keyOf(6)), 9_003, 0);
+    one.delete(keyOf(6), one.find(keyOf(6)), 9_003, 0);
   }
   assert.deepEqual(contentOf(restored), contentOf(index));
 });

@@ -9,7 +9,7 @@ import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
 } from "../../../transport/proto/gen/rpc.js";
-import { type Bounds, boundsOf, coversEverything } from "../state/bounds.js";
+import { type Bounds, boundsOf } from "../state/bounds.js";
 import { NO_KEY } from "../state/key-index.js";
 import type { MvccStore } from "../state/mvcc-store.js";
 import type { Budget } from "./read-scheduler.js";
@@ -53,8 +53,8 @@ export class RangeRead {
     const isPlain = (this.#isInOrder || request.sortOrder === SortOrder.NONE) && !isFiltered(request);
     if (request.countOnly) this.#wanted = 0;
     else this.#wanted = isPlain && request.limit > 0 ? request.limit + 1 : Number.POSITIVE_INFINITY;
-    const isNewest = this.revision === store.readRevision;
-    this.#knownCount = isNewest && coversEverything(this.#bounds) ? store.index.live : null;
+    const { start, end, isSingle } = this.#bounds;
+    this.#knownCount = isSingle ? null : store.index.count(start, end, this.revision);
   }
 
   /** Continues until the budget is spent. Returns whether the read is complete. */

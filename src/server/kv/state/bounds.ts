@@ -15,8 +15,3 @@ export function boundsOf(key: Uint8Array, rangeEnd: Uint8Array): Bounds {
   if (rangeEnd.length === 1 && rangeEnd[0] === 0) return { start, end: null, isSingle: false };
   return { start, end: latin1OfBytes(rangeEnd), isSingle: false };
 }
-
-/** Whether every possible key is within the bounds. */
-export function coversEverything(bounds: Bounds): boolean {
-  return bounds.start <= "\0" && bounds.end === null && !bounds.isSingle;
-}

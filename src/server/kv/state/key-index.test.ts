@@ -10,7 +10,7 @@ type Changes = readonly (readonly [number, number, boolean])[];
 function indexOf(changes: Changes): KeyIndex {
   const index = new KeyIndex();
   for (const [main, sub, isTombstone] of changes) {
-    if (isTombstone) index.delete(index.find("k"), main, sub);
+    if (isTombstone) index.delete("k", index.find("k"), main, sub);
     else index.put("k", main, sub);
   }
   return index;
@@ -66,7 +66,7 @@ describe("key index", () => {
     const index = indexOf(LIFE.slice(0, 2));
     const id = index.find("k");
     assert.deepEqual([index.created(id), index.version(id), index.main(id), index.sub(id)], [2, 2, 4, 3]);
-    index.delete(id, 6, 0);
+    index.delete("k", id, 6, 0);
     index.put("k", 7, 1);
     assert.deepEqual([index.created(id), index.version(id), index.live], [7, 1, 1]);
   });
@@ -168,7 +168,7 @@ describe("key index", () => {
             model.set(key, [...list, [main, false]]);
           } else if (kind === "delete" && id !== NO_KEY && index.isLive(id)) {
             main += 1;
-            index.delete(id, main, 0);
+            index.delete(key, id, main, 0);
             model.set(key, [...list, [main, true]]);
           }
         }

@@ -1,11 +1,10 @@
 // The index, in memory: every key with the revisions of its changes since the last compaction. A B-tree maps keys, as
 // latin1 strings, to numbers. The data of a key is in typed arrays, at the position that its number gives.
-import sortedBTree from "sorted-btree";
-import { bulkLoad } from "sorted-btree/extended/bulkLoad.js";
 import { assert } from "../../../base/assert.js";
+import { KeyTree, NO_KEY, type VisitEntry } from "./key-tree.js";
 import { NO_RUN, RevisionRuns } from "./revision-runs.js";
 
-const BTree = sortedBTree.default;
+export { NO_KEY };
 
 const PAGE_BITS = 14;
 const PAGE = 1 << PAGE_BITS;
@@ -13,20 +12,17 @@ const PAGE = 1 << PAGE_BITS;
 const FIRST_ENTRIES = 64;
 const PAGE_MASK = PAGE - 1;
 
-function compareStrings(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
-}
-
-/** No such key. */
-export const NO_KEY = -1;
+/** The length of a value that has not been read since the index was loaded. */
+export const UNKNOWN_LENGTH = -1;
 
 class EntryPage {
   /** The newest change: its revision, and a mark, which is the sub revision times two, plus one for a tombstone. */
   readonly mains: Float64Array;
   readonly marks: Uint32Array;
-  /** Creation revision and version of the key, as of the newest put. */
+  /** Creation revision, version and length of the value, as of the newest put. */
   readonly created: Float64Array;
   readonly versions: Float64Array;
+  readonly valueLengths: Int32Array;
   /** Older changes, in `RevisionRuns`. */
   readonly runs: Int32Array;
   readonly runLengths: Uint32Array;
@@ -36,6 +32,7 @@ class EntryPage {
     this.marks = new Uint32Array(entries);
     this.created = new Float64Array(entries);
     this.versions = new Float64Array(entries);
+    this.valueLengths = new Int32Array(entries);
     this.runs = new Int32Array(entries);
     this.runLengths = new Uint32Array(entries);
   }
@@ -47,6 +44,7 @@ class EntryPage {
     page.marks.set(this.marks);
     page.created.set(this.created);
     page.versions.set(this.versions);
+    page.valueLengths.set(this.valueLengths);
     page.runs.set(this.runs);
     page.runLengths.set(this.runLengths);
     return page;
@@ -65,12 +63,14 @@ export function mixOf(main: number, sub: number): number {
 export type DropRevision = (main: number, sub: number, isTombstone: boolean) => void;
 
 export class KeyIndex {
-  #tree = new BTree<string, number>(undefined, compareStrings);
+  readonly #tree = new KeyTree((id) => this.isLive(id));
   readonly #runs = new RevisionRuns();
   readonly #pages: EntryPage[] = [];
   readonly #free: number[] = [];
   #end = 0;
   #olderChanges = 0;
+  /** No key has been created or deleted after this revision. */
+  #sameKeysSince = 0;
   /** Number of keys that exist at the newest revision. */
   live = 0;
   /** Sum of `mixOf` over the newest changes of those keys. */
@@ -91,7 +91,7 @@ export class KeyIndex {
   }
 
   find(key: string): number {
-    return this.#tree.get(key) ?? NO_KEY;
+    return this.#tree.get(key);
   }
 
   isLive(id: number): boolean {
@@ -115,6 +115,15 @@ export class KeyIndex {
 
   version(id: number): number {
     return this.#page(id).versions[id & PAGE_MASK]!;
+  }
+
+  /** Length of the newest value, or `UNKNOWN_LENGTH`. A list must tell its length before it reads the values. */
+  valueLength(id: number): number {
+    return this.#page(id).valueLengths[id & PAGE_MASK]!;
+  }
+
+  setValueLength(id: number, length: number): void {
+    this.#page(id).valueLengths[id & PAGE_MASK] = length;
   }
 
   #page(id: number): EntryPage {
@@ -171,9 +180,8 @@ export class KeyIndex {
     const id = known === NO_KEY ? this.#newEntry() : known;
     const page = this.#page(id);
     const at = id & PAGE_MASK;
-    if (known === NO_KEY) {
-      this.#tree.set(key, id);
-    } else {
+    const isCreated = known === NO_KEY || !this.isLive(id);
+    if (known !== NO_KEY) {
       this.#pushNewest(page, at);
       this.#countOut(page, at);
     }
@@ -182,24 +190,34 @@ export class KeyIndex {
     this.#countIn(page, at);
     page.created[at] = created;
     page.versions[at] = version;
+    page.valueLengths[at] = UNKNOWN_LENGTH;
+    if (known === NO_KEY) this.#tree.add(key, id);
+    else if (isCreated) this.#tree.addLive(key, 1);
+    if (isCreated) this.#keysChangedAt(main);
     return id;
   }
 
-  /** Adds a delete of a live key. */
-  delete(id: number, main: number, sub: number): void {
+  /** Adds a delete. The key is live, unless it is being restored and a compaction has removed its last put. */
+  delete(key: string, id: number, main: number, sub: number): void {
+    if (this.isLive(id)) this.#tree.addLive(key, -1);
     const page = this.#page(id);
     const at = id & PAGE_MASK;
     this.#pushNewest(page, at);
     this.#countOut(page, at);
     page.mains[at] = main;
     page.marks[at] = sub * 2 + 1;
+    this.#keysChangedAt(main);
+  }
+
+  #keysChangedAt(main: number): void {
+    this.#sameKeysSince = Math.max(this.#sameKeysSince, main);
   }
 
   /** Adds a delete from its record. A compaction may have removed the key's earlier records. */
   restoreDelete(key: string, main: number, sub: number): void {
     const id = this.find(key);
-    if (id === NO_KEY) this.#tree.set(key, this.restoreEntry(0, 0, [main], [sub * 2 + 1]));
-    else this.delete(id, main, sub);
+    if (id === NO_KEY) this.#tree.add(key, this.restoreEntry(0, 0, [main], [sub * 2 + 1]));
+    else this.delete(key, id, main, sub);
   }
 
   /**
@@ -217,14 +235,16 @@ export class KeyIndex {
     }
     page.created[at] = created;
     page.versions[at] = version;
+    page.valueLengths[at] = UNKNOWN_LENGTH;
     this.#countIn(page, at);
+    this.#keysChangedAt(page.mains[at]!);
     return id;
   }
 
   /** Adds all keys to an index without any, strictly ascending, with their numbers. Faster than one by one. */
   restoreKeys(keys: string[], ids: number[]): void {
-    assert(this.#tree.isEmpty, "keys are restored into an empty index");
-    this.#tree = bulkLoad(keys, ids, this.#tree.maxNodeSize, compareStrings);
+    assert(this.#tree.size === 0, "keys are restored into an empty index");
+    this.#tree.load(keys, ids);
   }
 
   #countIn(page: EntryPage, at: number): void {
@@ -312,14 +332,17 @@ export class KeyIndex {
   }
 
   /** Visits keys in order, from `start` up to but not including `end` (null: no end), until `visit` returns false. */
-  visit(start: string, end: string | null, visit: (key: string, id: number) => boolean): void {
-    const pair: (string | number)[] = [];
-    const found = this.#tree.entries(start, pair);
-    for (let step = found.next(); step.done !== true; step = found.next()) {
-      const key = pair[0] as string;
-      if (end !== null && key >= end) return;
-      if (!visit(key, pair[1] as number)) return;
-    }
+  visit(start: string, end: string | null, visit: VisitEntry): void {
+    this.#tree.visit(start, end, visit);
+  }
+
+  /**
+   * The number of keys in such a range at `revision`, in logarithmic time. Null if any key has been created or deleted
+   * since that revision.
+   */
+  count(start: string, end: string | null, revision: number): number | null {
+    if (revision < this.#sameKeysSince) return null;
+    return Math.max(0, this.#tree.liveBelow(end) - this.#tree.liveBelow(start));
   }
 
   /**
@@ -338,7 +361,7 @@ export class KeyIndex {
       const mark = page.marks[at]!;
       if ((mark & 1) === 0 || page.mains[at] === revision) return true;
       drop(page.mains[at]!, mark >>> 1, true);
-      this.#tree.delete(key);
+      this.#tree.remove(key);
       this.#free.push(id);
       return true;
     }

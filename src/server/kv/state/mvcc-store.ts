@@ -91,11 +91,12 @@ export class MvccStore {
 
   /** Reads the put whose record is at this revision. */
   read(main: number, sub: number): KeyValue {
-    const body = this.overlay.read(main, sub) ?? this.#records.read(main, sub);
-    if (body === undefined) {
-      throw new StoreCorrupt(`${recordName(main, sub)} is missing`);
-    }
-    return decodePut(body, main, sub);
+    return putOf(this.overlay.read(main, sub) ?? this.#records.read(main, sub), main, sub);
+  }
+
+  /** Like `read`, but key and value are valid only until the store is used again. */
+  peek(main: number, sub: number): KeyValue {
+    return putOf(this.overlay.read(main, sub) ?? this.#records.peek(main, sub), main, sub);
   }
 
   /** The current state of the key, including the change in progress; undefined if the key does not exist. */
@@ -117,6 +118,7 @@ export class MvccStore {
     const sub = this.#parts;
     const name = latin1OfBytes(key);
     const id = this.index.put(name, main, sub);
+    this.index.setValueLength(id, value.length);
     this.leases.attach(name, id, lease);
     const created = this.index.created(id);
     const version = this.index.version(id);
@@ -146,7 +148,7 @@ export class MvccStore {
 
   #deleteKey(key: string, id: number): void {
     this.leases.detach(id);
-    this.index.delete(id, this.revision + 1, this.#parts);
+    this.index.delete(key, id, this.revision + 1, this.#parts);
     this.#appendTombstone([key]);
   }
 
@@ -177,7 +179,7 @@ export class MvccStore {
     let keys: string[] = [];
     let characters = 0;
     const deleteKey = (key: string, id: number): void => {
-      this.index.delete(id, main, this.#parts);
+      this.index.delete(key, id, main, this.#parts);
       keys.push(key);
       characters += key.length;
       if (characters < TOMBSTONE_CHARACTERS) return;
@@ -245,4 +247,9 @@ export class MvccStore {
     this.digest.compaction(revision);
     return null;
   }
+}
+
+function putOf(body: Uint8Array | undefined, main: number, sub: number): KeyValue {
+  if (body === undefined) throw new StoreCorrupt(`${recordName(main, sub)} is missing`);
+  return decodePut(body, main, sub);
 }
