@@ -25,10 +25,28 @@ const LOAD = `
   console.log(JSON.stringify(most));
 `;
 
-function mostBytes(...options: string[]): Record<string, number> {
+/** Prints the number of full collections while 1 GB of buffers passes through, with 16 MB of them in use. */
+const BUFFERS = `
+  import { constants, PerformanceObserver } from "node:perf_hooks";
+  import { keepHeapSmall } from ${JSON.stringify(new URL("./v8-tuning.js", import.meta.url).href)};
+  keepHeapSmall();
+  let full = 0;
+  new PerformanceObserver((list) => {
+    full += list.getEntries().filter(({ detail }) => detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR).length;
+  }).observe({ entryTypes: ["gc"] });
+  globalThis.state = Array.from({ length: 400_000 }, (_, i) => ({ i }));
+  const kept = new Array(256);
+  for (let i = 0; i < 16_000; i += 1) {
+    kept[i % kept.length] = [new Uint8Array(1 << 16), new Array(500).fill(i)];
+    await new Promise(setImmediate);
+  }
+  console.log(JSON.stringify({ full }));
+`;
+
+function run(program: string, ...options: string[]): Record<string, number> {
   const { stdout, stderr } = spawnSync(
     process.execPath,
-    [...SCHEDULE, ...options, "--input-type=module", "--eval", LOAD],
+    [...options, "--input-type=module", "--eval", program],
     { encoding: "utf8", env: {} },
   );
   assert.equal(stderr, "");
@@ -36,11 +54,16 @@ function mostBytes(...options: string[]): Record<string, number> {
 }
 
 test("the young generation stays at 16 MB", () => {
-  const most = mostBytes();
+  const most = run(LOAD, ...SCHEDULE);
   assert.ok(most.new_space! <= 16 * MB, `${most.new_space} bytes`);
 });
 
 test("a size set by the operator is kept", () => {
-  const most = mostBytes("--max-semi-space-size=16");
+  const most = run(LOAD, ...SCHEDULE, "--max-semi-space-size=16");
   assert.ok(most.new_space! > 16 * MB, `${most.new_space} bytes`);
+});
+
+test("buffers that live briefly cause few full collections", () => {
+  const { full } = run(BUFFERS);
+  assert.ok(full! <= 20, `${full} full collections`);
 });

@@ -6,27 +6,42 @@ import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 
 /** Approximate: two collections in quick succession may let it grow to twice as much. */
 const MOST_YOUNG_BYTES = 16 << 20;
-/** The old generation is collected when it has grown by this much. */
+/** The old generation is collected when it has grown by this much, or a multiple of it that reaches the next limit. */
 const OLD_GROWTH_PERCENT = 50;
+/**
+ * V8 counts new buffers as growth of the old generation, even those that the next small collection frees. With less
+ * room, a few hundred requests of some kilobytes each would cause a full collection.
+ */
+const LEAST_GROWTH_BYTES = 64 << 20;
 
 /** Applies to the whole process from now on. */
 export function keepHeapSmall(): void {
   const options = [...process.execArgv, process.env.NODE_OPTIONS ?? ""];
   if (options.some((option) => /semi[-_]space/.test(option))) return;
-  setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
-  let mayGrow = true;
-  const observer = new PerformanceObserver(() => {
-    const fits = 2 * youngBytes() <= MOST_YOUNG_BYTES;
-    if (fits === mayGrow) return;
-    mayGrow = fits;
+  const flags = new Map<string, number>();
+  const set = (flag: string, value: number): void => {
+    if (flags.get(flag) !== value) setFlagsFromString(`--${flag}=${value}`);
+    flags.set(flag, value);
+  };
+  const adjust = (): void => {
+    const { young, old } = heapBytes();
     // V8 reads the maximum size only when the process starts, but the growth factor every time.
-    setFlagsFromString(`--semi-space-growth-factor=${fits ? 2 : 1}`);
-  });
-  observer.observe({ entryTypes: ["gc"] });
+    set("semi-space-growth-factor", 2 * young <= MOST_YOUNG_BYTES ? 2 : 1);
+    const steps = Math.ceil(LEAST_GROWTH_BYTES / ((old * OLD_GROWTH_PERCENT) / 100));
+    set("heap-growing-percent", steps * OLD_GROWTH_PERCENT);
+  };
+  adjust();
+  new PerformanceObserver(adjust).observe({ entryTypes: ["gc"] });
 }
 
-function youngBytes(): number {
-  return getHeapSpaceStatistics().find((space) => space.space_name === "new_space")?.space_size ?? 0;
+/** The size of the young generation, and what is in use in the old one. */
+function heapBytes(): { young: number; old: number } {
+  const bytes = { young: 0, old: 0 };
+  for (const space of getHeapSpaceStatistics()) {
+    if (space.space_name === "new_space") bytes.young = space.space_size;
+    else bytes.old += space.space_used_size;
+  }
+  return bytes;
 }
 
 /** The major versions of V8 that are known to have these flags. Others might print an error. */
