@@ -6,6 +6,7 @@ import { text, vote, WalLife } from "../../../test/support/wal-life.js";
 import { crc32 } from "../../base/crc32.js";
 import { Random } from "../../base/random.js";
 import { defaultConfig } from "../../paxos/cluster/genesis.js";
+import { PROTOCOL_VERSION } from "../wire/handshake.js";
 import { DataDirectory, DataDirectoryError, readIdentity } from "./identity.js";
 import { MemoryDisk } from "./memory-disk.js";
 
@@ -128,12 +129,13 @@ test("a directory of 0.1.0 stays readable for it until the version is raised", a
 
 test("a release that does not know the version is told which one to install", async () => {
   const disk = new MemoryDisk();
-  const newer = await DataDirectory.open(disk, { ...options, knownVersion: 5 });
+  const next = PROTOCOL_VERSION + 1;
+  const newer = await DataDirectory.open(disk, { ...options, knownVersion: next });
   assert.equal(newer.version, 4);
   await DataDirectory.open(disk, options);
-  await newer.raise(5);
+  await newer.raise(next);
   await refuses(disk, /too old for the cluster .*: install .* or a later one$/);
-  assert.equal((await DataDirectory.open(disk, { ...options, knownVersion: 5 })).version, 5);
+  assert.equal((await DataDirectory.open(disk, { ...options, knownVersion: next })).version, next);
 });
 
 test("missing or damaged files are refused, and never mistaken for a first start", async () => {

@@ -11,7 +11,7 @@ import { FRAME_KINDS, type FrameKind, sealFrame, startFrame } from "./frame.js";
  * misread: of messages, values, files, or the digest of a state. Whatever is new waits until the roster's version says
  * that all members know it (V7).
  */
-export const PROTOCOL_VERSION = 4;
+export const PROTOCOL_VERSION = 5;
 /** The oldest one. Two replicas can connect if there is a version that both know, and use the highest of these. */
 const OLDEST_VERSION = 4;
 
@@ -19,6 +19,7 @@ const OLDEST_VERSION = 4;
 const RELEASES: ReadonlyMap<number, string> = new Map([
   [3, "Synod 0.1.0"],
   [4, "Synod 0.2.0"],
+  [5, "Synod 0.3.0"],
 ]);
 
 /**
