@@ -30,8 +30,8 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     name: "F18 afresh",
     what: "a new leader counts the time of a lease from when it was granted",
     file: KEEPER,
-    find: "this.#start(leases[i]);",
-    replace: "this.#deadlines.extend(leases[i], this.#options.clock.now());",
+    find: "this.#isFirst ? this.#leases.remainingMs(lease.id) : undefined",
+    replace: "0",
   },
   {
     name: "F18 begin",
@@ -46,6 +46,13 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
         replace: "if (ballot < this.leases.begun)",
       },
     ],
+  },
+  {
+    name: "F18 checkpoint",
+    what: "a renewal leaves the lease's checkpoint for the next leader",
+    file: KEEPER,
+    find: "if (this.#checkpoints.has(lease))",
+    replace: "if (false)",
   },
   {
     name: "M60 both",

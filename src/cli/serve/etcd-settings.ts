@@ -183,15 +183,10 @@ const GROUPS: readonly Group[] = [
   },
   {
     outcome: "noEffect",
-    reason: "Synod has no feature gates",
-    settings: { "feature-gates": "InitialCorruptCheck=true|CompactHashCheck=true" },
-  },
-  {
-    outcome: "noEffect",
-    reason: "a new leader always gives every lease its full TTL again",
+    reason: "Synod has no feature gates, except that it follows LeaseCheckpoint",
     settings: {
-      "experimental-enable-lease-checkpoint": EITHER,
-      "experimental-enable-lease-checkpoint-persist": EITHER,
+      "feature-gates":
+        "InitialCorruptCheck=true|CompactHashCheck=true|LeaseCheckpoint=true|LeaseCheckpoint=false|LeaseCheckpointPersist=true",
     },
   },
   {
@@ -220,8 +215,11 @@ const GROUPS: readonly Group[] = [
     settings: {
       // These take effect under their current names: see `RENAMED`.
       debug: OFF,
+      "experimental-enable-lease-checkpoint": OFF,
       "experimental-peer-skip-client-san-verification": OFF,
       "experimental-watch-progress-notify-interval": "",
+      // Checkpoints are always stored.
+      "experimental-enable-lease-checkpoint-persist": OFF,
       // These belong to discovery, the proxy, authentication, traces and log files.
       "self-signed-cert-validity": "",
       "discovery-fallback": "",
@@ -265,6 +263,7 @@ const GROUPS: readonly Group[] = [
 
 /** The current names of settings that etcd has renamed. `debug: true` has become `log-level: debug`. */
 export const RENAMED: ReadonlyMap<string, string> = new Map([
+  ["experimental-enable-lease-checkpoint", "enable-lease-checkpoint"],
   ["experimental-peer-skip-client-san-verification", "peer-skip-client-san-verification"],
   ["experimental-watch-progress-notify-interval", "watch-progress-notify-interval"],
 ]);

@@ -35,6 +35,7 @@ test("without settings, a single member runs on localhost, as with etcd", () => 
       ...{
         watchProgressMs: 600_000,
         hasGateway: true,
+        hasLeaseCheckpoints: false,
         isExisting: false,
         heartbeatMs: 50,
         electionMs: 500,
@@ -226,6 +227,17 @@ test("old names take effect, unless the current one is in the same or a stronger
   const secure = { "listen-peer-urls": "https://a:1", "peer-auto-tls": "true" };
   const { tls } = plan(secure, { ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION: "true" });
   assert.equal(tls.peers?.skipAddressCheck, true);
+});
+
+test("lease checkpoints are turned on by etcd's old flag and by its feature gate", () => {
+  const isOn = (gates: string) => plan({ "feature-gates": gates }).hasLeaseCheckpoints;
+  assert.ok(plan({ "experimental-enable-lease-checkpoint": "true" }).hasLeaseCheckpoints);
+  assert.ok(plan({}, { ETCD_FEATURE_GATES: "LeaseCheckpoint=true" }).hasLeaseCheckpoints);
+  assert.ok(isOn("LeaseCheckpointPersist=true, LeaseCheckpoint = True"));
+  assert.ok(isOn("AllAlpha=true"));
+  assert.ok(!isOn("LeaseCheckpoint=false,AllAlpha=true"));
+  assert.ok(!isOn("LeaseCheckpointPersist=true"));
+  assert.throws(() => isOn("LeaseCheckpoint=yes"), /--feature-gates: "yes" is not valid; use true or false/);
 });
 
 test("clients can use Unix sockets, which are advertised only if there is no port", () => {

@@ -62,6 +62,7 @@ export interface ServePlan extends Later {
   readonly watchProgressMs: number;
   /** Whether the API is also served as JSON. */
   readonly hasGateway: boolean;
+  readonly hasLeaseCheckpoints: boolean;
   /** Null: no automatic compaction. */
   readonly compaction: CompactionRule | null;
   /** Whether the settings say that this member already has data. */
@@ -142,6 +143,7 @@ export function planServe(settings: Settings): ServePlan {
     pings: pingTimesOf(get),
     watchProgressMs: watchProgressOf(get("watch-progress-notify-interval")),
     hasGateway: isOn(get("enable-grpc-gateway")),
+    hasLeaseCheckpoints: isOn(get("enable-lease-checkpoint")),
     compaction: compactionRuleOf(get("auto-compaction-mode"), get("auto-compaction-retention")),
     isExisting: stateOf(get("initial-cluster-state")) === "existing",
     ...timesOf(settings),

@@ -2,6 +2,7 @@
 // and the defaults. etcd ignores its variables if there is a file; here they provide what the file lacks.
 import { parseBoolean } from "../format/go-boolean.js";
 import { formatDuration } from "../format/go-duration.js";
+import { splitList } from "../format/lists.js";
 import { type Environment, type Prefix, variableName } from "../variables.js";
 import { ETCD_SETTINGS, RENAMED } from "./etcd-settings.js";
 import { type Given, SETTINGS } from "./settings.js";
@@ -77,8 +78,17 @@ function withCurrentNames(settings: AllSettings): [string, Given][] {
   });
   const debug = settings.get("debug");
   const isDebug = debug !== undefined && parseBoolean(debug.text.trim()) === true;
-  const all = [...renamed, ...settings];
+  const all = [...renamed, ...gatedBy(settings.get("feature-gates")), ...settings];
   return isDebug ? [...all, ["log-level", { ...debug, text: "debug" }]] : all;
+}
+
+/** The settings that etcd's feature gates stand for. `AllAlpha` applies to gates that are not named themselves. */
+function gatedBy(gates: Given | undefined): [string, Given][] {
+  if (gates === undefined) return [];
+  const pairs = splitList(gates.text).map((gate) => gate.split("=").map((part) => part.trim()));
+  const values = new Map(pairs.map(([name, value = ""]) => [name, value]));
+  const text = values.get("LeaseCheckpoint") ?? values.get("AllAlpha");
+  return text === undefined ? [] : [["enable-lease-checkpoint", { ...gates, text }]];
 }
 
 function isDuration(name: string): boolean {

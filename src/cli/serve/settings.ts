@@ -138,6 +138,13 @@ export const SETTINGS = [
     isSwitch: true,
   },
   {
+    name: "enable-lease-checkpoint",
+    placeholder: "value",
+    description: "keep the remaining time of leases across changes of the leader and restarts",
+    standard: "false",
+    isSwitch: true,
+  },
+  {
     name: "max-request-bytes",
     placeholder: "bytes",
     description: "largest request to accept, in bytes",

@@ -141,7 +141,7 @@ export async function startMember(
     }
     // A refused client usually tries again and again.
     const refusals = new FaultLog(new NodeClock(), ({ text }) => logger.warn({}, text));
-    const leases = leaseTimesOf(replica, state!, plan.electionMs);
+    const leases = leaseTimesOf(replica, state!, plan);
     const server = await startEtcdServer({
       replica: Object.assign(replica, { reword: (text: string) => names.reword(text) }),
       watches: state!.watches,
@@ -189,8 +189,12 @@ function writesOf(state: KvMachine | undefined): string | null {
   return revision === 1 ? null : `the writes up to revision ${revision}`;
 }
 
-function leaseTimesOf(replica: AskingReplica, state: KvMachine, electionMs: number): LeaseTimes {
-  return new LeaseTimes({ replica, state, clock: new NodeClock(), timeoutMs: 5_000 + 2 * electionMs });
+const LEASE_CHECKPOINT_MS = 5_000;
+
+function leaseTimesOf(replica: AskingReplica, state: KvMachine, plan: ServePlan): LeaseTimes {
+  const timeoutMs = 5_000 + 2 * plan.electionMs;
+  const checkpointMs = plan.hasLeaseCheckpoints ? LEASE_CHECKPOINT_MS : undefined;
+  return new LeaseTimes({ replica, state, clock: new NodeClock(), timeoutMs, checkpointMs });
 }
 
 /** The replica hands over leadership first, so that disconnected clients find another leader. */

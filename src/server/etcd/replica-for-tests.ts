@@ -8,6 +8,7 @@ import { MemberError } from "../../library/replica/members/member-error.js";
 import type { MemberStatus } from "../../library/replica/members/member-status.js";
 import type { NewAddress, NewMember } from "../../library/replica/members/requests.js";
 import type { ReplicaMeasurements, StateSnapshot } from "../../library/replica/status.js";
+import { PROTOCOL_VERSION } from "../../library/wire/handshake.js";
 import { LeaseTimes } from "../kv/expiry/lease-times.js";
 import { KvMachine } from "../kv/machine.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";
@@ -33,6 +34,7 @@ export class ReplicaForTests implements KvReplica {
   readonly #faultListeners: (() => void)[];
   readonly #held: (() => void)[];
   #slot: number;
+  roster = { version: PROTOCOL_VERSION };
   leader: number;
   isStarting: boolean;
   /** Why reads are refused; null if they are not. */

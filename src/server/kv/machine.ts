@@ -32,8 +32,7 @@ import { decodeCommand, encodeCommand } from "./requests/codec.js";
 import { type PresentState, readAtOnce, readInSteps } from "./requests/reading.js";
 import type { StoredSession } from "./state/client-sessions.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "./state/commands.js";
-import type { Lease } from "./state/lease.js";
-import type { Leases } from "./state/leases.js";
+import type { Leases, StoredLease } from "./state/leases.js";
 import type { MvccStore } from "./state/mvcc-store.js";
 import { Watches } from "./watch/watches.js";
 
@@ -131,7 +130,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
         return {
           kind: "leases",
           revision: store.revision,
-          ids: Array.from(store.leases.all(), ({ id }) => id),
+          ids: Array.from(store.leases.values(), ({ id }) => id),
         };
       case "sessions":
         return { kind: "sessions", revision: store.revision, sessions: [...store.sessions.inUse()] };
@@ -184,9 +183,10 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     const header = encodeHeaderFrame(revision, compactRevision, store.digest.lanes, {
       lastGrant: store.leases.lastGrant,
       begun: store.leases.begun,
+      lastCheckpoint: store.leases.lastCheckpoint,
       sessionUses: store.sessions.uses,
     });
-    const leases = [...store.leases.all()];
+    const leases = store.leases.all();
     const sessions = [...store.sessions.all()];
     const frames = this.#frames(store, revision, compactRevision, header, leases, sessions);
     return new SnapshotFrames(frames, () => compactor.unpin(compactRevision));
@@ -197,7 +197,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     revision: number,
     compactRevision: number,
     header: Uint8Array,
-    leases: readonly Lease[],
+    leases: readonly StoredLease[],
     sessions: readonly StoredSession[],
   ): AsyncGenerator<Uint8Array> {
     const records = this.#recordsOf(store);

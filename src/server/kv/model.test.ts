@@ -187,13 +187,24 @@ const timesStep = ballotOf.map(
 );
 /** What some leader has seen to expire: perhaps not the last one, and perhaps a lease that was granted again since. */
 const expiryStep = fc
-  .tuple(ballotOf, fc.array(fc.tuple(leaseOf, fc.integer({ min: 1, max: 8 })), { maxLength: 6 }))
+  .tuple(
+    ballotOf,
+    fc.array(fc.tuple(leaseOf, fc.integer({ min: 1, max: 8 })), { maxLength: 6 }),
+    fc.boolean(),
+  )
   .map(
-    ([ballot, leases]): Step => ({
-      command: { kind: "leaseExpiry", ballot, leases: leases.map(([id, grant]) => ({ id, grant })) },
+    ([ballot, leases, inOneRevision]): Step => ({
+      command: {
+        kind: "leaseExpiry",
+        ballot,
+        leases: leases.map(([id, grant]) => ({ id, grant })),
+        inOneRevision,
+      },
       model: (model) => {
         if (ballot !== model.begun) return;
-        model.endLeases(leases.filter(([id, grant]) => model.leases.get(id) === grant).map(([id]) => id));
+        const ids = leases.filter(([id, grant]) => model.leases.get(id) === grant).map(([id]) => id);
+        if (inOneRevision) model.endLeases(ids);
+        else for (const id of ids) model.endLeases([id]);
       },
     }),
   );

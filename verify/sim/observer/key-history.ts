@@ -33,17 +33,17 @@ export class KeyHistory {
 
   /**
    * Commands must arrive in the order of their execution, each once. Returns the keys that were deleted with expired
-   * leases.
+   * leases, for each revision.
    */
-  add(command: KvCommand, result: KvResult): readonly string[] {
+  add(command: KvCommand, result: KvResult): readonly (readonly string[])[] {
     if (result.kind === "refused") return [];
-    let expired: readonly string[] = [];
+    let expired: readonly (readonly string[])[] = [];
     if (command.kind === "leaseGrant") {
       this.#grants += 1;
       this.#leases.set(command.request.ID, this.#grants);
     }
     if (result.kind === "leaseExpiry" && result.ended > 0 && command.kind === "leaseExpiry")
-      expired = this.#expire(command.leases);
+      expired = this.#expire(command.leases, command.inOneRevision === true);
     if (command.kind === "compact") this.compactRevision = command.request.revision;
     if (command.kind === "put") this.#put(command.request);
     if (command.kind === "deleteRange") this.#delete(command.request);
@@ -58,16 +58,18 @@ export class KeyHistory {
     return expired;
   }
 
-  #expire(leases: readonly GrantedLease[]): readonly string[] {
-    const deleted: string[] = [];
+  #expire(leases: readonly GrantedLease[], inOneRevision: boolean): string[][] {
+    const deleted: string[][] = [];
     for (const { id, grant } of leases) {
       if (this.#leases.get(id) !== grant) continue;
       this.#leases.delete(id);
       const keys = [...this.#leaseOf.keys()].filter((key) => this.#leaseOf.get(key) === id).sort();
+      if (keys.length === 0) continue;
       for (const key of keys) this.#remove(key);
-      deleted.push(...keys);
+      deleted.push(keys);
+      if (!inOneRevision) this.revision += 1;
     }
-    return deleted;
+    return inOneRevision && deleted.length > 0 ? [deleted.flat()] : deleted;
   }
 
   #put({ key, value, lease }: PutRequest): void {

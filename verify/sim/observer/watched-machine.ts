@@ -132,8 +132,8 @@ export class Executions {
     }
     if (isUnique) this.#places.set(key, slot);
     const expired = this.keys.add(command, result);
-    this.#checkRevision(id, slot, result, expired.length > 0);
-    if (expired.length > 0) this.#noteExpired(slot, at, payload, expired);
+    this.#checkRevision(id, slot, result, expired.length);
+    for (const keys of expired) this.#noteExpired(slot, at, payload, keys);
     if (!IN_ORDER.has(result.kind)) return;
     const deleted = result.kind === "deleteRange" ? result.response.deleted : 0;
     const { revision } = result;
@@ -153,11 +153,12 @@ export class Executions {
   }
 
   /**
-   * Revisions (16): a command that changes something adds one. Any other command leaves the revision as it is.
+   * Revisions (16): a command that changes something adds one, and an expiry one for each lease with keys. Any other
+   * command leaves the revision as it is.
    */
-  #checkRevision(id: number, slot: Slot, result: KvResult, hasExpired: boolean): void {
+  #checkRevision(id: number, slot: Slot, result: KvResult, expired: number): void {
     const before = this.#lastRevision;
-    if (result.revision === before + (hasExpired || hasChanged(result) ? 1 : 0)) return;
+    if (result.revision === before + (hasChanged(result) ? 1 : expired)) return;
     const what = `replica ${id}, slot ${slot}: ${describeResult(result)} after revision ${before}`;
     this.#violate(new InvariantBroken(`revisions: ${what}`));
   }

@@ -33,6 +33,8 @@ import type { InstalledRelease } from "./installed-release.js";
 
 /** Small checkpoints of the key index, so that a run has several, each in several parts. */
 const CHECKPOINTS = { records: 40, keys: 4, keysPerRecord: 4, chunkKeys: 3 };
+/** Short enough for the leases of this world, which last a second or two. */
+const LEASE_CHECKPOINT_MS = 300;
 
 const SNAPSHOT = "snapshot-";
 
@@ -219,7 +221,9 @@ export class Host {
           wrongly: (slot) => rot.timesOf(this.id, slot),
         });
         const { requestTimeoutMs: timeoutMs } = this.#options;
-        running.leases = new LeaseTimes({ replica, clock: life, state: machine, timeoutMs });
+        // The members' settings differ, as while checkpoints are being turned on.
+        const checkpointMs = this.id === 2 ? undefined : LEASE_CHECKPOINT_MS;
+        running.leases = new LeaseTimes({ replica, clock: life, state: machine, timeoutMs, checkpointMs });
         running.watches = machine.watches;
         return { disk, machine: watched, release: async () => {} };
       },

@@ -4,7 +4,6 @@
 import { concatBytes } from "../../../base/bytes.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import { bytesOfLatin1 } from "../../../base/latin1.js";
-import { MAX_TIMER_MS } from "../../../base/timer-limit.js";
 import { Event_EventType as EventType, type KeyValue } from "../../../transport/proto/gen/kv.js";
 import {
   Compare,
@@ -37,6 +36,8 @@ export interface Place {
   /** The key's create revision, which orders the queue. */
   readonly revision: number;
   readonly lease: bigint;
+  /** The client has named no lease, so the call holds the one that was granted for it. */
+  readonly ownsLease: boolean;
 }
 
 export interface KeyQueueOptions {
@@ -71,45 +72,66 @@ export class KeyQueue {
     const { succeeded, header, responses } = await this.#ifCreated(key, 0, [put], [look], call);
     const found = responses[0]?.responseRange?.kvs[0];
     const revision = succeeded || found === undefined ? header!.revision : found.createRevision;
-    return { place: { name, key, revision, lease: id }, value: found?.value ?? value };
+    return {
+      place: { name, key, revision, lease: id, ownsLease: lease === 0n },
+      value: found?.value ?? value,
+    };
   }
 
   /**
-   * Resolves when the place is at the front, and renews its lease until then. Returns null if the place has been lost.
+   * Resolves when the place is at the front. Returns null if the place has been lost. A client's lease is not renewed
+   * meanwhile: a client that hangs must lose what it holds, also while its call is waiting.
    */
   async reachFront(place: Place, call: Waiting): Promise<ResponseHeader | null> {
     const signal = new CallSignal();
     const onAbort = () => signal.abort();
     call.signal.addEventListener("abort", onAbort);
     if (call.signal.aborted) signal.abort();
-    let hasEnded = false;
-    void this.#renew(place.lease, signal).then(() => {
-      hasEnded = !signal.aborted;
-      signal.abort();
-    });
+    if (place.ownsLease) void this.#renew(place.lease, signal);
     try {
       await this.#waitForOlder(place, signal);
-    } catch (error) {
-      if (hasEnded) return null;
-      throw error;
     } finally {
       signal.abort();
       call.signal.removeEventListener("abort", onAbort);
     }
-    const request = RangeRequest.fromPartial({ key: place.key });
-    const { response, revision } = await this.#options.store.read({ kind: "range", request }, call);
-    return response.kvs[0]?.createRevision === place.revision ? this.#options.store.header(revision) : null;
+    const revision = await this.#stillThere(place, call);
+    return revision === null ? null : this.#options.store.header(revision);
   }
 
-  /** Each place waits only for the one before it, so that a change does not wake everyone. */
-  async #waitForOlder({ name, revision }: Place, signal: CancelSignal): Promise<void> {
-    const { watches } = this.#options;
+  /** Returns the revision of a state that has the place; null: it has been lost. */
+  async #stillThere({ key, revision: created }: Place, call: Waiting): Promise<number | null> {
+    const request = RangeRequest.fromPartial({ key });
+    const { response, revision } = await this.#options.store.read({ kind: "range", request }, call);
+    return response.kvs[0]?.createRevision === created ? revision : null;
+  }
+
+  /**
+   * Also resolves when the place is lost. Each place waits only for the one before it, so that a change does not wake
+   * everyone.
+   */
+  async #waitForOlder(place: Place, signal: CancelSignal): Promise<void> {
+    let lost: Promise<true> | undefined;
     for (;;) {
-      const [last, at] = await this.#find(name, SortOrder.DESCEND, { signal }, revision - 1);
+      const [last, at] = await this.#find(place.name, SortOrder.DESCEND, { signal }, place.revision - 1);
       if (last === undefined) return;
-      for await (const { type } of eventsOf(watches, boundsOf(last.key, new Uint8Array(0)), at + 1, signal)) {
-        if (type === EventType.DELETE) break;
-      }
+      lost ??= this.#waitForLoss(place, signal);
+      if (await Promise.race([lost, this.#waitForDeletion(last.key, at, signal)])) return;
+    }
+  }
+
+  async #waitForLoss(place: Place, signal: CancelSignal): Promise<true> {
+    for (;;) {
+      const at = await this.#stillThere(place, { signal });
+      if (at === null) return true;
+      await this.#waitForDeletion(place.key, at, signal);
+    }
+  }
+
+  /** Also resolves if a compaction has removed the changes after revision `after`. */
+  async #waitForDeletion(key: Uint8Array, after: number, signal: CancelSignal): Promise<void> {
+    const bounds = boundsOf(key, new Uint8Array(0));
+    for await (const { type } of eventsOf(this.#options.watches, bounds, after + 1, signal)) {
+      if (type === EventType.DELETE) return;
     }
   }
 
@@ -119,7 +141,7 @@ export class KeyQueue {
       // While no leader answers, the lease does not end either.
       const ttl = await this.#options.times.renew(lease, signal).catch(() => 1);
       if (ttl === 0) return;
-      await sleep(Math.min((1000 * ttl) / 3, MAX_TIMER_MS), signal);
+      await sleep((1000 * ttl) / 3, signal);
     }
   }
 

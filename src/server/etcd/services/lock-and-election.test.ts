@@ -71,6 +71,22 @@ test("without a lease, the lock lasts for a minute", async (t) => {
   assert.equal(grantedTTL, 60);
 });
 
+test("waiting renews only a lease that the server has granted for the call", async (t) => {
+  const running = await run(t);
+  const { keeper } = running.replica.leaseTimes;
+  for (const lease of [1n, 2n]) await grant(running, lease);
+  const { key } = await lock(running, 1n);
+  const second = lock(running, 2n);
+  await untilKeys(running, 2);
+  await unlock(running, key);
+  const held = await second;
+  assert.equal(keeper.renewed, 0);
+  const third = lock(running, 0n);
+  await until(() => keeper.renewed > 0);
+  await unlock(running, held.key);
+  await third;
+});
+
 test("who gives up or loses the lease while waiting leaves the queue", async (t) => {
   const running = await run(t);
   for (const lease of [1n, 2n, 3n]) await grant(running, lease);
@@ -90,8 +106,8 @@ test("who gives up or loses the lease while waiting leaves the queue", async (t)
   const expired = failureOfCall(lock(running, 3n));
   await untilKeys(running, 2);
   await revoke(running, 3n);
-  await unlock(running, key);
   assert.deepEqual(await expired, { code: 2, text: "mutex: session is expired" });
+  await unlock(running, key);
   assert.deepEqual(await failureOfCall(lock(running, 99n)), {
     code: 5,
     text: "etcdserver: requested lease not found",

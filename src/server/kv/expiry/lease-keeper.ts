@@ -1,14 +1,16 @@
 // Keeps the time of the leases while the replica here leads, and proposes to end those that have expired. Rules:
 // nothing is renewed before the command that makes earlier leaders' expiries void has been executed, and every lease
-// then starts with its full TTL (F18); a lease is renewed only after a quorum has confirmed who leads.
+// then starts with its full TTL (F18), or with what its checkpoint says; a lease is renewed only after a quorum has
+// confirmed who leads.
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../state/commands.js";
 import type { Lease } from "../state/lease.js";
 import type { Leases } from "../state/leases.js";
 import { Expiries } from "./expiries.js";
+import { LeaseCheckpoints } from "./lease-checkpoints.js";
 import { INTERVAL_MS, LeaseDeadlines } from "./lease-deadlines.js";
 
 /** Leases that are ended per millisecond, so that clients' commands keep most of the time. */
-const PACE = 10.8;
+const PACE = 6;
 /** Leases that one command ends at most, so that executing it takes a few milliseconds. */
 const BATCH = 1_000;
 /** While so many leases are being ended, no more are begun. */
@@ -17,8 +19,13 @@ const MOST_IN_FLIGHT = 5_000;
 const LATEST_MS = 1_000;
 const PAUSE_MS = 25;
 const RETRY_MS = 50;
-/** Leases given their full TTL between two pauses. */
+/** Leases that are looked at between two pauses. */
 const SLICE = 10_000;
+/** The protocol version that brought checkpoints, and a revision for each expired lease (V7). */
+const OWN_REVISIONS_VERSION = 5;
+/** A checkpoint is due when the next leader would add this part of the TTL to a lease, or this much time. */
+const CHECKPOINT_PART = 0.1;
+const CHECKPOINT_LATEST_MS = 300_000;
 
 /** This replica does not lead, or no longer. The question must be repeated at the new leader. */
 export class NotLeading extends Error {
@@ -36,6 +43,8 @@ export interface LeaseClock {
 export interface LeaseReplica {
   /** The ballot with which it leads; 0: it does not. */
   readonly leadingBallot: number;
+  /** Has the protocol version that all members know. */
+  readonly roster: { readonly version: number } | null;
   propose(command: KvCommand): Promise<KvResult>;
   /** Linearizable. */
   read(query: KvQuery): Promise<KvAnswer>;
@@ -52,13 +61,21 @@ export interface LeaseKeeperOptions {
   readonly replica: LeaseReplica;
   readonly clock: LeaseClock;
   readonly state: LeaseState;
+  /** How often the leader looks for leases that need a checkpoint. Default: it writes none. */
+  readonly checkpointMs?: number | undefined;
+}
+
+/** What a leader has proposed with one ballot. It may still be executed after a snapshot has replaced the state. */
+interface Proposed {
+  readonly expiries: Expiries;
+  readonly checkpoints: LeaseCheckpoints;
 }
 
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
   #term: Term | null = null;
-  /** Those of the last term. */
-  #expiries: Expiries | null = null;
+  /** With the ballot of the last term. */
+  #proposed: Proposed | null = null;
   /** Number of renewals, for the metrics. */
   renewed = 0;
 
@@ -72,29 +89,32 @@ export class LeaseKeeper {
     if (this.#term?.isCurrent) return;
     const ballot = this.#options.replica.leadingBallot;
     this.#term?.stop();
-    this.#term = ballot === 0 ? null : new Term(this.#expiriesOf(ballot), this.#options);
+    this.#term = null;
+    if (ballot === 0) return;
+    const before = this.#proposed;
+    this.#proposed = before?.expiries.ballot === ballot ? before : this.#nothingProposed(ballot);
+    this.#term = new Term(this.#proposed, this.#proposed !== before, this.#options);
   }
 
-  #expiriesOf(ballot: number): Expiries {
-    if (this.#expiries?.ballot === ballot) return this.#expiries;
+  #nothingProposed(ballot: number): Proposed {
     const { replica, state, clock } = this.#options;
-    const expiries: Expiries = new Expiries(ballot, {
-      isLeading: () => this.#expiries === expiries && replica.leadingBallot === ballot,
-      exists: (lease) => state.leases.has(lease),
-      propose: (command) =>
-        replica.propose(command).then(
-          () => true,
-          () => pause(clock, RETRY_MS).then(() => false),
-        ),
-    });
-    this.#expiries = expiries;
-    return expiries;
+    const isLeading = (): boolean => this.#proposed === proposed && replica.leadingBallot === ballot;
+    const propose = (command: KvCommand): Promise<boolean> =>
+      replica.propose(command).then(
+        () => true,
+        () => pause(clock, RETRY_MS).then(() => false),
+      );
+    const proposed: Proposed = {
+      expiries: new Expiries(ballot, { isLeading, propose, exists: (lease) => state.leases.has(lease) }),
+      checkpoints: new LeaseCheckpoints(ballot, { isLeading, propose, leases: () => state.leases }),
+    };
+    return proposed;
   }
 
   stop(): void {
     this.#term?.stop();
     this.#term = null;
-    this.#expiries = null;
+    this.#proposed = null;
   }
 
   /** Returns the lease's TTL in seconds; 0: there is no such lease. Rejects with `NotLeading`, or as a read does. */
@@ -124,15 +144,21 @@ class Term {
   readonly #deadlines: LeaseDeadlines;
   /** Expired leases that are being ended. Others whose time is over can still be renewed until it is their turn. */
   readonly #expired: Expiries;
+  readonly #checkpoints: LeaseCheckpoints;
+  /** Only the first term of a ballot trusts the checkpoints: a snapshot may bring back some that renewals removed. */
+  readonly #isFirst: boolean;
   #begun: Promise<void> | null = null;
   #keepsTime = false;
   #isEnding = false;
   #timer: unknown = null;
+  #checkpointTimer: unknown = null;
   #isStopped = false;
 
-  constructor(expired: Expiries, options: LeaseKeeperOptions) {
-    this.#ballot = expired.ballot;
-    this.#expired = expired;
+  constructor({ expiries, checkpoints }: Proposed, isFirst: boolean, options: LeaseKeeperOptions) {
+    this.#ballot = expiries.ballot;
+    this.#expired = expiries;
+    this.#checkpoints = checkpoints;
+    this.#isFirst = isFirst;
     this.#options = options;
     this.#leases = options.state.leases;
     this.#deadlines = new LeaseDeadlines(options.clock.now());
@@ -146,13 +172,18 @@ class Term {
   stop(): void {
     this.#isStopped = true;
     this.#leases.onGrant = () => {};
-    if (this.#timer !== null) this.#options.clock.cancel(this.#timer);
+    for (const timer of [this.#timer, this.#checkpointTimer])
+      if (timer !== null) this.#options.clock.cancel(timer);
     this.#expired.wake();
   }
 
   get isCurrent(): boolean {
     const { replica, state } = this.#options;
     return !this.#isStopped && replica.leadingBallot === this.#ballot && state.leases === this.#leases;
+  }
+
+  get #hasNewCommands(): boolean {
+    return (this.#options.replica.roster?.version ?? 0) >= OWN_REVISIONS_VERSION;
   }
 
   #check(): void {
@@ -163,6 +194,10 @@ class Term {
     const lease = await this.#confirmed(id);
     if (lease === null) return 0;
     this.#start(lease);
+    if (this.#checkpoints.has(lease)) {
+      await this.#checkpoints.write(lease, 0);
+      this.#check();
+    }
     return lease.ttl;
   }
 
@@ -189,9 +224,9 @@ class Term {
     }
   }
 
-  #start(lease: Lease): void {
+  #start(lease: Lease, ms = 1000 * lease.ttl): void {
     // Whole numbers take no memory of their own.
-    this.#deadlines.extend(lease, Math.ceil(this.#options.clock.now() + 1000 * lease.ttl));
+    this.#deadlines.extend(lease, Math.ceil(this.#options.clock.now() + ms));
   }
 
   #beginSoon(): void {
@@ -213,12 +248,41 @@ class Term {
     }
     this.#check();
     this.#keepsTime = true;
-    const leases = [...this.#leases.all()];
-    for (let i = 0; i < leases.length; i += 1) {
-      this.#start(leases[i]!);
-      if (i % SLICE === SLICE - 1) await pause(clock, 0);
-    }
+    await this.#forEachLease((lease) => {
+      this.#start(lease, this.#isFirst ? this.#leases.remainingMs(lease.id) : undefined);
+    });
     this.#look();
+    this.#checkpointLater();
+  }
+
+  async #forEachLease(visit: (lease: Lease) => void): Promise<void> {
+    const leases = [...this.#leases.values()];
+    for (let i = 0; i < leases.length && this.isCurrent; i += 1) {
+      if (!leases[i]!.hasEnded) visit(leases[i]!);
+      if (i % SLICE === SLICE - 1) await pause(this.#options.clock, 0);
+    }
+  }
+
+  #checkpointLater(): void {
+    const { clock, checkpointMs } = this.#options;
+    if (checkpointMs === undefined || !this.isCurrent) return;
+    this.#checkpointTimer = clock.at(clock.now() + checkpointMs, () => {
+      void this.#checkpoint(checkpointMs).then(() => this.#checkpointLater());
+    });
+  }
+
+  /** Small differences are left alone, because the next renewal of a lease with a checkpoint takes a command, too. */
+  async #checkpoint(leastMs: number): Promise<void> {
+    if (!this.#hasNewCommands) return;
+    let written: Promise<void> | undefined;
+    await this.#forEachLease((lease) => {
+      const ttlMs = 1000 * lease.ttl;
+      const remainingMs = Math.ceil((this.#deadlines.get(lease) ?? 0) - this.#options.clock.now());
+      const addedMs = (this.#leases.remainingMs(lease.id) ?? ttlMs) - remainingMs;
+      const dueMs = Math.max(leastMs, Math.min(CHECKPOINT_PART * ttlMs, CHECKPOINT_LATEST_MS));
+      if (remainingMs > 0 && addedMs >= dueMs) written = this.#checkpoints.write(lease, remainingMs);
+    });
+    await written;
   }
 
   /** Looks for expired leases, and will do so again. */
@@ -241,7 +305,7 @@ class Term {
       const { leases, cost } = this.#takeExpired(Math.min(BATCH, PACE * (clock.now() - pacedUntil)));
       if (leases.length === 0) break;
       pacedUntil += cost / PACE;
-      void this.#expired.end(leases);
+      void this.#expired.end(leases, !this.#hasNewCommands);
       do await pause(clock, Math.max(PAUSE_MS, pacedUntil - clock.now()));
       while (this.isCurrent && this.#expired.size >= MOST_IN_FLIGHT);
     }

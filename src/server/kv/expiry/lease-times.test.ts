@@ -15,6 +15,7 @@ class World {
   readonly members: Member[] = [];
   leader: Member | null = null;
   ballot = 0;
+  version = 5;
   /** Commands wait in here while it is not null. */
   held: ((error: Error | null) => void)[] | null = null;
   commands: KvCommand[] = [];
@@ -25,9 +26,9 @@ class World {
     this.state = state;
   }
 
-  static async of(count: number): Promise<World> {
+  static async of(count: number, checkpointMs?: number): Promise<World> {
     const world = new World(await KvMachine.open(new MemoryRecordStore()));
-    for (let i = 0; i < count; i += 1) world.members.push(new Member(world));
+    for (let i = 0; i < count; i += 1) world.members.push(new Member(world, checkpointMs));
     world.elect(0);
     return world;
   }
@@ -68,7 +69,7 @@ class Member {
 
   readonly world: World;
 
-  constructor(world: World) {
+  constructor(world: World, checkpointMs: number | undefined) {
     this.world = world;
     const { clock, state } = world;
     // The members have one state here, but each has its own view of what was replaced.
@@ -78,11 +79,15 @@ class Member {
       },
       onLeasesReplaced: () => {},
     };
-    this.times = new LeaseTimes({ replica: this, clock, state: own, timeoutMs: 1_000 });
+    this.times = new LeaseTimes({ replica: this, clock, state: own, timeoutMs: 1_000, checkpointMs });
   }
 
   get leadingBallot(): number {
     return this.world.leader === this ? this.world.ballot : 0;
+  }
+
+  get roster() {
+    return { version: this.world.version };
   }
 
   propose(command: KvCommand) {
@@ -229,7 +234,24 @@ describe("leases in time", () => {
     const sizes = world.commands.flatMap((command) =>
       command.kind === "leaseExpiry" ? command.leases.length : [],
     );
-    assert.deepEqual(sizes, [270, 270, 270, 190]);
+    assert.deepEqual(sizes, [150, 150, 150, 150, 150, 150, 100]);
+  });
+
+  test("leases end in revisions of their own once all members know how", async () => {
+    for (const [version, revisions] of [
+      [4, 1],
+      [5, 3],
+    ] as const) {
+      const world = await World.of(1);
+      world.version = version;
+      for (const lease of [1n, 2n, 3n]) {
+        await world.grant(lease, 10);
+        world.state.apply(put(`key-${lease}`, "1", { lease }));
+      }
+      const before = world.state.revision;
+      await world.clock.pass(11_000);
+      assert.equal(world.state.revision - before, revisions);
+    }
   });
 
   test("a lease can be renewed until it is its turn to end", async () => {
@@ -240,8 +262,84 @@ describe("leases in time", () => {
     assert.equal(await world.members[0]!.times.renew(1_000n), 10);
     await world.clock.pass(9_000);
     assert.deepEqual(
-      Array.from(world.state.leases.all(), ({ id }) => id),
+      Array.from(world.state.leases.values(), ({ id }) => id),
       [1_000n],
     );
+  });
+});
+
+describe("checkpoints", () => {
+  /** The lease has 100 s, and gets a checkpoint every 10 s. */
+  async function withLease(): Promise<World> {
+    const world = await World.of(2, 5_000);
+    await world.grant(1n, 100);
+    return world;
+  }
+
+  const remaining = (world: World) => world.members[0]!.times.remaining(1n);
+  const written = (world: World) => world.commands.filter(({ kind }) => kind === "leaseCheckpoint");
+
+  test("carry the remaining time to the next leader, so that a lease ends however often it changes", async () => {
+    const world = await withLease();
+    await world.clock.pass(34_000);
+    world.elect(1);
+    assert.equal(await remaining(world), 70);
+    for (let i = 0; i < 6; i += 1) {
+      await world.clock.pass(12_000);
+      world.elect(i % 2);
+    }
+    await world.clock.pass(9_900);
+    assert.ok(world.has(1n));
+    await world.clock.pass(400);
+    assert.ok(!world.has(1n));
+  });
+
+  test("are not written for a lease that is renewed often, nor before all members know them", async () => {
+    const world = await withLease();
+    for (let i = 0; i < 5; i += 1) {
+      await world.clock.pass(9_000);
+      await world.members[0]!.times.renew(1n);
+    }
+    world.version = 4;
+    await world.clock.pass(50_000);
+    assert.deepEqual(written(world), []);
+  });
+
+  test("are removed by a renewal", async () => {
+    const world = await withLease();
+    await world.clock.pass(34_000);
+    await world.members[1]!.times.renew(1n);
+    world.elect(1);
+    assert.equal(await remaining(world), 100);
+  });
+
+  test("do not come back after a renewal, although their outcome was unknown", async () => {
+    const world = await withLease();
+    await world.clock.pass(9_000);
+    world.held = [];
+    await world.clock.pass(2_000);
+    const [late] = written(world);
+    let isAnswered = false;
+    void world.members[0]!.times.renew(1n).then(() => {
+      isAnswered = true;
+    });
+    await world.clock.pass(500);
+    assert.ok(!isAnswered);
+    world.release(new Error("outcome unknown"));
+    await world.clock.pass(100);
+    assert.ok(isAnswered);
+    world.state.apply(late!);
+    world.elect(1);
+    assert.equal(await remaining(world), 100);
+  });
+
+  test("do not shorten a renewed lease if the leader installs an older snapshot", async () => {
+    const world = await withLease();
+    await world.clock.pass(34_000);
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of world.state.snapshot()) chunks.push(chunk.slice());
+    await world.members[0]!.times.renew(1n);
+    await world.state.restore(Readable.from(chunks));
+    assert.equal(await remaining(world), 100);
   });
 });

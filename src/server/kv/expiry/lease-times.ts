@@ -1,5 +1,5 @@
 // Renews leases and tells how long they still last, on any member: the leader is asked, wherever it is. This takes no
-// entry in the log.
+// entry in the log, unless a renewal has to remove a checkpoint.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Distribution } from "../../../base/histogram.js";

@@ -14,6 +14,7 @@ import { FIRST_REVISION, NEVER_COMPACTED } from "../state/mvcc-store.js";
 const FORMAT = 2;
 const FORMAT_WITH_LEASES = 3;
 const FORMAT_WITH_SESSIONS = 4;
+const FORMAT_WITH_LEASE_CHECKPOINTS = 5;
 
 /** A checkpoint of the index: every change up to `base`, in `chunks` chunks. */
 export interface Checkpoint {
@@ -31,9 +32,10 @@ export interface KeyCount {
 /** What the head has of the leases; they themselves are in the journal. */
 export interface StoredLeases {
   readonly journal: JournalPlace;
-  /** `Leases.lastGrant` and `Leases.begun`. */
+  /** As in `Leases`. */
   readonly lastGrant: number;
   readonly begun: number;
+  readonly lastCheckpoint: number;
 }
 
 /** The same for the sessions of clients: their journal, and `ClientSessions.uses`. */
@@ -63,11 +65,17 @@ export const FRESH_HEAD: Head = {
   digest: FRESH_DIGEST,
   checkpoint: { generation: 0, chunks: 0, base: 0 },
   keys: { live: 0, sum: 0 },
-  leases: { journal: { generation: FIRST_LEASE_JOURNAL, chunks: 0, bytes: 0 }, lastGrant: 0, begun: 0 },
+  leases: {
+    journal: { generation: FIRST_LEASE_JOURNAL, chunks: 0, bytes: 0 },
+    lastGrant: 0,
+    begun: 0,
+    lastCheckpoint: 0,
+  },
   sessions: { journal: { generation: FIRST_SESSION_JOURNAL, chunks: 0, bytes: 0 }, uses: 0 },
 };
 
 function formatOf({ leases, sessions }: Head): number {
+  if (leases.lastCheckpoint > 0) return FORMAT_WITH_LEASE_CHECKPOINTS;
   if (sessions.uses > 0) return FORMAT_WITH_SESSIONS;
   return leases.lastGrant > 0 || leases.begun > 0 ? FORMAT_WITH_LEASES : FORMAT;
 }
@@ -96,15 +104,16 @@ export function encodeHead(head: Head): Uint8Array {
     writeJournal(writer, head.sessions.journal);
     writer.varint(head.sessions.uses);
   }
+  if (format >= FORMAT_WITH_LEASE_CHECKPOINTS) writer.varint(head.leases.lastCheckpoint);
   return writer.take();
 }
 
 export function decodeHead(bytes: Uint8Array): Head {
   const reader = new ByteReader(bytes);
   const format = reader.u8();
-  if (format < FORMAT || format > FORMAT_WITH_SESSIONS) {
+  if (format < FORMAT || format > FORMAT_WITH_LEASE_CHECKPOINTS) {
     throw new UnknownStoreFormat(
-      `the head of the store has format ${format}, but this version supports ${FORMAT} to ${FORMAT_WITH_SESSIONS}: start a version that supports it`,
+      `the head of the store has format ${format}, but this version supports ${FORMAT} to ${FORMAT_WITH_LEASE_CHECKPOINTS}: start a version that supports it`,
     );
   }
   const slot = reader.varint();
@@ -116,9 +125,10 @@ export function decodeHead(bytes: Uint8Array): Head {
   const keys = { live: reader.varint(), sum: reader.u32() };
   let { leases, sessions } = FRESH_HEAD;
   if (format >= FORMAT_WITH_LEASES) {
-    leases = { journal: readJournal(reader), lastGrant: reader.varint(), begun: reader.varint() };
+    leases = { ...leases, journal: readJournal(reader), lastGrant: reader.varint(), begun: reader.varint() };
   }
   if (format >= FORMAT_WITH_SESSIONS) sessions = { journal: readJournal(reader), uses: reader.varint() };
+  if (format >= FORMAT_WITH_LEASE_CHECKPOINTS) leases = { ...leases, lastCheckpoint: reader.varint() };
   if (reader.failed || !reader.atEnd)
     throw new StoreCorrupt("the head of the store cannot be decoded, although its checksum is correct");
   return { slot, meta, revision, compactRevision, digest, checkpoint, keys, leases, sessions };

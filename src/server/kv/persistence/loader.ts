@@ -42,7 +42,7 @@ const LOAD_BYTES = 4 << 20;
 export async function loadStore(records: RecordStore): Promise<{ head: Head; store: MvccStore }> {
   const bytes = records.head();
   const head = bytes === undefined ? FRESH_HEAD : decodeHead(bytes);
-  const leases = new Leases(head.leases.lastGrant, head.leases.begun);
+  const leases = new Leases(head.leases.lastGrant, head.leases.begun, head.leases.lastCheckpoint);
   await loadJournal(records, head.leases.journal, readLeaseChange, leases);
   const sessions = new ClientSessions(head.sessions.uses);
   await loadJournal(records, head.sessions.journal, readSessionChange, sessions);
@@ -159,7 +159,7 @@ export async function loadSnapshot(
         revision = frame.revision;
         compactRevision = frame.compactRevision;
         digest = frame.digest;
-        leases = new Leases(frame.lastGrant, frame.begun);
+        leases = new Leases(frame.lastGrant, frame.begun, frame.lastCheckpoint);
         sessions = new ClientSessions(frame.sessionUses);
       } else if (frame.kind === "leases") {
         for (const lease of frame.leases) leases.restore(lease);

@@ -37,6 +37,7 @@ const COMMANDS: readonly KvCommand[] = [
   {
     kind: "leaseExpiry",
     ballot: 1,
+    inOneRevision: true,
     leases: [
       { id: 1n, grant: 1 },
       { id: 2n, grant: 2 },

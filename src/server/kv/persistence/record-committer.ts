@@ -116,7 +116,7 @@ export class RecordCommitter {
     if (this.compactor.failure !== null) throw this.compactor.failure;
     this.#isCommitting = true;
     const { revision, compactRevision, overlay, index, leases, sessions } = this.#store;
-    const { lastGrant, begun } = leases;
+    const { lastGrant, begun, lastCheckpoint } = leases;
     const { uses } = sessions;
     const digest = this.#store.digest.lanes;
     const keys = { live: index.live, sum: index.sum };
@@ -144,7 +144,7 @@ export class RecordCommitter {
         digest,
         checkpoint,
         keys,
-        leases: { journal: ofLeases.place, lastGrant, begun },
+        leases: { journal: ofLeases.place, lastGrant, begun, lastCheckpoint },
         sessions: { journal: ofSessions.place, uses },
       };
       const keepGenerations = [checkpoint.generation, this.#pending?.generation ?? checkpoint.generation];

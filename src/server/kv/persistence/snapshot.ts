@@ -15,6 +15,7 @@ import { readSessionChange, writeSessionChange } from "../state/session-codec.js
 const FORMAT = 2;
 const FORMAT_WITH_LEASES = 3;
 const FORMAT_WITH_SESSIONS = 4;
+const FORMAT_WITH_LEASE_CHECKPOINTS = 5;
 const KIND_HEADER = 1;
 const KIND_RECORDS = 2;
 const KIND_END = 3;
@@ -38,6 +39,7 @@ interface SnapshotCounts {
   /** As in `Leases`. */
   readonly lastGrant: number;
   readonly begun: number;
+  readonly lastCheckpoint: number;
   /** `ClientSessions.uses`. */
   readonly sessionUses: number;
 }
@@ -88,14 +90,20 @@ function framed(write: (writer: ByteWriter) => void): Uint8Array {
   return end(writer);
 }
 
+function formatOf({ lastGrant, begun, lastCheckpoint, sessionUses }: SnapshotCounts): number {
+  if (lastCheckpoint > 0) return FORMAT_WITH_LEASE_CHECKPOINTS;
+  if (sessionUses > 0) return FORMAT_WITH_SESSIONS;
+  return lastGrant > 0 || begun > 0 ? FORMAT_WITH_LEASES : FORMAT;
+}
+
 export function encodeHeaderFrame(
   revision: number,
   compactRevision: number,
   digest: DigestLanes,
-  { lastGrant, begun, sessionUses }: SnapshotCounts = { lastGrant: 0, begun: 0, sessionUses: 0 },
+  counts: SnapshotCounts = { lastGrant: 0, begun: 0, lastCheckpoint: 0, sessionUses: 0 },
 ): Uint8Array {
-  const withLeases = lastGrant > 0 || begun > 0 ? FORMAT_WITH_LEASES : FORMAT;
-  const format = sessionUses > 0 ? FORMAT_WITH_SESSIONS : withLeases;
+  const { lastGrant, begun, lastCheckpoint, sessionUses } = counts;
+  const format = formatOf(counts);
   return framed((writer) => {
     writer.u8(KIND_HEADER);
     writer.u8(format);
@@ -108,6 +116,7 @@ export function encodeHeaderFrame(
       writer.varint(begun);
     }
     if (format >= FORMAT_WITH_SESSIONS) writer.varint(sessionUses);
+    if (format >= FORMAT_WITH_LEASE_CHECKPOINTS) writer.varint(lastCheckpoint);
   });
 }
 
@@ -219,9 +228,9 @@ function readFrame(payload: Uint8Array, reader: ByteReader): SnapshotFrame | nul
 
 function readHeader(reader: ByteReader): SnapshotHeader {
   const format = reader.u8();
-  if (format < FORMAT || format > FORMAT_WITH_SESSIONS)
+  if (format < FORMAT || format > FORMAT_WITH_LEASE_CHECKPOINTS)
     throw new BadSnapshot(
-      `the state in the snapshot has format ${format}, but this version supports ${FORMAT} to ${FORMAT_WITH_SESSIONS}: start a version that supports it`,
+      `the state in the snapshot has format ${format}, but this version supports ${FORMAT} to ${FORMAT_WITH_LEASE_CHECKPOINTS}: start a version that supports it`,
     );
   const revision = reader.varint();
   const compactRevision = reader.varint() - 1;
@@ -230,7 +239,8 @@ function readHeader(reader: ByteReader): SnapshotHeader {
   const lastGrant = hasLeases ? reader.varint() : 0;
   const begun = hasLeases ? reader.varint() : 0;
   const sessionUses = format >= FORMAT_WITH_SESSIONS ? reader.varint() : 0;
-  return { kind: "header", revision, compactRevision, digest, lastGrant, begun, sessionUses };
+  const lastCheckpoint = format >= FORMAT_WITH_LEASE_CHECKPOINTS ? reader.varint() : 0;
+  return { kind: "header", revision, compactRevision, digest, lastGrant, begun, lastCheckpoint, sessionUses };
 }
 
 function readLeases(reader: ByteReader): SnapshotFrame {

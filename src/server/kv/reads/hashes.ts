@@ -15,7 +15,7 @@ export async function hashState(store: MvccStore, records: SlicedRecords): Promi
   const hash = new StateHash();
   hash.number(revision);
   hash.number(compactRevision + 1);
-  const leases = [...store.leases.all()];
+  const leases = store.leases.all();
   const sessions = [...store.sessions.all()];
   for (let i = 0; i < leases.length; i += 1) {
     hash.lease(leases[i]!);

@@ -1,7 +1,7 @@
 // A hash of the whole logical state, for comparing replicas: two 32-bit lanes, in the style of MurmurHash3. It detects
 // accidents, not attacks.
 import type { StoredSession } from "../state/client-sessions.js";
-import type { Lease } from "../state/lease.js";
+import type { StoredLease } from "../state/leases.js";
 
 export class StateHash {
   #a = 0x9747b28c;
@@ -21,10 +21,11 @@ export class StateHash {
     for (; at < bytes.length; at += 1) this.#mix(bytes[at]!);
   }
 
-  lease({ id, ttl, grant }: Pick<Lease, "id" | "ttl" | "grant">): void {
+  lease(lease: StoredLease): void {
+    const { id, grant } = lease;
     this.#mix(Number(BigInt.asIntN(32, id)));
     this.#mix(Number(BigInt.asIntN(32, id >> 32n)));
-    this.number(ttl);
+    this.number("ttl" in lease ? lease.ttl : lease.remainingMs);
     this.number(grant);
   }
 

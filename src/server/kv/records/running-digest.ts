@@ -15,6 +15,7 @@ const TAG_REFUSAL = 0x72656675;
 const TAG_LEASE_GRANT = 0x6c656173;
 const TAG_LEASE_END = 0x656e6473;
 const TAG_LEASE_TIMES = 0x74696d65;
+const TAG_LEASE_CHECKPOINT = 0x6c656674;
 const TAG_SESSION = 0x73657373;
 
 export class RunningDigest {
@@ -62,6 +63,12 @@ export class RunningDigest {
   leaseTimes(ballot: number): void {
     this.#mix(TAG_LEASE_TIMES);
     this.#mixNumber(ballot);
+  }
+
+  leaseCheckpoint(grant: number, remainingMs: number): void {
+    this.#mix(TAG_LEASE_CHECKPOINT);
+    this.#mixNumber(grant);
+    this.#mixNumber(remainingMs);
   }
 
   /** A write of a client's session is executed for the first time, or the session is opened (`number` 0). */

@@ -59,9 +59,12 @@ function execute(store: MvccStore, command: KvCommand): KvResult | KvRefusal {
       store.beginLeaseTimes(command.ballot);
       return { kind: "leaseTimes", revision: store.revision };
     case "leaseExpiry": {
-      const ended = store.expireLeases(command.ballot, command.leases);
+      const ended = store.expireLeases(command.ballot, command.leases, command.inOneRevision);
       return { kind: "leaseExpiry", revision: store.revision, ended };
     }
+    case "leaseCheckpoint":
+      store.checkpointLeases(command.ballot, command.number, command.leases);
+      return { kind: "leaseCheckpoint", revision: store.revision };
     case "sessionOpen": {
       const id = store.sessions.open(command.id);
       store.digest.session(id, 0);

@@ -44,6 +44,7 @@ export function checkCommand(command: KvCommand): KvRefusal | null {
     case "leaseRevoke":
     case "leaseTimes":
     case "leaseExpiry":
+    case "leaseCheckpoint":
     // The command in it is checked when it is executed.
     case "sessionWrite":
     case "sessionExpiry":

@@ -15,7 +15,7 @@ import {
 import type { SessionUse } from "../state/client-sessions.js";
 import type { ClientCommand, KvCommand } from "../state/commands.js";
 import { readLeaseId, writeLeaseId } from "../state/lease-codec.js";
-import type { GrantedLease } from "../state/leases.js";
+import type { GrantedLease, LeaseCheckpoint } from "../state/leases.js";
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -28,10 +28,12 @@ const KIND_COMPACT = 4;
 const KIND_LEASE_GRANT = 5;
 const KIND_LEASE_REVOKE = 6;
 const KIND_LEASE_TIMES = 7;
-const KIND_LEASE_EXPIRY = 8;
+const KIND_LEASE_EXPIRY_IN_ONE_REVISION = 8;
 const KIND_SESSION_OPEN = 9;
 const KIND_SESSION_WRITE = 10;
 const KIND_SESSION_EXPIRY = 11;
+const KIND_LEASE_EXPIRY = 12;
+const KIND_LEASE_CHECKPOINT = 13;
 
 const KINDS: Readonly<Record<KvCommand["kind"], number>> = {
   put: KIND_PUT,
@@ -42,6 +44,7 @@ const KINDS: Readonly<Record<KvCommand["kind"], number>> = {
   leaseRevoke: KIND_LEASE_REVOKE,
   leaseTimes: KIND_LEASE_TIMES,
   leaseExpiry: KIND_LEASE_EXPIRY,
+  leaseCheckpoint: KIND_LEASE_CHECKPOINT,
   sessionOpen: KIND_SESSION_OPEN,
   sessionWrite: KIND_SESSION_WRITE,
   sessionExpiry: KIND_SESSION_EXPIRY,
@@ -78,8 +81,12 @@ export function encodeCommand(command: KvCommand): Uint8Array {
         return encodeMessage(LeaseRevokeRequest, command.request, KIND_LEASE_REVOKE);
       case "leaseTimes":
         return encodeLeaseTimes(KIND_LEASE_TIMES, command.ballot, []);
-      case "leaseExpiry":
-        return encodeLeaseTimes(KIND_LEASE_EXPIRY, command.ballot, command.leases);
+      case "leaseExpiry": {
+        const kind = command.inOneRevision ? KIND_LEASE_EXPIRY_IN_ONE_REVISION : KIND_LEASE_EXPIRY;
+        return encodeLeaseTimes(kind, command.ballot, command.leases);
+      }
+      case "leaseCheckpoint":
+        return encodeLeaseCheckpoint(command.ballot, command.number, command.leases);
       case "sessionOpen":
         return encodeNumbers(KIND_SESSION_OPEN, [command.id]);
       case "sessionWrite": {
@@ -112,6 +119,23 @@ function encodeLeaseTimes(kind: number, ballot: number, expired: readonly Grante
   return writer.take();
 }
 
+function encodeLeaseCheckpoint(
+  ballot: number,
+  number: number,
+  leases: readonly LeaseCheckpoint[],
+): Uint8Array {
+  const writer = ByteWriter.forShort();
+  writer.u8(KIND_LEASE_CHECKPOINT);
+  writer.varint(ballot);
+  writer.varint(number);
+  for (const { id, grant, remainingMs } of leases) {
+    writeLeaseId(writer, id);
+    writer.varint(grant);
+    writer.varint(remainingMs);
+  }
+  return writer.take();
+}
+
 function encodeNumbers(kind: number, numbers: readonly number[], rest: Uint8Array = NO_BYTES): Uint8Array {
   const writer = ByteWriter.forShort();
   writer.u8(kind);
@@ -136,6 +160,12 @@ function readAll<T>(reader: ByteReader, read: () => T): T[] {
 function readLeaseTimes(reader: ByteReader): { ballot: number; leases: GrantedLease[] } {
   const ballot = reader.varint();
   return { ballot, leases: readAll(reader, () => ({ id: readLeaseId(reader), grant: reader.varint() })) };
+}
+
+function readLeaseCheckpoint(reader: ByteReader): KvCommand {
+  const [ballot, number] = [reader.varint(), reader.varint()];
+  const read = () => ({ id: readLeaseId(reader), grant: reader.varint(), remainingMs: reader.varint() });
+  return { kind: "leaseCheckpoint", ballot, number, leases: readAll(reader, read) };
 }
 
 function readSessionUses(reader: ByteReader): SessionUse[] {
@@ -171,6 +201,10 @@ export function decodeCommand(bytes: Uint8Array): KvCommand {
         return { kind: "leaseTimes", ballot: readWith(message, readLeaseTimes).ballot };
       case KIND_LEASE_EXPIRY:
         return { kind: "leaseExpiry", ...readWith(message, readLeaseTimes) };
+      case KIND_LEASE_EXPIRY_IN_ONE_REVISION:
+        return { kind: "leaseExpiry", ...readWith(message, readLeaseTimes), inOneRevision: true };
+      case KIND_LEASE_CHECKPOINT:
+        return readWith(message, readLeaseCheckpoint);
       case KIND_SESSION_OPEN:
         return { kind: "sessionOpen", id: readWith(message, (reader) => reader.varint()) };
       case KIND_SESSION_WRITE:

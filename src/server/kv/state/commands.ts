@@ -17,7 +17,7 @@ import type {
   TxnResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import type { SessionRefusal, SessionUse, SessionWrite } from "./client-sessions.js";
-import type { GrantedLease } from "./leases.js";
+import type { GrantedLease, LeaseCheckpoint } from "./leases.js";
 
 export type KvCommand = (
   | { readonly kind: "put"; readonly request: PutRequest }
@@ -27,10 +27,23 @@ export type KvCommand = (
   /** The id must have been chosen, and the TTL must be at least 1. */
   | { readonly kind: "leaseGrant"; readonly request: LeaseGrantRequest }
   | { readonly kind: "leaseRevoke"; readonly request: LeaseRevokeRequest }
-  /** The leader with this ballot starts to keep the time of all leases, each with its full TTL. */
+  /** The leader with this ballot starts to keep the time of all leases. */
   | { readonly kind: "leaseTimes"; readonly ballot: number }
-  /** According to the leader with this ballot, these leases have expired. */
-  | { readonly kind: "leaseExpiry"; readonly ballot: number; readonly leases: readonly GrantedLease[] }
+  /** According to the leader with this ballot, these leases have expired. Each ends in a revision of its own. */
+  | {
+      readonly kind: "leaseExpiry";
+      readonly ballot: number;
+      readonly leases: readonly GrantedLease[];
+      /** All end in one revision, as before protocol version 5. */
+      readonly inOneRevision?: boolean;
+    }
+  /** The time that these leases have left. Has no effect after one with a higher number. Since protocol version 5. */
+  | {
+      readonly kind: "leaseCheckpoint";
+      readonly ballot: number;
+      readonly number: number;
+      readonly leases: readonly LeaseCheckpoint[];
+    }
   /** Opens a session with this id, or the next one that is free. */
   | { readonly kind: "sessionOpen"; readonly id: number }
   /** Has no second effect when it is repeated, but the same result. */
@@ -70,7 +83,7 @@ export type KvResult =
   | { readonly kind: "compact"; readonly revision: number; readonly response: CompactionResponse }
   | { readonly kind: "leaseGrant"; readonly revision: number; readonly response: LeaseGrantResponse }
   | { readonly kind: "leaseRevoke"; readonly revision: number; readonly response: LeaseRevokeResponse }
-  | { readonly kind: "leaseTimes"; readonly revision: number }
+  | { readonly kind: "leaseTimes" | "leaseCheckpoint"; readonly revision: number }
   /** `ended`: how many of the leases existed and are gone now. */
   | { readonly kind: "leaseExpiry"; readonly revision: number; readonly ended: number }
   | { readonly kind: "sessionOpen"; readonly revision: number; readonly id: number }

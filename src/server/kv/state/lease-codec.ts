@@ -1,5 +1,5 @@
 // Encodes changes of leases, for the store and for snapshots: a grant as its number, id and TTL, an end as 0 and the
-// id.
+// id, a checkpoint as a grant with a TTL of 0, followed by the remaining time.
 import type { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import type { LeaseChange } from "./leases.js";
 
@@ -33,12 +33,15 @@ export function writeLeaseChange(writer: ByteWriter, change: LeaseChange): void 
   }
   writer.varint(change.grant);
   writeLeaseId(writer, change.id);
-  writer.varint(change.ttl);
+  writer.varint("ttl" in change ? change.ttl : 0);
+  if ("remainingMs" in change) writer.varint(change.remainingMs);
 }
 
 /** What it returns means nothing if the reader has failed. */
 export function readLeaseChange(reader: ByteReader): LeaseChange {
   const grant = reader.varint();
   const id = readLeaseId(reader);
-  return grant === 0 ? id : { id, ttl: reader.varint(), grant };
+  if (grant === 0) return id;
+  const ttl = reader.varint();
+  return ttl === 0 ? { id, grant, remainingMs: reader.varint() } : { id, ttl, grant };
 }

@@ -1,5 +1,6 @@
 // Leases as part of the state: when an expiry counts, and how they are stored. `model.test.ts` covers the rest.
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
 import { describe, test } from "node:test";
 import { KvMachine } from "../machine.js";
 import { decodeHead } from "../persistence/head.js";
@@ -47,6 +48,15 @@ describe("an expired lease", () => {
     assert.equal(status.kind === "status" && status.keys, 0);
   });
 
+  test("has a revision of its own, unless it has no keys", async () => {
+    const machine = await withLease();
+    for (const id of [8n, 9n]) machine.apply(grant(id));
+    machine.apply(put("b", "1", { lease: 9n }));
+    const leases = [7n, 8n, 9n].map((id, i) => ({ id, grant: i + 1 }));
+    const result = machine.apply(machine.decode(machine.encode({ kind: "leaseExpiry", ballot: 5, leases })));
+    assert.deepEqual(result, { kind: "leaseExpiry", revision: 5, ended: 3 });
+  });
+
   test("stays if a later leader has begun to keep the time", async () => {
     const machine = await withLease();
     machine.apply({ kind: "leaseTimes", ballot: 8 });
@@ -68,7 +78,7 @@ describe("an expired lease", () => {
   });
 });
 
-describe("leases that expire together", () => {
+describe("leases that expire together, before protocol version 5", () => {
   const COUNT = 200;
   /** The revision in which they end. */
   const END = COUNT + 2;
@@ -85,7 +95,10 @@ describe("leases that expire together", () => {
     }
     machine.apply({ kind: "leaseTimes", ballot: 5 });
     const leases = Array.from({ length: COUNT }, (_, i) => ({ id: BigInt(i + 1), grant: i + 1 }));
-    const result = machine.apply({ kind: "leaseExpiry", ballot: 5, leases: [...leases, leases[0]!] });
+    const command = { kind: "leaseExpiry", ballot: 5, leases: [...leases, leases[0]!] } as const;
+    const encoded = machine.encode({ ...command, inOneRevision: true });
+    assert.equal(encoded[0], 8, "the kind in the logs of 0.2.0");
+    const result = machine.apply(machine.decode(encoded));
     await machine.commit(1, bytes(""));
     const recordsAtEnd = () => new MemoryRecordStore(medium).scan(END, 0, COUNT).length;
     return { medium, machine, result, recordsAtEnd };
@@ -119,6 +132,60 @@ describe("leases that expire together", () => {
     );
     const again = await KvMachine.open(new MemoryRecordStore(medium));
     assert.deepEqual(await again.query({ kind: "hash" }), await machine.query({ kind: "hash" }));
+  });
+});
+
+describe("a checkpoint of a lease", () => {
+  function checkpoint(ballot: number, number: number, remainingMs: number, grant = 1): KvCommand {
+    return { kind: "leaseCheckpoint", ballot, number, leases: [{ id: -7n, grant, remainingMs }] };
+  }
+
+  async function withCheckpoint(medium = new MemoryMedium()): Promise<KvMachine> {
+    const machine = await KvMachine.open(new MemoryRecordStore(medium));
+    machine.apply(grant(-7n));
+    machine.apply({ kind: "leaseTimes", ballot: 5 });
+    machine.apply(machine.decode(machine.encode(checkpoint(5, 2, 4_000))));
+    return machine;
+  }
+
+  test("has no effect if it is late, from an earlier leader, or for another grant", async () => {
+    const machine = await withCheckpoint();
+    for (const late of [
+      checkpoint(5, 1, 1),
+      checkpoint(5, 2, 1),
+      checkpoint(4, 3, 1),
+      checkpoint(5, 3, 1, 2),
+    ]) {
+      machine.apply(late);
+      assert.equal(machine.leases.remainingMs(-7n), 4_000);
+    }
+  });
+
+  test("ends with its lease", async () => {
+    const machine = await withCheckpoint();
+    machine.apply(revoke(-7n));
+    machine.apply(grant(-7n));
+    assert.equal(machine.leases.remainingMs(-7n), undefined);
+  });
+
+  test("is in the store and in a snapshot, as it was when these began", async () => {
+    const medium = new MemoryMedium();
+    const machine = await withCheckpoint(medium);
+    const hash = await machine.query({ kind: "hash" });
+    const frames = machine.snapshot();
+    const committed = machine.commit(1, bytes(""));
+    machine.apply(checkpoint(5, 3, 0));
+    await committed;
+    const chunks: Uint8Array[] = [];
+    for await (const frame of frames) chunks.push(frame.slice());
+    const restored = await KvMachine.open(new MemoryRecordStore());
+    await restored.restore(Readable.from(chunks));
+    for (const again of [restored, await KvMachine.open(new MemoryRecordStore(medium))]) {
+      assert.deepEqual([again.leases.remainingMs(-7n), again.leases.lastCheckpoint], [4_000, 2]);
+      assert.deepEqual(await again.query({ kind: "hash" }), hash);
+    }
+    await machine.commit(2, bytes(""));
+    assert.equal((await KvMachine.open(new MemoryRecordStore(medium))).leases.remainingMs(-7n), undefined);
   });
 });
 

@@ -6,13 +6,21 @@ import type { Journaled } from "../records/journal.js";
 import { type KeyIndex, NO_KEY } from "./key-index.js";
 import { Lease, type VisitKey } from "./lease.js";
 
-/** A grant, or the id of a lease that has ended. */
-export type LeaseChange = Pick<Lease, "id" | "ttl" | "grant"> | bigint;
+/** What the journal and a snapshot have of a lease that exists: its grant, and perhaps a checkpoint. */
+export type StoredLease = Pick<Lease, "id" | "ttl" | "grant"> | LeaseCheckpoint;
+
+/** A bigint is the id of a lease that has ended. */
+export type LeaseChange = StoredLease | bigint;
 
 /** What identifies one lease for ever. */
 export type GrantedLease = Pick<Lease, "id" | "grant">;
 
-/** Length of a lease in the journal. */
+/** The time that the next leader gives a lease in place of its TTL. 0 removes the checkpoint. */
+export interface LeaseCheckpoint extends GrantedLease {
+  readonly remainingMs: number;
+}
+
+/** Length of a grant or a checkpoint in the journal. */
 const STORED_BYTES = 16;
 
 /** For the metrics, in seconds, as in etcd. */
@@ -21,6 +29,7 @@ const TTL_BOUNDS = doublingBounds(1, 24);
 export class Leases implements Journaled<LeaseChange> {
   /** In the order in which they were granted. */
   readonly #leases = new Map<bigint, Lease>();
+  readonly #checkpoints = new Map<bigint, LeaseCheckpoint>();
   /** By the number of a key's entry in the index. */
   readonly #ofEntry = new Map<number, Lease>();
   /** Changes that no commit contains yet. */
@@ -29,15 +38,18 @@ export class Leases implements Journaled<LeaseChange> {
   lastGrant: number;
   /** Ballot of the last leader that began to keep the time; 0: none has. */
   begun: number;
+  /** Number of the last command with checkpoints that took effect. */
+  lastCheckpoint: number;
   /** TTLs of the leases granted, and how many leases have ended, since this program has had the state. */
   readonly ttls = new Histogram(TTL_BOUNDS);
   ended = 0;
   /** Called after every grant. */
   onGrant: (lease: Lease) => void = () => {};
 
-  constructor(lastGrant = 0, begun = 0) {
+  constructor(lastGrant = 0, begun = 0, lastCheckpoint = 0) {
     this.lastGrant = lastGrant;
     this.begun = begun;
+    this.lastCheckpoint = lastCheckpoint;
   }
 
   /** Whether leases have been used in this cluster. */
@@ -50,7 +62,7 @@ export class Leases implements Journaled<LeaseChange> {
   }
 
   get journalBytes(): number {
-    return this.#leases.size * STORED_BYTES;
+    return (this.#leases.size + this.#checkpoints.size) * STORED_BYTES;
   }
 
   get uncommitted(): number {
@@ -66,8 +78,23 @@ export class Leases implements Journaled<LeaseChange> {
     return this.#leases.get(id)?.grant === grant;
   }
 
-  all(): IterableIterator<Lease> {
+  values(): IterableIterator<Lease> {
     return this.#leases.values();
+  }
+
+  all(): StoredLease[] {
+    return [...this.#leases.values(), ...this.#checkpoints.values()];
+  }
+
+  /** The time that the lease had left at its checkpoint; undefined: it has none. */
+  remainingMs(id: bigint): number | undefined {
+    return this.#checkpoints.get(id)?.remainingMs;
+  }
+
+  /** The lease must exist. */
+  checkpoint(checkpoint: LeaseCheckpoint): void {
+    this.restore(checkpoint);
+    this.#uncommitted.push(checkpoint);
   }
 
   /** The lease of the key with this entry; 0: none. */
@@ -87,7 +114,7 @@ export class Leases implements Journaled<LeaseChange> {
 
   /** `deleteKey` must delete the keys that it is called with. */
   end(lease: Lease, deleteKey: VisitKey): void {
-    this.#leases.delete(lease.id);
+    this.restore(lease.id);
     this.#uncommitted.push(lease.id);
     this.ended += 1;
     lease.hasEnded = true;
@@ -130,8 +157,12 @@ export class Leases implements Journaled<LeaseChange> {
 
   /** Repeats a change that was read from the store or a snapshot. */
   restore(change: LeaseChange): void {
-    if (typeof change === "bigint") this.#leases.delete(change);
-    else this.#leases.set(change.id, new Lease(change.id, change.ttl, change.grant));
+    if (typeof change === "bigint") {
+      this.#leases.delete(change);
+      this.#checkpoints.delete(change);
+    } else if ("ttl" in change) this.#leases.set(change.id, new Lease(change.id, change.ttl, change.grant));
+    else if (change.remainingMs === 0) this.#checkpoints.delete(change.id);
+    else this.#checkpoints.set(change.id, change);
   }
 
   /** Attaches keys when the state is loaded. Returns false if one has a lease that does not exist. */

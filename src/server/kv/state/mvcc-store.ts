@@ -13,7 +13,7 @@ import { ClientSessions } from "./client-sessions.js";
 import type { KvRefusal } from "./commands.js";
 import { type KeyIndex, NO_KEY } from "./key-index.js";
 import type { Lease } from "./lease.js";
-import { type GrantedLease, Leases } from "./leases.js";
+import { type GrantedLease, type LeaseCheckpoint, Leases } from "./leases.js";
 import { decodePut, encodePut, encodeTombstone } from "./record.js";
 
 /** A fresh store is at revision 1, so its first change creates revision 2. */
@@ -172,7 +172,7 @@ export class MvccStore {
     this.digest.leaseGrant(id, ttl);
   }
 
-  /** Ends leases and deletes their keys, as one change. Many may end at once, so a record has many of the keys. */
+  /** Ends leases and deletes their keys, as one change. A record has many of the keys. */
   endLeases(leases: Iterable<Lease>): void {
     this.beginChange();
     const main = this.revision + 1;
@@ -217,15 +217,30 @@ export class MvccStore {
    * Ends leases that have expired according to the leader with this ballot, and returns their number. It has no effect
    * once another leader has begun to keep the time (F18), nor on a lease that was granted again.
    */
-  expireLeases(ballot: number, expired: readonly GrantedLease[]): number {
+  expireLeases(ballot: number, expired: readonly GrantedLease[], inOneRevision = false): number {
     if (ballot !== this.leases.begun) return 0;
     const leases = new Set<Lease>();
     for (const { id, grant } of expired) {
       const lease = this.leases.get(id);
       if (lease?.grant === grant) leases.add(lease);
     }
-    this.endLeases(leases);
+    if (inOneRevision) this.endLeases(leases);
+    else for (const lease of leases) this.endLeases([lease]);
     return leases.size;
+  }
+
+  /**
+   * Notes the time that leases have left according to the leader with this ballot. A checkpoint that is late has no
+   * effect, because a renewal may have been answered since.
+   */
+  checkpointLeases(ballot: number, number: number, checkpoints: readonly LeaseCheckpoint[]): void {
+    if (this.leases.begun !== ballot || number <= this.leases.lastCheckpoint) return;
+    this.leases.lastCheckpoint = number;
+    for (const checkpoint of checkpoints) {
+      if (!this.leases.has(checkpoint)) continue;
+      this.leases.checkpoint(checkpoint);
+      this.digest.leaseCheckpoint(checkpoint.grant, checkpoint.remainingMs);
+    }
   }
 
   /** Skips `count` revisions, and compacts at the new one. For the state of a new cluster, before its first change. */

@@ -169,7 +169,7 @@ async function live(seed: number): Promise<void> {
           return { id, grant: grants };
         });
         execute({ kind: "leaseExpiry", ballot: 1, leases });
-        history.add(keys.map((name) => [name, null]));
+        for (const name of keys) history.add([[name, null]]);
         return;
       }
       default:
