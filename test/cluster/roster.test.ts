@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { Unavailable } from "../../src/library/replica/calls/errors.js";
+import { PROTOCOL_VERSION } from "../../src/library/wire/handshake.js";
 import type { Roster } from "../../src/paxos/cluster/roster.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
@@ -18,6 +19,15 @@ function cluster() {
 
 type Cluster = ReturnType<typeof cluster>;
 
+/** A new cluster first saves the version that all members know. */
+async function started(): Promise<Cluster> {
+  const c = cluster();
+  await c.startAll();
+  await c.clock.until(() => c.ids.every((id) => c.replica(id).roster?.version === PROTOCOL_VERSION));
+  await c.level();
+  return c;
+}
+
 async function save(c: Cluster, next: (roster: Roster) => Roster): Promise<Roster> {
   const leader = c.replica(await c.leader());
   const roster = next(leader.roster!);
@@ -26,14 +36,11 @@ async function save(c: Cluster, next: (roster: Roster) => Roster): Promise<Roste
 }
 
 test("all replicas know it, after a restart and a snapshot, too", async () => {
-  const c = cluster();
-  await c.startAll();
+  const c = await started();
   const before = c.replica(1).roster!;
   assert.deepEqual([before.nextId, before.members.map(({ id }) => id)], [4, [1, 2, 3]]);
-  await save(c, (roster) => ({ ...roster, version: 4 }));
   const members = [...before.members, { id: 4, address: "memory:4", goal: "learner" } as const];
   const saved = await save(c, (roster) => ({ ...roster, nextId: 9, members }));
-  assert.equal(saved.version, 4);
   await c.level();
   for (const id of [1, 2, 3]) assert.deepEqual(c.replica(id).roster, saved);
   // The log is compacted, so the one that joins takes it from a snapshot.
@@ -46,14 +53,13 @@ test("all replicas know it, after a restart and a snapshot, too", async () => {
   await c.level();
   for (const id of [1, 2, 3, 4]) {
     const { nextId, version, members: known } = c.replica(id).roster!;
-    assert.deepEqual([nextId, version, known.map((member) => member.id)], [9, 4, [1, 2, 3, 4]]);
+    assert.deepEqual([nextId, version, known.map((member) => member.id)], [9, PROTOCOL_VERSION, [1, 2, 3, 4]]);
   }
   await c.closeAll();
 });
 
 test("only the leader replaces it, one at a time", async () => {
-  const c = cluster();
-  await c.startAll();
+  const c = await started();
   const leader = c.replica(await c.leader());
   const roster = { ...leader.roster!, nextId: 5 };
   const follower = c.replica(await c.follower());

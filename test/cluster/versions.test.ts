@@ -98,6 +98,7 @@ test("a member that went back just before the version was raised stops there, an
   ]);
   const c = cluster(known);
   await c.startAll();
+  await c.clock.until(() => versions(c).every((version) => version === NOW));
   if ((await c.leader()) === 3) await c.clock.settle(c.replica(3).transferLeadership(1));
   const leader = c.replica(await c.leader());
   const { crashed } = c.replica(3);

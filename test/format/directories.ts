@@ -8,6 +8,8 @@ import { MemoryCluster } from "../support/memory-cluster.js";
 export const SEGMENT_BYTES = 4096;
 /** A damaged replica counts again within four election timeouts. */
 const HEALED_MS = 2000;
+/** The last protocol version that changed these files. A later one adds only the roster that names it. */
+const FORMATS_VERSION = 4;
 
 /** A machine that keeps the last three notes. */
 function notes() {
@@ -29,6 +31,7 @@ export function clusterOf(replicas: number, makeDisk?: (id: number) => MemoryDis
     tailBytes: 0,
     snapshotBytes: 300,
     ...(makeDisk === undefined ? {} : { makeDisk }),
+    knownVersions: new Map([1, 2, 3].map((id) => [id, FORMATS_VERSION])),
   });
 }
 
