@@ -75,7 +75,7 @@ export function connect(options: ConnectOptions): Client {
     tls,
     auth,
     timeoutMs = TIMEOUT_MS,
-    connectTimeoutMs = options?.timeoutMs ?? CONNECT_TIMEOUT_MS,
+    connectTimeoutMs = CONNECT_TIMEOUT_MS,
   } = options ?? {};
   const list = typeof endpoints === "string" ? endpoints.split(",").map((each) => each.trim()) : endpoints;
   if (!Array.isArray(list) || list.length === 0) {
@@ -100,7 +100,11 @@ export function connect(options: ConnectOptions): Client {
         ? "if it requires a client certificate, set tls.cert and tls.key"
         : "check its log to see whether it rejected the certificate in tls.cert",
   });
-  const calls = new Calls(connections, { timeoutMs, connectTimeoutMs, auth });
+  const calls = new Calls(connections, {
+    timeoutMs,
+    connectTimeoutMs: options.timeoutMs ?? connectTimeoutMs,
+    auth,
+  });
   const { open } = SessionDefinition.methods;
   calls.sessions = new WriteSessions(() => calls.repeatable(SessionDefinition, open, {}, { isQuick: true }));
   const parts: StoreParts = { calls, watches: new WatchStream(calls), timeoutMs, namespace: NO_NAMESPACE };

@@ -15,6 +15,8 @@ export interface ScriptedServer {
   readonly called: string[];
   /** Breaks all connections. */
   disconnect(): void;
+  /** Its connections stay open, but it reads nothing more from them, like a paused process. */
+  pause(): void;
 }
 
 const { put, range } = KVDefinition.methods;
@@ -81,6 +83,9 @@ export async function serveScript(
     called,
     disconnect: () => {
       for (const socket of sockets) socket.destroy();
+    },
+    pause: () => {
+      for (const socket of sockets) socket.removeAllListeners("data");
     },
   };
   t.after(() => {

@@ -21,8 +21,8 @@ export interface ConnectOptions {
   /** Milliseconds until a call gives up. Default: 10000. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Milliseconds until a call without its own `timeoutMs` gives up if no endpoint can be reached. Default: `timeoutMs`
-   * if that is set, otherwise 5000.
+   * Milliseconds until a call gives up if no endpoint can be reached, unless `timeoutMs` is set here or in the call.
+   * One attempt to connect takes at most this long, and at most 2000. Default: 5000.
    */
   readonly connectTimeoutMs?: number | undefined;
 }

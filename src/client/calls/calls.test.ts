@@ -1,11 +1,13 @@
 // Tests which calls are retried on another server, and which errors callers get for the others.
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { connect as connectSocket, createServer } from "node:net";
 import { pipeline } from "node:stream";
 import { type TestContext, test } from "node:test";
 import { answerKv, type ScriptedServer, serveScript } from "../../../test/client/scripted-server.js";
 import { freePort } from "../../../test/support/free-port.js";
 import { until } from "../../../test/support/until.js";
+import { GrpcClient } from "../../transport/grpc/client.js";
 import { GrpcCode } from "../../transport/grpc/codes.js";
 import type { ServerCall } from "../../transport/grpc/server-call.js";
 import { LeaseGrantResponse, WatchResponse } from "../../transport/proto/gen/rpc.js";
@@ -99,6 +101,40 @@ test("an open watch leaves the server that another call found hanging", async (t
   await until(() => watched.some((server) => server !== watched[0]));
 });
 
+test("an idle watch checks its server's health, and leaves it when it is paused", async (t) => {
+  const watched: ScriptedServer[] = [];
+  const answer: Answer = (call, _, server) => {
+    watched.push(server);
+    void call.send(CREATED);
+  };
+  const servers = [await serveScript(t, answer), await serveScript(t, answer)];
+  const client = connect({ endpoints: servers.map(({ endpoint }) => endpoint) });
+  t.after(() => client.close());
+  const sent = t.mock.method(GrpcClient.prototype, "unary");
+  await client.watch("a", { startRevision: 1 }).ready();
+  await until(() => sent.mock.calls.some((call) => call.arguments[0] === "/grpc.health.v1.Health/Check"));
+  const last = watched.at(-1)!;
+  last.pause();
+  await until(() => watched.at(-1) !== last);
+});
+
+test("a watch is created even if every server takes longer than the first one is given", async (t) => {
+  const slow: Answer = (call, name) => {
+    setTimeout(() => (name === "Watch" ? void call.send(CREATED) : answerKv(call, name)), 1_200).unref();
+  };
+  const servers = [await serveScript(t, slow), await serveScript(t, slow)];
+  const client = connect({ endpoints: servers.map(({ endpoint }) => endpoint) });
+  t.after(() => client.close());
+  let isReady = false;
+  void client
+    .watch("a", { startRevision: 1 })
+    .ready()
+    .then(() => {
+      isReady = true;
+    });
+  await until(() => isReady);
+});
+
 test("a slow read is not repeated while its server answers others", async (t) => {
   let slow: ServerCall | undefined;
   const { client, called } = await clientOfTwo(t, (call) => {
@@ -114,12 +150,18 @@ test("a slow read is not repeated while its server answers others", async (t) =>
   await list;
 });
 
-test("a call's own timeout outlasts `connectTimeoutMs`", async (t) => {
+test("a `timeoutMs` of the call or the client outlasts `connectTimeoutMs`", async (t) => {
   const { endpoint } = await serveScript(t, answerKv);
   const port = await freePort();
   const client = connect({ endpoints: `127.0.0.1:${port}`, connectTimeoutMs: 500 });
   t.after(() => client.close());
-  const patient = [client.get("a", { timeoutMs: 60_000 }), client.put("a", "1", { timeoutMs: 60_000 })];
+  const other = connect({ endpoints: `127.0.0.1:${port}`, connectTimeoutMs: 500, timeoutMs: 60_000 });
+  t.after(() => other.close());
+  const patient = [
+    client.get("a", { timeoutMs: 60_000 }),
+    client.put("a", "1", { timeoutMs: 60_000 }),
+    other.get("a"),
+  ];
   await assert.rejects(client.put("a", "1"), Unavailable);
   const late = createServer((socket) => {
     const server = connectSocket(Number(endpoint.split(":")[1]), "127.0.0.1");
@@ -127,6 +169,22 @@ test("a call's own timeout outlasts `connectTimeoutMs`", async (t) => {
   }).listen(port, "127.0.0.1");
   t.after(() => late.close());
   await Promise.all(patient);
+});
+
+test("a short `timeoutMs` does not keep the client from ever connecting", async (t) => {
+  const { endpoint } = await serveScript(t, answerKv);
+  const distant = createServer((socket) => {
+    socket.on("error", () => {});
+    setTimeout(() => {
+      pipeline(socket, connectSocket(Number(endpoint.split(":")[1]), "127.0.0.1"), socket, () => {});
+    }, 300);
+  }).listen(await freePort(), "127.0.0.1");
+  t.after(() => distant.close());
+  await once(distant, "listening");
+  const { port } = distant.address() as { port: number };
+  const client = connect({ endpoints: `127.0.0.1:${port}`, timeoutMs: 100 });
+  t.after(() => client.close());
+  await client.get("a", { timeoutMs: 30_000 });
 });
 
 test("a write is repeated only if the server certainly did not execute it", async (t) => {

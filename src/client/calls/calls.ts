@@ -11,7 +11,7 @@ import type { Connections } from "../connection/connections.js";
 import type { Link } from "../connection/link.js";
 import { sleep } from "../connection/waiting.js";
 import { Histories } from "./history.js";
-import { probe } from "./probe.js";
+import { FIRST_ATTEMPT_MS, listenForSilence, probe } from "./probe.js";
 import { isHarmless, isLate, isLoggedOut, isPassing, isPassingRefusal, refusalIn } from "./server-errors.js";
 import type { CallEnd, NumberedWrite, WriteSessions } from "./write-session.js";
 
@@ -60,8 +60,6 @@ interface Exchange extends Omit<Handling, "timeoutMs" | "signal">, CallEnd {
 }
 
 const LEADER_NEEDED = { hasleader: "true" };
-/** How long the first server has to answer a quick call, or a probe. Each later one has twice as long. */
-const FIRST_ATTEMPT_MS = 1_000;
 const PAUSE_MS = 20;
 /** A server that is behind may not know the latest login or user yet, so one attempt is not enough. */
 const MAX_LOGINS = 5;
@@ -228,7 +226,9 @@ export class Calls {
     const deadline = performance.now() + timeoutMs;
     const metadata = await this.#metadata(handling);
     const link = this.#connections.current() ?? (await this.#connect({ deadline, hasOwnTimeout: false }));
-    const call = link.channel!.client.open(pathOf(service, method), {
+    const channel = link.channel!;
+    const isOnly = this.#connections.size === 1;
+    const call = channel.client.open(pathOf(service, method), {
       timeoutMs: deadline - performance.now(),
       metadata,
     });
@@ -236,8 +236,8 @@ export class Calls {
       call,
       link,
       avoid: () => this.#connections.avoid(link),
-      probe: (onHang) =>
-        this.#connections.size > 1 ? probe(link, metadata, FIRST_ATTEMPT_MS, onHang) : () => {},
+      probe: (patienceMs, onHang) => (isOnly ? () => {} : probe(link, metadata, patienceMs, onHang)),
+      listen: (patienceMs, onHang) => (isOnly ? () => {} : listenForSilence(channel, patienceMs, onHang)),
     };
   }
 
@@ -259,7 +259,9 @@ export interface StreamingCall {
   avoid(): void;
   readonly link: Link;
   /** Calls `onHang` if the server hangs and there is another one. Returns a function that stops probing. */
-  probe(onHang: () => void): () => void;
+  probe(patienceMs: number, onHang: () => void): () => void;
+  /** The same for when the server owes no answer. */
+  listen(patienceMs: number, onHang: () => void): () => void;
 }
 
 function ask(

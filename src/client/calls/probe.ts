@@ -1,13 +1,20 @@
 // Finds out whether a server hangs while a call waits for it. A timeout cannot tell that for calls that may take long
-// on a healthy server, such as a large list, so the server is sent small reads meanwhile.
+// on a healthy server, such as a large list or a watch, so the server is sent small requests meanwhile.
+import { setImmediate } from "node:timers/promises";
 import { GrpcError } from "../../transport/grpc/codes.js";
 import { encodeMessage } from "../../transport/proto/encode.js";
 import { KVDefinition, RangeRequest } from "../../transport/proto/gen/rpc.js";
+import type { GrpcChannel } from "../../transport/sockets/grpc-channel.js";
 import type { Link } from "../connection/link.js";
 import { isPassing } from "./server-errors.js";
 
 const PATH = `/${KVDefinition.fullName}/${KVDefinition.methods.range.name}`;
 const ANY_KEY = Uint8Array.of(0);
+const HEALTH_PATH = "/grpc.health.v1.Health/Check";
+/** How long the first server has to answer a quick call, or a probe. Each later one has twice as long. */
+export const FIRST_ATTEMPT_MS = 1_000;
+/** A server may take this many times as long as for its last answer. */
+const SLOWDOWN = 4;
 
 /**
  * Calls `onHang` at most `patienceMs` after the server has stopped answering. If `metadata` asks for a leader, a server
@@ -37,6 +44,35 @@ export function probe(
     else timer.refresh();
   };
   const timer = setTimeout(() => void read(), timeoutMs).unref();
+  return () => {
+    isStopped = true;
+    clearTimeout(timer);
+  };
+}
+
+/**
+ * Calls `onHang` if the server sends nothing at all, for streams that stay open for long. Unlike `probe`, this costs a
+ * busy connection nothing and needs no quorum, and unlike pings, etcd allows it at any rate. `patienceMs` holds until
+ * the server has shown how fast it is. Returns a function that stops listening.
+ */
+export function listenForSilence(channel: GrpcChannel, patienceMs: number, onHang: () => void): () => void {
+  let timeoutMs = patienceMs / 2;
+  let heardBytes = channel.receivedBytes;
+  let isStopped = false;
+  const check = async (): Promise<void> => {
+    if (channel.receivedBytes === heardBytes) {
+      const sentAt = performance.now();
+      // A refusal is an answer too, and the stream itself fails if the connection has ended.
+      await channel.client.unary(HEALTH_PATH, new Uint8Array(0), { timeoutMs }).catch(() => {});
+      // If this process was busy, the timer has fired before the answer was read.
+      await setImmediate();
+      timeoutMs = Math.max(FIRST_ATTEMPT_MS / 2, SLOWDOWN * (performance.now() - sentAt));
+      if (!isStopped && channel.receivedBytes === heardBytes) return onHang();
+    }
+    heardBytes = channel.receivedBytes;
+    if (!isStopped) timer.refresh();
+  };
+  const timer = setTimeout(() => void check(), FIRST_ATTEMPT_MS / 2).unref();
   return () => {
     isStopped = true;
     clearTimeout(timer);

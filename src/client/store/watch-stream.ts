@@ -11,6 +11,7 @@ import {
 } from "../../transport/proto/gen/rpc.js";
 import { Closed, Compacted, Unavailable } from "../api/errors.js";
 import type { Calls, StreamingCall } from "../calls/calls.js";
+import { FIRST_ATTEMPT_MS } from "../calls/probe.js";
 import { isLoggedOut, refusalIn, refusalOf } from "../calls/server-errors.js";
 import { sleep } from "../connection/waiting.js";
 
@@ -28,6 +29,8 @@ export interface Watcher {
 
 const FIRST_PAUSE_MS = 10;
 const MAX_PAUSE_MS = 500;
+/** Patience doubles up to this while one server after the other seems to hang: the network may just be slow. */
+const MAX_PATIENCE_MS = 16_000;
 const FOR_ALL = -1n;
 
 export class WatchStream {
@@ -125,14 +128,22 @@ export class WatchStream {
   async #run(): Promise<void> {
     this.#isRunning = true;
     let pauseMs = FIRST_PAUSE_MS;
+    let patienceMs = FIRST_ATTEMPT_MS;
     while (this.#watchers.size > 0) {
+      const begunAt = performance.now();
+      let stopListening = (): void => {};
       let stream: StreamingCall | null = null;
       let hasServed = false;
-      const leave = (): void => stream?.call.cancel();
+      let hangs = false;
+      const leave = (): void => {
+        hangs = true;
+        stream?.call.cancel();
+      };
       try {
         stream = await this.#calls.stream(WatchDefinition, WatchDefinition.methods.watch);
         stream.link.atHang.add(leave);
-        this.#probe = stream.probe.bind(stream, leave);
+        this.#probe = stream.probe.bind(stream, patienceMs, leave);
+        stopListening = stream.listen(patienceMs, leave);
         this.#begin(stream.call);
         const { histories } = this.#calls;
         const { seen } = histories;
@@ -152,6 +163,9 @@ export class WatchStream {
         if (stream === null || this.#call === stream.call) this.#judge(error);
       }
       stream?.link.atHang.delete(leave);
+      stopListening();
+      const wasBrief = performance.now() - begunAt < MAX_PATIENCE_MS;
+      patienceMs = hangs && wasBrief ? Math.min(patienceMs * 2, MAX_PATIENCE_MS) : FIRST_ATTEMPT_MS;
       const isOurs = stream !== null && this.#call !== stream.call;
       this.#hangUp();
       if (isOurs) continue;

@@ -28,6 +28,8 @@ export interface GrpcChannel {
   readonly client: GrpcClient;
   /** If false, no more calls can be made. */
   readonly isOpen: boolean;
+  /** Grows with everything that the server sends. */
+  readonly receivedBytes: number;
   /** Calls in progress fail. */
   close(): void;
 }
@@ -91,6 +93,9 @@ function join(socket: Socket, { authority, userAgent, pings }: ChannelOptions) {
     client,
     get isOpen() {
       return !connection.isClosing && connection.fault === null;
+    },
+    get receivedBytes() {
+      return socket.bytesRead;
     },
     close: () => socket.destroy(),
   };
