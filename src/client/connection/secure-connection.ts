@@ -34,7 +34,7 @@ export function connectSecurely(target: SecureTarget, material: Material, skipsV
     checkServerIdentity: () => undefined,
   });
   socket.once("secureConnect", () => {
-    const fault = skipsVerify ? null : faultOfShown(socket, material, { hosts: [host] });
+    const fault = skipsVerify ? null : faultOfShown(socket, "server", material, { hosts: [host] });
     if (fault !== null) socket.destroy(new Untrusted(`cannot trust the server: ${fault}`));
   });
   return socket;

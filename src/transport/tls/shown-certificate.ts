@@ -3,7 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import { isValidFor } from "./host-names.js";
-import type { Material } from "./material.js";
+import { type Material, USAGES, type Usage } from "./material.js";
 
 export interface NameRules {
   /** The certificate must be valid for one of these hosts. */
@@ -18,12 +18,17 @@ export function shownBy(socket: TLSSocket): X509Certificate | null {
   return raw === undefined ? null : new X509Certificate(raw);
 }
 
-/** Returns what is wrong, such as "its certificate (CN=a) has expired", or null. */
-export function faultOfShown(socket: TLSSocket, { revoked }: Material, rules: NameRules): string | null {
+/** Returns what is wrong, such as "its certificate (CN=a) has expired", or null. `usage`: what the other side is. */
+export function faultOfShown(
+  socket: TLSSocket,
+  usage: Usage,
+  { revoked }: Material,
+  rules: NameRules,
+): string | null {
   const certificate = shownBy(socket);
   if (certificate === null) return "it did not present a certificate";
   const name = `its certificate (${subjectOf(certificate)})`;
-  if (!socket.authorized) return `${name} ${reasonOf(String(socket.authorizationError), certificate)}`;
+  if (!socket.authorized) return `${name} ${reasonOf(String(socket.authorizationError), certificate, usage)}`;
   if (revoked.size > 0 && isRevoked(socket.getPeerCertificate(true), revoked)) return `${name} is revoked`;
   const misnamed = nameFaultOf(certificate, rules);
   return misnamed === null ? null : `${name} ${misnamed}`;
@@ -33,10 +38,17 @@ export function faultOfShown(socket: TLSSocket, { revoked }: Material, rules: Na
 export function nameFaultOf(certificate: X509Certificate, { hosts, commonNames }: NameRules): string | null {
   if (hosts !== undefined && !hosts.some((host) => isValidFor(certificate, host))) {
     const names = certificate.subjectAltName?.replaceAll("IP Address:", "").replaceAll("DNS:", "");
-    return `is valid for ${names ?? "no host"}, not for ${hosts.join(" or ")}`;
+    return `is valid for ${names ?? "no host"}, not for ${hosts.join(" or ")}${hintAt(names)}`;
   }
   if (commonNames === undefined || commonNames.includes(commonNameOf(certificate))) return null;
   return `does not have the common name ${commonNames.join(" or ")}`;
+}
+
+/** For certificates that look right. */
+function hintAt(names: string | undefined): string {
+  if (names === undefined) return "; issue one with the host as a subject alternative name";
+  const hasPartialWildcard = /[^ ]\*|\*[^.]/.test(names);
+  return hasPartialWildcard ? "; * counts only as a whole first label, so issue one with other names" : "";
 }
 
 /** Without the escapes that `subject` has. Of several, Go takes the last. */
@@ -59,7 +71,11 @@ function isRevoked(shown: DetailedPeerCertificate, revoked: ReadonlySet<string>)
   return false;
 }
 
-function reasonOf(code: string, { issuer, validFrom, validTo }: X509Certificate): string {
+function reasonOf(
+  code: string,
+  { issuer, validFrom, validTo, keyUsage }: X509Certificate,
+  usage: Usage,
+): string {
   const by = (issuer ?? "").replaceAll("\n", ", ").slice(0, 200);
   switch (code) {
     case "CERT_HAS_EXPIRED":
@@ -75,7 +91,10 @@ function reasonOf(code: string, { issuer, validFrom, validTo }: X509Certificate)
     case "CERT_SIGNATURE_FAILURE":
       return `is signed by an untrusted CA (${by})`;
     case "INVALID_PURPOSE":
-      return "is not issued for this use; check its extended key usage";
+      // Go is more lenient. But this code hides an earlier one, such as for an untrusted CA, so it cannot be excused.
+      return keyUsage === undefined || keyUsage.includes(USAGES[usage])
+        ? `is not issued for this use; its key usage must include digitalSignature, and its CAs must allow ${usage}Auth`
+        : `is not issued for this use; its extended key usage must include ${usage}Auth ("any" is not enough)`;
     default:
       return `cannot be verified (${code})`;
   }

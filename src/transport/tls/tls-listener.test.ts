@@ -54,7 +54,7 @@ test("an intermediate CA is trusted without its root, also after a reload, but i
     asksForCertificate: true,
     handshakeMs: 60_000,
     onSecure: (socket, material) =>
-      socket.end(faultOfShown(socket, material, { commonNames: ["Doe, J."] }) ?? "accepted"),
+      socket.end(faultOfShown(socket, "client", material, { commonNames: ["Doe, J."] }) ?? "accepted"),
     onFailed: () => {},
   });
   const server = createServer((socket) => listener.accept(socket)).listen(0, "127.0.0.1");

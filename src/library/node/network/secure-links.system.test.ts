@@ -55,8 +55,9 @@ describe("a replica with an invalid certificate cannot connect, and both sides s
     [
       "for its common name only",
       { commonName: "127.0.0.1", hosts: [] },
-      /is valid for no host, not for 127\.0\.0\.1/,
+      /is valid for no host, not for 127\.0\.0\.1; issue one with the host as a subject alternative name/,
     ],
+    ["with a partial wildcard", { hosts: ["db*.example"] }, /; \* counts only as a whole first label/],
   ];
   for (const [what, wishes, text] of table) {
     test(what, async () => {
@@ -104,6 +105,13 @@ describe("a replica with an invalid certificate cannot connect, and both sides s
     lab.tls.set(1, { ...good, allowedCommonNames: ["a", "b"] });
     lab.tls.set(2, good);
     await refused(/\(CN=good\) does not have the common name a or b/);
+  });
+
+  test("without alternative names for connecting, which etcd allows", async () => {
+    const { cert, key } = await folder.issue({ hosts: [] });
+    lab.tls.set(1, { ...good, clientCert: cert, clientKey: key });
+    lab.tls.set(2, { ...good, clientCert: cert, clientKey: key });
+    await refused(/is valid for no host.* set skipAddressCheck \(--peer-skip-client-san-verification\)/);
   });
 
   test("without TLS", async () => {

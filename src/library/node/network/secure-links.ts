@@ -141,7 +141,10 @@ export class SecureLinks {
   #faultOf(socket: TLSSocket, material: Material, host: string | null): string | null {
     const { ca, allowedHosts, allowedCommonNames } = this.#options.tls;
     if (ca === null) return null;
-    const fault = faultOfShown(socket, material, { hosts: allowedHosts, commonNames: allowedCommonNames });
+    const fault = faultOfShown(socket, host === null ? "client" : "server", material, {
+      hosts: allowedHosts,
+      commonNames: allowedCommonNames,
+    });
     return fault ?? (host === null ? null : hostFault(socket, host));
   }
 
@@ -150,7 +153,8 @@ export class SecureLinks {
     const { ca, skipAddressCheck } = this.#options.tls;
     if (secureSocket === null || ca === null || skipAddressCheck === true) return null;
     const faults = hosts.map((host) => hostFault(secureSocket, host));
-    return faults.includes(null) ? null : (faults[0] ?? null);
+    if (faults.length === 0 || faults.includes(null)) return null;
+    return `${faults[0]}. To accept any certificate of the CA, set skipAddressCheck (--peer-skip-client-san-verification)`;
   }
 
   /** Closes all connections that are not links yet. */

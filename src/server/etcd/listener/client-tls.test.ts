@@ -83,10 +83,16 @@ test("clients with a valid certificate can connect over HTTP/1.1 and HTTP/2, oth
     issuer: await makeAuthority("the other CA"),
   });
   const server = await folder.issue({ commonName: "server", usages: ["server"] });
+  const issuer = await makeAuthority("for servers", { issuer: folder.ca, usages: ["server"] });
+  const restricted = await folder.issue({ issuer });
   const cases: [SecureContextOptions, RegExp][] = [
     [{ ca }, /refused a client at 127\.0\.0\.1: it did not present a certificate/],
     [{ ca, ...stranger }, /\(CN=stranger\) is signed by an untrusted CA \(CN=the other CA\)/],
-    [{ ca, ...server }, /\(CN=server\) is not issued for this use; check its extended key usage/],
+    [
+      { ca, ...server },
+      /\(CN=server\) is not issued for this use; its extended key usage must include clientAuth/,
+    ],
+    [{ ca, ...restricted, cert: restricted.cert + issuer.cert }, /and its CAs must allow clientAuth/],
   ];
   for (const [options, text] of cases) {
     assert.match(await healthOver1(port, options), /^failed/);

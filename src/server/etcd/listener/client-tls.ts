@@ -33,7 +33,9 @@ export function listenerFor(
     protocols: PROTOCOLS,
     handshakeMs,
     onSecure: (socket, material) => {
-      const fault = asksForCertificate ? faultOfShown(socket, material, { hosts: allowedHosts }) : null;
+      const fault = asksForCertificate
+        ? faultOfShown(socket, "client", material, { hosts: allowedHosts })
+        : null;
       if (fault === null) {
         onSecure(socket);
         return;
