@@ -103,6 +103,14 @@ test("a single member that was never given a URL is where it listens, if others 
   assert.equal(await at({ given: { peerUrl: "http://a:2380" } }, "http://x:1"), "a=http://a:2380");
 });
 
+test("so is the first member of a cluster that has grown, as in 0.2.0", async () => {
+  const flags = { "listen-peer-urls": "http://x:1" };
+  const { cluster, keepsUrl, warnings } = await (await member({ size: 1, members: MEMBERS }))(flags);
+  assert.deepEqual([cluster, keepsUrl, warnings], [HOME.replace("a:2380", "x:1"), false, []]);
+  const advertised = await member({ size: 1, members: MEMBERS, given: { peerUrl: "http://a:2380" } });
+  assert.equal((await advertised(flags)).cluster, HOME);
+});
+
 test("settings that no longer fit the members do no harm", async () => {
   const start = await member();
   const { cluster, isAccepted } = await start({

@@ -142,11 +142,12 @@ async function residentOrNull(dataDir: string): Promise<Resident | null> {
 /** This member's new URL, if the settings have changed it. */
 function movedTo(said: Said, resident: Resident): HostUrl | undefined {
   const { urls, listen } = said;
-  const { members, given, isFormed } = resident;
+  const { members, given, isFormed, isSoleFounder } = resident;
   const [url, second] = urls;
   if (second !== undefined) return undefined;
-  // A single member that was never given a URL is where it listens.
-  if (url === undefined) return members.length > 1 ? undefined : onlyListenedAt(said, resident);
+  // A single member that was never given a URL is where it listens, also when others have joined it.
+  if (url === undefined)
+    return members.length === 1 || isSoleFounder ? onlyListenedAt(said, resident) : undefined;
   if (members.length > 1 && isWildcard(url)) return undefined;
   // The settings probably predate the restore, so their URL counts only if the member also listens there.
   if (!isFormed) return url.text === listen?.text ? url : undefined;

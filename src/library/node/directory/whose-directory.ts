@@ -59,6 +59,8 @@ export interface Resident extends Pick<DirectoryIdentity, "given"> {
   readonly token: string;
   readonly isFormed: boolean;
   readonly isRestored: boolean;
+  /** Whether the cluster began with this member alone. */
+  readonly isSoleFounder: boolean;
   /** The witness that the restore has named, if any. Only until the cluster is formed. */
   readonly witness: ClusterMember | undefined | "unknown";
 }
@@ -80,12 +82,14 @@ export async function residentOf(path: string): Promise<Resident | null> {
     return restored !== undefined && clusterIdOf(restoredConfig(config, restored.sum)) === clusterId;
   });
   const witness = fits.length === 0 ? "unknown" : fits[0];
+  const founders = (found.genesis && decodeGenesis(found.genesis)?.members) ?? [];
   return {
     own,
     members,
     token,
     isFormed,
     isRestored: restored !== undefined,
+    isSoleFounder: founders.length === 1 && founders[0]!.id === replica,
     witness,
     ...(given && { given }),
   };
