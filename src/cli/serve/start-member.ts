@@ -11,6 +11,7 @@ import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import { FaultLog } from "../../library/replica/reception.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type EtcdServer, type ListenAddress, startEtcdServer } from "../../server/etcd/server.js";
+import { AlarmBoard } from "../../server/etcd/services/alarm-board.js";
 import { parsePeerUrl } from "../../server/etcd/services/peer-url.js";
 import { type AskingReplica, LeaseTimes } from "../../server/kv/expiry/lease-times.js";
 import type { KvMachine } from "../../server/kv/machine.js";
@@ -67,7 +68,7 @@ export async function startMember(
   const named = names.logger(logger);
   let expiry: ExpiryWatch | undefined;
   const several = {
-    alsoListen: plan.otherListenPeerUrls.map(placeOf),
+    listen: [plan.listenPeerUrl, ...plan.otherListenPeerUrls].map(placeOf),
     othersOf: (address: HostPort): HostPort[] => addressesBeside(address, replica.members(), plan),
   };
   const ofServer = {
@@ -129,11 +130,13 @@ export async function startMember(
     if (state === undefined) {
       const place = `for members on ${peerPlacesText(plan)}`;
       logger.info(ids, `listening ${place}; this member is a witness, and serves no clients`);
+      const alarms = new AlarmBoard(replica);
       return {
         ready: () => replica.ready(),
         crashed: replica.crashed,
         isWitness: true,
         close: () => {
+          alarms.stop();
           expiry!.stop();
           return replica.close();
         },
@@ -260,7 +263,7 @@ function mendable(error: unknown, dataDir: string): unknown {
 
 /** Returns the address to listen on. */
 function placeOf(url: HostUrl): ListenAddress {
-  return { ...url, host: listenHost(url) };
+  return { ...url, host: listenHost(url), isDualStack: true };
 }
 
 function listenUrlsOf({ listenClientUrls, listenHttpUrls, listenMetricsUrls }: ServePlan) {

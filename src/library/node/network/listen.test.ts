@@ -7,14 +7,16 @@ import { test } from "node:test";
 import { scratchFolder } from "../../../../test/support/scratch-folder.js";
 import { listenAt } from "./listen.js";
 
-test("0.0.0.0 and :: leave the choice of families to Node.js, which takes both", async (t) => {
+test("0.0.0.0 includes IPv6 only if that is asked for", async (t) => {
   // Tests listen only on loopback.
   const server = createServer();
   const listen = t.mock.method(server, "listen", (_: object, done: () => void) => done());
-  for (const host of ["0.0.0.0", "::", "::1"]) await listenAt(server, { host, port: 1 }, "clients");
+  for (const host of ["0.0.0.0", "::", "::1"])
+    await listenAt(server, { host, port: 1, isDualStack: true }, "clients");
+  await listenAt(server, { host: "0.0.0.0", port: 1 }, "replicas");
   assert.deepEqual(
     listen.mock.calls.map((call) => call.arguments[0]),
-    [{ port: 1 }, { port: 1 }, { host: "::1", port: 1 }],
+    [{ port: 1 }, { port: 1 }, { host: "::1", port: 1 }, { host: "0.0.0.0", port: 1 }],
   );
 });
 

@@ -7,13 +7,15 @@ import { ListenError } from "./listen-error.js";
 export interface ListenPlace extends HostPort {
   /** Of a Unix socket. Host and port then mean nothing. */
   readonly path?: string | undefined;
+  /** Whether 0.0.0.0 includes IPv6, as in Go. In Node.js it does not. */
+  readonly isDualStack?: boolean | undefined;
 }
 
-/** As in Go, 0.0.0.0 and :: both mean every address, of IPv4 and IPv6. Rejects with `ListenError`. */
+/** Rejects with `ListenError`. */
 export async function listenAt(server: Server, place: ListenPlace, what: string): Promise<void> {
-  const { host, port, path } = place;
+  const { host, port, path, isDualStack } = place;
   // Without a host, Node.js takes both families, or IPv4 on a machine without IPv6.
-  const address = host === "0.0.0.0" || host === "::" ? { port } : { host, port };
+  const address = isDualStack && (host === "0.0.0.0" || host === "::") ? { port } : { host, port };
   try {
     if (path !== undefined && (await isAbandoned(path))) rmSync(path, { force: true });
     await new Promise<void>((resolve, reject) => {

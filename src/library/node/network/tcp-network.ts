@@ -16,7 +16,7 @@ import type { PeerMessage } from "../../wire/peer-message.js";
 import { NodeClock } from "../node-clock.js";
 import { AddressBook } from "./address-book.js";
 import { Link, type LinkEvents } from "./link.js";
-import { listenAt } from "./listen.js";
+import { type ListenPlace, listenAt } from "./listen.js";
 import { Peer } from "./peer.js";
 import { lookUpPeer } from "./peer-names.js";
 import { SecureLinks } from "./secure-links.js";
@@ -59,7 +59,8 @@ export function networkCounters(): NetworkCounters {
 
 /** For replicas that have more than one address. */
 export interface SeveralAddresses {
-  readonly alsoListen: readonly HostPort[];
+  /** In place of the single address. */
+  readonly listen: readonly ListenPlace[];
   /** Where else the replica with this address can be reached. */
   readonly othersOf: (address: HostPort) => readonly HostPort[];
 }
@@ -187,7 +188,7 @@ export class TcpNetwork implements Network {
   }
 
   async #listen(): Promise<void> {
-    for (const place of [this.#options.listen, ...(this.#options.several?.alsoListen ?? [])]) {
+    for (const place of this.#options.several?.listen ?? [this.#options.listen]) {
       // Until the start is complete, nobody would take the connection.
       const server = createServer(SOCKET_OPTIONS, (socket) =>
         this.#lookTimer === undefined ? socket.destroy() : this.#onConnection(socket),
