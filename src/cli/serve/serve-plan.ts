@@ -52,7 +52,7 @@ export interface ServePlan extends Later {
   readonly advertiseClientUrls: readonly HostUrl[];
   readonly listenPeerUrl: HostUrl;
   readonly otherListenPeerUrls: readonly HostUrl[];
-  /** Additional URLs for everything but gRPC. */
+  /** For everything but gRPC, which is then all that the client URLs serve. */
   readonly listenHttpUrls: readonly HostUrl[];
   /** Additional URLs for metrics and health checks. */
   readonly listenMetricsUrls: readonly HostUrl[];

@@ -32,7 +32,7 @@ export const SETTINGS = [
   {
     name: "listen-client-http-urls",
     placeholder: "urls",
-    description: "additional URLs that serve clients everything but gRPC",
+    description: "URLs for everything but gRPC; the client URLs then serve only gRPC",
     standard: "",
   },
   {

@@ -13,7 +13,7 @@ import { Gateway } from "./listener/gateway.js";
 import { GrpcTransport } from "./listener/grpc-transport.js";
 import { HttpFace } from "./listener/http.js";
 import { ClientPort, type ListenAddress } from "./listener/port.js";
-import { Routes } from "./listener/routes.js";
+import { NO_ROUTES, Routes } from "./listener/routes.js";
 import { type CertificateExpiry, Metrics } from "./metrics/metrics.js";
 import { AlarmBoard } from "./services/alarm-board.js";
 import { ClusterService, type MemberInfo } from "./services/cluster-service.js";
@@ -50,7 +50,7 @@ export interface EtcdServerOptions {
   readonly members: () => readonly MemberInfo[];
   /** Port 0 stands for any free port. */
   readonly listenClientUrls: readonly ListenAddress[];
-  /** Additional addresses that serve everything but gRPC. */
+  /** Addresses that serve everything but gRPC. If there are any, the client URLs serve only gRPC, as in etcd. */
   readonly listenHttpUrls?: readonly ListenAddress[];
   /** Additional addresses that serve only health checks, version and metrics. */
   readonly listenMetricsUrls?: readonly ListenAddress[];
@@ -128,9 +128,13 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
           ...{ dispatch, budget, requestTimeoutMs, arrivalTimeoutMs: limits.arrivalTimeoutMs },
           maxMessageBytes: limits.maxRequestBytes + MESSAGE_OVERHEAD_BYTES,
         });
-  const grpc = new GrpcTransport({ ...shared, served: dispatch.methods, gateway });
+  const besideGrpc = options.listenHttpUrls?.length
+    ? { routes: NO_ROUTES, gateway: null }
+    : { routes, gateway };
+  const grpc = new GrpcTransport({ ...shared, ...besideGrpc, served: dispatch.methods });
   const httpOnly = new GrpcTransport({ ...shared, served: new Map(), gateway });
   const metricsOnly = new GrpcTransport({ ...shared, served: new Map(), gateway: null });
+  const clientHttp = new HttpFace(besideGrpc.routes, besideGrpc.gateway, limits);
   const http = new HttpFace(routes, gateway, limits);
   const metricsHttp = new HttpFace(routes, null, limits);
   const { onRefused = () => {} } = options;
@@ -140,7 +144,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
       limits,
       tls,
     );
-  const port = portOf(grpc, http, options.tls);
+  const port = portOf(grpc, clientHttp, options.tls);
   const httpPort = portOf(httpOnly, http, options.tls);
   const metricsPort = portOf(
     metricsOnly,
@@ -169,11 +173,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
     alarms.stop();
     leaderLoss.stop();
     dispatch.close();
-    grpc.close();
-    httpOnly.close();
-    metricsOnly.close();
-    http.close();
-    metricsHttp.close();
+    for (const one of [grpc, httpOnly, metricsOnly, clientHttp, http, metricsHttp]) one.close();
     metrics.close();
     await Promise.all(ports.map((one) => one.closed(limits.drainMs)));
   };

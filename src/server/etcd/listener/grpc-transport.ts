@@ -22,7 +22,7 @@ export interface GrpcTransportOptions {
   /** The methods that can be called. If there are none, only plain HTTP requests are answered. */
   readonly served: ReadonlyMap<string, Method>;
   readonly budget: SharedBudget;
-  readonly routes: Routes;
+  readonly routes: Pick<Routes, "reply">;
   readonly gateway: Gateway | null;
   readonly limits: Limits;
   /** Calls are canceled after this time, except streams. */
@@ -110,7 +110,7 @@ function serveExchange(dispatch: Dispatch, method: ExchangeMethod, call: ServerC
 }
 
 async function answerPlain(
-  routes: Routes,
+  routes: Pick<Routes, "reply">,
   stream: Stream<RequestHead>,
   list: HeaderList<RequestHead>,
 ): Promise<void> {

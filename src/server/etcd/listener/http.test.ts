@@ -1,6 +1,7 @@
 // HTTP/1.1 and HTTP/2 on the client port: probes, version and metrics.
 import assert from "node:assert/strict";
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
+import { connect as connectSocket } from "node:net";
 import test from "node:test";
 import { freePort } from "../../../../test/support/free-port.js";
 import { NoSpace, OutcomeUnknown } from "../../../library/replica/calls/errors.js";
@@ -306,4 +307,14 @@ test("a client that waits until its deadline counts as a timeout, one that cance
   await untilCounted("Canceled", () =>
     put({ deadline: new Date(Date.now() + 600_000), onCall: (cancel) => setTimeout(cancel, 100) }),
   );
+});
+
+test("a client that closes its side after the request gets its health check, but its watch ends", async (t) => {
+  const { port, replica } = await run(t, { requestTimeoutMs: 200 });
+  const ask = async (request: string): Promise<string> =>
+    (await connectSocket(port, "127.0.0.1").end(request).toArray()).join("");
+  replica.isHolding = true;
+  assert.match(await ask("GET /health HTTP/1.0\r\n\r\n"), /QGET ERROR/);
+  const body = '{"create_request":{"key":"aw=="}}';
+  await ask(`POST /v3/watch HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
 });

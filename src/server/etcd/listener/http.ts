@@ -13,6 +13,8 @@ const KEEP_ALIVE_MS = 30_000;
 interface Connection {
   /** Requests that are being answered. A client may send the next one without waiting. */
   inFlight: number;
+  /** Whether it has been used for the gateway. */
+  hasCalls: boolean;
   /** Closes it if no request comes. Node.js only detects silence, not a header that arrives byte by byte. */
   timer: NodeJS.Timeout | undefined;
 }
@@ -33,14 +35,18 @@ class GatewayRequest extends IncomingMessage {
 }
 
 export class HttpFace {
-  readonly #routes: Routes;
+  readonly #routes: Pick<Routes, "reply">;
   readonly #gateway: Gateway | null;
   readonly #server: Server;
   readonly #limits: Pick<Limits, "headerTimeoutMs" | "http2">;
   readonly #connections: Map<Socket, Connection>;
   #isClosing: boolean;
 
-  constructor(routes: Routes, gateway: Gateway | null, limits: Pick<Limits, "headerTimeoutMs" | "http2">) {
+  constructor(
+    routes: Pick<Routes, "reply">,
+    gateway: Gateway | null,
+    limits: Pick<Limits, "headerTimeoutMs" | "http2">,
+  ) {
     this.#routes = routes;
     this.#gateway = gateway;
     const options = {
@@ -49,6 +55,8 @@ export class HttpFace {
       IncomingMessage: gateway === null ? IncomingMessage : GatewayRequest,
     };
     this.#server = createServer(options, (request, response) => this.#serve(request, response));
+    // Otherwise Node.js drops the response to a client that has closed its side, as `nc` does after the request.
+    Object.assign(this.#server, { httpAllowHalfOpen: true });
     if (gateway !== null) {
       this.#server.on("upgrade", (request: IncomingMessage, socket: Socket, head: Buffer) => {
         this.#use(socket);
@@ -66,6 +74,7 @@ export class HttpFace {
   accept(socket: Socket): void {
     const connection = {
       inFlight: 0,
+      hasCalls: false,
       timer: setTimeout(() => socket.destroy(), this.#limits.headerTimeoutMs),
     };
     this.#connections.set(socket, connection);
@@ -74,8 +83,9 @@ export class HttpFace {
       this.#connections.delete(socket);
     });
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
-    // HTTP/1.1 clients may close their side after the request and still wait for the response.
     socket.allowHalfOpen = true;
+    // As in etcd, calls end when their client closes its side: nothing else shows that a watcher has gone.
+    socket.once("end", () => connection.hasCalls && socket.end());
     this.#server.emit("connection", socket);
     socket.resume();
   }
@@ -104,6 +114,7 @@ export class HttpFace {
     response.once("close", this.#use(socket));
     if (this.#gateway !== null && isForGateway(method, url)) {
       if (this.#isClosing) response.setHeader("connection", "close");
+      this.#connections.get(socket)!.hasCalls = true;
       const exchange = new Http1Exchange(request, response, this.#limits.http2.stallTimeoutMs);
       this.#gateway.serve(exchange).catch((error) => response.destroy(error));
       return;

@@ -52,6 +52,15 @@ export class Routes {
   }
 }
 
+/** For the client URLs, if others are set for HTTP. */
+export const NO_ROUTES: Pick<Routes, "reply"> = {
+  reply: async () => ({
+    status: 404,
+    contentType: TEXT_TYPE,
+    body: "this port serves only gRPC; use one of --listen-client-http-urls\n",
+  }),
+};
+
 /** Response headers, with names in lower case. */
 export function fieldsOf({ status, contentType, body, location }: Reply): Record<string, string> {
   return {
