@@ -76,6 +76,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./client/cluster-commands.js")).endpoint(),
   },
   {
+    name: "defrag",
+    description: "Gives the unused space of the endpoints' stores back to the file system",
+    programFlags: "all",
+    load: async () => (await import("./client/cluster-commands.js")).defrag(),
+  },
+  {
     name: "member",
     description: "Lists, adds, removes and replaces the members of the cluster",
     programFlags: "all",

@@ -1,4 +1,4 @@
-// `endpoint status|health|hashkv`: what the servers report about themselves.
+// `endpoint status|health|hashkv` and `defrag`: the commands that go to each of the endpoints.
 import { Command } from "commander";
 import {
   KVDefinition,
@@ -6,6 +6,7 @@ import {
   type MemberListResponse,
 } from "../../transport/proto/gen/rpc.js";
 import { CommandFailed, orFailure } from "../failures.js";
+import { formatDuration } from "../format/go-duration.js";
 import { clusterNotes } from "../print/cluster-notes.js";
 import type { EndpointHash, EndpointHealth, EndpointStatus } from "../print/printer.js";
 import { clusterPrinter } from "../print/printers.js";
@@ -131,6 +132,34 @@ async function healthOf(flags: ClientFlags, endpoint: string): Promise<EndpointH
 function failureText(error: unknown): string {
   if (error instanceof CommandFailed) return error.message;
   throw error;
+}
+
+const DEFRAG_HELP = `
+Members go on serving meanwhile. Compact first, because the history of keys takes space too. If --command-timeout
+passes, the member still finishes.`;
+
+export function defrag(): Command {
+  const command = new Command("defrag")
+    .option(...CLUSTER_FLAG)
+    .addHelpText("after", DEFRAG_HELP)
+    .allowExcessArguments();
+  return command.action(async () => {
+    const flags = command.optsWithGlobals<EndpointFlags>();
+    const method = MaintenanceDefinition.methods.defragment;
+    for (const endpoint of endpointsOf(flags, await clusterOf(flags))) {
+      const start = process.hrtime.bigint();
+      const outcome = await orFailure(
+        withConnection(flags, (to) => to.read(MaintenanceDefinition, method, {}), [endpoint]),
+      );
+      const member = `etcd member[${endpoint}]. took ${formatDuration(process.hrtime.bigint() - start)}`;
+      if (outcome instanceof CommandFailed) {
+        print([`Failed to defragment ${member}. (${outcome.message})\n`], process.stderr);
+        process.exitCode = 1;
+      } else {
+        print([`Finished defragmenting ${member}\n`]);
+      }
+    }
+  });
 }
 
 /** Null without `--cluster`. */

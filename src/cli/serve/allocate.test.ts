@@ -1,10 +1,10 @@
-// Disk blocks are allocated without changing the file.
+// Disk blocks are allocated and freed without changing the length of the file.
 import assert from "node:assert/strict";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
-import { openAllocate } from "./allocate.js";
+import { openAllocate, openDeallocate } from "./allocate.js";
 
 test("blocks are allocated beyond the end of a file, and a failure has the code of the system", async () => {
   const allocate = await openAllocate();
@@ -16,5 +16,14 @@ test("blocks are allocated beyond the end of a file, and a failure has the code 
   assert.equal(size, 3);
   assert.ok(blocks * 512 > 2 ** 20);
   await assert.rejects(allocate(file.fd, 0, 0), { code: "EINVAL", syscall: "fallocate" });
+  await file.close();
+});
+
+test("freed blocks read as zeros, and the others stay", async () => {
+  const file = await open(join(scratchFolder(), "file"), "w+");
+  await file.write(Buffer.alloc(3 << 20, 1), 0, 3 << 20, 0);
+  await (await openDeallocate())(file.fd, 1 << 20, 1 << 20);
+  assert.ok((await file.stat()).blocks * 512 < 3 << 20);
+  assert.ok((await file.readFile()).equals(Buffer.alloc(3 << 20, 1).fill(0, 1 << 20, 2 << 20)));
   await file.close();
 });

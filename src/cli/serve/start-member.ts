@@ -16,11 +16,12 @@ import { parsePeerUrl } from "../../server/etcd/services/peer-url.js";
 import { type AskingReplica, LeaseTimes } from "../../server/kv/expiry/lease-times.js";
 import type { KvMachine } from "../../server/kv/machine.js";
 import { UnknownStoreFormat } from "../../server/kv/records/record-store.js";
+import { Defragmenter } from "../../server/lmdb/defragmenter.js";
 import { openKv } from "../../server/lmdb/kv-opening.js";
-import { storeRoom } from "../../server/lmdb/store-disk.js";
+import { storeBytesOnDisk, storeRoom } from "../../server/lmdb/store-disk.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
 import { CommandFailed, REMOVED_STATUS } from "../failures.js";
-import { openAllocate } from "./allocate.js";
+import { openAllocate, openDeallocate } from "./allocate.js";
 import { startAutoCompaction } from "./auto-compaction.js";
 import { ExpiryWatch } from "./certificate-expiry.js";
 import { dataDirFailure } from "./data-dir-failure.js";
@@ -57,6 +58,8 @@ export async function startMember(
     logger.debug({ error }, "cannot allocate disk space for the store in advance");
     return undefined;
   });
+  const deallocate = allocate && (await openDeallocate());
+  let defragmenter: Defragmenter | undefined;
   let hasStarted = false;
   const early: (() => void)[] = [];
   const commits = diskTimes();
@@ -87,6 +90,7 @@ export async function startMember(
         isAlone: replica.status().members.length === 1,
         tell,
         allocate,
+        deallocate,
         onCommitted: (ms) => commits.observe(ms / 1000),
       });
       return state;
@@ -145,6 +149,7 @@ export async function startMember(
     // A refused client usually tries again and again.
     const refusals = new FaultLog(new NodeClock(), ({ text }) => logger.warn({}, text));
     const leases = leaseTimesOf(replica, state!, plan);
+    defragmenter = defragmenterOf(replica, state, plan.dataDir, logger);
     const server = await startEtcdServer({
       replica: Object.assign(replica, { reword: (text: string) => names.reword(text) }),
       watches: state!.watches,
@@ -157,7 +162,7 @@ export async function startMember(
       ...listenUrlsOf(plan),
       limits: { maxRequestBytes: plan.maxRequestBytes },
       pings: plan.pings,
-      disk: { commits, room: () => storeRoom(plan.dataDir) },
+      disk: { commits, room: () => storeRoom(plan.dataDir), defragment: () => defragmenter!.run() },
       electionMs: plan.electionMs,
       tls: tls.clients,
       certificates: () => expiry!.check(),
@@ -174,6 +179,7 @@ export async function startMember(
       isWitness: false,
       close: () => {
         stopCompaction();
+        defragmenter!.stop();
         leases.stop();
         expiry!.stop();
         return closeBoth(server, replica);
@@ -181,6 +187,7 @@ export async function startMember(
     };
   } catch (error) {
     expiry?.stop();
+    defragmenter?.stop();
     await replica.close();
     throw mendable(error, plan.dataDir);
   }
@@ -198,6 +205,21 @@ function leaseTimesOf(replica: AskingReplica, state: KvMachine, plan: ServePlan)
   const timeoutMs = 5_000 + 2 * plan.electionMs;
   const checkpointMs = plan.hasLeaseCheckpoints ? LEASE_CHECKPOINT_MS : undefined;
   return new LeaseTimes({ replica, state, clock: new NodeClock(), timeoutMs, checkpointMs });
+}
+
+function defragmenterOf(
+  replica: { status(): { readonly isOutOfSpace: boolean } },
+  state: KvMachine,
+  dataDir: string,
+  logger: Logger,
+): Defragmenter {
+  return new Defragmenter({
+    state,
+    isOutOfSpace: () => replica.status().isOutOfSpace,
+    usage: async () => ({ inUse: state.bytesInUse, onDisk: await storeBytesOnDisk(dataDir) }),
+    onDone: (bytesBefore, bytesAfter) => logger.info({ bytesBefore, bytesAfter }, "defragmented the store"),
+    onFailed: (error) => logger.warn({}, `could not defragment the store: ${(error as Error).message}`),
+  });
 }
 
 /** The replica hands over leadership first, so that disconnected clients find another leader. */

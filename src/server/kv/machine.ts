@@ -278,7 +278,20 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     return this.#records.risk(() => this.#scrub.step(this.#committer.head, isOver));
   }
 
-  /** Resolves when everything that compactions released has been freed. For tests and reproducible measurements. */
+  /** Nothing of such a compaction is freed before the next commit. */
+  get hasUnsavedCompaction(): boolean {
+    return this.#committer.hasUnsavedCompaction;
+  }
+
+  get bytesInUse(): number {
+    return this.#records.size().inUse;
+  }
+
+  defragment(): Promise<void> {
+    return this.#records.defragment();
+  }
+
+  /** Resolves when everything that saved compactions released has been freed. */
   async settled(): Promise<void> {
     await this.#committer.compactor.settled();
   }

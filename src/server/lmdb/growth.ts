@@ -12,6 +12,8 @@ export type Allocate = (descriptor: number, from: number, bytes: number) => Prom
 export interface RoomSource {
   /** Without it, the free space is only checked. */
   readonly allocate?: Allocate | undefined;
+  /** The opposite: frees the blocks, so that the part reads as zeros. */
+  readonly deallocate?: Allocate | undefined;
   spareAddressSpace(): number;
 }
 
@@ -92,8 +94,7 @@ export class Growth {
 
   async #findRoom(total: number, end: number): Promise<boolean> {
     const from = Math.max(total, this.#allocatedUpTo);
-    const { bavail, bfree, bsize } = await statfs(this.#directory);
-    const free = (process.geteuid?.() === 0 ? bfree : bavail) * bsize;
+    const free = await freeBytesIn(this.#directory);
     // An allocation that fails keeps what it got, which the log may need.
     const upTo = [end + AHEAD_BYTES, end].find((length) => length - from <= free);
     if (upTo === undefined) return false;
@@ -123,6 +124,12 @@ export class Growth {
       if (isNoSpace(error) || !(error instanceof Error && "syscall" in error)) throw error;
     }
   }
+}
+
+/** What this process may use of the disk. */
+export async function freeBytesIn(directory: string): Promise<number> {
+  const { bavail, bfree, bsize } = await statfs(directory);
+  return (process.geteuid?.() === 0 ? bfree : bavail) * bsize;
 }
 
 export function diskFull(directory: string, cause?: unknown): Error {

@@ -24,8 +24,13 @@ function commandOf(slot: number): KvCommand {
   return put(`key-${(slot * 31) % 311}`, `value of ${slot}`.repeat(1 + (slot % 40)));
 }
 
-async function work(directory: string): Promise<void> {
+async function defragmentForever(machine: KvMachine): Promise<void> {
+  for (;;) await machine.defragment();
+}
+
+async function work(directory: string, task: string): Promise<void> {
   const machine = await KvMachine.open(await LmdbRecordStore.open(directory), PACE);
+  if (task === "defragmentations") void defragmentForever(machine);
   for (let slot = machine.held().slot + 1; ; slot += 1) {
     machine.apply(commandOf(slot));
     if (slot % 23 !== 0) continue;
@@ -39,8 +44,8 @@ async function hashOf(machine: KvMachine): Promise<unknown> {
 }
 
 /** Runs a worker, kills it after `lines` commits, and returns the last slot that it reported. */
-async function workAndKill(directory: string, lines: number): Promise<number> {
-  const child = spawn(process.execPath, [fileURLToPath(import.meta.url), "work", directory], {
+async function workAndKill(directory: string, task: string, lines: number): Promise<number> {
+  const child = spawn(process.execPath, [fileURLToPath(import.meta.url), "work", directory, task], {
     stdio: ["ignore", "pipe", "inherit"],
   });
   let last = 0;
@@ -56,24 +61,26 @@ async function workAndKill(directory: string, lines: number): Promise<number> {
 }
 
 if (process.argv[2] === "work") {
-  await work(process.argv[3]!);
+  await work(process.argv[3]!, process.argv[4]!);
 } else {
-  test("kill -9 during commits loses nothing that was committed, and leaves nothing incomplete", async () => {
-    const directory = scratchFolder();
-    const expected = await KvMachine.open(new MemoryRecordStore());
-    let applied = 0;
-    for (let kill = 1; kill <= KILLS; kill += 1) {
-      const reported = await workAndKill(directory, 7 * kill + 3);
-      const machine = await KvMachine.open(await LmdbRecordStore.open(directory), PACE);
-      const { slot, meta } = machine.held();
-      assert.ok(slot >= reported, `slot ${reported} was committed, but the store is at ${slot}`);
-      assert.equal(Buffer.from(meta).toString(), `meta of ${slot}`);
-      while (applied < slot) {
-        applied += 1;
-        expected.apply(commandOf(applied));
+  for (const task of ["commits", "defragmentations"]) {
+    test(`kill -9 during ${task} loses nothing that was committed, and leaves nothing incomplete`, async () => {
+      const directory = scratchFolder();
+      const expected = await KvMachine.open(new MemoryRecordStore());
+      let applied = 0;
+      for (let kill = 1; kill <= KILLS; kill += 1) {
+        const reported = await workAndKill(directory, task, 7 * kill + 3);
+        const machine = await KvMachine.open(await LmdbRecordStore.open(directory), PACE);
+        const { slot, meta } = machine.held();
+        assert.ok(slot >= reported, `slot ${reported} was committed, but the store is at ${slot}`);
+        assert.equal(Buffer.from(meta).toString(), `meta of ${slot}`);
+        while (applied < slot) {
+          applied += 1;
+          expected.apply(commandOf(applied));
+        }
+        assert.deepEqual(await hashOf(machine), await hashOf(expected));
+        await machine.close();
       }
-      assert.deepEqual(await hashOf(machine), await hashOf(expected));
-      await machine.close();
-    }
-  });
+    });
+  }
 }

@@ -18,6 +18,7 @@ import { isCutShort } from "./file.js";
 import type { Allocate } from "./growth.js";
 import { LmdbRecordStore } from "./record-store.js";
 import { checkInChild } from "./store-check.js";
+import { removeCopy } from "./store-file.js";
 import { StoreMark } from "./store-mark.js";
 import type { StoreWatch } from "./store-watch.js";
 
@@ -31,6 +32,7 @@ export interface KvOpening {
   readonly isAlone: boolean;
   readonly pace?: CheckpointPace;
   readonly allocate?: Allocate | undefined;
+  readonly deallocate?: Allocate | undefined;
   /** Called with the duration of each commit. */
   readonly onCommitted?: (ms: number) => void;
   /** Tells the operator something, as a sentence. */
@@ -105,6 +107,8 @@ async function damageKnown(directory: string, mark: StoreMark): Promise<string |
 }
 
 async function openOnce(directory: string, mark: StoreMark, options: KvOpening): Promise<KvMachine> {
+  // First, because it may have filled the disk.
+  await removeCopy(directory);
   await mark.opening();
   let records: LmdbRecordStore | null = null;
   try {
@@ -116,6 +120,7 @@ async function openOnce(directory: string, mark: StoreMark, options: KvOpening):
     };
     records = await LmdbRecordStore.open(directory, watch, decodeHead, {
       allocate: options.allocate,
+      deallocate: options.deallocate,
       spareAddressSpace,
     });
     const machine = await KvMachine.open(records, options.pace);

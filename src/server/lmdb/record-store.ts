@@ -1,6 +1,5 @@
 // Stores records in lmdb, keyed by revision. lmdb has no checksums, so every value is sealed. `safeRestore` makes sure
 // that after a crash only flushed data counts.
-import type { Database } from "lmdb";
 import { assert } from "../../base/assert.js";
 import { isNoSpace } from "../../base/no-space.js";
 import {
@@ -18,13 +17,10 @@ import {
   type TakeRecord,
   unseal,
 } from "../kv/records/record-store.js";
-import { firstMapBytes, spareAddressSpace } from "./address-space.js";
-import { answered } from "./answer.js";
-import { type LmdbStats, openDatabase, threadsOf } from "./database.js";
-import { damaged, isOfDamage, notOpened } from "./errors.js";
-import { leaveOpenAtExit } from "./exit.js";
-import { assertIsLmdb } from "./file.js";
-import { type Change, type Extent, Growth, type RoomSource } from "./growth.js";
+import { spareAddressSpace } from "./address-space.js";
+import type { LmdbStats } from "./database.js";
+import { damaged } from "./errors.js";
+import type { Change, RoomSource } from "./growth.js";
 import {
   AREAS,
   checkRecordKey,
@@ -36,11 +32,9 @@ import {
   TAG_END,
   TAG_HEAD,
 } from "./keys.js";
-import { inRoom } from "./no-space.js";
 import { LmdbReplacement } from "./replacement.js";
-import { makeRoomForFiles } from "./room.js";
+import { type ReadDatabase, StoreFile } from "./store-file.js";
 import { type StoreWatch, UNWATCHED } from "./store-watch.js";
-import type { WriteThreads } from "./threads.js";
 import { ValueCopies } from "./values.js";
 import { LmdbWrites, sizeOf } from "./writes.js";
 
@@ -63,32 +57,20 @@ interface UnreadRecord extends RevisionKey {
 export class LmdbRecordStore implements RecordStore {
   /** Even a small commit takes several syncs, which delay those of the log. */
   readonly commitAfter = { bytes: 1 << 20, ms: 1000 };
-  readonly #db: Database<Uint8Array, Uint8Array>;
-  readonly #threads: WriteThreads;
+  readonly #file: StoreFile;
   readonly #values: ValueCopies;
-  readonly #directory: string;
   readonly #watch: StoreWatch;
-  readonly #growth: Growth;
   /** A replacement's records are in another area, which becomes this one with a commit. */
   #area: number;
   /** Areas that were replaced, until a later commit has removed them. */
   #leftAreas: number[];
-  /** A write has failed, after which lmdb never confirms a flush or a close. */
-  #hasFailed: boolean;
-  /** The last write failed for lack of space. lmdb confirms flushes again after the next successful write. */
-  #hadNoRoom: boolean;
   /** Records of this area that a commit should have removed, but had no space to. */
   #needless: readonly RevisionKey[];
 
-  private constructor(directory: string, watch: StoreWatch, room: RoomSource, mapBytes: number) {
-    this.#values = new ValueCopies();
-    this.#db = openDatabase(directory, this.#values, mapBytes);
-    this.#threads = threadsOf(this.#db);
-    this.#directory = directory;
+  private constructor(file: StoreFile, values: ValueCopies, watch: StoreWatch) {
+    this.#file = file;
+    this.#values = values;
     this.#watch = watch;
-    this.#growth = new Growth(directory, room, () => this.#extent());
-    this.#hasFailed = false;
-    this.#hadNoRoom = false;
     this.#needless = [];
     this.#area = 0;
     this.#leftAreas = [];
@@ -105,14 +87,8 @@ export class LmdbRecordStore implements RecordStore {
     look = PASS,
     room = SYSTEM,
   ): Promise<LmdbRecordStore> {
-    const mapBytes = firstMapBytes(directory, await assertIsLmdb(directory), room.spareAddressSpace());
-    await makeRoomForFiles(directory);
-    let store: LmdbRecordStore;
-    try {
-      store = new LmdbRecordStore(directory, watch, room, mapBytes);
-    } catch (error) {
-      throw await notOpened(directory, error);
-    }
+    const values = new ValueCopies();
+    const store = new LmdbRecordStore(await StoreFile.open(directory, values, watch, room), values, watch);
     try {
       await store.#takeUp(look);
     } catch (error) {
@@ -142,39 +118,16 @@ export class LmdbRecordStore implements RecordStore {
     }
   }
 
-  #writing(change: Change, write: () => Promise<void>, bytes = sizeOf(change.added)): Promise<void> {
-    return this.#growth.within(change, (isDiskFull) => this.#attempt(bytes, write, isDiskFull));
+  get #db(): ReadDatabase {
+    return this.#file.db;
   }
 
-  /**
-   * After a write of about `bytes` that failed for lack of space, lmdb continues. After any other failure it does not.
-   */
-  async #attempt(bytes: number, write: () => Promise<void>, isDiskFull: boolean): Promise<void> {
-    try {
-      await inRoom(this.#directory, bytes, write, isDiskFull);
-      this.#hadNoRoom = false;
-    } catch (error) {
-      this.#hadNoRoom = isNoSpace(error);
-      if (this.#hadNoRoom) throw error;
-      this.#hasFailed = true;
-      leaveOpenAtExit();
-      throw isOfDamage(error) ? damaged(error) : error;
-    }
+  #writing(change: Change, write: () => Promise<void>, bytes?: number): Promise<void> {
+    return this.#file.writing(change, write, bytes);
   }
 
-  /** A failed write does not mean that stored data is damaged, although lmdb accepts no more writes. */
   #answered(answer: Promise<unknown>): Promise<void> {
-    return answered(answer, () => {
-      try {
-        // Only a new transaction reports that lmdb has given up.
-        this.#db.resetReadTxn();
-        this.#db.getBinary(Buffer.of(TAG_HEAD));
-      } catch (error) {
-        throw new Error(`lmdb stopped after a failed write: ${(error as Error).message}`, {
-          cause: error,
-        });
-      }
-    });
+    return this.#file.answered(answer);
   }
 
   /** Reads the head, and removes remains of incomplete commits and replacements. */
@@ -206,7 +159,7 @@ export class LmdbRecordStore implements RecordStore {
       for (key of this.#db.getKeys({ start, end, limit: SLICE_WRITES })) {
         // In a damaged tree, lmdb may return removed keys again and again.
         if (Buffer.compare(key, from) < 0) throw damaged(new Error("it returns keys that were removed"));
-        writes.add(this.#db.remove(key as Buffer));
+        writes.add(this.#file.remove(key as Buffer));
       }
       if (writes.isEmpty) return;
       from = Buffer.concat([key, Buffer.of(0)]);
@@ -356,7 +309,7 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   #put(key: Buffer, sealed: Uint8Array): Promise<unknown> {
-    return this.#db.put(key, sealed);
+    return this.#file.put(key, sealed);
   }
 
   remove(revisions: readonly RevisionKey[]): Promise<void> {
@@ -366,7 +319,7 @@ export class LmdbRecordStore implements RecordStore {
   async #remove(revisions: readonly RevisionKey[]): Promise<void> {
     const writes = new LmdbWrites();
     for (let i = 0; i < revisions.length; i += 1) {
-      writes.add(this.#db.remove(recordKey(this.#area, revisions[i]!.main, revisions[i]!.sub)));
+      writes.add(this.#file.remove(recordKey(this.#area, revisions[i]!.main, revisions[i]!.sub)));
       if ((i + 1) % SLICE_WRITES === 0) await this.yieldToLoop();
     }
     await this.#answered(writes.done());
@@ -410,16 +363,12 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   size(): { total: number; inUse: number } {
-    const { total, inUse } = this.#extent();
+    const { total, inUse } = this.#file.extent();
     return { total, inUse };
   }
 
-  #extent(): Extent {
-    const stats = this.#db.getStats() as LmdbStats;
-    const { pageSize: pageBytes, mapSize: mapBytes } = stats;
-    // The file begins with two meta pages.
-    const pages = 2 + stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
-    return { total: (stats.lastPageNumber + 1) * pageBytes, inUse: pages * pageBytes, pageBytes, mapBytes };
+  defragment(): Promise<void> {
+    return this.#file.defragment();
   }
 
   condemn(reason: string): Promise<void> {
@@ -427,15 +376,7 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   async close(): Promise<void> {
-    if (!this.#hasFailed) {
-      // Nothing is changed, so no space is needed.
-      const writes = new LmdbWrites();
-      if (this.#hadNoRoom) writes.add(this.#db.remove(Buffer.of(TAG_END)));
-      await this.#answered(writes.done());
-      await this.#answered(this.#db.flushed);
-      await this.#answered(this.#threads.allEnded());
-      await this.#db.close();
-    }
+    await this.#file.close();
     await this.#watch.closed();
   }
 }

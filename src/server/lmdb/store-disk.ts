@@ -14,6 +14,12 @@ export async function storeRoom(dataDir: string): Promise<StoreRoom> {
   return { usedBytes: await sizeOf(join(dataDir, STORE_NAME, "data.mdb")), freeBytes: bavail * bsize };
 }
 
+/** Less than the length of the file if it has holes. Space that is allocated beyond its end does not count. */
+export async function storeBytesOnDisk(dataDir: string): Promise<number> {
+  const { size, blocks } = await stat(join(dataDir, STORE_NAME, "data.mdb"));
+  return Math.min(size, blocks * 512);
+}
+
 /** There is no file while a damaged store is being replaced. */
 async function sizeOf(path: string): Promise<number> {
   try {

@@ -1,6 +1,7 @@
 // The Maintenance service: status and snapshots of the member that is asked, and the alarms of all.
 
 import { createHash } from "node:crypto";
+import { isNoSpace } from "../../../base/no-space.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import {
@@ -108,15 +109,20 @@ export function maintenanceMethods(
     await replica.transferLeadership(target.id);
     return { header: undefined };
   };
+  async function* defragment(_: DefragmentRequest, { signal }: Call): AsyncGenerator<DefragmentResponse> {
+    // As in etcd, it goes on if the client does not wait.
+    await new Promise<void>((resolve, reject) => {
+      signal.addEventListener("abort", () => reject(signal.reason));
+      disk.defragment().then(resolve, (error: Error) => reject(notDefragmented(error)));
+    });
+    yield { header: undefined };
+  }
   const snapshot = (_: SnapshotRequest, { signal }: Call) => backupOf(replica, clusterId, signal);
   return [
     unary("/etcdserverpb.Maintenance/Alarm", AlarmRequest, AlarmResponse, alarm),
     unary("/etcdserverpb.Maintenance/Status", StatusRequest, StatusResponse, status),
-    // Nothing to do: the store always reuses the space of deleted keys. Scripts for etcd call this regularly.
-    unary("/etcdserverpb.Maintenance/Defragment", DefragmentRequest, DefragmentResponse, async () => ({
-      header: undefined,
-    })),
     // Streams, because they have no time limit: a large store takes a while to read.
+    serverStream("/etcdserverpb.Maintenance/Defragment", DefragmentRequest, DefragmentResponse, defragment),
     serverStream("/etcdserverpb.Maintenance/Hash", HashRequest, HashResponse, async function* (_, call) {
       yield await hash(call);
     }),
@@ -131,6 +137,11 @@ export function maintenanceMethods(
     unary("/etcdserverpb.Maintenance/MoveLeader", MoveLeaderRequest, MoveLeaderResponse, moveLeader),
     serverStream("/etcdserverpb.Maintenance/Snapshot", SnapshotRequest, ENCODED, snapshot),
   ];
+}
+
+function notDefragmented(error: Error): GrpcError {
+  const code = isNoSpace(error) ? GrpcCode.resourceExhausted : GrpcCode.failedPrecondition;
+  return new GrpcError(code, `etcdserver: cannot defragment the store: ${error.message}`);
 }
 
 /**

@@ -98,9 +98,13 @@ export class RecordCommitter {
     return this.#isCommitting ? null : this.#head;
   }
 
+  get hasUnsavedCompaction(): boolean {
+    return this.#store.compactRevision !== this.#head.compactRevision;
+  }
+
   uncommittedBytes(): number {
-    const { compactRevision, overlay, leases, sessions } = this.#store;
-    const isCompacted = compactRevision !== this.#head.compactRevision || this.#isReplaced;
+    const { overlay, leases, sessions } = this.#store;
+    const isCompacted = this.hasUnsavedCompaction || this.#isReplaced;
     const changes = leases.uncommitted + sessions.uncommitted;
     return overlay.bytes + changes * CHANGE_BYTES + (isCompacted ? COMPACTION_BYTES : 0);
   }

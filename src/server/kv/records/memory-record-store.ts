@@ -243,6 +243,9 @@ export class MemoryRecordStore implements RecordStore {
     return { total: bytes, inUse: bytes };
   }
 
+  /** All of its space is in use. */
+  async defragment(): Promise<void> {}
+
   risk<T>(read: () => T): T {
     return read();
   }

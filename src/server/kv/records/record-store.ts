@@ -118,6 +118,8 @@ export interface RecordStore extends Pick<DurableState, "commitAfter"> {
   yieldToLoop(): Promise<void>;
   /** Size of the store in bytes: in total, and in use. */
   size(): { readonly total: number; readonly inUse: number };
+  /** Gives the space that is not in use back to the system. Reads and commits go on meanwhile. */
+  defragment(): Promise<void>;
   /**
    * Runs `read` on data that nobody may have read for years. If damage to it ends the process, the next start checks
    * the store.
