@@ -115,12 +115,12 @@ test("the file shrinks, and keeps every change and compaction that is made while
 test("without room for a copy, the unused pages are freed in place, and the copy follows if it fits then", async (t) => {
   let free = 2 ** 40;
   let freed = 0;
-  let returned = 0;
+  let isEnough = false;
   withFreeBytes(t, () => free);
   const deallocate: Allocate = async (descriptor, from, bytes) => {
     writeSync(descriptor, Buffer.alloc(bytes), 0, bytes, from);
     freed += bytes;
-    free += returned * bytes;
+    if (isEnough) free = 2 ** 40;
   };
   const twins = await Twins.emptied(2, { deallocate });
   const { size, ino } = statSync(twins.file);
@@ -130,7 +130,7 @@ test("without room for a copy, the unused pages are freed in place, and the copy
   assert.ok(Math.abs(size - twins.machine.bytesInUse - freed) < MIB / 4, `${freed} of ${size} bytes`);
   twins.apply(put("into a hole", "x".repeat(9_000)));
   await twins.commit();
-  returned = 1;
+  isEnough = true;
   await twins.machine.defragment();
   assert.ok(statSync(twins.file).size < size / 2);
   await twins.checkAndClose();

@@ -4,13 +4,13 @@
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Database } from "lmdb";
-import { noSpace } from "../../base/no-space.js";
+import { isNoSpace, noSpace } from "../../base/no-space.js";
 import { StateClosed } from "../../library/machine/machine.js";
 import { StoreCorrupt } from "../kv/records/record-store.js";
 import { EntryCopy } from "./entry-copy.js";
 import { Environment } from "./environment.js";
 import { assertIsLmdb } from "./file.js";
-import { type Change, type Extent, freeBytesIn, type RoomSource } from "./growth.js";
+import { type Allocate, type Change, type Extent, freeBytesIn, type RoomSource } from "./growth.js";
 import type { StoreWatch } from "./store-watch.js";
 import { Turns } from "./turns.js";
 import { unusedRanges } from "./unused-pages.js";
@@ -123,7 +123,13 @@ export class StoreFile {
     this.#checkIsUsable();
     const file = await open(join(this.#directory, DATA_NAME), "r+");
     try {
-      if (await this.#findRoomForCopy(file)) await discard(await this.#replace(), file);
+      const lack = await this.#replaceIfFits(file);
+      if (lack === null) return;
+      const { deallocate } = this.#room;
+      if (deallocate === undefined) throw lack;
+      await this.#freeInPlace(file, deallocate);
+      // The space is free now, even if the copy still does not fit.
+      await this.#replaceIfFits(file);
     } finally {
       await file.close();
     }
@@ -136,15 +142,27 @@ export class StoreFile {
     }
   }
 
-  /** Frees the unused pages in place if a copy does not fit. If it still does not, that is all that can be done. */
-  async #findRoomForCopy(file: FileHandle): Promise<boolean> {
-    const { inUse, pageBytes } = this.extent();
-    const needed = inUse + COPY_MARGIN_BYTES;
-    if (needed <= (await freeBytesIn(this.#directory))) return true;
-    const { deallocate } = this.#room;
-    if (deallocate === undefined) {
-      throw noSpace(`a copy of the store needs ${Math.ceil(needed / 2 ** 20)} MiB of free disk space`);
+  /** Returns null, or the error that says what does not fit. */
+  async #replaceIfFits(file: FileHandle): Promise<Error | null> {
+    const needed = this.extent().inUse + COPY_MARGIN_BYTES;
+    if (needed > (await freeBytesIn(this.#directory))) {
+      return noSpace(`a copy of the store needs ${Math.ceil(needed / 2 ** 20)} MiB of free disk space`);
     }
+    const old = this.#environment;
+    try {
+      await this.#replace();
+      return null;
+    } catch (error) {
+      if (isNoSpace(error) && this.#environment === old) return error;
+      throw error;
+    } finally {
+      // If the new name is not durable, the old file must stay whole.
+      if (this.#environment !== old) await (this.#failure === null ? discard(old, file) : old.close());
+    }
+  }
+
+  async #freeInPlace(file: FileHandle, deallocate: Allocate): Promise<void> {
+    const { pageBytes } = this.extent();
     await this.#turns.alone(async () => {
       this.#checkIsUsable();
       await this.#environment.rest();
@@ -160,11 +178,9 @@ export class StoreFile {
         }
       }
     });
-    return needed <= (await freeBytesIn(this.#directory));
   }
 
-  /** Returns the environment that was replaced. */
-  async #replace(): Promise<Environment> {
+  async #replace(): Promise<void> {
     const old = this.#environment;
     const folder = join(this.#directory, COPY_NAME);
     let next: Environment | undefined;
@@ -180,7 +196,6 @@ export class StoreFile {
           if (await copy.step()) await this.#switchTo(opened, folder);
         });
       }
-      return old;
     } finally {
       this.#copy = null;
       if (this.#environment === old) await next?.close();
