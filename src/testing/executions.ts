@@ -73,6 +73,8 @@ export class Executions {
         note(textOf(result));
         return result;
       },
+      // States are compared after every command, so each is executed at once.
+      applyInSteps: undefined as never,
       query: (...args) => {
         onUse();
         return query.apply(machine, args);

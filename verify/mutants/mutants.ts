@@ -9,6 +9,7 @@ import { PROPOSER_MUTANTS } from "./proposer-mutants.js";
 import { REPLICA_MUTANTS } from "./replica-mutants.js";
 import { SESSION_MUTANTS } from "./session-mutants.js";
 import { SNAPSHOT_MUTANTS } from "./snapshot-mutants.js";
+import { STEP_MUTANTS } from "./step-mutants.js";
 import { VOIDING_MUTANTS } from "./voiding-mutants.js";
 import { WAL_MUTANTS } from "./wal-mutants.js";
 import { WATCH_MUTANTS } from "./watch-mutants.js";
@@ -28,4 +29,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...LEASE_MUTANTS,
   ...SESSION_MUTANTS,
   ...WATCH_MUTANTS,
+  ...STEP_MUTANTS,
 ];

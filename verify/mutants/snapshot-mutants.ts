@@ -67,8 +67,9 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     name: "M28",
     what: "a slot whose last command has no effect does not count as executed",
     file: "src/library/replica/state/executor.ts",
-    find: "this.#execute(command, entry.slot);",
-    replace: "this.#execute(command, entry.slot);\n            else\n                return;",
+    find: "if (!this.sessions.execute(command))",
+    replace:
+      "if (!this.sessions.execute(command)) { this.#next += 1; this.#slotSteps = null; return; }\nif (false)",
   },
   {
     name: "M47",

@@ -75,6 +75,20 @@ const MISTAKES: readonly [string, () => Machine, RegExp][] = [
     /not the clock, random numbers or other/,
   ],
   ["a variable outside", applying((state, { add }) => (state.total = outside += add)), /or other variables/],
+  [
+    "steps that show half a command",
+    () => {
+      const machine = jsonMachine(right);
+      return Object.assign(machine, {
+        *applyInSteps({ add }: Add, slot: number) {
+          machine.apply({ add: add / 2 }, slot);
+          yield;
+          return machine.apply({ add: add / 2 }, slot);
+        },
+      });
+    },
+    /^between two steps, a query must see the state before the command/,
+  ],
   ["one machine for all", () => shared, /^make\(\) must return a new machine each time/],
   [
     "apply as a reducer",

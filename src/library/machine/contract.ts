@@ -33,6 +33,7 @@ export const machineContract: readonly ContractCase[] = [
   { name: "equal states have equal digests, and different states different ones", run: isDigested },
   { name: "queries and rejected commands do not change the state", run: changesOnlyByCommands },
   { name: "snapshotInSteps and digestInSteps agree with the state", run: isSameInSteps },
+  { name: "applyInSteps agrees with apply, and queries see no part of a command", run: appliesInSteps },
   { name: "results are not promises, and changing them does not change the state", run: givesResultsAway },
   { name: "bytes that are not a command have the same effect on every replica", run: refusesNoise },
   { name: "a durable machine reopens with the state and slot that it committed", run: holds },
@@ -171,6 +172,32 @@ async function isSameInSteps<C, R, Q, A>(subject: ContractSubject<C, R, Q, A>): 
   await into.durable?.close();
 }
 
+async function appliesInSteps<C, R, Q, A>(subject: ContractSubject<C, R, Q, A>): Promise<void> {
+  const one = await subject.make();
+  const other = await subject.make();
+  for (const [i, command] of other.applyInSteps === undefined ? [] : subject.commands.entries()) {
+    const bytes = one.encode(command, stampOf(i + 1));
+    const states = [await subject.describe(one)];
+    const expected = outcomeOf(one, bytes, i + 1);
+    states.push(await subject.describe(one));
+    // They are awaited afterwards, because a query may wait for the end of the command.
+    const seen: Promise<string>[] = [];
+    const outcome = outcomeOfCall(() => {
+      const steps = other.applyInSteps!(other.decode(bytes), i + 1);
+      for (let step = steps.next(); ; step = steps.next()) {
+        if (step.done === true) return step.value;
+        seen.push(subject.describe(other));
+      }
+    });
+    const isSame = outcome === expected && (await subject.describe(other)) === states[1];
+    assert(isSame, "applyInSteps must have the same effect and result as apply");
+    const isWhole = (await Promise.all(seen)).every((state) => states.includes(state));
+    assert(isWhole, "between two steps, a query must see the state before the command, or wait for its end");
+  }
+  await one.durable?.close();
+  await other.durable?.close();
+}
+
 async function* eachOf(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
   yield* chunks;
 }
@@ -302,8 +329,12 @@ function stampOf(slot: number): Stamp {
 }
 
 function outcomeOf<C, R, Q, A>(machine: StateMachine<C, R, Q, A>, bytes: Uint8Array, slot: number): string {
+  return outcomeOfCall(() => machine.apply(machine.decode(bytes), slot));
+}
+
+function outcomeOfCall(call: () => unknown): string {
   try {
-    return JSON.stringify(machine.apply(machine.decode(bytes), slot), replaceBigInt) ?? "undefined";
+    return JSON.stringify(call(), replaceBigInt) ?? "undefined";
   } catch (error) {
     return `${REFUSED}${error instanceof Error ? error.name : "?"}`;
   }

@@ -89,6 +89,12 @@ export interface StateMachine<Command, Result, Query, Answer> {
    */
   apply(command: Command, slot: number): Result;
   /**
+   * Used instead of `apply` if present; for commands that take long. Has the same effect and result, after steps of a
+   * few milliseconds each. Between two steps, queries are asked and must not see a part of the command. No other
+   * command is applied, and the state is not saved, hashed or replaced. If the replica stops, the rest is left undone.
+   */
+  applyInSteps?(command: Command, slot: number): Iterator<unknown, Result>;
+  /**
    * Answers a query from the current state, without changing it. `signal` is the one that the caller passed to `read`,
    * if any. A long query can stop when it is aborted, and should then reject with its `reason`. `now` is this replica's
    * clock, in milliseconds since 1970.

@@ -1,9 +1,8 @@
 // The KV store as a replicated state machine that keeps its own state on disk. Commands change only memory: the index
 // and the overlay. A commit writes the records that are in the overlay at that moment to the record store, with the
 // slot.
-import { unreachable } from "../../base/assert.js";
+import { assert, unreachable } from "../../base/assert.js";
 import type { CancelSignal } from "../../base/cancel.js";
-import { bytesOfLatin1 } from "../../base/latin1.js";
 import {
   type DurableState,
   type ScrubStep,
@@ -24,12 +23,14 @@ import {
 import { SnapshotFrames } from "./persistence/snapshot-frames.js";
 import { frozenRecords, type SlicedRecords } from "./reads/frozen.js";
 import { hashHistory, hashState } from "./reads/hashes.js";
-import { ReadScheduler } from "./reads/read-scheduler.js";
+import { type Budget, ReadScheduler } from "./reads/read-scheduler.js";
+import type { Steps } from "./reads/steps.js";
 import type { RecordStore } from "./records/record-store.js";
-import { applyCommand } from "./requests/apply.js";
+import { applyCommand, applyInSteps } from "./requests/apply.js";
 import { checkQuery, growsState } from "./requests/check.js";
 import { decodeCommand, encodeCommand } from "./requests/codec.js";
-import { type PresentState, readAtOnce, readInSteps } from "./requests/reading.js";
+import { listKeys } from "./requests/lease-steps.js";
+import { type PresentState, readAtOnce, readInSteps, readTxn } from "./requests/reading.js";
 import type { StoredSession } from "./state/client-sessions.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "./state/commands.js";
 import type { Leases, StoredLease } from "./state/leases.js";
@@ -38,6 +39,10 @@ import { Watches } from "./watch/watches.js";
 
 /** Leases encoded between two pauses: about 1 ms. */
 const LEASES_AT_ONCE = 4_000;
+/** What the commands of a slot may spend between two pauses, in the unit of `Budget`: about 5 ms. */
+const SLOT_SLICE = 50_000;
+/** Leases and sessions have no history, so while a command is in progress, these queries wait for its end. */
+const UNVERSIONED: ReadonlySet<KvQuery["kind"]> = new Set(["lease", "leases", "sessions", "hash"]);
 
 /** A snapshot has replaced the state that was being read. */
 class StateReplaced extends BadSnapshot {}
@@ -53,9 +58,18 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   readonly watches: Watches;
   readonly #now: () => PresentState;
   #isClosed = false;
+  readonly #slice: number;
+  /** What is left of the slice, and the slot that spends it. */
+  readonly #budget: Budget = { left: 0 };
+  #slot = 0;
+  /** A command has paused. */
+  #isInCommand = false;
+  /** Queries that wait for its end. */
+  readonly #waiting: { readonly ask: () => void; readonly reject: (error: unknown) => void }[] = [];
   onLeasesReplaced: () => void = () => {};
 
-  private constructor(records: RecordStore, store: MvccStore, committer: RecordCommitter) {
+  private constructor(records: RecordStore, store: MvccStore, committer: RecordCommitter, slice: number) {
+    this.#slice = slice;
     this.#records = records;
     this.#store = store;
     this.#committer = committer;
@@ -66,9 +80,9 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   }
 
   /** Loads the state from `records`, which the machine closes when it is closed itself. Throws `StoreCorrupt`. */
-  static async open(records: RecordStore, pace?: CheckpointPace): Promise<KvMachine> {
+  static async open(records: RecordStore, pace?: CheckpointPace, slice = SLOT_SLICE): Promise<KvMachine> {
     const { head, store } = await loadStore(records);
-    return new KvMachine(records, store, new RecordCommitter(records, store, head, pace));
+    return new KvMachine(records, store, new RecordCommitter(records, store, head, pace), slice);
   }
 
   get revision(): number {
@@ -93,6 +107,34 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     return applyCommand(this.#store, command);
   }
 
+  /** The commands of a slot share a budget, because many short ones take long, too. */
+  *applyInSteps(command: KvCommand, slot: number): Steps<KvResult> {
+    const budget = this.#budget;
+    if (slot === this.#slot && budget.left <= 0) yield;
+    if (slot !== this.#slot || budget.left <= 0) budget.left = this.#slice;
+    this.#slot = slot;
+    const steps = applyInSteps(this.#store, command, budget);
+    let step = steps.next();
+    if (step.done !== true) {
+      this.#isInCommand = true;
+      try {
+        do {
+          yield;
+          budget.left = this.#slice;
+          step = steps.next();
+        } while (step.done !== true);
+      } catch (error) {
+        for (const { reject } of this.#waiting.splice(0)) reject(error);
+        throw error;
+      } finally {
+        this.#isInCommand = false;
+      }
+      for (const { ask } of this.#waiting.splice(0)) ask();
+    }
+    this.watches.wake();
+    return step.value;
+  }
+
   grows(command: KvCommand): boolean {
     return growsState(command);
   }
@@ -101,6 +143,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     if (this.watches.failure !== null) throw this.watches.failure;
     const refusal = checkQuery(query);
     if (refusal !== null) return { kind: "refused", revision: this.#store.revision, refusal };
+    if (this.#isInCommand && UNVERSIONED.has(query.kind)) return this.#askLater(query, signal);
     const store = this.#store;
     switch (query.kind) {
       case "range":
@@ -108,43 +151,56 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
         if (query.request.rangeEnd.length === 0) return readAtOnce(store, query);
         return this.#readScheduler.run((budget) => readInSteps(this.#now, query, budget), signal);
       case "txn":
-        return this.#readScheduler.run((budget) => readInSteps(this.#now, query, budget), signal);
+        return this.#readScheduler.run((budget) => readTxn(this.#now, query.request, budget), signal);
       case "revision":
         return { kind: "revision", revision: store.revision };
       case "status": {
         const { revision } = store;
         const { total, inUse } = this.#records.size();
         const compactRevision = Math.max(0, store.compactRevision);
-        const keys = store.index.live;
+        const keys = store.liveKeys;
         return { kind: "status", revision, compactRevision, keys, size: total, sizeInUse: inUse };
       }
       case "lease": {
         const lease = store.leases.get(query.id);
         const { revision } = store;
         if (lease === undefined) return { kind: "lease", revision, lease: null };
-        const keys: Uint8Array[] = [];
-        if (query.keys) lease.forEachKey((key) => keys.push(bytesOfLatin1(key)));
-        return { kind: "lease", revision, lease: { ttl: lease.ttl, keys } };
+        const answer = (keys: Uint8Array[]): KvAnswer => ({
+          kind: "lease",
+          revision,
+          lease: { ttl: lease.ttl, keys },
+        });
+        if (!query.keys) return answer([]);
+        const keys = lease.keys();
+        return this.#readScheduler.run((budget) => listKeys(keys, budget), signal).then(answer);
       }
       case "leases":
-        return {
-          kind: "leases",
-          revision: store.revision,
-          ids: Array.from(store.leases.values(), ({ id }) => id),
-        };
+        return { kind: "leases", revision: store.revision, ids: store.leases.ids() };
       case "sessions":
         return { kind: "sessions", revision: store.revision, sessions: [...store.sessions.inUse()] };
       case "hash":
-        return this.#readAll(hashState, signal);
+        return this.#readAll(query, hashState, signal);
       case "historyHash":
-        return this.#readAll((state, records) => hashHistory(state, records, query.upTo), signal);
+        return this.#readAll(query, (state, records) => hashHistory(state, records, query.upTo), signal);
       default:
         return unreachable(query);
     }
   }
 
+  /** Asks right after the command in progress, before the next one begins. */
+  #askLater(query: KvQuery, signal: CancelSignal | undefined): Promise<KvAnswer> {
+    return new Promise((resolve, reject) => {
+      const ask = async (): Promise<KvAnswer> => {
+        if (signal?.aborted) throw signal.reason;
+        return this.query(query, signal);
+      };
+      this.#waiting.push({ ask: () => resolve(ask()), reject });
+    });
+  }
+
   /** Runs a read of the whole state, and starts it again if a snapshot replaces the state meanwhile. */
   async #readAll(
+    query: KvQuery,
     read: (store: MvccStore, records: SlicedRecords) => Promise<KvAnswer>,
     signal: CancelSignal | undefined,
   ): Promise<KvAnswer> {
@@ -156,7 +212,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
       return await read(store, this.#recordsOf(store, signal));
     } catch (error) {
       if (!(error instanceof StateReplaced)) throw error;
-      return this.#readAll(read, signal);
+      return this.query(query, signal);
     } finally {
       compactor.unpin(compactRevision);
     }
@@ -176,6 +232,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   }
 
   snapshot(): AsyncIterableIterator<Uint8Array> {
+    assert(!this.#isInCommand, "no snapshot is taken within a command");
     const store = this.#store;
     const { revision, compactRevision } = store;
     const { compactor } = this.#committer;
@@ -259,6 +316,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   }
 
   commit(slot: number, meta: Uint8Array): Promise<void> {
+    assert(!this.#isInCommand, "nothing is committed within a command");
     return this.#committer.commit(slot, meta);
   }
 
@@ -299,7 +357,9 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   async close(): Promise<void> {
     this.#isClosed = true;
     this.watches.stop();
-    this.#readScheduler.stop(new StateClosed("the state was closed before the read was complete"));
+    const closed = new StateClosed("the state was closed before the read was complete");
+    this.#readScheduler.stop(closed);
+    for (const { reject } of this.#waiting.splice(0)) reject(closed);
     await this.#committer.stop();
     await this.#records.close();
   }

@@ -314,14 +314,15 @@ class Trial {
 
   async #open(): Promise<void> {
     this.#store = new MemoryRecordStore(this.#medium, aWhile);
-    this.#tossed = await KvMachine.open(this.#store, PACE);
+    this.#tossed = await KvMachine.open(this.#store, PACE, 1);
     for (let slot = this.#tossed.held().slot; slot < this.log.length; slot += 1) {
       assert.deepEqual(this.#apply(this.#tossed, this.log[slot]!), this.results[slot]);
     }
   }
 
   #apply(machine: KvMachine, command: KvCommand): KvResult {
-    return machine.apply(machine.decode(machine.encode(command)));
+    const steps = machine.applyInSteps(machine.decode(machine.encode(command)), 1);
+    for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
   }
 
   #execute(command: KvCommand): void {

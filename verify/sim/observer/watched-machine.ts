@@ -11,6 +11,7 @@ import { encodeCommand } from "../../../src/server/kv/requests/codec.js";
 import type { SessionWrite } from "../../../src/server/kv/state/client-sessions.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../../src/server/kv/state/commands.js";
 import { FIRST_REVISION } from "../../../src/server/kv/state/mvcc-store.js";
+import { RangeRequest } from "../../../src/transport/proto/gen/rpc.js";
 import { BySlot } from "./by-slot.js";
 import { InvariantBroken, payloadKey } from "./ghost.js";
 import { KeyHistory } from "./key-history.js";
@@ -103,6 +104,22 @@ export class Executions {
     if (command.kind !== "sessionWrite") this.#noteEffect(id, slot, at, command, payload, result);
     else if (this.#isFirst(command.write, result))
       this.#noteEffect(id, slot, at, command.command, payload, result);
+  }
+
+  /** A client seldom reads just when a command pauses, so this does: no key may be newer than the answer (16). */
+  checkPause(id: number, command: KvCommand, machine: KvMachine): void {
+    if (command.kind !== "txn") return;
+    for (const { requestPut } of command.request.success) {
+      if (requestPut === undefined) continue;
+      const answer = machine.query({
+        kind: "range",
+        request: RangeRequest.fromPartial({ key: requestPut.key }),
+      });
+      if (answer instanceof Promise || answer.kind !== "range") continue;
+      if (answer.response.kvs.every(({ modRevision }) => modRevision <= answer.revision)) continue;
+      const what = `replica ${id} shows a part of the change after revision ${answer.revision}`;
+      this.#violate(new InvariantBroken(`wholeChanges: ${what}`));
+    }
   }
 
   #isFirst(write: SessionWrite, result: KvResult): boolean {
@@ -252,13 +269,26 @@ export class WatchedMachine implements StateMachine<KvCommand, KvResult, KvQuery
     return this.#machine.decode(bytes);
   }
 
-  apply(command: KvCommand, slot: Slot): KvResult {
+  apply(): KvResult {
+    throw new Error("replicas call applyInSteps");
+  }
+
+  *applyInSteps(command: KvCommand, slot: Slot): Generator<undefined, KvResult> {
     this.#onUse();
     this.#at = slot === this.#slot ? this.#at + 1 : 0;
     if (this.#at === 0) for (let i = this.#wrongly(slot); i > 0; i -= 1) this.#machine.apply(NEVER_ASKED);
     const { leases } = this.#machine;
     const due = command.kind === "leaseExpiry" ? command.leases.filter((one) => leases.has(one)) : [];
-    const result = this.#machine.apply(command);
+    const { revision } = this.#machine;
+    const steps = this.#machine.applyInSteps(command, slot);
+    let step = steps.next();
+    for (; step.done !== true; step = steps.next()) {
+      this.#executions.checkPause(this.#id, command, this.#machine);
+      // An expiry creates a revision for each lease, and the observer learns of them only with the result.
+      if (this.#machine.revision === revision) yield;
+      this.#onUse();
+    }
+    const result = step.value;
     for (const lease of due) if (!leases.has(lease)) this.#executions.onExpired(lease.id);
     this.#slot = slot;
     this.#executions.note(this.#id, slot, this.#at, command, this.#payload, result);

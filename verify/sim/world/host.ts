@@ -35,6 +35,8 @@ import type { InstalledRelease } from "./installed-release.js";
 const CHECKPOINTS = { records: 40, keys: 4, keysPerRecord: 4, chunkKeys: 3 };
 /** Short enough for the leases of this world, which last a second or two. */
 const LEASE_CHECKPOINT_MS = 300;
+/** Replicas pause at different places: after every key, after a few, and only where a server would. */
+const SLICES = [undefined, 1, 50];
 
 const SNAPSHOT = "snapshot-";
 
@@ -214,7 +216,7 @@ export class Host {
             new InvariantBroken(`role: ${this.id} starts as ${isWitness ? "" : "no "}witness`),
           );
         if (isWitness) return { disk, machine: new WitnessMachine(), release: async () => {} };
-        const machine = await KvMachine.open(store, CHECKPOINTS);
+        const machine = await KvMachine.open(store, CHECKPOINTS, SLICES[this.id % SLICES.length]);
         const watched = new WatchedMachine(machine, this.id, executions, isVolatile, {
           onUse: () => life.mayAnswer(),
           onRestored: () => this.onRestored(),

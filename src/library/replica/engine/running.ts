@@ -373,6 +373,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     this.#logServer.stop();
     this.#keeper?.stop();
     this.#transfer.stop();
+    this.#joined.opened.executor.stop();
   }
 
   async close(failure: Error | null): Promise<void> {

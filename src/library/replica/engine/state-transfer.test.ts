@@ -40,6 +40,7 @@ async function fixture(compactedUpTo = 0, isReceived = false) {
   const tails: number[] = [];
   const executor = {
     appliedUpTo: 10,
+    afterSlot: (task: () => void) => task(),
     isReplacing: false,
     isFenced: false,
     sessions: new Sessions(),

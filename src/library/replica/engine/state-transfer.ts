@@ -87,6 +87,7 @@ export class StateTransfer<C, R, Q, A> {
       areMachines: held.isSnapshotted,
       compactedUpTo: () => wal.compactedUpTo,
       appliedUpTo: () => executor.appliedUpTo,
+      execution: executor,
       capture: () => {
         const { appliedUpTo: slot, isReplacing, isFenced } = executor;
         if (!space.allowsSnapshots || isReplacing || isFenced) return null;

@@ -42,7 +42,7 @@ export async function executeSurviving<C, R, Q, A>(
     now: () => clock.now(),
   });
   await replay(executor, log.acceptedUpTo, async () => {
-    if (durable.uncommittedBytes() > UNSAVED_BYTES) {
+    if (!executor.isInSlot && durable.uncommittedBytes() > UNSAVED_BYTES) {
       await durable.commit(executor.appliedUpTo, executor.meta());
     }
     await new Promise<void>((resolve) => clock.soon(resolve));

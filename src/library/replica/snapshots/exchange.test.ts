@@ -28,6 +28,7 @@ async function senderOf(areMachines: boolean, disk = new MemoryDisk()) {
     files,
     areMachines,
     compactedUpTo: () => 0,
+    execution: { isInSlot: false, afterSlot: (task) => task() },
     appliedUpTo: () => state.appliedUpTo,
     capture: () => {
       state.captures += 1;

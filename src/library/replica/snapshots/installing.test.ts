@@ -15,7 +15,9 @@ function fixture(isFenced: boolean) {
     appliedUpTo: 70,
     isFenced,
     isReplacing: false,
+    isInSlot: false,
     checkVersion: () => {},
+    afterSlot: (task: () => void) => task(),
     jump: (slot: number, { noted }: StateMeta) => {
       trace.push(`jump ${slot} ${noted?.digest}`);
       executor.appliedUpTo = slot;
@@ -117,4 +119,19 @@ test("a machine without disk space for the new state keeps its own", async () =>
   };
   await assert.rejects(run(80), isNoSpace);
   assert.deepEqual([trace, executor.isReplacing], [["resume 0"], false]);
+});
+
+test("a slot that has been begun ends first; if the replica stops within it, nothing is replaced", async () => {
+  for (const isStopped of [false, true]) {
+    const { executor, trace, run } = fixture(false);
+    const waiting: (() => void)[] = [];
+    executor.isInSlot = true;
+    executor.afterSlot = (task) => void waiting.push(task);
+    const installed = run(80);
+    await new Promise(setImmediate);
+    assert.deepEqual(trace, []);
+    executor.isInSlot = isStopped;
+    waiting[0]!();
+    assert.equal(await installed, !isStopped);
+  }
 });

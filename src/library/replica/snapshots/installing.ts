@@ -39,7 +39,10 @@ export async function install<C, R, Q, A>(
   let isReplaced = false;
   try {
     await committer.suspend();
+    await new Promise<void>((resolve) => executor.afterSlot(resolve));
     await ports.idle();
+    // The replica has stopped.
+    if (executor.isInSlot) return false;
     // A snapshot that was fetched before the fence may have the same wrong state.
     if (executor.isFenced !== isFenced) return false;
     if (info.slot < executor.appliedUpTo || (info.slot === executor.appliedUpTo && !isFenced)) return false;

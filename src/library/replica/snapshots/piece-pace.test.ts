@@ -47,6 +47,7 @@ async function transferred(stateBytes: number, bitsPerMs: number, wayMs: number)
     files: source,
     areMachines: false,
     compactedUpTo: () => 0,
+    execution: { isInSlot: false, afterSlot: (task) => task() },
     appliedUpTo: () => 20,
     capture: () => null,
     hasten: () => {},

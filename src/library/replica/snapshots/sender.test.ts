@@ -14,11 +14,14 @@ async function make(machines: readonly number[] = []) {
   const files = await SnapshotFiles.open(disk);
   for (const slot of machines) await files.write(slot, new Uint8Array(1), (async function* () {})());
   const world = { now: 0, appliedUpTo: 3, isReplacing: false, captures: 0, failures: [] as Error[] };
+  const waiting: (() => void)[] = [];
+  const execution = { isInSlot: false, waiting, afterSlot: (task: () => void) => waiting.push(task) };
   const sender = new SnapshotSender({
     files,
     areMachines: machines.length > 0,
     appliedUpTo: () => world.appliedUpTo,
     compactedUpTo: () => 0,
+    execution,
     capture(): Captured | null {
       if (world.isReplacing) return null;
       world.captures += 1;
@@ -38,7 +41,7 @@ async function make(machines: readonly number[] = []) {
     onFailed: (error) => world.failures.push(error),
     onNoRoom: (error) => world.failures.push(error),
   });
-  return { disk, files, world, sender };
+  return { disk, files, world, sender, execution };
 }
 
 async function read({ pieces }: StateSnapshot): Promise<Uint8Array> {
@@ -192,4 +195,17 @@ test("after a stop no request is served", async () => {
   sender.asked(2, { kind: "snapshotRequest", ...files.newest!, offset: 0 });
   await sender.close();
   assert.deepEqual([sender.pieces, world.failures], [0, []]);
+});
+
+test("a snapshot that is requested within a slot has the state after that slot", async () => {
+  const { world, sender, execution } = await make();
+  execution.isInSlot = true;
+  const snapshot = sender.fresh();
+  await new Promise(setImmediate);
+  assert.equal(world.captures, 0);
+  world.appliedUpTo = 4;
+  execution.isInSlot = false;
+  for (const task of execution.waiting) task();
+  execution.isInSlot = true;
+  assert.equal((await snapshot).slot, 4);
 });

@@ -37,6 +37,8 @@ export interface SnapshotSenderPorts {
   /** The log no longer has the slots up to this one. An older snapshot is of no use. */
   compactedUpTo(): Slot;
   appliedUpTo(): Slot;
+  /** Within a slot, the state cannot be captured. */
+  readonly execution: { readonly isInSlot: boolean; afterSlot(task: () => void): void };
   /** Null: there is no state yet, or it is being replaced. */
   capture(): Captured | null;
   /** If `areMachines`: makes the machine write a snapshot soon. Call `made` after that. */
@@ -182,6 +184,18 @@ export class SnapshotSender {
     if (this.#making !== null || this.#isStopped) return;
     if (this.#ports.areMachines) {
       this.#ports.hasten();
+      return;
+    }
+    const { execution } = this.#ports;
+    if (execution.isInSlot) {
+      this.#madeSlot = this.#ports.appliedUpTo() + 1;
+      this.#making = new Promise((resolve) =>
+        execution.afterSlot(() => {
+          this.#making = null;
+          this.#make();
+          resolve(this.#making ?? undefined);
+        }),
+      );
       return;
     }
     const captured = this.#ports.capture();

@@ -46,6 +46,7 @@ export class SnapshottedMachine<Command, Result, Query, Answer>
   readonly control: MachineControl | undefined;
   /** The state is being copied in several steps, so no command may be applied. */
   isCopying: boolean;
+  readonly applyInSteps?: (command: Command, slot: number) => Iterator<unknown, Result>;
   readonly digest?: () => number;
   readonly digestInSteps?: () => Iterator<unknown, number>;
   readonly grows?: (command: Command) => boolean;
@@ -67,6 +68,8 @@ export class SnapshottedMachine<Command, Result, Query, Answer>
     this.sharesNothing = machine.sharesNothing === true;
     this.control = machine.control;
     this.isCopying = false;
+    if (machine.applyInSteps !== undefined)
+      this.applyInSteps = (command, slot) => machine.applyInSteps!(command, slot);
     if (machine.digest !== undefined) this.digest = () => machine.digest!();
     if (machine.digestInSteps !== undefined) this.digestInSteps = () => machine.digestInSteps!();
     if (machine.grows !== undefined) this.grows = (command) => machine.grows!(command);

@@ -21,7 +21,7 @@ function fixture() {
     },
   };
   const log = { syncedChosenUpTo: 0, flush: () => ports.flushed() };
-  const executor = { appliedUpTo: 0, isPaused: false };
+  const executor = { appliedUpTo: 0, isInSlot: false, isPaused: false };
   const store = { bytes: 0, finish: [] as ((error?: Error) => void)[] };
   const durable: DurableState = {
     held: () => ({ slot: 0, meta: new Uint8Array(0) }),
@@ -207,4 +207,17 @@ test("a state that cannot be saved causes one alarm, and is tried again at the u
   store.finish[3]!();
   await new Promise(setImmediate);
   assert.equal(committer.alarm, null);
+});
+
+test("within a slot nothing is committed, not even before closing", async () => {
+  const { committer, commits, log, executor } = fixture();
+  executor.appliedUpTo = log.syncedChosenUpTo = 5;
+  executor.isInSlot = true;
+  committer.hasten(0);
+  await committer.finish(true);
+  assert.deepEqual(commits, []);
+  executor.appliedUpTo = log.syncedChosenUpTo = 6;
+  executor.isInSlot = false;
+  committer.poke(1);
+  assert.deepEqual(commits, [6]);
 });

@@ -38,7 +38,7 @@ export interface CommitterPorts {
   readonly log: { readonly syncedChosenUpTo: Slot; flush(): void };
   readonly pace?: CommitPace;
   readonly space: Pick<DiskSpace, "lacks" | "has">;
-  readonly executor: { readonly appliedUpTo: Slot; isPaused: boolean };
+  readonly executor: { readonly appliedUpTo: Slot; readonly isInSlot: boolean; isPaused: boolean };
   /** The encoded sessions and last digest. */
   meta(): Uint8Array;
   /** A commit has ended, or can be tried now. Commands may be executed again. */
@@ -95,6 +95,8 @@ export class Committer {
     if (this.#commit !== null || this.#isSuspended || this.#isWithoutSpace) return;
     const { log, executor } = this.#ports;
     this.deadline = NEVER;
+    // It is called again when the slot has ended.
+    if (executor.isInSlot) return;
     if (executor.appliedUpTo <= this.#heldUpTo) {
       this.#ports.space.has(STATE);
       this.#isWanted = false;
@@ -160,12 +162,16 @@ export class Committer {
     this.#tell(null);
   }
 
-  /** Call this before closing. Saves the state once more, unless something has failed or the log is behind. */
+  /**
+   * Call this before closing. Saves the state once more, unless something has failed, the log is behind, or a slot is
+   * only partly executed.
+   */
   async finish(isWell: boolean): Promise<void> {
     await Promise.allSettled([this.#commit]);
     this.#tell(new Error("the replica is closed"));
     if (!isWell || this.#isSuspended || this.#commit !== null || !this.#pace.atClose) return;
     const { log, executor } = this.#ports;
+    if (executor.isInSlot) return;
     if (executor.appliedUpTo > this.#heldUpTo && log.syncedChosenUpTo >= executor.appliedUpTo) {
       try {
         await this.#durable.commit(executor.appliedUpTo, this.#ports.meta());

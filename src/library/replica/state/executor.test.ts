@@ -58,7 +58,7 @@ function fixture(log: ChosenEntry[] = [], now = () => 0) {
       }),
     ),
   });
-  return { executor, applied, outcomes, entry };
+  return { executor, machine, applied, outcomes, entry };
 }
 
 test("commands are executed once, in slot order; only the own life's callers are answered", () => {
@@ -315,4 +315,45 @@ test("a digest is noted after each slot that the interval divides, and told once
     [4],
   );
   assert.throws(() => executor.jump(5, { sessions: new Sessions(), noted: null }), /void/);
+});
+
+/** A command pauses once for each of its dots. */
+function stepped() {
+  const made = fixture();
+  made.machine.applyInSteps = function* (text, slot) {
+    for (const character of text) if (character === ".") yield;
+    return made.machine.apply(text.replaceAll(".", ""), slot);
+  };
+  return made;
+}
+
+test("a run ends when a command pauses, and again with the end of that slot, whatever else waits", () => {
+  const { executor, applied, outcomes, entry } = stepped();
+  executor.enqueue([entry(1, ["a", 1], ["poison.", 2], ["b.", 3]), entry(2, ["c", 4])]);
+  executor.run();
+  assert.deepEqual([applied, executor.appliedUpTo, executor.isInSlot], [["1:a"], 0, true]);
+  assert.throws(() => executor.meta(), /within a slot/);
+  const seen: number[] = [];
+  executor.afterSlot(() => seen.push(executor.appliedUpTo));
+  executor.enqueue([entry(3, ["d", 5])]);
+  executor.isReplacing = true;
+  executor.run();
+  assert.ok(outcomes.get(2) instanceof CommandRefused);
+  assert.deepEqual([seen, executor.canRun], [[], true]);
+  executor.isReplacing = false;
+  executor.run();
+  assert.deepEqual([applied, seen, outcomes.get(3), executor.isInSlot], [["1:a", "1:b"], [1], "B", false]);
+  executor.run();
+  assert.deepEqual([applied.slice(2), executor.executed], [["2:c", "3:d"], 5]);
+});
+
+test("nobody waits for the end of a slot once the replica has stopped", () => {
+  const { executor, entry } = stepped();
+  executor.enqueue([entry(1, ["a.", 1])]);
+  executor.run();
+  const seen: boolean[] = [];
+  executor.afterSlot(() => seen.push(executor.isInSlot));
+  executor.stop();
+  executor.afterSlot(() => seen.push(executor.isInSlot));
+  assert.deepEqual(seen, [true, true]);
 });

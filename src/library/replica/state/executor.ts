@@ -1,6 +1,7 @@
 // Executes chosen commands in slot order, each once (L3, X1), for a few milliseconds at a time so that heartbeats are
 // not delayed. If the machine throws, the command is rejected, as on every other replica (trap F32). Only
 // `StateCorrupt` and `MachineMismatch` stop the replica, because the others do not have the same problem.
+// A machine with `applyInSteps` may pause within a slot. Rule: whoever saves or replaces the state waits for its end.
 import { assert } from "../../../base/assert.js";
 import { empty } from "../../../base/empty.js";
 import { messageOf } from "../../../base/thrown.js";
@@ -21,7 +22,7 @@ import { CommandRefused } from "../calls/errors.js";
 import { Digesting } from "./digesting.js";
 import { encodeMeta, membershipsWith, type NotedDigest, periodsOf, type StateMeta } from "./meta.js";
 
-/** How long `run` may take; it always finishes the slot. */
+/** How long `run` may take; it finishes the slot, unless the machine pauses. */
 const SLICE_MS = 5;
 /** Chosen values that wait in memory. The rest is read back from the log. */
 const QUEUE_BYTES = 64 << 20;
@@ -93,6 +94,13 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   readonly #digesting: Digesting;
   /** Computes a digest; nothing is executed until it is done. */
   #steps: Iterator<unknown, NotedDigest | null> | null;
+  /** The rest of the slot after `appliedUpTo`, if that has been begun. */
+  #slotSteps: Iterator<unknown, void> | null;
+  /** The rest of the command in which that slot has paused. */
+  #commandSteps: Iterator<unknown, R> | null;
+  /** Called when that slot ends. */
+  #afterSlot: (() => void)[];
+  #isStopped: boolean;
   sessions: Sessions;
   /** Part of the state, like `sessions`. Null before the cluster is formed. */
   memberships: Memberships | null;
@@ -121,6 +129,10 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     const { machine, digestInterval: interval, now } = options;
     this.#digesting = new Digesting({ machine, interval, now });
     this.#steps = null;
+    this.#slotSteps = null;
+    this.#commandSteps = null;
+    this.#afterSlot = [];
+    this.#isStopped = false;
     this.sessions = options.sessions;
     this.memberships = options.memberships;
     this.checkVersion(options.roster);
@@ -134,10 +146,32 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.listener = null;
   }
 
-  /** Whether `run` would do something now. */
+  /** Whether `run` would do something now. A slot that has been begun is finished, whatever else waits. */
   get canRun(): boolean {
+    if (this.isInSlot) return true;
     if (this.isPaused || this.isReplacing || this.isFenced || this.#options.isCopying()) return false;
     return this.isDigesting || this.#next < this.#queue.length;
+  }
+
+  /** Whether a part of the slot after `appliedUpTo` has been executed, so that the state belongs to no slot. */
+  get isInSlot(): boolean {
+    return this.#slotSteps !== null;
+  }
+
+  /** Calls `task` as soon as `isInSlot` is false, or the replica has stopped. */
+  afterSlot(task: () => void): void {
+    if (this.isInSlot && !this.#isStopped) this.#afterSlot.push(task);
+    else task();
+  }
+
+  /** `run` is not called any more, so a slot that has been begun never ends. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#endWaiting();
+  }
+
+  #endWaiting(): void {
+    for (const task of this.#afterSlot.splice(0)) task();
   }
 
   get isDigesting(): boolean {
@@ -165,12 +199,15 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   run(): void {
     const until = this.#options.now() + SLICE_MS;
     while (this.canRun) {
+      if (this.#slotSteps !== null) {
+        // The run ends with the slot. Otherwise a busy replica would always be within one, and never save its state.
+        if (this.#slotSteps.next().done === true) this.#endWaiting();
+        break;
+      }
       if (this.#steps !== null) this.#digest(this.#steps);
       else {
-        const entry = this.#queue[this.#next]!;
-        this.#next += 1;
-        this.#queuedBytes -= entry.value.length;
-        this.#apply(entry);
+        this.#slotSteps = this.#apply(this.#queue[this.#next]!);
+        if (this.#slotSteps.next().done !== true) break;
       }
       if (this.#options.now() >= until) break;
     }
@@ -182,6 +219,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
 
   /** The machine has got the state after `slot` from a snapshot. */
   jump(slot: Slot, { sessions, noted, periods, roster }: StateMeta): void {
+    assert(!this.isInSlot, "the state is not replaced within a slot");
     const isNewer = slot > this.appliedUpTo || (this.isFenced && slot === this.appliedUpTo);
     assert(isNewer, "a snapshot is void at or below what is executed (A5)");
     while (this.#next < this.#queue.length && this.#queue[this.#next]!.slot <= slot) {
@@ -202,6 +240,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
 
   /** Saved together with the machine's state. */
   meta(): Uint8Array {
+    assert(!this.isInSlot, "the state is not saved within a slot");
     const periods = this.memberships === null ? undefined : periodsOf(this.memberships);
     const roster = this.roster ?? undefined;
     return encodeMeta({ sessions: this.sessions, noted: this.#noted, periods, roster });
@@ -245,10 +284,13 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.#queuedBytes += entry.value.length;
   }
 
-  #apply(entry: ChosenEntry): void {
+  /** The entry stays at the front of the queue until it is done. */
+  *#apply(entry: ChosenEntry): Generator<undefined, void> {
     assert(entry.slot === this.appliedUpTo + 1, "values are executed in slot order (L3)");
     for (const command of commandsOf(entry.value)) {
-      if (this.sessions.execute(command)) this.#execute(command, entry.slot);
+      if (!this.sessions.execute(command)) continue;
+      this.executed += 1;
+      while (!this.#execute(command, entry.slot)) yield;
     }
     if (this.memberships !== null) {
       this.memberships = membershipsAfter(this.memberships, entry.slot, entry.value);
@@ -257,6 +299,9 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     if (roster !== this.roster) this.checkVersion(roster);
     this.roster = roster;
     this.appliedUpTo = entry.slot;
+    this.#next += 1;
+    this.#queuedBytes -= entry.value.length;
+    this.#slotSteps = null;
     if (this.#digesting.isDue(entry.slot)) {
       this.#steps = this.#digesting.compute(entry.slot, this.sessions);
       this.#digest(this.#steps);
@@ -273,31 +318,47 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     if (this.#untold.length > UNTOLD) this.#untold.shift();
   }
 
-  #execute(command: Command, slot: Slot): void {
+  /** Begins the command, or continues it. Returns whether it is done. */
+  #execute(command: Command, slot: Slot): boolean {
     const { machine, self, incarnation, replies } = this.#options;
     const isOwn = command.origin === self && command.incarnation === incarnation;
-    this.executed += 1;
     this.revision += 1;
     const owns = machine.sharesNothing === true;
     let result: R;
     try {
-      const payload = owns ? command.payload : command.payload.slice();
-      result = machine.apply(machine.decode(payload), slot);
+      if (machine.applyInSteps === undefined) result = machine.apply(this.#decode(command), slot);
+      else {
+        const steps = this.#commandSteps ?? machine.applyInSteps(this.#decode(command), slot);
+        this.#commandSteps = null;
+        const step = steps.next();
+        if (isPromise(step)) throw new TypeError(APPLY_IS_ASYNC);
+        if (step.done !== true) {
+          this.#commandSteps = steps;
+          return false;
+        }
+        result = step.value;
+      }
       if (isPromise(result)) throw new TypeError(APPLY_IS_ASYNC);
       if (!owns) handleRejectionsIn(result);
     } catch (thrown) {
       if (thrown instanceof StateCorrupt || thrown instanceof MachineMismatch) throw thrown;
       isPromise(thrown);
-      if (!isOwn) return;
-      if (thrown instanceof NotLeading) {
-        replies.reject(command.number, thrown);
-        return;
-      }
-      const cause = owns ? thrown : copyOfThrown(thrown);
-      replies.reject(command.number, new CommandRefused(messageOf(thrown), { cause }));
-      return;
+      if (isOwn) replies.reject(command.number, refusalFor(thrown, owns));
+      return true;
     }
     if (isOwn) replies.resolve(command.number, owns ? result : copyOf(result));
     this.listener?.executed(slot, command.payload.slice(), copyOf(result));
+    return true;
   }
+
+  #decode({ payload }: Command): C {
+    const { machine } = this.#options;
+    return machine.decode(machine.sharesNothing === true ? payload : payload.slice());
+  }
+}
+
+/** `owns`: the machine shares nothing with its callers. */
+function refusalFor(thrown: unknown, owns: boolean): Error {
+  if (thrown instanceof NotLeading) return thrown;
+  return new CommandRefused(messageOf(thrown), { cause: owns ? thrown : copyOfThrown(thrown) });
 }

@@ -13,6 +13,8 @@ import {
   TxnResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import { isReadOnly } from "../../kv/requests/check.js";
+import { encodeDelete, encodeTxn, isShort } from "../../kv/requests/response-steps.js";
+import { encodeLong } from "../calls/long-response.js";
 import { type Call, type Method, unary, unaryEncoded } from "../calls/service.js";
 import type { StoreCalls } from "./store-calls.js";
 
@@ -30,10 +32,16 @@ export class KvService {
         request.rangeEnd.length === 0 ? this.#store.get(request, call) : this.#range(request, call),
       ),
       unaryEncoded(path("Put"), PutRequest, (request, call) => this.#store.put(request, call)),
-      unary(path("DeleteRange"), DeleteRangeRequest, DeleteRangeResponse, (request, call) =>
-        this.#store.forward({ kind: "deleteRange", request }, call),
-      ),
-      unary(path("Txn"), TxnRequest, TxnResponse, (request, call) => this.#txn(request, call)),
+      unaryEncoded(path("DeleteRange"), DeleteRangeRequest, async (request, call) => {
+        const response = await this.#store.forward({ kind: "deleteRange", request }, call);
+        if (isShort(response)) return encodeMessage(DeleteRangeResponse, response);
+        return encodeLong((budget) => encodeDelete(response, budget), call.signal);
+      }),
+      unaryEncoded(path("Txn"), TxnRequest, async (request, call) => {
+        const response = await this.#txn(request, call);
+        if (isShort(response)) return encodeMessage(TxnResponse, response);
+        return encodeLong((budget) => encodeTxn(response, budget), call.signal);
+      }),
       unary(path("Compact"), CompactionRequest, CompactionResponse, (request, call) =>
         this.#store.forward({ kind: "compact", request }, call),
       ),

@@ -6,13 +6,13 @@ import {
   LeaseKeepAliveRequest,
   LeaseKeepAliveResponse,
   LeaseLeasesRequest,
-  LeaseLeasesResponse,
   LeaseRevokeRequest,
   LeaseRevokeResponse,
   LeaseTimeToLiveRequest,
-  LeaseTimeToLiveResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
+import { encodeLeases, encodeTimeToLive } from "../../kv/requests/response-steps.js";
+import { encodeLong } from "../calls/long-response.js";
 import {
   type Call,
   type CallContext,
@@ -20,6 +20,7 @@ import {
   exchange,
   type Method,
   unary,
+  unaryEncoded,
 } from "../calls/service.js";
 import type { StoreCalls } from "./store-calls.js";
 
@@ -27,6 +28,8 @@ import type { StoreCalls } from "./store-calls.js";
 const LEAST_TTL = 2;
 /** Renewals of one stream that are in flight at a time. Go's client sends those of all its leases on one stream. */
 const RENEWALS_AT_ONCE = 64;
+/** What `TimeToLive` says about a lease that does not exist. */
+const NO_LEASE = { left: -1, ttl: 0, keys: [] };
 
 export class LeaseService {
   readonly #store: StoreCalls;
@@ -52,12 +55,12 @@ export class LeaseService {
       exchange(path("KeepAlive"), LeaseKeepAliveRequest, LeaseKeepAliveResponse, (messages, call) =>
         this.#keepAlive(messages, call),
       ),
-      unary(path("TimeToLive"), LeaseTimeToLiveRequest, LeaseTimeToLiveResponse, (request, call) =>
+      unaryEncoded(path("TimeToLive"), LeaseTimeToLiveRequest, (request, call) =>
         this.#timeToLive(request, call),
       ),
-      unary(path("Leases"), LeaseLeasesRequest, LeaseLeasesResponse, async (_request, call) => {
+      unaryEncoded(path("Leases"), LeaseLeasesRequest, async (_request, call) => {
         const { revision, ids } = await this.#store.read({ kind: "leases" }, call);
-        return { header: this.#store.header(revision), leases: ids.map((ID) => ({ ID })) };
+        return encodeLong((budget) => encodeLeases(this.#store.header(revision), ids, budget), call.signal);
       }),
     ];
   }
@@ -68,12 +71,13 @@ export class LeaseService {
     return this.#store.change({ kind: "leaseGrant", request }, call);
   }
 
-  async #timeToLive({ ID, keys }: LeaseTimeToLiveRequest, call: Call): Promise<LeaseTimeToLiveResponse> {
+  async #timeToLive({ ID, keys }: LeaseTimeToLiveRequest, call: Call): Promise<Uint8Array> {
     const left = await this.#times.remaining(ID, call.signal);
     const { revision, lease } = await this.#store.read({ kind: "lease", id: ID, keys }, call);
     const header = this.#store.header(revision);
-    if (left === null || lease === null) return { header, ID, TTL: -1, grantedTTL: 0, keys: [] };
-    return { header, ID, TTL: left, grantedTTL: lease.ttl, keys: [...lease.keys] };
+    const found = left === null || lease === null ? NO_LEASE : { ...lease, left };
+    const start = { header, ID, TTL: found.left, grantedTTL: found.ttl, keys: [] };
+    return encodeLong((budget) => encodeTimeToLive(start, found.keys, budget), call.signal);
   }
 
   /** Answers in the order of the requests. */

@@ -13,7 +13,7 @@ import { MemoryRecordStore } from "../records/memory-record-store.js";
 import { applyCommand } from "../requests/apply.js";
 import { del, put, range } from "../requests/requests-for-tests.js";
 import { EncodedRange } from "./encoded-range.js";
-import { RangeRead, readRange } from "./range.js";
+import { RangeRead } from "./range.js";
 
 const KEYS = 60;
 const keyOf = (i: number): string => `key-${String(i).padStart(2, "0")}`;
@@ -60,7 +60,9 @@ test("the bytes are the same however the read is divided into steps", () => {
         for (let i = 0; !read.step({ left: budgets[i % budgets.length]! }); i += 1) {
           assert.ok(i < 1_000, "it ends");
         }
-        const expected = RangeResponse.encode(readRange(store, request)).finish();
+        const whole = new RangeRead(store, request);
+        whole.step({ left: Number.POSITIVE_INFINITY });
+        const expected = RangeResponse.encode(whole.finish()).finish();
         assert.deepEqual(concatBytes(read.parts), new Uint8Array(expected));
       },
     ),

@@ -46,7 +46,7 @@ export class RangeRead {
     this.#store = store;
     this.#request = request;
     this.#bounds = boundsOf(request.key, request.rangeEnd);
-    this.revision = request.revision > 0 ? request.revision : store.readRevision;
+    this.revision = request.revision > 0 ? request.revision : store.revision;
     this.#next = this.#bounds.start;
     this.#isInOrder = request.sortTarget === SortTarget.KEY && request.sortOrder !== SortOrder.DESCEND;
     // Without a sort order, etcd sorts only the first `limit + 1` records.
@@ -123,13 +123,6 @@ export class RangeRead {
     const more = limit > 0 && this.#found > limit;
     return { header: undefined, kvs: this.takeKvs(), more, count: this.#knownCount ?? this.#count };
   }
-}
-
-/** Reads the whole range at once. */
-export function readRange(store: MvccStore, request: RangeRequest): RangeResponse {
-  const read = new RangeRead(store, request);
-  read.step({ left: Number.POSITIVE_INFINITY });
-  return read.finish();
 }
 
 function isFiltered(request: RangeRequest): boolean {

@@ -27,12 +27,11 @@ class Layer {
   }
 
   collect(main: number, sub: number, limit: number, into: StoredRecord[]): void {
-    const start = main <= this.first ? 0 : this.starts[main - this.first];
+    const start = main < this.first ? 0 : this.starts[main - this.first];
     if (start === undefined) return;
-    for (let i = start; i < this.records.length && into.length < limit; i += 1) {
-      const record = this.records[i]!;
-      if (record.main > main || record.sub >= sub) into.push(record);
-    }
+    const end = this.starts[main + 1 - this.first] ?? this.records.length;
+    const from = main < this.first ? 0 : Math.min(start + sub, end);
+    for (let i = from; i < this.records.length && into.length < limit; i += 1) into.push(this.records[i]!);
   }
 }
 

@@ -1,42 +1,91 @@
 // Executes a command. Every request, valid or not, gets a result or a refusal. The answer depends only on the state and
 // the request, so it is the same on every replica.
 import { unreachable } from "../../../base/assert.js";
+import type { Budget } from "../reads/read-scheduler.js";
+import type { Steps } from "../reads/steps.js";
 import type { SessionWrite } from "../state/client-sessions.js";
 import type { ClientCommand, KvCommand, KvRefusal, KvResult } from "../state/commands.js";
 import type { MvccStore } from "../state/mvcc-store.js";
-import { decodeAnswer, encodeAnswer } from "./answer-codec.js";
+import { answerToKeep, decodeAnswer } from "./answer-codec.js";
 import { checkCommand } from "./check.js";
+import { endLeases } from "./lease-steps.js";
 import { executeDelete, executePut, executeTxn } from "./txn.js";
 
+type Outcome = KvResult | KvRefusal;
+
+/** Commands that may take any time. */
+type LongCommand = Extract<
+  KvCommand,
+  { kind: "deleteRange" | "txn" | "leaseRevoke" | "leaseExpiry" | "sessionWrite" }
+>;
+
+/** Executes it without a pause. */
 export function applyCommand(store: MvccStore, command: KvCommand): KvResult {
-  const outcome = execute(store, command);
+  return applyInSteps(store, command, { left: Number.POSITIVE_INFINITY }).next().value!;
+}
+
+/** Where it pauses has no influence on the result or the state. */
+export function* applyInSteps(store: MvccStore, command: KvCommand, budget: Budget): Steps<KvResult> {
+  const outcome =
+    checkCommand(command) ??
+    (isLong(command) ? yield* executeLong(store, command, budget) : execute(store, command, budget));
   if (typeof outcome !== "string") return outcome;
   store.digest.refusal(outcome);
   return { kind: "refused", revision: store.revision, refusal: outcome };
 }
 
-function execute(store: MvccStore, command: KvCommand): KvResult | KvRefusal {
-  const refusal = checkCommand(command);
-  if (refusal !== null) return refusal;
+function isLong(command: KvCommand): command is LongCommand {
+  const { kind } = command;
+  return (
+    kind === "txn" ||
+    kind === "sessionWrite" ||
+    kind === "deleteRange" ||
+    kind === "leaseRevoke" ||
+    kind === "leaseExpiry"
+  );
+}
+
+function* executeLong(store: MvccStore, command: LongCommand, budget: Budget): Steps<Outcome> {
+  switch (command.kind) {
+    case "deleteRange": {
+      store.beginChange();
+      const response = yield* executeDelete(store, command.request, budget);
+      store.endChange();
+      return { kind: "deleteRange", revision: store.revision, response };
+    }
+    case "txn": {
+      const response = yield* executeTxn(store, command.request, true, budget);
+      return typeof response === "string" ? response : { kind: "txn", revision: store.revision, response };
+    }
+    case "leaseRevoke": {
+      const lease = store.leases.get(command.request.ID);
+      if (lease === undefined) return "leaseNotFound";
+      yield* endLeases(store, [lease], budget);
+      return { kind: "leaseRevoke", revision: store.revision, response: { header: undefined } };
+    }
+    case "leaseExpiry": {
+      const leases = store.expiredLeases(command.ballot, command.leases);
+      if (command.inOneRevision === true) yield* endLeases(store, leases, budget);
+      else for (const lease of leases) yield* endLeases(store, [lease], budget);
+      return { kind: "leaseExpiry", revision: store.revision, ended: leases.size };
+    }
+    case "sessionWrite":
+      return yield* executeOnce(store, command.write, command.command, budget);
+    default:
+      return unreachable(command);
+  }
+}
+
+function execute(store: MvccStore, command: Exclude<KvCommand, LongCommand>, budget: Budget): Outcome {
   switch (command.kind) {
     case "put": {
       const { request } = command;
       if (request.lease !== 0n && store.leases.get(request.lease) === undefined) return "leaseNotFound";
       if ((request.ignoreValue || request.ignoreLease) && !store.has(request.key)) return "keyNotFound";
       store.beginChange();
-      const response = executePut(store, request);
+      const response = executePut(store, request, budget);
       store.endChange();
       return { kind: "put", revision: store.revision, response };
-    }
-    case "deleteRange": {
-      store.beginChange();
-      const response = executeDelete(store, command.request);
-      store.endChange();
-      return { kind: "deleteRange", revision: store.revision, response };
-    }
-    case "txn": {
-      const response = executeTxn(store, command.request);
-      return typeof response === "string" ? response : { kind: "txn", revision: store.revision, response };
     }
     case "compact": {
       const refused = store.compact(command.request.revision);
@@ -49,19 +98,9 @@ function execute(store: MvccStore, command: KvCommand): KvResult | KvRefusal {
       const response = { header: undefined, ID, TTL, error: "" };
       return { kind: "leaseGrant", revision: store.revision, response };
     }
-    case "leaseRevoke": {
-      const lease = store.leases.get(command.request.ID);
-      if (lease === undefined) return "leaseNotFound";
-      store.endLeases([lease]);
-      return { kind: "leaseRevoke", revision: store.revision, response: { header: undefined } };
-    }
     case "leaseTimes":
       store.beginLeaseTimes(command.ballot);
       return { kind: "leaseTimes", revision: store.revision };
-    case "leaseExpiry": {
-      const ended = store.expireLeases(command.ballot, command.leases, command.inOneRevision);
-      return { kind: "leaseExpiry", revision: store.revision, ended };
-    }
     case "leaseCheckpoint":
       store.checkpointLeases(command.ballot, command.number, command.leases);
       return { kind: "leaseCheckpoint", revision: store.revision };
@@ -70,8 +109,6 @@ function execute(store: MvccStore, command: KvCommand): KvResult | KvRefusal {
       store.digest.session(id, 0);
       return { kind: "sessionOpen", revision: store.revision, id };
     }
-    case "sessionWrite":
-      return executeOnce(store, command.write, command.command);
     case "sessionExpiry": {
       const closed = store.sessions.closeUnused(command.sessions);
       return { kind: "sessionExpiry", revision: store.revision, closed };
@@ -82,12 +119,17 @@ function execute(store: MvccStore, command: KvCommand): KvResult | KvRefusal {
 }
 
 /** Executes a write of a session, or returns its first result if it is a repeat. */
-function executeOnce(store: MvccStore, write: SessionWrite, command: ClientCommand): KvResult | KvRefusal {
+function* executeOnce(
+  store: MvccStore,
+  write: SessionWrite,
+  command: ClientCommand,
+  budget: Budget,
+): Steps<Outcome> {
   const known = store.sessions.begin(write);
   if (typeof known === "string") return known;
   if (known !== null) return decodeAnswer(known);
   store.digest.session(write.session, write.number);
-  const result = applyCommand(store, command);
-  store.sessions.keep(write, encodeAnswer(result));
+  const result = yield* applyInSteps(store, command, budget);
+  store.sessions.keep(write, yield* answerToKeep(result, budget));
   return result;
 }

@@ -7,6 +7,8 @@ import {
   Compare_CompareResult as CompareResult,
   Compare_CompareTarget as CompareTarget,
 } from "../../../transport/proto/gen/rpc.js";
+import type { Budget } from "../reads/read-scheduler.js";
+import { costOfRecord, type Steps, visitInSteps } from "../reads/steps.js";
 import { boundsOf } from "../state/bounds.js";
 import type { MvccStore } from "../state/mvcc-store.js";
 
@@ -21,23 +23,29 @@ const MISSING: KeyValue = {
   lease: 0n,
 };
 
-/** Whether all comparisons hold at the newest revision. */
-export function allHold(store: MvccStore, compares: readonly Compare[]): boolean {
-  return compares.every((compare) => holds(store, compare));
+/** Whether a comparison of a single key holds at `revision`. */
+export function holdsForKey(store: MvccStore, compare: Compare, revision: number, budget: Budget): boolean {
+  const kv = store.get(compare.key, revision);
+  budget.left -= costOfRecord(kv?.value.length ?? 0);
+  return kv === undefined ? holdsForMissing(compare) : holdsFor(compare, kv);
 }
 
-function holds(store: MvccStore, compare: Compare): boolean {
-  const bounds = boundsOf(compare.key, compare.rangeEnd);
-  if (bounds.isSingle) {
-    const kv = store.get(compare.key);
-    return kv === undefined ? holdsForMissing(compare) : holdsFor(compare, kv);
-  }
+/** The same for a comparison with a `rangeEnd`. */
+export function* holdsForRange(
+  store: MvccStore,
+  compare: Compare,
+  revision: number,
+  budget: Budget,
+): Steps<boolean> {
+  const { index } = store;
   let isEmpty = true;
   let result = true;
-  store.index.visit(bounds.start, bounds.end, (_key, id) => {
-    if (!store.index.isLiveAt(id, store.readRevision)) return true;
+  yield* visitInSteps(index, boundsOf(compare.key, compare.rangeEnd), budget, (_key, id) => {
+    if (!index.isLiveAt(id, revision)) return true;
     isEmpty = false;
-    result = holdsFor(compare, store.read(store.index.foundMain, store.index.foundSub));
+    const kv = store.peek(index.foundMain, index.foundSub);
+    budget.left -= costOfRecord(kv.value.length);
+    result = holdsFor(compare, kv);
     return result;
   });
   return isEmpty ? holdsForMissing(compare) : result;

@@ -1,20 +1,22 @@
 // Reads keys in steps. Rule: an answer shows a single revision, whatever is executed between two steps, so compactions
 // must not free that revision meanwhile. If a snapshot replaces the state, the read starts again on the new state.
 import { assert } from "../../../base/assert.js";
+import type { TxnRequest } from "../../../transport/proto/gen/rpc.js";
 import type { Compactor } from "../persistence/compactor.js";
 import { EncodedRange } from "../reads/encoded-range.js";
 import { RangeRead } from "../reads/range.js";
 import type { Budget } from "../reads/read-scheduler.js";
+import type { Steps } from "../reads/steps.js";
 import type { KvAnswer, KvQuery, KvRefusal } from "../state/commands.js";
 import type { MvccStore } from "../state/mvcc-store.js";
-import { TxnRead } from "./txn.js";
+import { executeTxn } from "./txn.js";
 
 export interface PresentState {
   readonly store: MvccStore;
   readonly compactor: Compactor;
 }
 
-type KeyQuery = Extract<KvQuery, { kind: "range" | "encodedRange" | "txn" }>;
+type KeyQuery = Extract<KvQuery, { kind: "range" | "encodedRange" }>;
 
 /** Yields whenever the budget is spent. */
 export function* readInSteps(
@@ -40,9 +42,8 @@ export function* readInSteps(
   return answerOf(read, revision);
 }
 
-function answerOf(read: RangeRead | EncodedRange | TxnRead, revision: number): KvAnswer {
+function answerOf(read: RangeRead | EncodedRange, revision: number): KvAnswer {
   if (read instanceof EncodedRange) return { kind: "encodedRange", revision, parts: read.parts };
-  if (read instanceof TxnRead) return { kind: "txn", revision, response: read.response };
   return { kind: "range", revision, response: read.finish() };
 }
 
@@ -56,13 +57,28 @@ export function readAtOnce(store: MvccStore, query: KeyQuery): KvAnswer {
   return answerOf(read, revision);
 }
 
-function begin(store: MvccStore, query: KeyQuery): RangeRead | EncodedRange | TxnRead | KvRefusal {
-  if (query.kind === "txn") {
-    const read = new TxnRead(store, query.request);
-    return read.refusal ?? read;
-  }
+function begin(store: MvccStore, query: KeyQuery): RangeRead | EncodedRange | KvRefusal {
   const refusal = store.refusesRead(query.request.revision);
   if (refusal !== null) return refusal;
   const read = new RangeRead(store, query.request);
   return query.kind === "range" ? read : new EncodedRange(read);
+}
+
+/** Executes a read-only transaction. Which revisions it reads is known only after its comparisons. */
+export function* readTxn(now: () => PresentState, request: TxnRequest, budget: Budget): Steps<KvAnswer> {
+  const { store, compactor } = now();
+  const { revision, compactRevision } = store;
+  const steps = executeTxn(store, request, false, budget);
+  compactor.pin(compactRevision);
+  try {
+    for (;;) {
+      const { done, value } = steps.next();
+      if (typeof value === "string") return { kind: "refused", revision, refusal: value };
+      if (done === true) return { kind: "txn", revision, response: value };
+      yield;
+      if (now().store !== store) return yield* readTxn(now, request, budget);
+    }
+  } finally {
+    compactor.unpin(compactRevision);
+  }
 }

@@ -1,25 +1,26 @@
 // Executes transactions as etcd does. First all comparisons are evaluated, including those of nested transactions. Then
 // everything that could be refused is checked. Only then do the chosen operations run, in order, and each sees the
-// effects of those before it.
-import {
-  type DeleteRangeRequest,
-  type DeleteRangeResponse,
-  type PutRequest,
-  type PutResponse,
-  RangeRequest,
-  type RangeResponse,
-  type RequestOp,
-  type ResponseHeader,
-  type ResponseOp,
-  type TxnRequest,
-  type TxnResponse,
+// effects of those before it. All of this may pause, because a transaction can cover any number of keys.
+import type { KeyValue } from "../../../transport/proto/gen/kv.js";
+import type {
+  DeleteRangeRequest,
+  DeleteRangeResponse,
+  PutRequest,
+  PutResponse,
+  RequestOp,
+  ResponseHeader,
+  ResponseOp,
+  TxnRequest,
+  TxnResponse,
 } from "../../../transport/proto/gen/rpc.js";
-import { RangeRead, readRange } from "../reads/range.js";
+import { RangeRead } from "../reads/range.js";
 import type { Budget } from "../reads/read-scheduler.js";
+import { costOfRecord, type Steps, visitInSteps } from "../reads/steps.js";
 import { boundsOf } from "../state/bounds.js";
 import type { KvRefusal } from "../state/commands.js";
+import { NO_KEY } from "../state/key-index.js";
 import type { MvccStore } from "../state/mvcc-store.js";
-import { allHold } from "./compare.js";
+import { holdsForKey, holdsForRange } from "./compare.js";
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -30,57 +31,54 @@ interface Plan {
   readonly nested: readonly Plan[];
 }
 
-/** Executes a transaction that has passed `checkTxn`. If it is refused, nothing has changed. */
-export function executeTxn(store: MvccStore, request: TxnRequest): TxnResponse | KvRefusal {
-  const plan = planOf(store, request);
+/** What a transaction works on. */
+interface Scope {
+  readonly store: MvccStore;
+  readonly budget: Budget;
+  /** Those of the store when the transaction began. */
+  readonly revision: number;
+  readonly compactRevision: number;
+  /** It is a change, so it sees its own effects, and no other command is executed between its steps. */
+  readonly isChange: boolean;
+}
+
+/**
+ * Executes a transaction that has passed `checkTxn`. If it is refused, nothing has changed. Unless `isChange`, it must
+ * be read-only, and the caller must keep what is not compacted at the first step from being pruned.
+ */
+export function* executeTxn(
+  store: MvccStore,
+  request: TxnRequest,
+  isChange: boolean,
+  budget: Budget,
+): Steps<TxnResponse | KvRefusal> {
+  const { revision, compactRevision } = store;
+  const scope = { store, budget, revision, compactRevision, isChange };
+  const plan = yield* planOf(scope, request);
   const refusal =
-    findRefusal(plan, (op) => refusesPut(store, op)) ?? findRefusal(plan, (op) => refusesRange(store, op));
+    findRefusal(plan, (op) => refusesPut(store, op)) ?? findRefusal(plan, (op) => refusesRange(scope, op));
   if (refusal !== null) return refusal;
-  store.beginChange();
-  const response = run(store, plan, readRange);
-  store.endChange();
+  if (isChange) store.beginChange();
+  const response = yield* run(scope, plan);
+  if (isChange) store.endChange();
   return response;
 }
 
-/** Executes a read-only transaction in steps. All comparisons are evaluated at the start. */
-export class TxnRead {
-  readonly refusal: KvRefusal | null;
-  readonly response: TxnResponse;
-  /** The oldest revision that it reads. */
-  revision: number;
-  readonly #ranges: { readonly read: RangeRead; readonly response: RangeResponse }[] = [];
-  #done = 0;
-
-  constructor(store: MvccStore, request: TxnRequest) {
-    const plan = planOf(store, request);
-    this.refusal = findRefusal(plan, (op) => refusesRange(store, op));
-    this.revision = store.revision;
-    this.response = run(store, plan, (_, range) => {
-      const read = new RangeRead(store, range);
-      const response: RangeResponse = { header: undefined, kvs: [], more: false, count: 0 };
-      this.revision = Math.min(this.revision, read.revision);
-      this.#ranges.push({ read, response });
-      return response;
-    });
+function* planOf(scope: Scope, request: TxnRequest): Steps<Plan> {
+  const { store, revision, budget } = scope;
+  let succeeded = true;
+  for (let i = 0; i < request.compare.length && succeeded; i += 1) {
+    const compare = request.compare[i]!;
+    if (budget.left <= 0) yield;
+    if (compare.rangeEnd.length === 0) succeeded = holdsForKey(store, compare, revision, budget);
+    else succeeded = yield* holdsForRange(store, compare, revision, budget);
   }
-
-  /** Like `RangeRead.step`. */
-  step(budget: Budget): boolean {
-    for (; this.#done < this.#ranges.length; this.#done += 1) {
-      const { read, response } = this.#ranges[this.#done]!;
-      if (budget.left <= 0 || !read.step(budget)) return false;
-      const { kvs, more, count } = read.finish();
-      Object.assign(response, { kvs, more, count });
-    }
-    return true;
-  }
-}
-
-function planOf(store: MvccStore, request: TxnRequest): Plan {
-  const succeeded = allHold(store, request.compare);
   const ops = succeeded ? request.success : request.failure;
   const nested: Plan[] = [];
-  for (const { requestTxn } of ops) if (requestTxn !== undefined) nested.push(planOf(store, requestTxn));
+  for (let i = 0; i < ops.length; i += 1) {
+    const { requestTxn } = ops[i]!;
+    if (requestTxn !== undefined) nested.push(yield* planOf(scope, requestTxn));
+  }
   return { succeeded, ops, nested };
 }
 
@@ -107,46 +105,49 @@ function refusesPut(store: MvccStore, op: RequestOp): KvRefusal | null {
 }
 
 /** In a transaction etcd takes only 0 for "newest": a negative revision is compared with the compacted one. */
-function refusesRange(store: MvccStore, op: RequestOp): KvRefusal | null {
+function refusesRange(scope: Scope, op: RequestOp): KvRefusal | null {
   const revision = op.requestRange?.revision ?? 0;
   if (revision === 0) return null;
-  if (revision > store.revision) return "futureRevision";
-  return revision < store.compactRevision ? "compacted" : null;
+  if (revision > scope.revision) return "futureRevision";
+  return revision < scope.compactRevision ? "compacted" : null;
 }
 
-/** How the ranges of a transaction are read. */
-type ReadRange = (store: MvccStore, request: RangeRequest) => RangeResponse;
-
-function run(store: MvccStore, plan: Plan, read: ReadRange): TxnResponse {
+function* run(scope: Scope, plan: Plan): Steps<TxnResponse> {
+  const { store, budget } = scope;
   let nested = 0;
   const responses: ResponseOp[] = [];
-  for (const op of plan.ops) {
-    if (op.requestTxn !== undefined) {
-      const response = run(store, plan.nested[nested]!, read);
-      response.header = headerAt(0);
-      responses.push({ responseTxn: response });
-      nested += 1;
+  for (let i = 0; i < plan.ops.length; i += 1) {
+    const { requestPut, requestRange, requestDeleteRange } = plan.ops[i]!;
+    if (budget.left <= 0) yield;
+    if (requestRange !== undefined) {
+      const revision = requestRange.revision > 0 ? requestRange.revision : newestIn(scope);
+      const read = new RangeRead(store, { ...requestRange, revision });
+      budget.left -= costOfRecord(0);
+      while (!read.step(budget)) yield;
+      const responseRange = read.finish();
+      responseRange.header = headerAt(newestIn(scope));
+      responses.push({ responseRange });
+    } else if (requestPut !== undefined) {
+      const responsePut = executePut(store, requestPut, budget);
+      responsePut.header = headerAt(newestIn(scope));
+      responses.push({ responsePut });
+    } else if (requestDeleteRange !== undefined) {
+      const responseDeleteRange = yield* executeDelete(store, requestDeleteRange, budget);
+      responseDeleteRange.header = headerAt(newestIn(scope));
+      responses.push({ responseDeleteRange });
     } else {
-      responses.push(runOne(store, op, read));
+      const responseTxn = yield* run(scope, plan.nested[nested]!);
+      responseTxn.header = headerAt(0);
+      responses.push({ responseTxn });
+      nested += 1;
     }
   }
   return { header: undefined, succeeded: plan.succeeded, responses };
 }
 
-function runOne(store: MvccStore, op: RequestOp, read: ReadRange): ResponseOp {
-  if (op.requestRange !== undefined) {
-    const response = read(store, op.requestRange);
-    response.header = headerAt(store.readRevision);
-    return { responseRange: response };
-  }
-  if (op.requestPut !== undefined) {
-    const response = executePut(store, op.requestPut);
-    response.header = headerAt(store.readRevision);
-    return { responsePut: response };
-  }
-  const response = executeDelete(store, op.requestDeleteRange!);
-  response.header = headerAt(store.readRevision);
-  return { responseDeleteRange: response };
+/** The newest revision that the transaction sees now. */
+function newestIn({ store, revision, isChange }: Scope): number {
+  return isChange ? store.readRevision : revision;
 }
 
 function headerAt(revision: number): ResponseHeader {
@@ -154,19 +155,39 @@ function headerAt(revision: number): ResponseHeader {
 }
 
 /** Executes a put as part of the change in progress. Whether it must be refused has already been checked. */
-export function executePut(store: MvccStore, request: PutRequest): PutResponse {
+export function executePut(store: MvccStore, request: PutRequest, budget: Budget): PutResponse {
   const needsOld = request.prevKv || request.ignoreValue || request.ignoreLease;
   const old = needsOld ? store.get(request.key) : undefined;
   const value = request.ignoreValue ? (old?.value ?? NO_BYTES) : request.value;
   const lease = request.ignoreLease ? (old?.lease ?? 0n) : request.lease;
   store.put(request.key, value, lease);
+  budget.left -= costOfRecord(value.length + (old?.value.length ?? 0));
   return { header: undefined, prevKv: request.prevKv ? old : undefined };
 }
 
-/** Executes a delete as part of the change in progress. */
-export function executeDelete(store: MvccStore, request: DeleteRangeRequest): DeleteRangeResponse {
-  const { key, rangeEnd } = request;
-  const prevKvs = request.prevKv ? readRange(store, RangeRequest.fromPartial({ key, rangeEnd })).kvs : [];
-  const deleted = store.delete(boundsOf(key, rangeEnd));
+/** Deletes the keys that exist, in key order, as part of the change in progress. */
+export function* executeDelete(
+  store: MvccStore,
+  request: DeleteRangeRequest,
+  budget: Budget,
+): Steps<DeleteRangeResponse> {
+  const { index } = store;
+  const prevKvs: KeyValue[] = [];
+  let deleted = 0;
+  const deleteKey = (key: string, id: number): boolean => {
+    if (id === NO_KEY || !index.isLive(id)) return true;
+    if (request.prevKv) {
+      const kv = store.read(index.main(id), index.sub(id));
+      prevKvs.push(kv);
+      budget.left -= costOfRecord(kv.value.length);
+    }
+    store.delete(key, id);
+    deleted += 1;
+    budget.left -= costOfRecord(key.length);
+    return true;
+  };
+  const bounds = boundsOf(request.key, request.rangeEnd);
+  if (bounds.isSingle) deleteKey(bounds.start, index.find(bounds.start));
+  else yield* visitInSteps(index, bounds, budget, deleteKey);
   return { header: undefined, deleted, prevKvs };
 }

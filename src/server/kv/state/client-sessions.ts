@@ -13,14 +13,14 @@ const MAX_BYTES = 32 << 20;
 /** A session with answers of this length must confirm some of them before it can go on. */
 const MAX_SESSION_BYTES = 4 << 20;
 /** Longer answers are not kept. */
-const MAX_ANSWER_BYTES = 1 << 20;
+export const MAX_ANSWER_BYTES = 1 << 20;
 /** Memory for each answer besides its bytes. */
 const ANSWER_OVERHEAD = 64;
 /** Length of a session without answers in the journal. */
 const STORED_BYTES = 16;
 
 /** Stands for an answer that was too long to keep. */
-const NOT_KEPT = new Uint8Array(0);
+export const NOT_KEPT = new Uint8Array(0);
 
 /** Identifies a write. */
 export interface SessionWrite {

@@ -2,9 +2,6 @@
 // its text takes longer than deleting it.
 import { NO_KEY } from "./key-index.js";
 
-/** Called with a key and the number of its entry. */
-export type VisitKey = (key: string, entry: number) => void;
-
 export class Lease {
   readonly id: bigint;
   /** In seconds, as granted. */
@@ -47,15 +44,17 @@ export class Lease {
     }
   }
 
-  /** Visits the keys in order. They may be deleted meanwhile. */
-  forEachKey(visit: VisitKey): void {
-    if (this.#others === null || this.#others.size === 0) {
-      if (this.#entry !== NO_KEY) visit(this.#key, this.#entry);
-      return;
-    }
-    const keys = [...this.#others];
-    if (this.#entry !== NO_KEY) keys.push([this.#entry, this.#key]);
-    keys.sort(([, a], [, b]) => (a < b ? -1 : 1));
-    for (const [entry, key] of keys) visit(key, entry);
+  /** A copy of its keys, in no particular order. It takes a few nanoseconds for each. */
+  keys(): string[] {
+    const keys = this.#others === null ? [] : [...this.#others.values()];
+    if (this.#entry !== NO_KEY) keys.push(this.#key);
+    return keys;
+  }
+
+  /** The entries of `keys`, in the same order. */
+  entries(): number[] {
+    const entries = this.#others === null ? [] : [...this.#others.keys()];
+    if (this.#entry !== NO_KEY) entries.push(this.#entry);
+    return entries;
   }
 }

@@ -4,7 +4,7 @@ import { assert } from "../../../base/assert.js";
 import { doublingBounds, Histogram } from "../../../base/histogram.js";
 import type { Journaled } from "../records/journal.js";
 import { type KeyIndex, NO_KEY } from "./key-index.js";
-import { Lease, type VisitKey } from "./lease.js";
+import { Lease } from "./lease.js";
 
 /** What the journal and a snapshot have of a lease that exists: its grant, and perhaps a checkpoint. */
 export type StoredLease = Pick<Lease, "id" | "ttl" | "grant"> | LeaseCheckpoint;
@@ -82,6 +82,11 @@ export class Leases implements Journaled<LeaseChange> {
     return this.#leases.values();
   }
 
+  /** In the order in which they were granted. */
+  ids(): bigint[] {
+    return [...this.#leases.keys()];
+  }
+
   all(): StoredLease[] {
     return [...this.#leases.values(), ...this.#checkpoints.values()];
   }
@@ -112,16 +117,17 @@ export class Leases implements Journaled<LeaseChange> {
     this.onGrant(lease);
   }
 
-  /** `deleteKey` must delete the keys that it is called with. */
-  end(lease: Lease, deleteKey: VisitKey): void {
+  /** The same change must delete its keys, and pass them to `release`. */
+  end(lease: Lease): void {
     this.restore(lease.id);
     this.#uncommitted.push(lease.id);
     this.ended += 1;
     lease.hasEnded = true;
-    lease.forEachKey((key, entry) => {
-      this.#ofEntry.delete(entry);
-      deleteKey(key, entry);
-    });
+  }
+
+  /** Called when a key is deleted because its lease ends. */
+  release(entry: number): void {
+    this.#ofEntry.delete(entry);
   }
 
   /** Called for every put; `id` 0: without a lease. */

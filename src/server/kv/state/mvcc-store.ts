@@ -1,6 +1,6 @@
 // The state: an index, the leases, the sessions of clients, and the records of every revision since the last
 // compaction. Each change takes the next main revision, the sub revision numbers its parts, and nothing is ever
-// overwritten. Revisions are numbered as in etcd.
+// overwritten. Revisions are numbered as in etcd. A change may pause, so all other readers stay at or below `revision`.
 import { assert } from "../../../base/assert.js";
 import { ByteBlocks } from "../../../base/byte-blocks.js";
 import { latin1OfBytes } from "../../../base/latin1.js";
@@ -8,7 +8,6 @@ import type { KeyValue } from "../../../transport/proto/gen/kv.js";
 import { Overlay } from "../records/overlay.js";
 import { type RecordStore, recordName, StoreCorrupt } from "../records/record-store.js";
 import { type DigestLanes, RunningDigest } from "../records/running-digest.js";
-import type { Bounds } from "./bounds.js";
 import { ClientSessions } from "./client-sessions.js";
 import type { KvRefusal } from "./commands.js";
 import { type KeyIndex, NO_KEY } from "./key-index.js";
@@ -20,10 +19,6 @@ import { decodePut, encodePut, encodeTombstone } from "./record.js";
 export const FIRST_REVISION = 1;
 /** Nothing has been compacted yet. As in etcd this is less than 0, so that a compaction at 0 succeeds once. */
 export const NEVER_COMPACTED = -1;
-/**
- * A record of deleted keys takes no more of them once they have this many characters, so that it can be read at once.
- */
-const TOMBSTONE_CHARACTERS = 500;
 
 export class MvccStore {
   readonly index: KeyIndex;
@@ -42,6 +37,8 @@ export class MvccStore {
   /** Number of parts that the change in progress has so far. */
   #parts = 0;
   #isChanging = false;
+  /** `index.live` when the change in progress began. */
+  #liveBefore = 0;
 
   constructor(
     records: RecordStore,
@@ -64,7 +61,12 @@ export class MvccStore {
     this.indexed = indexed;
   }
 
-  /** The revision that reads see: the newest one, including what the change in progress has done so far. */
+  /** Number of keys at `revision`. */
+  get liveKeys(): number {
+    return this.#isChanging ? this.#liveBefore : this.index.live;
+  }
+
+  /** The revision that the change in progress sees, including what it has done so far. */
   get readRevision(): number {
     return this.#parts > 0 ? this.revision + 1 : this.revision;
   }
@@ -72,6 +74,7 @@ export class MvccStore {
   beginChange(): void {
     assert(!this.#isChanging, "only one change at a time");
     this.#isChanging = true;
+    this.#liveBefore = this.index.live;
   }
 
   /** A change that changed nothing does not take a revision. */
@@ -85,7 +88,7 @@ export class MvccStore {
   /** Returns why a read at `revision` is refused, or null if it is allowed. 0 or less means the newest revision. */
   refusesRead(revision: number): KvRefusal | null {
     if (revision <= 0) return null;
-    if (revision > this.readRevision) return "futureRevision";
+    if (revision > this.revision) return "futureRevision";
     return revision < this.compactRevision ? "compacted" : null;
   }
 
@@ -99,10 +102,10 @@ export class MvccStore {
     return putOf(this.overlay.read(main, sub) ?? this.#records.peek(main, sub), main, sub);
   }
 
-  /** The current state of the key, including the change in progress; undefined if the key does not exist. */
-  get(key: Uint8Array): KeyValue | undefined {
+  /** The key at `revision`, by default including the change in progress; undefined if it does not exist. */
+  get(key: Uint8Array, revision = this.readRevision): KeyValue | undefined {
     const id = this.index.find(latin1OfBytes(key));
-    if (id === NO_KEY || !this.index.isLiveAt(id, this.readRevision)) return undefined;
+    if (id === NO_KEY || !this.index.isLiveAt(id, revision)) return undefined;
     return this.read(this.index.foundMain, this.index.foundSub);
   }
 
@@ -126,30 +129,22 @@ export class MvccStore {
     return main;
   }
 
-  /** Deletes the current keys within the bounds, in key order. Returns how many there were. */
-  delete(bounds: Bounds): number {
+  /** Adds the deletion of a key that exists to the change in progress. `id` is its entry in the index. */
+  delete(key: string, id: number): void {
     assert(this.#isChanging, "a delete is part of a change");
-    if (bounds.isSingle) {
-      const id = this.index.find(bounds.start);
-      if (id === NO_KEY || !this.index.isLive(id)) return 0;
-      this.#deleteKey(bounds.start, id);
-      return 1;
-    }
-    let deleted = 0;
-    this.index.visit(bounds.start, bounds.end, (key, id) => {
-      if (this.index.isLive(id)) {
-        this.#deleteKey(key, id);
-        deleted += 1;
-      }
-      return true;
-    });
-    return deleted;
-  }
-
-  #deleteKey(key: string, id: number): void {
     this.leases.detach(id);
     this.index.delete(key, id, this.revision + 1, this.#parts);
     this.#appendTombstone([key]);
+  }
+
+  /** The same for keys whose leases end, with one record for all. */
+  deleteLeased(keys: readonly string[], ids: readonly number[]): void {
+    assert(this.#isChanging, "a delete is part of a change");
+    for (let i = 0; i < keys.length; i += 1) {
+      this.leases.release(ids[i]!);
+      this.index.delete(keys[i]!, ids[i]!, this.revision + 1, this.#parts);
+    }
+    this.#appendTombstone(keys);
   }
 
   /** The index already has these deletions, at the revision of the next part. */
@@ -172,27 +167,10 @@ export class MvccStore {
     this.digest.leaseGrant(id, ttl);
   }
 
-  /** Ends leases and deletes their keys, as one change. A record has many of the keys. */
-  endLeases(leases: Iterable<Lease>): void {
-    this.beginChange();
-    const main = this.revision + 1;
-    let keys: string[] = [];
-    let characters = 0;
-    const deleteKey = (key: string, id: number): void => {
-      this.index.delete(key, id, main, this.#parts);
-      keys.push(key);
-      characters += key.length;
-      if (characters < TOMBSTONE_CHARACTERS) return;
-      this.#appendTombstone(keys);
-      keys = [];
-      characters = 0;
-    };
-    for (const lease of leases) {
-      this.leases.end(lease, deleteKey);
-      this.digest.leaseEnd(lease.grant);
-    }
-    if (keys.length > 0) this.#appendTombstone(keys);
-    this.endChange();
+  /** The change in progress must also delete its keys. */
+  endLease(lease: Lease): void {
+    this.leases.end(lease);
+    this.digest.leaseEnd(lease.grant);
   }
 
   /**
@@ -214,19 +192,17 @@ export class MvccStore {
   }
 
   /**
-   * Ends leases that have expired according to the leader with this ballot, and returns their number. It has no effect
-   * once another leader has begun to keep the time (F18), nor on a lease that was granted again.
+   * The leases to end of those that have expired according to the leader with this ballot: none once another leader has
+   * begun to keep the time (F18), and none that was granted again.
    */
-  expireLeases(ballot: number, expired: readonly GrantedLease[], inOneRevision = false): number {
-    if (ballot !== this.leases.begun) return 0;
+  expiredLeases(ballot: number, expired: readonly GrantedLease[]): ReadonlySet<Lease> {
     const leases = new Set<Lease>();
+    if (ballot !== this.leases.begun) return leases;
     for (const { id, grant } of expired) {
       const lease = this.leases.get(id);
       if (lease?.grant === grant) leases.add(lease);
     }
-    if (inOneRevision) this.endLeases(leases);
-    else for (const lease of leases) this.endLeases([lease]);
-    return leases.size;
+    return leases;
   }
 
   /**
