@@ -91,9 +91,9 @@ export class ElectionService {
   }
 }
 
-function placeOf(leader: LeaderKey | undefined): Pick<Place, "key" | "revision"> {
+function placeOf(leader: LeaderKey | undefined): Pick<Place, "key" | "revision" | "lease"> {
   if (leader === undefined) throw new GrpcError(GrpcCode.unknown, '"leader" field must be provided');
-  return { key: leader.key, revision: leader.rev };
+  return { key: leader.key, revision: leader.rev, lease: leader.lease };
 }
 
 function notLeader(): GrpcError {

@@ -4,6 +4,7 @@
 import { concatBytes } from "../../../base/bytes.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import { bytesOfLatin1 } from "../../../base/latin1.js";
+import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { Event_EventType as EventType, type KeyValue } from "../../../transport/proto/gen/kv.js";
 import {
   Compare,
@@ -165,11 +166,12 @@ export class KeyQueue {
 
   /** Sets the value of a place. Returns null if the place has been lost. */
   async update(
-    { key, revision }: Pick<Place, "key" | "revision">,
+    { key, revision, lease }: Pick<Place, "key" | "revision" | "lease">,
     value: Uint8Array,
     call: Waiting,
   ): Promise<ResponseHeader | null> {
-    const put = { requestPut: PutRequest.fromPartial({ key, value, ignoreLease: true }) };
+    // Without a lease, etcd would move the key to a new one that nobody renews.
+    const put = { requestPut: PutRequest.fromPartial({ key, value, lease, ignoreLease: lease === 0n }) };
     const { succeeded, header } = await this.#ifCreated(key, revision, [put], [], call);
     return succeeded ? header! : null;
   }
@@ -194,8 +196,17 @@ export class KeyQueue {
     call: Waiting,
   ): Promise<TxnResponse> {
     const compare = [Compare.fromPartial({ key, target: CompareTarget.CREATE, createRevision })];
-    return this.#options.store.change({ kind: "txn", request: { compare, success, failure } }, call);
+    const request = { compare, success, failure };
+    return this.#options.store.change({ kind: "txn", request }, call).catch(withoutCode);
   }
+}
+
+/** etcd's services for locks and elections pass on the text of the store's refusals, but not their code. */
+export function withoutCode(error: unknown): never {
+  const isRefusal =
+    error instanceof GrpcError &&
+    (error.code === GrpcCode.invalidArgument || error.code === GrpcCode.notFound);
+  throw isRefusal ? new GrpcError(GrpcCode.unknown, error.message) : error;
 }
 
 /** The keys of a name's queue, as the first one and the end. */

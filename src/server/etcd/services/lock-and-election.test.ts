@@ -109,7 +109,7 @@ test("who gives up or loses the lease while waiting leaves the queue", async (t)
   assert.deepEqual(await expired, { code: 2, text: "mutex: session is expired" });
   await unlock(running, key);
   assert.deepEqual(await failureOfCall(lock(running, 99n)), {
-    code: 5,
+    code: 2,
     text: "etcdserver: requested lease not found",
   });
   assert.deepEqual(await keysOf(running), []);
@@ -154,7 +154,12 @@ test("an election: campaign, proclaim, observe, resign", async (t) => {
   await until(() => seen.length === 1);
   const next = campaign(2n, "two");
   await untilKeys(running, 2);
-  await proclaim(leader, "uno");
+  assert.deepEqual(await failureOfCall(proclaim({ ...leader!, lease: 99n }, "never")), {
+    code: 2,
+    text: "etcdserver: requested lease not found",
+  });
+  await proclaim({ ...leader!, lease: 0n }, "uno");
+  assert.equal((await leaderOf()).kv?.lease, 1n);
   await until(() => seen.length === 2);
   await resign(leader);
   const second = (await next).leader!;

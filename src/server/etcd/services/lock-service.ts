@@ -9,7 +9,7 @@ import {
 } from "../../../transport/proto/gen/lock.js";
 import { DeleteRangeRequest } from "../../../transport/proto/gen/rpc.js";
 import { type Call, type Method, serverStream, unary } from "../calls/service.js";
-import type { KeyQueue } from "./key-queue.js";
+import { type KeyQueue, withoutCode } from "./key-queue.js";
 import type { StoreCalls } from "./store-calls.js";
 
 const NO_VALUE = new Uint8Array(0);
@@ -21,7 +21,7 @@ export function lockMethods(store: StoreCalls, queue: KeyQueue): Method[] {
     }),
     unary("/v3lockpb.Lock/Unlock", UnlockRequest, UnlockResponse, async ({ key }, call) => {
       const request = DeleteRangeRequest.fromPartial({ key });
-      const { header } = await store.change({ kind: "deleteRange", request }, call);
+      const { header } = await store.change({ kind: "deleteRange", request }, call).catch(withoutCode);
       return { header };
     }),
   ];

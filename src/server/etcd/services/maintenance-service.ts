@@ -65,7 +65,7 @@ export function maintenanceMethods(
       isLearner: replica.isLearner,
       storageVersion: API_CLUSTER_VERSION,
       dbSizeQuota: limit,
-      downgradeInfo: undefined,
+      downgradeInfo: { enabled: false, targetVersion: "" },
       toleratedFailures: known.toleratedFailures,
       copiedPercent: known.copyProgress === null ? undefined : Math.floor(100 * known.copyProgress),
       acceptQuorum: known.quorums.accept.size,
