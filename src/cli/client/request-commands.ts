@@ -41,6 +41,7 @@ export function delCommand(): Command {
     .option("--from-key", "delete keys that are greater than or equal to the given key using byte compare")
     .option("--prefix", "delete keys with matching prefix")
     .option("--prev-kv", "return deleted key-value pairs")
+    .option("--range", "has no effect; without it, etcdctl waits before it deletes a range")
     .allowExcessArguments();
 }
 

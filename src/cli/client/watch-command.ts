@@ -112,7 +112,7 @@ async function printWatches(store: RemoteStore, printer: WatchPrinter): Promise<
     else void printWatch(store, plan, printer).catch(tell);
   }
   isOver = true;
-  throw new CommandFailed("Error reading watch request line: EOF", 2);
+  throw new CommandFailed("error reading watch request line: EOF", 2);
 }
 
 /** Returns an error message if the line is not valid. */

@@ -13,7 +13,7 @@ export function field(name: string, value: Field): string {
   return `"${name}" : ${value instanceof Uint8Array ? quote(value) : value}\n`;
 }
 
-/** For fields that etcd does not have. */
+/** For fields that not every response has. */
 const ifKnown = (name: string, value: Field | undefined): Output =>
   value === undefined ? [] : [field(name, value)];
 
@@ -23,7 +23,7 @@ export function header(of: ResponseHeader | undefined): Output {
   return [
     field("ClusterID", of?.clusterId ?? 0),
     field("MemberID", of?.memberId ?? 0),
-    field("Revision", of?.revision ?? 0),
+    ...ifKnown("Revision", of?.revision || undefined),
     field("RaftTerm", of?.raftTerm ?? 0),
   ];
 }
@@ -75,11 +75,13 @@ export const fieldsPrinter: Printer = {
     list.flatMap(({ endpoint, status }) => [
       ...header(status.header),
       field("Version", text(status.version)),
+      field("StorageVersion", text(status.storageVersion)),
       field("DBSize", status.dbSize),
+      field("DBSizeInUse", status.dbSizeInUse),
+      field("DBSizeQuota", status.dbSizeQuota),
       field("Leader", status.leader),
       field("IsLearner", status.isLearner),
       field("RaftIndex", status.raftIndex),
-      field("RaftTerm", status.raftTerm),
       field("RaftAppliedIndex", status.raftAppliedIndex),
       field("Errors", `[${status.errors.join(" ")}]`),
       ...ifKnown("AcceptQuorum", status.acceptQuorum),
@@ -87,6 +89,8 @@ export const fieldsPrinter: Printer = {
       ...ifKnown("Witness", status.witness),
       ...ifKnown("ToleratedFailures", status.toleratedFailures),
       field("Endpoint", text(endpoint)),
+      field("DowngradeTargetVersion", text(status.downgradeInfo?.targetVersion ?? "")),
+      field("DowngradeEnabled", status.downgradeInfo?.enabled ?? false),
       "\n",
     ]),
   endpointHash: (list) =>

@@ -1,4 +1,4 @@
-// `--write-out=json`: prints messages as Go does, with etcdctl 3.4's field names.
+// `--write-out=json`: prints messages as Go does, with etcdctl's field names; in transactions, those of 3.4.
 import type { KeyValue } from "../../transport/proto/gen/kv.js";
 import type {
   DeleteRangeResponse,
@@ -81,6 +81,9 @@ function status(of: StatusResponse): GoObject {
     errors: of.errors,
     dbSizeInUse: of.dbSizeInUse,
     isLearner: of.isLearner,
+    storageVersion: of.storageVersion,
+    dbSizeQuota: of.dbSizeQuota,
+    downgradeInfo: of.downgradeInfo && { ...of.downgradeInfo },
     toleratedFailures: of.toleratedFailures === undefined ? undefined : new Present(of.toleratedFailures),
     acceptQuorum: of.acceptQuorum,
     prepareQuorum: of.prepareQuorum,

@@ -1,4 +1,4 @@
-// Every output format, compared with the output of etcdctl 3.4.23.
+// Every output format, compared with the output of etcdctl.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { UsageError } from "../failures.js";
@@ -138,7 +138,6 @@ test("member list", async () => {
     text((await clusterPrinter("fields")).memberList(members)),
     `"ClusterID" : 10996135960605363362
 "MemberID" : 17681153939110656363
-"Revision" : 0
 "RaftTerm" : 2
 "ID" : 17681153939110656363
 "Name" : "default"
@@ -194,11 +193,12 @@ test("endpoint status", async () => {
   assert.equal(
     text((await clusterPrinter("json")).endpointStatus(list)),
     `[{"Endpoint":"127.0.0.1:44001","Status":{${JSON_HEADER},"version":"3.6.0","dbSize":20480,` +
-      '"leader":17681153939110656363,"raftIndex":22,"raftTerm":2,"raftAppliedIndex":21,"dbSizeInUse":16384}}]\n',
+      '"leader":17681153939110656363,"raftIndex":22,"raftTerm":2,"raftAppliedIndex":21,"dbSizeInUse":16384,' +
+      '"storageVersion":"3.6.0"}}]\n',
   );
   assert.match(
     text((await clusterPrinter("fields")).endpointStatus(list)),
-    /"RaftAppliedIndex" : 21\n"Errors" : \[\]\n"Endpoint" : "127.0.0.1:44001"\n\n$/,
+    /"RaftAppliedIndex" : 21\n"Errors" : \[\]\n"Endpoint" : "127.0.0.1:44001"\n"DowngradeTargetVersion"/,
   );
   assert.equal(text((await clusterPrinter("json")).endpointStatus([])), "[]\n");
 });

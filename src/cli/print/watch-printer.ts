@@ -31,7 +31,7 @@ const jsonPrinter: WatchPrinter = ({ header, events }) => {
     kv: kvObject(kv!),
     prev_kv: prevKv && kvObject(prevKv),
   }));
-  const state = '"CompactRevision":0,"Canceled":false,"Created":false';
+  const state = '"CompactRevision":0,"Canceled":false,"Created":false,"CancelReason":""';
   return [`{"Header":${goJson(headerObject(header) ?? {})},"Events":${goJson(list)},${state}}\n`];
 };
 

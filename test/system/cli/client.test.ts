@@ -158,7 +158,7 @@ test("`watch -i` reports the end of its input as the only error", async (t) => {
   const { address } = await run(t);
   const watching = execute(process.execPath, [PROGRAM, `--endpoints=${address}`, "watch", "-i"]);
   watching.child.stdin!.end("watch a\n");
-  await assert.rejects(watching, { code: 2, stderr: "Error: Error reading watch request line: EOF\n" });
+  await assert.rejects(watching, { code: 2, stderr: "Error: error reading watch request line: EOF\n" });
 });
 
 test("a command that `watch` runs can end it", { timeout: 60_000 }, async (t) => {
