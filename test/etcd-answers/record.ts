@@ -1,9 +1,9 @@
-// Records the answers of a real etcd: `node dist/test/etcd-answers/record.js` rewrites answers.jsonl. It starts the
-// etcd found in PATH on loopback, with data in a temporary directory, and stops it at the end.
+// Records the answers of a real etcd: `node dist/test/etcd-answers/record.js` rewrites answers.jsonl.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Client, credentials } from "@grpc/grpc-js";
 import { Random } from "../../src/base/random.js";
+import { etcdProgram } from "../support/go-programs.js";
 import { RealCluster } from "../support/real-cluster.js";
 import type { Answered } from "./answers.js";
 import { ask } from "./ask.js";
@@ -23,7 +23,7 @@ async function record(client: Client): Promise<Answered[]> {
   return answers;
 }
 
-const etcd = await RealCluster.start(1, { command: ["etcd"] });
+const etcd = await RealCluster.start(1, { command: [etcdProgram("etcd")] });
 const client = new Client(etcd.endpoint(0), credentials.createInsecure());
 try {
   const answers = await record(client);

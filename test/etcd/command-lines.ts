@@ -1,5 +1,6 @@
 // Runs the two command-line clients: etcdctl and `synod`.
 import { PROGRAM } from "../support/checkout.js";
+import { etcdProgram } from "../support/go-programs.js";
 import { run } from "../support/process.js";
 
 export interface Ran {
@@ -8,15 +9,12 @@ export interface Ran {
   readonly output: string;
 }
 
-function client(program: string, ...first: string[]) {
-  return async (args: readonly string[], input = ""): Promise<Ran> => {
-    const { status, stdout, stderr } = await run(program, [...first, ...args], {
-      env: { ETCDCTL_API: "3" },
-      input,
-    });
-    return { status, output: stdout + stderr };
-  };
+export type CommandLine = (args: readonly string[], input?: string) => Promise<Ran>;
+
+async function outputOf(program: string, args: readonly string[], input = ""): Promise<Ran> {
+  const { status, stdout, stderr } = await run(program, args, { input });
+  return { status, output: stdout + stderr };
 }
 
-export const runEtcdctl = client("etcdctl");
-export const runSynod = client(process.execPath, PROGRAM);
+export const runEtcdctl: CommandLine = (args, input) => outputOf(etcdProgram("etcdctl"), args, input);
+export const runSynod: CommandLine = (args, input) => outputOf(process.execPath, [PROGRAM, ...args], input);

@@ -9,11 +9,6 @@ export interface Comparison {
    * turn.
    */
   readonly of: "any" | "leader" | "all";
-  /**
-   * Only our client is compared. For this call, etcdctl 3.4 sends a member's whole URL as the authority, which HTTP/2
-   * forbids and Node.js refuses. Later versions do not.
-   */
-  readonly isOfClient?: true;
   /** Only our server is compared. */
   readonly isOfServer?: true;
 }
@@ -70,16 +65,9 @@ const write = (line: string, input = ""): Comparison => command(line, input);
 
 /** The hashes themselves differ between products. */
 const HASHES: readonly Comparison[] = [
-  ...["", " --rev=8"].flatMap((rev) => [
-    command(`endpoint hashkv -w json${rev}`, "", "all"),
-    ...["simple", "fields", "table"].map(
-      (format): Comparison => ({
-        ...command(`endpoint hashkv -w ${format}${rev}`, "", "all"),
-        // `synod` also prints the revision, like etcdctl 3.6.
-        isOfServer: true,
-      }),
-    ),
-  ]),
+  ...["", " --rev=8"].flatMap((rev) =>
+    [...FORMATS, "table"].map((format) => command(`endpoint hashkv -w ${format}${rev}`, "", "all")),
+  ),
   { ...command("endpoint hashkv --rev=6"), isOfServer: true },
   { ...command("endpoint hashkv --rev=1000000"), isOfServer: true },
   { ...command("defrag"), isOfServer: true },
@@ -128,8 +116,7 @@ const MEMBERS: readonly Comparison[] = [
   command("member add"),
   command("member add replica-9"),
   command("member add replica-9 http://127.0.0.1:3999"),
-  // `synod` also says that it is a learner, like etcdctl 3.6.
-  { ...command(`member add replica-9 ${NEW_URL} --learner`), isOfServer: true },
+  command(`member add replica-9 ${NEW_URL} --learner`),
   command("member list", "", "all"),
   command("member promote MEMBER"),
   command("member promote 1234"),
@@ -166,9 +153,10 @@ export const COMPARISONS: readonly Comparison[] = [
     command(`endpoint health -w ${format}`, "", "leader"),
     command(`endpoint health -w ${format}`, "", "all"),
     command(`endpoint health --cluster -w ${format}`, "", "all"),
-    { ...command(`endpoint status --cluster -w ${format}`, "", "all"), isOfClient: true },
+    command(`endpoint status --cluster -w ${format}`, "", "all"),
     command(`member list -w ${format}`, "", "all"),
-    command(`member list --hex -w ${format}`, "", "all"),
+    // `synod` applies `--hex` only to keys and values.
+    { ...command(`member list --hex -w ${format}`, "", "all"), isOfServer: true },
   ]),
   write("put b --ignore-value --prev-kv"),
   write("put b z --ignore-lease"),
@@ -222,7 +210,7 @@ export const COMPARISONS: readonly Comparison[] = [
     write(`put ae 1 -w ${format}`),
     write(`del ae --prev-kv -w ${format}`),
   ]),
-  write("del aa ac --prev-kv"),
+  write("del aa ac --range --prev-kv"),
   write("del aa --prefix"),
   write("put '' x"),
   write("put missing --ignore-value"),

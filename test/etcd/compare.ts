@@ -1,34 +1,30 @@
 // Runs the same commands with etcdctl against etcd, with etcdctl against Synod, and with `synod` against etcd. All
 // three must print the same.
 
+import { etcdProgram } from "../support/go-programs.js";
 import { type ClusterOptions, RealCluster } from "../support/real-cluster.js";
-import { type Ran, runEtcdctl, runSynod } from "./command-lines.js";
+import { type CommandLine, type Ran, runEtcdctl, runSynod } from "./command-lines.js";
 import { COMPARISONS, type Comparison } from "./commands.js";
+import { inEarlierLayout } from "./earlier-output.js";
 import { mask, maskOrder } from "./mask.js";
 import { Tally } from "./tally.js";
 
-type Client = (args: readonly string[], input: string) => Promise<Ran>;
+const etcd = (): ClusterOptions => ({ command: [etcdProgram("etcd")] });
 
-const ETCD: ClusterOptions = { command: ["etcd"] };
-
-async function runAll(servers: ClusterOptions, client: Client): Promise<Ran[]> {
+async function runAll(servers: ClusterOptions, client: CommandLine): Promise<Ran[]> {
   const cluster = await RealCluster.start(3, servers);
   try {
-    const leader = await cluster.leader();
-    const endpoints = [0, 1, 2].map((i) => cluster.endpoint((leader + i) % 3));
+    const { endpoints } = cluster;
     const results: Ran[] = [];
     let lease = "";
-    let member = "";
+    let added = "";
     for (const [number, { args, input, of }] of COMPARISONS.entries()) {
-      const asked = {
-        all: endpoints.join(","),
-        leader: endpoints[0],
-        any: endpoints[number % endpoints.length],
-      };
-      const words = args.map((word) => word.replace("LEASE", lease).replace("MEMBER", member));
-      const ran = await client([`--endpoints=${asked[of]}`, ...words], input);
+      const member = of === "leader" ? await cluster.leader() : number % endpoints.length;
+      const asked = of === "all" ? endpoints.join(",") : endpoints[member];
+      const words = args.map((word) => word.replace("LEASE", lease).replace("MEMBER", added));
+      const ran = await client([`--endpoints=${asked}`, ...words], input);
       lease = /^lease (\w+) granted/.exec(ran.output)?.[1] ?? lease;
-      member = /^Member +(\w+) added/.exec(ran.output)?.[1] ?? member;
+      added = /^Member +(\w+) added/.exec(ran.output)?.[1] ?? added;
       results.push(ran);
     }
     return results;
@@ -41,7 +37,7 @@ let reference: Promise<Ran[]> | undefined;
 
 /** What etcdctl prints with etcd. */
 function expected(): Promise<Ran[]> {
-  reference ??= runAll(ETCD, runEtcdctl);
+  reference ??= runAll(etcd(), runEtcdctl);
   return reference;
 }
 
@@ -81,11 +77,15 @@ function compare(
 
 export async function compareServers(): Promise<Tally> {
   const ran = await Promise.all([expected(), runAll({}, runEtcdctl)]);
-  return compare("etcdctl against Synod", ({ isOfClient }) => isOfClient !== true, ran);
+  return compare("etcdctl against Synod", () => true, ran);
 }
 
 export async function compareClients(): Promise<Tally> {
-  const [etcdctl, synod] = await Promise.all([expected(), runAll(ETCD, runSynod)]);
-  const ran = [etcdctl.map(asSynod), synod.map(asSynod)] as const;
+  const [etcdctl, synod] = await Promise.all([expected(), runAll(etcd(), runSynod)]);
+  const earlier = etcdctl.map((ran, i) => ({
+    ...ran,
+    output: inEarlierLayout(COMPARISONS[i]!.args, ran.output),
+  }));
+  const ran = [earlier.map(asSynod), synod.map(asSynod)] as const;
   return compare("synod against etcd", ({ isOfServer }) => isOfServer !== true, ran);
 }

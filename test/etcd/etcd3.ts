@@ -1,12 +1,16 @@
 // Runs the cases of the npm package `etcd3` with three members of Synod, and of etcd.
 import { Etcd3 } from "etcd3";
+import { etcdProgram } from "../support/go-programs.js";
 import { type ClusterOptions, RealCluster } from "../support/real-cluster.js";
 import { ETCD3_CASES } from "./etcd3-cases.js";
 import { Tally } from "./tally.js";
 
 export async function runEtcd3Cases(): Promise<Tally> {
   const tally = new Tally();
-  await Promise.all([runWith("Synod", {}, tally), runWith("etcd", { command: ["etcd"] }, tally)]);
+  await Promise.all([
+    runWith("Synod", {}, tally),
+    runWith("etcd", { command: [etcdProgram("etcd")] }, tally),
+  ]);
   return tally;
 }
 

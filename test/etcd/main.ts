@@ -1,13 +1,14 @@
 // `npm run test:etcd [-- PART...]`: compares Synod with a real etcd, and uses it with clients that were written for
-// etcd. It needs etcd and etcdctl 3.4, and fails without them.
+// etcd. It needs Go, to build etcd.
 import { parseArgs } from "node:util";
 import { runGoClient } from "../go/client/run.js";
+import { etcdProgram } from "../support/go-programs.js";
 import { helpIfAsked } from "../support/help.js";
 import { growAndShrink, type MemberTool, replaceEach } from "../system/cluster/changing-members.js";
 import { runClientCases } from "./client.js";
-import { runEtcdctl } from "./command-lines.js";
 import { compareClients, compareServers } from "./compare.js";
 import { runEtcd3Cases } from "./etcd3.js";
+import { compareGateways } from "./gateway.js";
 import { Tally } from "./tally.js";
 import { testTools } from "./tools.js";
 import { testWatches } from "./watches.js";
@@ -17,11 +18,11 @@ interface Part {
   readonly what: string;
   /** Left out with `--quick`. */
   readonly isSlow?: true;
-  readonly run: () => Promise<Pick<Tally, "passed" | "failed">>;
+  readonly run: (isQuick: boolean) => Promise<Pick<Tally, "passed" | "failed">>;
 }
 
 async function testMembers(): Promise<Tally> {
-  const tool: MemberTool = { command: ["etcdctl"], canReplace: false };
+  const tool: MemberTool = { command: [etcdProgram("etcdctl")], canReplace: false };
   const tally = new Tally();
   await tally.run("etcdctl member: 1, 3, 5 and 3 members under load", () => growAndShrink(tool));
   await tally.run("etcdctl member: each disk is lost and replaced under load", () => replaceEach(tool));
@@ -45,6 +46,11 @@ const PARTS: readonly Part[] = [
     isSlow: true,
     run: testMembers,
   },
+  {
+    name: "gateway",
+    what: "random requests to the JSON gateway, compared with etcd; SEED chooses others",
+    run: (isQuick) => compareGateways(isQuick ? 3_000 : 30_000),
+  },
   { name: "etcd3", what: "the npm package etcd3", run: runEtcd3Cases },
   {
     name: "tools",
@@ -66,14 +72,19 @@ Runs these parts, or only the given ones:
 ${PARTS.map(({ name, what }) => `  ${name.padEnd(10)}${what}`).join("\n")}
 
 Options:
-  --quick   leave out ${PARTS.filter(({ isSlow }) => isSlow)
+  --quick   send fewer requests to the gateway, and leave out ${PARTS.filter(({ isSlow }) => isSlow)
     .map(({ name }) => name)
     .join(", ")}`;
 
 const LANES = 2;
 
+interface Choice {
+  readonly parts: readonly Part[];
+  readonly isQuick: boolean;
+}
+
 /** Throws an `Error` if the arguments are invalid. */
-function chooseParts(): readonly Part[] {
+function chooseParts(): Choice {
   const { values, positionals } = parseArgs({
     options: { quick: { type: "boolean" } },
     allowPositionals: true,
@@ -82,22 +93,22 @@ function chooseParts(): readonly Part[] {
   if (unknown !== undefined) {
     throw new Error(`${unknown} is not one of the parts ${PARTS.map(({ name }) => name).join(", ")}`);
   }
-  if (positionals.length > 0) return PARTS.filter(({ name }) => positionals.includes(name));
-  return PARTS.filter(({ isSlow }) => !values.quick || !isSlow);
+  const isQuick = values.quick === true;
+  const isChosen = ({ name, isSlow }: Part): boolean =>
+    positionals.length > 0 ? positionals.includes(name) : !isQuick || !isSlow;
+  return { parts: PARTS.filter(isChosen), isQuick };
 }
 
-async function run(parts: readonly Part[]): Promise<number> {
-  const version = await runEtcdctl(["version"]);
-  if (!version.output.includes("etcdctl version: 3.4")) {
-    console.error("test:etcd needs etcd and etcdctl 3.4: install Debian's etcd-server and etcd-client");
-    return 1;
-  }
+async function run({ parts, isQuick }: Choice): Promise<number> {
+  // A build would hold up the parts that are running.
+  etcdProgram("etcd");
+  etcdProgram("etcdctl");
   const all = new Tally();
   const waiting = [...parts];
   const work = async (): Promise<void> => {
     for (let part = waiting.shift(); part !== undefined; part = waiting.shift()) {
       const start = performance.now();
-      const ended = await part.run();
+      const ended = await part.run(isQuick);
       const seconds = ((performance.now() - start) / 1000).toFixed(0);
       console.log(`${part.name}: ${ended.passed} passed, ${ended.failed} failed, ${seconds} s`);
       all.passed += ended.passed;
@@ -111,7 +122,7 @@ async function run(parts: readonly Part[]): Promise<number> {
 }
 
 /** Returns what is wrong with the arguments as a string. */
-function partsOrFault(): readonly Part[] | string {
+function partsOrFault(): Choice | string {
   try {
     return chooseParts();
   } catch (error) {

@@ -42,7 +42,7 @@ test("whole numbers may have a fraction or an exponent", () => {
 
 test("other numbers are refused", () => {
   const numbers = ["1.5", "1.0000000000000000001", "1e-1", "1e400", "9223372036854775808", "true", "[1]"];
-  for (const text of [...numbers, '"0x10"', '""', '" 1"', '"+1"', '"01"']) {
+  for (const text of [...numbers, '"0x10"', '""', '" 1"', '"+1"', '"01"', '"1,000"']) {
     assert.throws(() => put(`{"lease":${text}}`), /PutRequest\.lease/, text);
   }
   assert.throws(() => put('{"a":1,"lease":01}'), SyntaxError);

@@ -20,14 +20,14 @@ const PART_BYTES = 64 << 10;
 const DEPTH = { recursionLimit: MAX_JSON_DEPTH };
 
 export class JsonMethod {
-  readonly #input: DescMessage;
+  readonly input: DescMessage;
   readonly #output: DescMessage;
   /** Whether there can be several requests, and several responses. */
   readonly takesStream: boolean;
   readonly givesStream: boolean;
 
   constructor(input: DescMessage, output: DescMessage, takesStream: boolean, givesStream: boolean) {
-    this.#input = input;
+    this.input = input;
     this.#output = output;
     this.takesStream = takesStream;
     this.givesStream = givesStream;
@@ -35,8 +35,8 @@ export class JsonMethod {
 
   /** Ignores unknown fields. Throws an error whose message says what is wrong. */
   encodeRequest(json: string): Uint8Array {
-    const fields = parseRequest(this.#input, json);
-    return toBinary(this.#input, fromJson(this.#input, fields, { ...DEPTH, ignoreUnknownFields: true }));
+    const fields = parseRequest(this.input, json);
+    return toBinary(this.input, fromJson(this.input, fields, { ...DEPTH, ignoreUnknownFields: true }));
   }
 
   /** Calls `pause` between the parts of a long response. */

@@ -1,0 +1,14 @@
+// The two ways in which Synod's store deliberately answers as earlier versions of etcd did. docs/etcd.md names them.
+
+const OF_RANGE = /required revision (is a future revision|has been compacted)/;
+const OF_PUT = /key not found|requested lease not found/;
+
+/** If a transaction has both a put and a range that fail, etcd reports the first of them, and Synod the put. */
+export function isPutReportedFirst(errorOfEtcd: string, errorOfSynod: string): boolean {
+  return OF_RANGE.test(errorOfEtcd) && OF_PUT.test(errorOfSynod);
+}
+
+/** With `keys_only`, etcd leaves out the leases. Both the request and the answer are JSON. */
+export function withoutLeasesIfKeysOnly(request: string, answer: string): string {
+  return /(k|\\u006b)eys(_o|O)nly":true/.test(request) ? answer.replace(/,"lease":"-?\d+"/g, "") : answer;
+}
