@@ -25,6 +25,7 @@ import { frozenRecords, type SlicedRecords } from "./reads/frozen.js";
 import { hashHistory, hashState } from "./reads/hashes.js";
 import { type Budget, ReadScheduler } from "./reads/read-scheduler.js";
 import type { Steps } from "./reads/steps.js";
+import { RangeList } from "./reads/range-list.js";
 import type { RecordStore } from "./records/record-store.js";
 import { applyCommand, applyInSteps } from "./requests/apply.js";
 import { checkQuery, growsState } from "./requests/check.js";
@@ -150,6 +151,11 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
       case "encodedRange":
         if (query.request.rangeEnd.length === 0) return readAtOnce(store, query);
         return this.#readScheduler.run((budget) => readInSteps(this.#now, query, budget), signal);
+      case "list": {
+        const { list } = query;
+        assert(list instanceof RangeList, "a list is a RangeList");
+        return this.#readScheduler.run((budget) => list.read(this.#now, budget), signal, list.hasBegun);
+      }
       case "txn":
         return this.#readScheduler.run((budget) => readTxn(this.#now, query.request, budget), signal);
       case "revision":

@@ -1,6 +1,7 @@
 // A call at a gRPC server, from its header to its last byte. Rules: a method must end every call that it was given,
 // even if nobody waits for the answer any more, because only then is its work done. And a call that its client has not
 // ended never fails as canceled or with an exceeded deadline, because clients would send it again.
+import { ErrorCode } from "../http2/codes.js";
 import type { HeaderList } from "../http2/header-lists.js";
 import type { Stream, StreamReceiver } from "../http2/stream.js";
 import { GrpcCode, GrpcError } from "./codes.js";
@@ -32,13 +33,15 @@ export interface RequestHead {
 
 /** Limits what all calls together may hold. */
 export interface CallBudget {
-  /** Returns null if one more call may begin, otherwise the error for it. */
-  begin(takesStream: boolean): GrpcError | null;
+  /** Returns null if one more call may begin, otherwise the error for it. `unsentBytes` wait on its connection. */
+  begin(takesStream: boolean, unsentBytes: number): GrpcError | null;
   end(takesStream: boolean): void;
   /** Adds to the bytes that are held (or subtracts). Returns false, and changes nothing, if that would be too much. */
   hold(bytes: number): boolean;
   /** The same for an answer, which is never refused. */
   holdAnswer(bytes: number): void;
+  /** Whether there is room for a connection on which this many bytes would wait. */
+  allows(unsentBytes: number): boolean;
   tooMuch(): GrpcError;
 }
 
@@ -51,6 +54,8 @@ export interface CallHost extends MessageRules {
 }
 
 const NO_BYTES = new Uint8Array(0);
+/** The longest message that Go's gRPC sends or receives. */
+const MAX_ANSWER_BYTES = 2 ** 31 - 1;
 
 export class ServerCall extends Timed implements StreamReceiver<RequestHead> {
   readonly #host: CallHost;
@@ -68,6 +73,9 @@ export class ServerCall extends Timed implements StreamReceiver<RequestHead> {
   #isServed: boolean;
   #isClosed: boolean;
   #held: number;
+  #heldAnswer: number;
+  /** A part of the only message of the answer has been sent. */
+  #isInParts: boolean;
   /** The part of `#held` by which the last message grew when it was unpacked. */
   #unpacked: number;
   /** The client's own deadline. */
@@ -91,6 +99,8 @@ export class ServerCall extends Timed implements StreamReceiver<RequestHead> {
     this.#isServed = false;
     this.#isClosed = false;
     this.#held = 0;
+    this.#heldAnswer = 0;
+    this.#isInParts = false;
     this.#unpacked = 0;
     this.#clientDueAt = stream.now + timeoutMs;
     this.#cancel = null;
@@ -135,8 +145,37 @@ export class ServerCall extends Timed implements StreamReceiver<RequestHead> {
     }
   }
 
-  /** Sends the only message of the answer, and ends the call. */
+  /** From now on only the client's own deadline cancels the call. */
+  liftTimeLimit(): void {
+    if (!this.#isClosed) this.#limitTime(Number.POSITIVE_INFINITY);
+  }
+
+  /**
+   * Sends the next parts of the answer's only message, which has `length` bytes; `reply` sends the rest. Otherwise like
+   * `send`. At first it rejects with `GrpcError` if the budget has no room.
+   */
+  async sendParts(parts: readonly Uint8Array[], length: number): Promise<void> {
+    if (this.#isClosed) return;
+    const bytes = parts.reduce((sum, part) => sum + part.length, 0);
+    if (!this.#isInParts) {
+      const { budget } = this.#host;
+      if (length > MAX_ANSWER_BYTES) throw answerTooLong(length);
+      if (!budget.allows(this.#stream.unsentOnConnection + bytes)) throw budget.tooMuch();
+      this.#isInParts = true;
+      this.#sendHead();
+      this.#stream.sendData(prefixOf(length).slice());
+    }
+    for (const part of parts) this.#stream.sendData(part);
+    await this.#untilSent(bytes);
+  }
+
+  /** Sends the only message of the answer, or its last part, and ends the call. */
   reply(message: Uint8Array): void {
+    if (this.#isInParts) {
+      this.#stream.sendData(message);
+      this.#finish(END_OK);
+      return;
+    }
     this.#isServed = false;
     if (this.#isClosed) {
       this.#release();
@@ -144,7 +183,9 @@ export class ServerCall extends Timed implements StreamReceiver<RequestHead> {
     }
     this.#stream.respond(HEAD, prefixOf(message.length), message, END_OK);
     // Usually everything could be sent at once, and nothing is held any more.
-    if (!this.#isClosed) this.#holdAnswer(message.length);
+    if (this.#isClosed) return;
+    this.#heldAnswer = message.length;
+    this.#host.budget.holdAnswer(message.length);
   }
 
   /**
@@ -153,12 +194,17 @@ export class ServerCall extends Timed implements StreamReceiver<RequestHead> {
   async send(message: Uint8Array): Promise<void> {
     if (this.#isClosed) return;
     this.#sendHead();
-    this.#holdAnswer(message.length);
     this.#stream.sendData(prefixOf(message.length).slice());
     this.#stream.sendData(message);
+    await this.#untilSent(message.length);
+  }
+
+  async #untilSent(bytes: number): Promise<void> {
+    const { budget } = this.#host;
+    budget.holdAnswer(bytes);
     this.#writers ??= new Waiters();
     await this.#writers.wait();
-    this.#holdAnswer(-message.length);
+    budget.holdAnswer(-bytes);
   }
 
   /**
@@ -183,6 +229,8 @@ export class ServerCall extends Timed implements StreamReceiver<RequestHead> {
   }
 
   fail(code: number, text: string): void {
+    // A status cannot follow half a message. Clients take this reset for `Unavailable`, and may try again.
+    if (this.#isInParts) this.#stream.reset(ErrorCode.refusedStream, text);
     this.#finish(failureBlock(code, text, !this.#hasHead));
   }
 
@@ -326,16 +374,18 @@ export class ServerCall extends Timed implements StreamReceiver<RequestHead> {
     return true;
   }
 
-  #holdAnswer(bytes: number): void {
-    this.#host.budget.holdAnswer(bytes);
-    this.#held += bytes;
-  }
-
   #release(): void {
-    this.#holdAnswer(-this.#held);
+    this.#hold(-this.#held);
+    this.#host.budget.holdAnswer(-this.#heldAnswer);
     this.#host.budget.end(this.#list.meaning!.method.takesStream);
   }
 }
+
+const answerTooLong = (length: number): GrpcError =>
+  new GrpcError(
+    GrpcCode.resourceExhausted,
+    `grpc: trying to send message larger than max (${length} vs. ${MAX_ANSWER_BYTES})`,
+  );
 
 const notOneMessage = (): GrpcError =>
   new GrpcError(GrpcCode.internal, "the request is not one whole message");

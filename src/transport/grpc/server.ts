@@ -42,7 +42,7 @@ export class GrpcServer {
     if (timeoutMs === null) {
       return refuse(stream, new GrpcError(GrpcCode.internal, `malformed grpc-timeout: ${timeout}`));
     }
-    const refusal = budget.begin(list.meaning.method.takesStream);
+    const refusal = budget.begin(list.meaning.method.takesStream, stream.unsentOnConnection);
     if (refusal !== null) return refuse(stream, refusal);
     const call = new ServerCall(this.#options, stream, list, timeoutMs);
     call.begin();

@@ -352,6 +352,11 @@ export class Http2Connection<Meaning> {
     return bytes;
   }
 
+  /** May be called when everything that `output` has returned has been written, so that its memory is used again. */
+  written(): void {
+    this.#streams.sender.out.reuse();
+  }
+
   /** Must be called about once a second, to detect what takes too long. */
   tick(now: number): void {
     if (this.fault !== null) return;
@@ -364,11 +369,9 @@ export class Http2Connection<Meaning> {
       this.#fail(new ConnectionFault(ErrorCode.enhanceYourCalm, "the rest of a frame did not come in time"));
       return;
     }
+    if (this.#streams.sender.waitingBytes === 0) this.#streams.sender.out.rest();
     if (this.#streams.size > 0) this.#idleSince = now;
-    else {
-      this.#streams.sender.out.rest();
-      if (now - this.#idleSince >= idleTimeoutMs) this.close();
-    }
+    else if (now - this.#idleSince >= idleTimeoutMs) this.close();
     // As in gRPC, a client without calls sends no pings: servers would take them for an attack.
     if (!this.#isServer && this.#streams.size === 0) return;
     const step = this.#keepAlive.next(now);

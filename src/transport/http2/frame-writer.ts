@@ -35,15 +35,21 @@ export class FrameWriter {
     return this.#to - this.#from;
   }
 
-  /**
-   * Returns everything written since the last call, or null if there is nothing. The bytes are not changed afterwards.
-   */
+  /** Returns everything written since the last call, or null if there is nothing. It stays unchanged until `reuse`. */
   take(): Uint8Array | null {
     if (this.#from === this.#to) return null;
     const bytes = this.#slab.subarray(this.#from, this.#to);
     this.#lastTaken = bytes.length;
     this.#from = this.#to;
     return bytes;
+  }
+
+  /** To be called when nobody needs what was taken any more. Its memory then holds the next frames. */
+  reuse(): void {
+    if (this.#from === 0) return;
+    if (this.#from < this.#to) this.#slab.copyWithin(0, this.#from, this.#to);
+    this.#to -= this.#from;
+    this.#from = 0;
   }
 
   /** Releases the memory reserved for the next frames. */

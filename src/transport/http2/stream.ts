@@ -27,6 +27,7 @@ export interface StreamReceiver<Meaning> {
 export interface StreamHost<Meaning> {
   /** The time at the connection's last `receive` or `tick`. */
   readonly now: number;
+  readonly sender: { readonly waitingBytes: number };
   respond(
     stream: Stream<Meaning>,
     head: Uint8Array,
@@ -81,6 +82,11 @@ export class Stream<Meaning> {
   /** The time at the connection's last `receive` or `tick`. */
   get now(): number {
     return this.#host.now;
+  }
+
+  /** Bytes of data that wait to be sent on all streams of the connection. */
+  get unsentOnConnection(): number {
+    return this.#host.sender.waitingBytes;
   }
 
   /** Sends a whole response: header, body in two parts, and trailers. `prefix` may be reused afterwards. */

@@ -31,6 +31,10 @@ export class BudgetForTests implements CallBudget {
     this.bytes += bytes;
   }
 
+  allows(): boolean {
+    return true;
+  }
+
   tooMuch(): GrpcError {
     return new GrpcError(GrpcCode.resourceExhausted, "too much at once");
   }

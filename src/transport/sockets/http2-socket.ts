@@ -11,7 +11,7 @@ const LINGER_MS = 1000;
 
 type AnyConnection = Pick<
   Http2Connection<unknown>,
-  "receive" | "output" | "tick" | "disconnected" | "isOver" | "fault" | "close"
+  "receive" | "output" | "written" | "tick" | "disconnected" | "isOver" | "fault" | "close"
 >;
 
 /** The sockets that have something to send at the end of this turn. */
@@ -76,13 +76,17 @@ export class Http2Socket {
     this.#isWaiting = false;
     if (this.#isEnding) return;
     const socket = this.#socket;
+    if (socket.writableLength === 0) this.#connection.written();
     const room = ROOM_BYTES - socket.writableLength;
     const bytes = this.#connection.output(room);
     if (bytes !== null) {
       if (socket.writableLength === 0) socket.write(bytes);
       else socket.write(bytes, this.#onWritten);
-      // If the system takes everything at once, there is no `drain` event, but there may be more to send.
-      if (bytes.length >= room && socket.writableLength === 0) this.wake();
+      if (socket.writableLength === 0) {
+        this.#connection.written();
+        // If the system takes everything at once, there is no `drain` event, but there may be more to send.
+        if (bytes.length >= room) this.wake();
+      }
     }
     if (this.#connection.isOver) this.#end();
   }

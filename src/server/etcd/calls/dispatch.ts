@@ -6,12 +6,12 @@ import { CallSignal } from "./call-signal.js";
 import { failureOf, nestedTooDeeply, notForLearners, stopped } from "./errors.js";
 import {
   BadMessage,
-  type Call,
   type CallContext,
   type ExchangeMethod,
   type Method,
   type RawExchange,
   type StreamMethod,
+  type UnaryCall,
   type UnaryMethod,
 } from "./service.js";
 
@@ -53,10 +53,15 @@ export interface Origin {
   metadata(key: string): string | undefined;
   /** Registers `cancel`, which is called when the client cancels the call (`isGone`) or its time is over. */
   onCancel(cancel: (isGone: boolean) => void): void;
+  /** See `UnaryCall`. */
+  liftTimeLimit(): void;
 }
 
-/** Where the outcome of a unary call goes. Exactly one of the two is called. */
+/** Where the outcome of a unary call goes. In the end either `reply` or `fail` is called. */
 export interface Responder {
+  /** See `UnaryCall`. It also resolves when the call is over. */
+  sendParts(parts: readonly Uint8Array[], length: number): Promise<void>;
+  /** With the response, or with what is left of it. */
   reply(response: Uint8Array): void;
   fail(code: number, message: string): void;
 }
@@ -76,17 +81,21 @@ interface OpenStream {
 const DEADLINE_TOLERANCE_MS = 100;
 
 /** Every request creates one, so it is small. */
-class UnaryCall implements Call {
+class OneCall implements UnaryCall {
   readonly request: Uint8Array;
   readonly signal: CallSignal;
   readonly #origin: Origin;
+  readonly #responder: Responder;
   isCanceled: boolean;
+  sentBytes: number;
 
-  constructor(request: Uint8Array, origin: Origin) {
+  constructor(request: Uint8Array, origin: Origin, responder: Responder) {
     this.request = request;
     this.signal = new CallSignal();
     this.#origin = origin;
+    this.#responder = responder;
     this.isCanceled = false;
+    this.sentBytes = 0;
     origin.onCancel((isGone) => {
       this.isCanceled = isGone && !isPast(origin.dueAt);
       this.signal.abort();
@@ -95,6 +104,17 @@ class UnaryCall implements Call {
 
   metadata(key: string): string | undefined {
     return this.#origin.metadata(key);
+  }
+
+  liftTimeLimit(): void {
+    this.#origin.liftTimeLimit();
+  }
+
+  async sendParts(parts: readonly Uint8Array[], length: number): Promise<void> {
+    const { signal } = this;
+    if (!signal.aborted) await unlessAborted(this.#responder.sendParts(parts, length), signal);
+    if (signal.aborted) throw signal.reason;
+    for (const part of parts) this.sentBytes += part.length;
   }
 }
 
@@ -135,10 +155,10 @@ export class Dispatch {
   unary(method: UnaryMethod, request: Uint8Array, origin: Origin, responder: Responder): void {
     const since = performance.now();
     const counts = this.#begin(method, request);
-    const call = new UnaryCall(request, origin);
+    const call = new OneCall(request, origin, responder);
     this.#invoke(method, call, origin).then(
       (response) => {
-        counts.sentBytes += response.length;
+        counts.sentBytes += call.sentBytes + response.length;
         count(counts, GrpcCode.ok);
         countDuration(counts, since);
         responder.reply(response);
@@ -151,7 +171,7 @@ export class Dispatch {
     );
   }
 
-  #invoke(method: UnaryMethod, call: Call, origin: Origin): Promise<Uint8Array> {
+  #invoke(method: UnaryMethod, call: UnaryCall, origin: Origin): Promise<Uint8Array> {
     try {
       this.#admit(method, origin);
       return method.invoke(call.request, call);

@@ -12,6 +12,7 @@ import {
 } from "../../../library/replica/calls/errors.js";
 import { MemberError, type MemberErrorCode } from "../../../library/replica/members/member-error.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
+import { ListInterrupted } from "../../kv/reads/range-list.js";
 import type { KvRefusal } from "../../kv/state/commands.js";
 
 interface Told {
@@ -121,6 +122,7 @@ export function failureOf(error: unknown, isCanceled: boolean): GrpcError | null
     return isCanceled ? new GrpcError(GrpcCode.canceled, "etcdserver: request canceled") : timedOut();
   }
   if (error instanceof Closed) return stopped();
+  if (error instanceof ListInterrupted) return notServing();
   if (error instanceof CommandRefused) return new GrpcError(GrpcCode.unknown, `etcdserver: ${error.message}`);
   return null;
 }

@@ -8,7 +8,7 @@ export interface Limits {
   readonly maxCalls: number;
   /** Calls that last, such as watches, are counted separately, so that they do not use up the others. */
   readonly maxStreams: number;
-  /** Memory for requests and responses of calls in progress. */
+  /** Memory for the requests of calls in progress, and as much again for responses that have not been sent. */
   readonly maxBytes: number;
   /** Time for a request to arrive completely after its header. */
   readonly arrivalTimeoutMs: number;

@@ -22,6 +22,17 @@ export interface Call extends CallContext {
   readonly request: Uint8Array;
 }
 
+/** A call with one response. */
+export interface UnaryCall extends Call {
+  /** From now on only the client's own deadline ends the call. */
+  liftTimeLimit(): void;
+  /**
+   * Sends the next parts of a response of `length` bytes, whose last part the handler returns. Resolves when their bytes
+   * may change. Only for reads, because it rejects if the server has no room for a long response.
+   */
+  sendParts(parts: readonly Uint8Array[], length: number): Promise<void>;
+}
+
 /** The encoded messages of a call whose client and server may both send any number. */
 export interface RawExchange {
   /** The next message of the client; null if it sends no more, or the call is over (see the signal). */
@@ -50,7 +61,7 @@ interface NamedMethod {
  */
 export interface UnaryMethod extends NamedMethod {
   readonly kind: "unary";
-  invoke(request: Uint8Array, call: Call): Promise<Uint8Array>;
+  invoke(request: Uint8Array, call: UnaryCall): Promise<Uint8Array>;
 }
 
 export interface StreamMethod extends NamedMethod {
@@ -85,7 +96,7 @@ export function unary<Request, Response>(
   path: string,
   request: MessageCodec<Request>,
   response: MessageCodec<Response>,
-  handle: (message: Request, call: Call) => Promise<Response>,
+  handle: (message: Request, call: UnaryCall) => Promise<Response>,
 ): UnaryMethod {
   return {
     kind: "unary",
@@ -100,9 +111,17 @@ export function unary<Request, Response>(
 export function unaryEncoded<Request>(
   path: string,
   request: MessageCodec<Request>,
-  handle: (message: Request, call: Call) => Promise<Uint8Array>,
+  handle: (message: Request, call: UnaryCall) => Promise<Uint8Array>,
 ): UnaryMethod {
   return { kind: "unary", path, invoke: (bytes, call) => handle(decode(request, bytes), call) };
+}
+
+export function streamEncoded<Request>(
+  path: string,
+  request: MessageCodec<Request>,
+  handle: (message: Request, call: Call) => AsyncIterable<Uint8Array>,
+): StreamMethod {
+  return { kind: "serverStream", path, invoke: (bytes, call) => handle(decode(request, bytes), call) };
 }
 
 export function serverStream<Request, Response>(

@@ -34,11 +34,22 @@ test("a request that does not fit is refused and does not count", () => {
   assert.equal(budget.bytes, 40);
 });
 
-test("an answer is never refused, but blocks new calls until it is sent", () => {
+test("unsent answers block only the connections that have a large share in them", () => {
+  const budget = new SharedBudget({ ...LIMITS, maxBytes: 2560 });
+  assert.equal(budget.allows(1_000_000), true);
+  budget.holdAnswer(2560);
+  assert.deepEqual(budget.begin(false, 11), tooManyRequests());
+  assert.equal(budget.begin(false, 10), null);
+  assert.equal(budget.hold(2560), true, "requests have their own budget");
+  budget.hold(-2560);
+  budget.holdAnswer(-1);
+  assert.equal(budget.begin(false, 11), null);
+});
+
+test("everybody is refused before unsent answers use up the memory", () => {
   const budget = new SharedBudget(LIMITS);
-  budget.holdAnswer(500);
-  assert.deepEqual(budget.begin(false), tooManyRequests());
-  assert.equal(budget.hold(-10), true, "everything that was counted can be released");
-  budget.holdAnswer(-490);
+  budget.holdAnswer(799);
   assert.equal(budget.begin(false), null);
+  budget.holdAnswer(1);
+  assert.deepEqual(budget.begin(false), tooManyRequests());
 });

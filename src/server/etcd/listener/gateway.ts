@@ -6,7 +6,7 @@ import { parseTimeout } from "../../../transport/grpc/header-text.js";
 import type { JsonMethod } from "../../../transport/proto/json.js";
 import { runDeadlines } from "../../../transport/sockets/deadline-timer.js";
 import type { Dispatch, Origin } from "../calls/dispatch.js";
-import type { Method } from "../calls/service.js";
+import type { Method, UnaryMethod } from "../calls/service.js";
 import type { SharedBudget } from "../calls/shared-budget.js";
 import { methodPathOf } from "./gateway-paths.js";
 import { jsonTexts, messageTooLarge } from "./json-texts.js";
@@ -168,11 +168,7 @@ export class Gateway {
       answer.isStream = json.givesStream;
       origin.limitTime(method.kind === "unary" ? requestTimeoutMs : Number.POSITIVE_INFINITY);
       if (method.kind === "unary") {
-        const response = new Promise<Uint8Array>((reply, reject) => {
-          const fail = (code: number, message: string): void => reject(new GrpcError(code, message));
-          dispatch.unary(method, request, origin, { reply, fail });
-        });
-        await send(await response);
+        await send(await this.#wholeResponse(method, request, origin));
       } else {
         for await (const message of dispatch.stream(method, request, origin)) await send(message);
       }
@@ -181,6 +177,32 @@ export class Gateway {
       budget.hold(-held);
       held = 0;
     }
+  }
+
+  /** A response that comes in parts is collected, because it is translated as a whole. */
+  #wholeResponse(method: UnaryMethod, request: Uint8Array, origin: Origin): Promise<Uint8Array> {
+    const { dispatch, budget } = this.#options;
+    let whole: Uint8Array | null = null;
+    let filled = 0;
+    const add = (part: Uint8Array): Uint8Array => {
+      whole!.set(part, filled);
+      filled += part.length;
+      return whole!;
+    };
+    return new Promise<Uint8Array>((resolve, reject) =>
+      dispatch.unary(method, request, origin, {
+        sendParts: async (parts, length) => {
+          if (whole === null) {
+            if (!budget.allows(length)) throw budget.tooMuch();
+            whole = new Uint8Array(length);
+            budget.holdAnswer(length);
+          }
+          parts.forEach(add);
+        },
+        reply: (rest) => resolve(whole === null ? rest : add(rest)),
+        fail: (code, message) => reject(new GrpcError(code, message)),
+      }),
+    ).finally(() => budget.holdAnswer(-(whole?.length ?? 0)));
   }
 
   #encode(json: JsonMethod, text: string): Uint8Array {
@@ -251,6 +273,11 @@ class WebOrigin extends Timed implements Origin {
     const now = performance.now();
     if (now >= this.#clientDueAt) throw deadlineExceeded();
     this.#deadlines.add(this, Math.min(now + ms, this.#clientDueAt));
+  }
+
+  liftTimeLimit(): void {
+    this.#deadlines.remove(this);
+    this.#deadlines.add(this, this.#clientDueAt);
   }
 
   override expire(): void {

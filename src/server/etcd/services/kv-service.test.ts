@@ -103,13 +103,14 @@ test("reads do not go through the log, and serializable ones ask no other member
   const asked = { requestRange: range("a") };
   const equal = [compare("a", { version: 0 })];
   await call(client, TXN, txns, txnRequest(equal, [local], [local]));
-  assert.deepEqual(counts(), [0, 1, 2]);
+  // A transaction reads the state here after it has waited, for a quorum or for nothing.
+  assert.deepEqual(counts(), [0, 1, 3]);
   await call(client, TXN, txns, txnRequest(equal, [local], [asked]));
-  assert.deepEqual(counts(), [0, 2, 2]);
+  assert.deepEqual(counts(), [0, 2, 4]);
   await call(client, TXN, txns, txnRequest(equal, []));
-  assert.deepEqual(counts(), [0, 3, 2], "a transaction that only compares is linearizable");
+  assert.deepEqual(counts(), [0, 3, 5], "a transaction that only compares is linearizable");
   await call(client, TXN, txns, txnRequest(equal, [], [{ requestPut: putRequest("a", "1") }]));
-  assert.deepEqual(counts(), [1, 3, 2], "a put in the branch not taken");
+  assert.deepEqual(counts(), [1, 3, 5], "a put in the branch not taken");
 });
 
 test("keys and values can be any bytes", async (t) => {

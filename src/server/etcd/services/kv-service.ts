@@ -1,6 +1,4 @@
 // The KV service: writes are proposed, reads are not. Every replica accepts every request.
-import { concatBytes } from "../../../base/bytes.js";
-import { encodeMessage } from "../../../transport/proto/encode.js";
 import {
   CompactionRequest,
   CompactionResponse,
@@ -8,29 +6,33 @@ import {
   DeleteRangeResponse,
   PutRequest,
   RangeRequest,
-  RangeResponse,
   TxnRequest,
   TxnResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import { isReadOnly } from "../../kv/requests/check.js";
 import { encodeDelete, encodeTxn, isShort } from "../../kv/requests/response-steps.js";
 import { encodeLong } from "../calls/long-response.js";
-import { type Call, type Method, unary, unaryEncoded } from "../calls/service.js";
+import { type Method, streamEncoded, type UnaryCall, unary, unaryEncoded } from "../calls/service.js";
+import { Lists } from "./lists.js";
+import { encodeMessage } from "../../../transport/proto/encode.js";
 import type { StoreCalls } from "./store-calls.js";
 
 export class KvService {
   readonly #store: StoreCalls;
+  readonly #lists: Lists;
 
   constructor(store: StoreCalls) {
     this.#store = store;
+    this.#lists = new Lists(store);
   }
 
   methods(): Method[] {
     const path = (name: string): string => `/etcdserverpb.KV/${name}`;
     return [
       unaryEncoded(path("Range"), RangeRequest, (request, call) =>
-        request.rangeEnd.length === 0 ? this.#store.get(request, call) : this.#range(request, call),
+        request.rangeEnd.length === 0 ? this.#store.get(request, call) : this.#lists.range(request, call),
       ),
+      streamEncoded(path("RangeStream"), RangeRequest, (request, call) => this.#lists.stream(request, call)),
       unaryEncoded(path("Put"), PutRequest, (request, call) => this.#store.put(request, call)),
       unaryEncoded(path("DeleteRange"), DeleteRangeRequest, async (request, call) => {
         const response = await this.#store.forward({ kind: "deleteRange", request }, call);
@@ -48,18 +50,10 @@ export class KvService {
     ];
   }
 
-  async #range(request: RangeRequest, call: Call): Promise<Uint8Array> {
-    const local = request.serializable;
-    const { parts, revision } = await this.#store.read({ kind: "encodedRange", request }, call, local);
-    const header = this.#store.header(revision);
-    const start = encodeMessage(RangeResponse, { header, kvs: [], more: false, count: 0 });
-    return concatBytes([start, ...parts]);
-  }
-
-  async #txn(request: TxnRequest, call: Call): Promise<TxnResponse> {
+  async #txn(request: TxnRequest, call: UnaryCall): Promise<TxnResponse> {
     if (!isReadOnly(request)) return this.#store.forward({ kind: "txn", request }, call);
     const local = isSerializable(request);
-    const { response, revision } = await this.#store.read({ kind: "txn", request }, call, local);
+    const { response, revision } = await this.#store.readLong({ kind: "txn", request }, call, local);
     return { ...response, header: this.#store.header(revision) };
   }
 }

@@ -7,7 +7,7 @@ import type { ClientCommand, KvAnswer, KvCommand, KvQuery, KvResult } from "../.
 import { notForLearners, refused, requestTooLarge } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
 import type { KvReplica } from "../calls/kv-replica.js";
-import type { Call } from "../calls/service.js";
+import type { Call, UnaryCall } from "../calls/service.js";
 import { sessionWriteOf } from "./session-service.js";
 
 /** Counts commands for the metrics. */
@@ -37,6 +37,27 @@ export class StoreCalls {
 
   header(revision: number): ResponseHeader {
     return this.#headers.at(revision);
+  }
+
+  /** Encoded as the first field of a response. */
+  encodedHeader(revision: number): Uint8Array {
+    return this.#headers.encodedAt(revision);
+  }
+
+  /**
+   * For a read that may take long. The server's time limit is only for the wait for a quorum. Once that is over, the
+   * state here is recent enough, and the read may take as long as its client waits.
+   */
+  async readLong<Kind extends KvQuery["kind"]>(
+    query: KvQuery & { readonly kind: Kind },
+    call: UnaryCall,
+    local: boolean,
+  ): Promise<AnswerTo<Kind>> {
+    const refusal = checkQuery(query);
+    if (refusal !== null) throw refused(refusal);
+    await this.#ask({ kind: "revision" }, call, local);
+    call.liftTimeLimit();
+    return answerTo(query.kind, await this.#replica.read(query, { signal: call.signal, local: true }));
   }
 
   async read<Kind extends KvQuery["kind"]>(

@@ -48,7 +48,7 @@ export class RangeRead {
     this.#bounds = boundsOf(request.key, request.rangeEnd);
     this.revision = request.revision > 0 ? request.revision : store.revision;
     this.#next = this.#bounds.start;
-    this.#isInOrder = request.sortTarget === SortTarget.KEY && request.sortOrder !== SortOrder.DESCEND;
+    this.#isInOrder = isInKeyOrder(request);
     // Without a sort order, etcd sorts only the first `limit + 1` records.
     const isPlain = (this.#isInOrder || request.sortOrder === SortOrder.NONE) && !isFiltered(request);
     if (request.countOnly) this.#wanted = 0;
@@ -125,7 +125,9 @@ export class RangeRead {
   }
 }
 
-function isFiltered(request: RangeRequest): boolean {
+export function isInKeyOrder(request: RangeRequest): boolean {
+  return request.sortTarget === SortTarget.KEY && request.sortOrder !== SortOrder.DESCEND;
+export function isFiltered(request: RangeRequest): boolean {
   return (
     request.minModRevision !== 0 ||
     request.maxModRevision !== 0 ||

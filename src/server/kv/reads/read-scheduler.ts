@@ -39,8 +39,11 @@ export class ReadScheduler {
     this.#yieldToLoop = yieldToLoop;
   }
 
-  /** Rejects with the signal's reason, or what the read throws. */
-  run<T>(begin: Begin<T>, signal: CancelSignal | undefined): Promise<T> {
+  /**
+   * Rejects with the signal's reason, or what the read throws. A read that `isLong` queues with the long ones at once,
+   * and is never started again.
+   */
+  run<T>(begin: Begin<T>, signal: CancelSignal | undefined, isLong = false): Promise<T> {
     return new Promise<unknown>((resolve, reject) => {
       const onAbort = () => this.#fail(waiting, signal!.reason);
       const settled =
@@ -50,7 +53,7 @@ export class ReadScheduler {
           settle(value);
         };
       const waiting: Waiting = { begin, steps: null, resolve: settled(resolve), reject: settled(reject) };
-      this.#untried.add(waiting);
+      (isLong ? this.#long : this.#untried).add(waiting);
       this.#schedule();
       if (signal?.aborted) onAbort();
       else signal?.addEventListener("abort", onAbort);
@@ -79,7 +82,7 @@ export class ReadScheduler {
       if (left <= 0) return;
       left -= this.#step(waiting, SHORT);
       if (!this.#untried.delete(waiting)) continue;
-      end(waiting);
+      if (this.#long.size >= LONG_AT_ONCE) end(waiting);
       this.#long.add(waiting);
     }
   }

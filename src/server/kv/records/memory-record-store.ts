@@ -143,7 +143,7 @@ export class MemoryRecordStore implements RecordStore {
   /** The records that reads use: those of the medium, or a replacement that the next commit puts there. */
   #records: Records;
   #crashed = false;
-  /** The buffer that `visit` lends to its callback. */
+  /** The buffer that `peek` and `visit` lend. */
   #lent = new Uint8Array(256);
 
   /** `yieldToLoop` lets other work run between slices of long work. By default there is no other work. */
@@ -164,7 +164,15 @@ export class MemoryRecordStore implements RecordStore {
   }
 
   peek(main: number, sub: number): Uint8Array | undefined {
-    return this.read(main, sub);
+    const body = this.read(main, sub);
+    return body && this.#lend(body);
+  }
+
+  /** Overwrites what was lent before, as lmdb does, so that tests notice who keeps it. */
+  #lend(body: Uint8Array): Uint8Array {
+    if (body.length > this.#lent.length) this.#lent = new Uint8Array(2 * body.length);
+    this.#lent.set(body);
+    return this.#lent.subarray(0, body.length);
   }
 
   #each(main: number, sub: number, take: TakeRecord): void {
@@ -185,9 +193,7 @@ export class MemoryRecordStore implements RecordStore {
   /** Lends a copy and overwrites it afterwards, so that tests fail if the callback keeps it. */
   visit(main: number, sub: number, take: TakeRecord): void {
     this.#each(main, sub, (at, part, body) => {
-      if (body.length > this.#lent.length) this.#lent = new Uint8Array(2 * body.length);
-      const lent = this.#lent.subarray(0, body.length);
-      lent.set(body);
+      const lent = this.#lend(body);
       const goesOn = take(at, part, lent);
       lent.fill(0xff);
       return goesOn;

@@ -59,6 +59,8 @@ export function checkQuery(query: KvQuery): KvRefusal | null {
     case "range":
     case "encodedRange":
       return checkRange(query.request);
+    case "list":
+      return checkRange(query.list.request);
     case "txn":
       return isReadOnly(query.request) ? checkTxn(query.request) : "malformed";
     case "lease":

@@ -96,6 +96,8 @@ export type KvQuery =
   | { readonly kind: "range"; readonly request: RangeRequest }
   /** Like `range`, but the answer is already encoded and ready to send. */
   | { readonly kind: "encodedRange"; readonly request: RangeRequest }
+  /** The next piece of a `RangeList`. */
+  | { readonly kind: "list"; readonly list: { readonly request: RangeRequest } }
   | { readonly kind: "txn"; readonly request: TxnRequest }
   /** A lease, with its keys if `keys` is set. */
   | { readonly kind: "lease"; readonly id: bigint; readonly keys: boolean }
@@ -111,6 +113,7 @@ export type KvAnswer =
   | { readonly kind: "range"; readonly revision: number; readonly response: RangeResponse }
   /** An encoded `RangeResponse` in parts, without the header, which must be sent before them. */
   | { readonly kind: "encodedRange"; readonly revision: number; readonly parts: readonly Uint8Array[] }
+  | { readonly kind: "list"; readonly revision: number; readonly piece: Uint8Array }
   | { readonly kind: "txn"; readonly revision: number; readonly response: TxnResponse }
   | { readonly kind: "revision"; readonly revision: number }
   | {

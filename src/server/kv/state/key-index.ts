@@ -323,6 +323,11 @@ export class KeyIndex {
     return this.lastChangeUpTo(id, revision) && !this.foundTombstone;
   }
 
+  /** Whether the change that was just found for the key is its newest one. */
+  isFoundNewest(id: number): boolean {
+    return this.foundMain === this.main(id) && this.foundSub === this.sub(id);
+  }
+
   /** Number of changes of a key above `revision`, if the newest is one of them. */
   changesAfter(id: number, revision: number): number {
     const page = this.#page(id);

@@ -84,6 +84,10 @@ export interface RangeResponse {
   count: number;
 }
 
+export interface RangeStreamResponse {
+  rangeResponse: RangeResponse | undefined;
+}
+
 export interface PutRequest {
   key: Uint8Array;
   value: Uint8Array;
@@ -922,6 +926,63 @@ export const RangeResponse: MessageFns<RangeResponse> = {
     message.kvs = object.kvs?.map((e) => KeyValue.fromPartial(e)) || [];
     message.more = object.more ?? false;
     message.count = object.count ?? 0;
+    return message;
+  },
+};
+
+function createBaseRangeStreamResponse(): RangeStreamResponse {
+  return { rangeResponse: undefined };
+}
+
+export const RangeStreamResponse: MessageFns<RangeStreamResponse> = {
+  encode(message: RangeStreamResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.rangeResponse !== undefined) {
+      RangeResponse.encode(message.rangeResponse, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RangeStreamResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRangeStreamResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rangeResponse = RangeResponse.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RangeStreamResponse>, I>>(base?: I): RangeStreamResponse {
+    return RangeStreamResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RangeStreamResponse>, I>>(object: I): RangeStreamResponse {
+    const message = createBaseRangeStreamResponse();
+    message.rangeResponse = (object.rangeResponse !== undefined && object.rangeResponse !== null)
+      ? RangeResponse.fromPartial(object.rangeResponse)
+      : undefined;
     return message;
   },
 };
@@ -5410,6 +5471,14 @@ export const KVDefinition = {
       requestStream: false,
       responseType: RangeResponse as typeof RangeResponse,
       responseStream: false,
+      options: {},
+    },
+    rangeStream: {
+      name: "RangeStream",
+      requestType: RangeRequest as typeof RangeRequest,
+      requestStream: false,
+      responseType: RangeStreamResponse as typeof RangeStreamResponse,
+      responseStream: true,
       options: {},
     },
     put: {
