@@ -1,7 +1,9 @@
 // etcd's guarantees for watches, checked on what clients were told while their members fell behind, installed
 // snapshots, crashed, restarted and changed the leader. Source: etcd's "KV API guarantees", section "Watch APIs".
+
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
+import { concatBytes } from "../../src/base/bytes.js";
 import { Random } from "../../src/base/random.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { MemoryMedium, MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
@@ -68,7 +70,7 @@ class Client implements Watcher {
 
   take(batch: EventBatch): boolean {
     this.#responses += 1;
-    for (const { kv, type } of WatchResponse.decode(batch.body).events) {
+    for (const { kv, type } of WatchResponse.decode(concatBytes(batch.parts)).events) {
       const change = `${type} ${text(kv!.key)} ${text(kv!.value).slice(0, 10)}`;
       this.told.push({ revision: kv!.modRevision, change, response: this.#responses });
     }

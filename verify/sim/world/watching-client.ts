@@ -1,6 +1,7 @@
 // A client that watches keys on any replica. When that replica dies, when the connection is cut, or just sometimes, it
 // goes on at another one from where it was. It sometimes takes nothing for a while, and asks for progress. It sends no
 // messages and has its own random numbers, so it changes nothing for the others.
+import { concatBytes } from "../../../src/base/bytes.js";
 import { bytesOfLatin1 } from "../../../src/base/latin1.js";
 import { Random } from "../../../src/base/random.js";
 import { boundsOf } from "../../../src/server/kv/state/bounds.js";
@@ -176,7 +177,7 @@ export class WatchingClient {
 
   #take(host: Host, batch: EventBatch, upTo: number): void {
     this.#world.tell(host.id, `${this.#name} gets revisions ${batch.firstRevision} to ${batch.lastRevision}`);
-    this.#check(() => this.#guarantees.onEvents(WatchResponse.decode(batch.body).events, upTo));
+    this.#check(() => this.#guarantees.onEvents(WatchResponse.decode(concatBytes(batch.parts)).events, upTo));
   }
 
   /** What was compacted is lost, but not the changes at the revision of the compaction. */

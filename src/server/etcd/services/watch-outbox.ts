@@ -16,7 +16,7 @@ export class WatchOutbox {
   #sendingBytes: number;
   #isSending: boolean;
   /** The events that were added last. */
-  #last: Uint8Array | null;
+  #last: readonly Uint8Array[] | null;
   /** Number of events that wait, for the metrics. */
   events: number;
 
@@ -36,10 +36,11 @@ export class WatchOutbox {
     return this.#queuedBytes + this.#sendingBytes < ROOM_BYTES + watches * ROOM_A_WATCH;
   }
 
-  /** Adds a response. `events` is its last part: `count` events that other watches may get as well. */
-  add(head: readonly Uint8Array[], events: Uint8Array | null = null, count = 0): void {
-    this.#queue.push(events === null ? head : [...head, events]);
-    this.#queuedBytes += RESPONSE_BYTES + (events === null || events === this.#last ? 0 : events.length);
+  /** Adds a response. `events` are its last parts: `count` events that other watches may get as well. */
+  add(head: readonly Uint8Array[], events: readonly Uint8Array[] | null = null, count = 0): void {
+    this.#queue.push(events === null ? head : [...head, ...events]);
+    this.#queuedBytes += RESPONSE_BYTES;
+    if (events !== null && events !== this.#last) for (const part of events) this.#queuedBytes += part.length;
     this.#last = events;
     this.events += count;
     if (!this.#isSending) void this.#send();

@@ -1,6 +1,5 @@
 // The watches of one client on one stream: what it asks for, and the responses in etcd's form and order. Source: etcd's
 // api/v3rpc/watch.go.
-import { concatBytes } from "../../../base/bytes.js";
 import { encodeMessage } from "../../../transport/proto/encode.js";
 import {
   WatchCreateRequest_FilterType as FilterType,
@@ -9,7 +8,7 @@ import {
   WatchResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import { type Bounds, boundsOf } from "../../kv/state/bounds.js";
-import type { EventBatch } from "../../kv/watch/event-batch.js";
+import { type EventBatch, partsOf } from "../../kv/watch/event-batch.js";
 import type { Watch, Watcher } from "../../kv/watch/watch.js";
 import type { Watches } from "../../kv/watch/watches.js";
 import { notServing, REFUSALS } from "../calls/errors.js";
@@ -249,7 +248,7 @@ export class WatchStream {
     const { events, bytes } = batch;
     if (open.isFragmented && events.length > 1 && bytes > this.#host.maxResponseBytes) {
       this.#sendFragments(head, events);
-    } else this.#outbox.add(head, batch.body, events.length);
+    } else this.#outbox.add(head, batch.parts, events.length);
     return true;
   }
 
@@ -259,14 +258,14 @@ export class WatchStream {
     let bytes = 0;
     for (const event of events) {
       if (some.length > 0 && bytes + event.length > this.#host.maxResponseBytes) {
-        this.#outbox.add([...head, FRAGMENT], concatBytes(some), some.length);
+        this.#outbox.add([...head, FRAGMENT], partsOf(some, bytes), some.length);
         some = [];
         bytes = 0;
       }
       some.push(event);
       bytes += event.length;
     }
-    this.#outbox.add(head, concatBytes(some), some.length);
+    this.#outbox.add(head, partsOf(some, bytes), some.length);
   }
 
   compacted({ id }: OpenWatch, compactRevision: number): void {

@@ -1,6 +1,5 @@
 // Reads a part of the history for a group of watches: whole revisions, and each record once, however many watches there
 // are. Rule: nothing is missing, or an error is thrown.
-import { latin1OfBytes } from "../../../base/latin1.js";
 import type { KeyValue } from "../../../transport/proto/gen/kv.js";
 import { readSlice } from "../reads/frozen.js";
 import type { Budget } from "../reads/read-scheduler.js";
@@ -18,7 +17,11 @@ const BYTES_PER_COST = 1_000;
 /** A slice ends with the revision in which its events reach this size. */
 const SLICE_BYTES = 1 << 20;
 
+/** Holds the records of one step, whatever group it is for. */
+const KEPT = new Uint8Array(1_250_000);
+
 interface Concerning {
+  readonly key: string;
   readonly kv: KeyValue;
   readonly audiences: readonly Audience[];
 }
@@ -62,6 +65,14 @@ export class HistorySlice {
   /** Reads on. Returns true if the slice is complete, which may be before the limit. */
   step(budget: Budget): boolean {
     const found: Concerning[] = [];
+    let kept = 0;
+    // A body is valid only while it is being visited, and previous values cannot be read until the visit is over.
+    const keep = (body: Uint8Array): Uint8Array => {
+      if (kept + body.length > KEPT.length) return body.slice();
+      KEPT.set(body, kept);
+      kept += body.length;
+      return KEPT.subarray(kept - body.length, kept);
+    };
     const isFound = readSlice(this.#store, this.#records, this.#at, (main, sub, body) => {
       if (main > this.#part.limit) return;
       this.#follow(main, sub);
@@ -70,9 +81,8 @@ export class HistorySlice {
         const audiences: Audience[] = [];
         this.#group.forEachConcerned(key, version > 0, (audience) => audiences.push(audience));
         if (audiences.length === 0) continue;
-        // The body is copied, because it is valid only during this call.
-        const kv = version > 0 ? decodePut(body.slice(), main, sub) : deletedAt(key, main);
-        found.push({ kv, audiences });
+        const kv = version > 0 ? decodePut(keep(body), main, sub) : deletedAt(key, main);
+        found.push({ key, kv, audiences });
       }
     });
     const { limit } = this.#part;
@@ -94,16 +104,16 @@ export class HistorySlice {
   #continues(): boolean {
     const { main, sub } = this.#at;
     const { overlay } = this.#store;
-    return (main >= overlay.first ? overlay.read(main, sub) : this.#records.read(main, sub)) !== undefined;
+    return (main >= overlay.first ? overlay.read(main, sub) : this.#records.peek(main, sub)) !== undefined;
   }
 
-  #add({ kv, audiences }: Concerning, budget: Budget): void {
+  #add({ key, kv, audiences }: Concerning, budget: Budget): void {
     let plain: Uint8Array | null = null;
     let withPrevious: Uint8Array | null = null;
     for (const audience of audiences) {
       let event: Uint8Array;
       if (audience.interest.withPrevious) {
-        withPrevious ??= encodeEvent(kv, this.#previous(kv));
+        withPrevious ??= encodeEvent(kv, this.#previous(key, kv));
         event = withPrevious;
       } else {
         plain ??= encodeEvent(kv, undefined);
@@ -123,15 +133,15 @@ export class HistorySlice {
 
   /**
    * The key before this change; undefined if it did not exist, or that has been compacted. If a transaction has deleted
-   * the key and created it again, the deletion has the value before.
+   * the key and created it again, the deletion has the value before. Valid until the next record is read.
    */
-  #previous({ key, createRevision, modRevision }: KeyValue): KeyValue | undefined {
+  #previous(key: string, { createRevision, modRevision }: KeyValue): KeyValue | undefined {
     const before = modRevision - 1;
     if (before < this.#part.oldest || createRevision === modRevision) return undefined;
     const { index } = this.#store;
-    const id = index.find(latin1OfBytes(key));
+    const id = index.find(key);
     if (id === NO_KEY || !index.isLiveAt(id, before)) return undefined;
-    return this.#store.read(index.foundMain, index.foundSub);
+    return this.#store.peek(index.foundMain, index.foundSub);
   }
 }
 

@@ -1,7 +1,9 @@
 // Watches on a replica that falls behind, is compacted, commits, and has its state replaced, compared with a plain list
 // of all changes.
+
 import assert from "node:assert/strict";
 import test from "node:test";
+import { concatBytes } from "../../../base/bytes.js";
 import { Random } from "../../../base/random.js";
 import { Event_EventType as EventType } from "../../../transport/proto/gen/kv.js";
 import { WatchResponse } from "../../../transport/proto/gen/rpc.js";
@@ -57,7 +59,7 @@ class Recorder implements Watcher {
     }
     this.batches.push(batch);
     const before = this.seen.at(-1)?.revision ?? 0;
-    for (const { type, kv, prevKv } of WatchResponse.decode(batch.body).events) {
+    for (const { type, kv, prevKv } of WatchResponse.decode(concatBytes(batch.parts)).events) {
       const change = type === EventType.PUT ? `${text(kv!.key)}=${text(kv!.value)}` : `-${text(kv!.key)}`;
       const previous = prevKv === undefined ? "" : `,${text(prevKv.value)}`;
       this.seen.push({ revision: kv!.modRevision, change: change + previous });
