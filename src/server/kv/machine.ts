@@ -23,9 +23,9 @@ import {
 import { SnapshotFrames } from "./persistence/snapshot-frames.js";
 import { frozenRecords, type SlicedRecords } from "./reads/frozen.js";
 import { hashHistory, hashState } from "./reads/hashes.js";
+import { RangeList } from "./reads/range-list.js";
 import { type Budget, ReadScheduler } from "./reads/read-scheduler.js";
 import type { Steps } from "./reads/steps.js";
-import { RangeList } from "./reads/range-list.js";
 import type { RecordStore } from "./records/record-store.js";
 import { applyCommand, applyInSteps } from "./requests/apply.js";
 import { checkQuery, growsState } from "./requests/check.js";

@@ -1,4 +1,6 @@
 // The KV service: writes are proposed, reads are not. Every replica accepts every request.
+
+import { encodeMessage } from "../../../transport/proto/encode.js";
 import {
   CompactionRequest,
   CompactionResponse,
@@ -14,7 +16,6 @@ import { encodeDelete, encodeTxn, isShort } from "../../kv/requests/response-ste
 import { encodeLong } from "../calls/long-response.js";
 import { type Method, streamEncoded, type UnaryCall, unary, unaryEncoded } from "../calls/service.js";
 import { Lists } from "./lists.js";
-import { encodeMessage } from "../../../transport/proto/encode.js";
 import type { StoreCalls } from "./store-calls.js";
 
 export class KvService {

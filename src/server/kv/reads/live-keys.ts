@@ -3,6 +3,7 @@
 import type { KeyIndex } from "../state/key-index.js";
 import type { VisitEntry } from "../state/key-tree.js";
 import type { Budget } from "./read-scheduler.js";
+import { type Steps, visitInSteps } from "./steps.js";
 
 /** The keys from `start` up to but not including `end` (null: no end), as they were at `revision`. */
 export interface KeysAt {
@@ -12,28 +13,9 @@ export interface KeysAt {
 }
 
 /** Calls `take` in key order until it returns false. The index's `foundMain` and `foundSub` name the key's record. */
-export function* walkLive(
-  index: KeyIndex,
-  { start, end, revision }: KeysAt,
-  budget: Budget,
-  take: VisitEntry,
-): Generator<undefined, void> {
-  let next: string | null = start;
-  const visit = (key: string, id: number): boolean => {
-    if (budget.left <= 0) {
-      next = key;
-      return false;
-    }
-    budget.left -= 1;
-    return !index.isLiveAt(id, revision) || take(key, id);
-  };
-  for (;;) {
-    const from: string = next;
-    next = null;
-    index.visit(from, end, visit);
-    if (next === null) return;
-    yield;
-  }
+export function walkLive(index: KeyIndex, keys: KeysAt, budget: Budget, take: VisitEntry): Steps<void> {
+  const { revision } = keys;
+  return visitInSteps(index, keys, budget, (key, id) => !index.isLiveAt(id, revision) || take(key, id));
 }
 
 /** About as many lists can be read page by page at the same time without counting anything twice. */
@@ -47,7 +29,7 @@ const counted = new WeakMap<KeyIndex, (KeysAt & { readonly count: number })[]>()
  * an earlier page of the same list, minus the keys in between. That page need not be the previous one, because clients
  * spread their requests over the members.
  */
-export function* countLive(index: KeyIndex, keys: KeysAt, budget: Budget): Generator<undefined, number> {
+export function* countLive(index: KeyIndex, keys: KeysAt, budget: Budget): Steps<number> {
   const { start, end, revision } = keys;
   if (end !== null && start >= end) return 0;
   const known = counted.get(index) ?? [];

@@ -11,7 +11,7 @@ import { applyCommand } from "../requests/apply.js";
 import { del, put, range } from "../requests/requests-for-tests.js";
 import { UNKNOWN_LENGTH } from "../state/key-index.js";
 import type { MvccStore } from "../state/mvcc-store.js";
-import { readRange } from "./range.js";
+import { RangeRead } from "./range.js";
 import { RangeList } from "./range-list.js";
 
 const KEYS = 40;
@@ -91,7 +91,9 @@ test("the pieces are the answer at one revision, while keys change between the s
       const meanwhile = () => void (waiting.length > 0 && applyCommand(store, waiting.pop()!));
       for (const [{ key, ...more }, isStream, units] of lists) {
         const request = range(key, more);
-        const expected = readRange(store, request);
+        const whole = new RangeRead(store, request);
+        whole.step({ left: Number.POSITIVE_INFINITY });
+        const expected = whole.finish();
         const { list, pieces } = readAll(store, request, { isStream, units, meanwhile });
         const bytes = concatBytes(pieces);
         const kvs = RangeResponse.encode({ ...expected, more: false, count: 0 }).finish();

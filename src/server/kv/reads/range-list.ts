@@ -18,6 +18,7 @@ import type { MvccStore } from "../state/mvcc-store.js";
 import { countLive, type KeysAt, walkLive } from "./live-keys.js";
 import { RECORD_COST } from "./range.js";
 import type { Budget } from "./read-scheduler.js";
+import type { Steps } from "./steps.js";
 
 /** A piece ends with the key that makes it this long. It then still fits into the buffer, and into one socket write. */
 const PIECE_BYTES = 224 << 10;
@@ -86,7 +87,7 @@ export class RangeList {
    * Reads the next piece, which is valid until the one after it is requested. Yields whenever the budget is spent. Only
    * the first piece may be abandoned and requested again. Throws `ListInterrupted` and `StoreCorrupt`.
    */
-  *read(now: () => Source, budget: Budget): Generator<undefined, KvAnswer> {
+  *read(now: () => Source, budget: Budget): Steps<KvAnswer> {
     const { store } = now();
     const refusal = this.hasBegun ? null : store.refusesRead(this.request.revision);
     if (refusal !== null) return { kind: "refused", revision: store.revision, refusal };
@@ -114,7 +115,7 @@ export class RangeList {
     source.compactor.pin(this.#rest.revision);
   }
 
-  *#nextPiece(store: MvccStore, budget: Budget): Generator<undefined, Uint8Array> {
+  *#nextPiece(store: MvccStore, budget: Budget): Steps<Uint8Array> {
     if (!this.hasBegun) {
       const { limit, countOnly } = this.request;
       this.count = yield* countLive(store.index, this.#rest, budget);
@@ -138,7 +139,7 @@ export class RangeList {
   }
 
   /** A gRPC message begins with its length. The index knows it, except for values from before a change or a restart. */
-  *#measure(store: MvccStore, budget: Budget): Generator<undefined, number> {
+  *#measure(store: MvccStore, budget: Budget): Steps<number> {
     const { index } = store;
     const { keysOnly } = this.request;
     let left = this.#left;
@@ -158,7 +159,7 @@ export class RangeList {
   }
 
   /** Returns where the piece ends in the buffer. */
-  *#fill(store: MvccStore, budget: Budget): Generator<undefined, number> {
+  *#fill(store: MvccStore, budget: Budget): Steps<number> {
     const { index } = store;
     const { keysOnly } = this.request;
     this.#buffer ??= spareBuffers.pop() ?? new Uint8Array(BUFFER_BYTES);

@@ -127,6 +127,8 @@ export class RangeRead {
 
 export function isInKeyOrder(request: RangeRequest): boolean {
   return request.sortTarget === SortTarget.KEY && request.sortOrder !== SortOrder.DESCEND;
+}
+
 export function isFiltered(request: RangeRequest): boolean {
   return (
     request.minModRevision !== 0 ||

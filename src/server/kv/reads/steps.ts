@@ -19,7 +19,7 @@ export function costOfRecord(bytes: number): number {
 /** Like `KeyIndex.visit`. The index may change between two steps. */
 export function* visitInSteps(
   index: KeyIndex,
-  { start, end }: Bounds,
+  { start, end }: Pick<Bounds, "start" | "end">,
   budget: Budget,
   visit: (key: string, id: number) => boolean,
 ): Steps<void> {
