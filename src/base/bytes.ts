@@ -34,6 +34,18 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return all;
 }
 
+/** Little-endian. No DataView, because creating one costs more than most callers spend on reading or writing. */
+export function u32At(bytes: Uint8Array, at: number): number {
+  return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
+}
+
+export function setU32(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value;
+  bytes[at + 1] = value >>> 8;
+  bytes[at + 2] = value >>> 16;
+  bytes[at + 3] = value >>> 24;
+}
+
 /** How many writers are kept for reuse, and the largest buffer that one of them may have. */
 const SPARE = 8;
 const SPARE_BYTES = 16 * 1024;
@@ -86,17 +98,8 @@ export class ByteWriter {
 
   u32(value: number): void {
     this.reserve(4);
-    this.#putU32(this.length, value);
+    setU32(this.#buffer, this.length, value);
     this.length += 4;
-  }
-
-  // No DataView, because creating one costs more than most writers spend on writing.
-  #putU32(at: number, value: number): void {
-    const buffer = this.#buffer;
-    buffer[at] = value;
-    buffer[at + 1] = value >>> 8;
-    buffer[at + 2] = value >>> 16;
-    buffer[at + 3] = value >>> 24;
   }
 
   /** Writes a safe integer, 0 or more, in eight bytes. */
@@ -137,7 +140,7 @@ export class ByteWriter {
   /** Overwrites four earlier bytes, for a length or checksum that is known only at the end. */
   patchU32(at: number, value: number): void {
     assert(at + 4 <= this.length, "patchU32 stays within what was written");
-    this.#putU32(at, value);
+    setU32(this.#buffer, at, value);
   }
 
   /** Returns bytes that the caller may keep. Do not use the writer after that, because it may be reused. */
@@ -208,9 +211,7 @@ export class ByteReader {
 
   u32(): number {
     const at = this.#take(4);
-    const bytes = this.#bytes;
-    if (at < 0) return 0;
-    return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
+    return at < 0 ? 0 : u32At(this.#bytes, at);
   }
 
   u53(): number {

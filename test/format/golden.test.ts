@@ -72,21 +72,23 @@ function whoAndWhat(name: string): { replica: number; state: string } {
   return { replica: identity.replica, state };
 }
 
-test("the store is written with exactly the same contents", async () => {
-  const directory = scratchFolder();
-  await writeStore(directory);
-  const now = await dump(directory);
-  if (UPDATE) writeFileSync(join(GOLDEN, "store.hex"), now);
-  assert.equal(now, readFileSync(join(GOLDEN, "store.hex"), "utf8"));
-});
+for (const name of ["store", "store-packed"]) {
+  test(`the ${name} is written with exactly the same contents`, async () => {
+    const directory = scratchFolder();
+    await writeStore(directory, name !== "store");
+    const now = await dump(directory);
+    if (UPDATE) writeFileSync(join(GOLDEN, `${name}.hex`), now);
+    assert.equal(now, readFileSync(join(GOLDEN, `${name}.hex`), "utf8"));
+  });
 
-test("the store is read completely", async () => {
-  const directory = scratchFolder();
-  await load(directory, readFileSync(join(GOLDEN, "store.hex"), "utf8"));
-  const now = await readStore(directory);
-  if (UPDATE) writeFileSync(join(GOLDEN, "store.jsonl"), now);
-  assert.equal(now, readFileSync(join(GOLDEN, "store.jsonl"), "utf8"));
-});
+  test(`the ${name} is read completely`, async () => {
+    const directory = scratchFolder();
+    await load(directory, readFileSync(join(GOLDEN, `${name}.hex`), "utf8"));
+    const now = await readStore(directory);
+    if (UPDATE && name === "store") writeFileSync(join(GOLDEN, "store.jsonl"), now);
+    assert.equal(now, readFileSync(join(GOLDEN, "store.jsonl"), "utf8"));
+  });
+}
 
 test("a backup is written with exactly the same bytes, and read completely", async () => {
   const scratch = scratchFolder();

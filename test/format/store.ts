@@ -5,7 +5,9 @@ import { createHash } from "node:crypto";
 import { buffer } from "node:stream/consumers";
 import { open } from "lmdb";
 import { SnapshotFiles } from "../../src/library/replica/snapshots/files.js";
+import { decodeMeta, encodeMeta } from "../../src/library/replica/state/meta.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
+import { encodeRoster, rosterAfter } from "../../src/paxos/cluster/roster.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { backupPieces } from "../../src/server/kv/persistence/backup-format.js";
 import {
@@ -25,8 +27,17 @@ export function metaOf(settled: number, notedSlot: number): Uint8Array {
   return Uint8Array.of(5, 1, 1, 1, settled, 0, notedSlot, notedSlot === 0 ? 0 : 42);
 }
 
-/** Puts, a delete, a transaction, a compaction, a checkpoint of the index, and records after it. */
-export async function writeStore(directory: string): Promise<void> {
+/** With a roster of this protocol version. */
+export function metaWithVersion(version: number): Uint8Array {
+  const roster = rosterAfter(null, 1, encodeRoster(0, { nextId: 1, version, members: [] }))!;
+  return encodeMeta({ ...decodeMeta(metaOf(6, 0))!, roster });
+}
+
+/**
+ * Puts, a delete, a transaction, a compaction, a checkpoint of the index, and records after it. If `isPacked`, those of
+ * the transaction are a pack.
+ */
+export async function writeStore(directory: string, isPacked = false): Promise<void> {
   const machine = await KvMachine.open(await LmdbRecordStore.open(directory), PACE);
   machine.apply(put("a", "1"));
   machine.apply(put("b", "2"));
@@ -34,7 +45,7 @@ export async function writeStore(directory: string): Promise<void> {
   machine.apply(del("a"));
   machine.apply(put("b", "3"));
   await machine.commit(7, metaOf(5, 0));
-  await machine.commit(8, metaOf(6, 0));
+  await machine.commit(8, isPacked ? metaWithVersion(5) : metaOf(6, 0));
   machine.apply(compact(3));
   machine.apply(txn([], [{ requestPut: putRequest("d", "") }, { requestPut: putRequest("e", "5") }]));
   await machine.commit(10, metaOf(8, 0));

@@ -120,7 +120,7 @@ test("the head of a store with an unknown format", async () => {
   await assert.rejects(KvMachine.open(records), {
     name: "UnknownStoreFormat",
     message:
-      "the head of the store has format 9, but this version supports 2 to 5: start a version that supports it",
+      "the head of the store has format 9, but this version supports 2 to 6: start a version that supports it",
   });
   await records.close();
 });

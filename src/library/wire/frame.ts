@@ -1,7 +1,7 @@
 // Frames of the stream between two replicas: checksum, length, payload. The checksum covers length and payload, and the
 // length is checked against the limit before memory is allocated.
 import { assert } from "../../base/assert.js";
-import { ByteWriter } from "../../base/bytes.js";
+import { ByteWriter, u32At } from "../../base/bytes.js";
 import { crc32 } from "../../base/crc32.js";
 
 /** The checksum and the length of the payload, four bytes each, little-endian. */
@@ -172,8 +172,4 @@ export function payloadIn(frame: Uint8Array, limit: number): Uint8Array | null {
   const parser = new FrameParser(limit);
   parser.push(frame);
   return parser.next();
-}
-
-function u32At(bytes: Uint8Array, at: number): number {
-  return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
 }

@@ -32,6 +32,15 @@ export function damaged(error: unknown): StoreCorrupt {
   return new StoreCorrupt(text, { cause: error });
 }
 
+/** Every error of lmdb while reading counts as damage, not as a rejection of the command that reads (F32). */
+export function reading<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof StoreCorrupt ? error : damaged(error);
+  }
+}
+
 /** Why lmdb could not open the store in `directory`. Errors of the system get the form that they have in Node.js. */
 export async function notOpened(directory: string, error: unknown): Promise<unknown> {
   const { code: number, message } = error as { code?: unknown; message: string };

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { isNoSpace } from "../../base/no-space.js";
 import { type CheckpointChunk, type RecordBatch, SEAL_BYTES, seal } from "../kv/records/record-store.js";
-import { KEY_BYTES, mainOf, TAG_CHUNK } from "./keys.js";
+import { KEY_BYTES, mainOf, TAG_CHUNK, TAG_HEAD } from "./keys.js";
 import { LmdbRecordStore } from "./record-store.js";
 
 /** lmdb's error for an incomplete write. */
@@ -85,6 +85,26 @@ test("when the first record of a batch does not fit on the disk, none of the bat
   assert.equal(store.head(), undefined);
   await store.commit(batch("second", 1_002, { append }));
   assert.deepEqual([headOf(store), store.scan(2, 0, 2_000).length], ["second", 1_001]);
+  await store.close();
+});
+
+test("packs that a failed commit has left do not overlap those of the next one", async () => {
+  const { store, methods } = await open(join(scratchFolder(), "store"));
+  const upTo = (last: number) => {
+    const append = Array.from({ length: last - 1 }, (_, i) => record(i + 2));
+    return batch("head", last, { append, mayPack: true });
+  };
+  const isHead = (key: Uint8Array) => key[0] === TAG_HEAD;
+  for (const last of [2, 5]) {
+    await withoutRoom(methods, "put", isHead, () => assert.rejects(store.commit(upTo(last)), isNoSpace));
+  }
+  await store.commit(upTo(7));
+  await store.remove([record(3)]);
+  assert.deepEqual(
+    store.scan(0, 0, 100).map(({ main }) => main),
+    [2, 4, 5, 6, 7],
+  );
+  assert.deepEqual([store.read(2, 0)?.length, store.read(3, 0)], [1, undefined]);
   await store.close();
 });
 

@@ -20,7 +20,7 @@ export interface RoomSource {
 /** What a write changes. */
 export interface Change {
   readonly added: readonly { readonly sealed: Uint8Array }[];
-  /** The number of keys that it removes at once. */
+  /** The number of pages that it may change to remove keys. */
   readonly removed: number;
 }
 

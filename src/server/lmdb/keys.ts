@@ -9,6 +9,8 @@ export const AREAS = 1 << 16;
 
 /** Tag, area (2 bytes), main (7) and sub (4), in big-endian order, so that they sort by revision. */
 export const KEY_BYTES = 14;
+/** The key of a pack is that of a record, followed by this byte. */
+const PACK = 1;
 
 /**
  * Writes into `key`, if given. It can be reused, because lmdb copies keys before a write returns. Written byte by byte,
@@ -38,12 +40,32 @@ export function recordKey(
   return key;
 }
 
-/** Throws `StoreCorrupt`. */
-export function checkRecordKey(key: Uint8Array): void {
-  if (key.length !== KEY_BYTES) throw new StoreCorrupt("a record has an invalid key");
+/** Like `recordKey`. */
+export function packKey(
+  area: number,
+  main: number,
+  sub: number,
+  key: Buffer = Buffer.allocUnsafe(KEY_BYTES + 1),
+): Buffer {
+  key[KEY_BYTES] = PACK;
+  return recordKey(area, main, sub, key);
 }
 
-/** For keys of `KEY_BYTES`. Uses arithmetic, because creating a view would take longer than reading the record. */
+export function isPackKey(key: Uint8Array): boolean {
+  return key.length === KEY_BYTES + 1 && key[KEY_BYTES] === PACK;
+}
+
+/** The first key after the records of an area. */
+export function areaEnd(area: number): Buffer {
+  return area + 1 < AREAS ? recordKey(area + 1, 0, 0) : Buffer.of(TAG_CHUNK);
+}
+
+/** Throws `StoreCorrupt` unless it is the key of a record or a pack. */
+export function checkRecordKey(key: Uint8Array): void {
+  if (key.length !== KEY_BYTES && !isPackKey(key)) throw new StoreCorrupt("a record has an invalid key");
+}
+
+/** Also for packs. Uses arithmetic, because creating a view would take longer than reading the record. */
 export function mainOf(key: Uint8Array): number {
   const high = key[3]! * 2 ** 24 + ((key[4]! << 16) | (key[5]! << 8) | key[6]!);
   return high * 2 ** 24 + ((key[7]! << 16) | (key[8]! << 8) | key[9]!);

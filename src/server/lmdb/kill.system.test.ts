@@ -7,6 +7,7 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { metaWithVersion } from "../../../test/format/store.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { KvMachine } from "../kv/machine.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";
@@ -24,6 +25,11 @@ function commandOf(slot: number): KvCommand {
   return put(`key-${(slot * 31) % 311}`, `value of ${slot}`.repeat(1 + (slot % 40)));
 }
 
+/** Another one for each slot. Records are packed from the third commit on. */
+function metaOf(slot: number): Uint8Array {
+  return metaWithVersion(Math.floor(slot / 10));
+}
+
 async function defragmentForever(machine: KvMachine): Promise<void> {
   for (;;) await machine.defragment();
 }
@@ -34,7 +40,7 @@ async function work(directory: string, task: string): Promise<void> {
   for (let slot = machine.held().slot + 1; ; slot += 1) {
     machine.apply(commandOf(slot));
     if (slot % 23 !== 0) continue;
-    await machine.commit(slot, Buffer.from(`meta of ${slot}`));
+    await machine.commit(slot, metaOf(slot));
     process.stdout.write(`${slot}\n`);
   }
 }
@@ -73,7 +79,7 @@ if (process.argv[2] === "work") {
         const machine = await KvMachine.open(await LmdbRecordStore.open(directory), PACE);
         const { slot, meta } = machine.held();
         assert.ok(slot >= reported, `slot ${reported} was committed, but the store is at ${slot}`);
-        assert.equal(Buffer.from(meta).toString(), `meta of ${slot}`);
+        assert.deepEqual(Uint8Array.from(meta), metaOf(slot));
         while (applied < slot) {
           applied += 1;
           expected.apply(commandOf(applied));

@@ -16,7 +16,7 @@ import { LmdbRecordStore } from "./record-store.js";
 import { UNWATCHED } from "./store-watch.js";
 
 /** A crash is simulated by copying the files. Data that lmdb has not flushed does not count there (`safeRestore`). */
-async function make(): Promise<RecordStoreUnderTest> {
+async function make(mayPack: boolean): Promise<RecordStoreUnderTest> {
   const root = scratchFolder();
   let directory = join(root, "0");
   let life = 0;
@@ -27,7 +27,7 @@ async function make(): Promise<RecordStoreUnderTest> {
   const watchCommits = (store: LmdbRecordStore): void => {
     const commit = store.commit.bind(store);
     store.commit = (batch) => {
-      inFlight = commit(batch);
+      inFlight = commit({ ...batch, mayPack });
       return inFlight;
     };
   };
@@ -81,7 +81,10 @@ function withVersion(store: Buffer, page: number): Buffer {
 }
 
 describe("lmdb record store", () => {
-  for (const one of recordStoreContract) test(one.name, () => one.run(make));
+  for (const one of recordStoreContract) {
+    test(one.name, () => one.run(() => make(false)));
+    test(`with packs: ${one.name}`, () => one.run(() => make(true)));
+  }
 
   for (const [name, damage] of [
     ["bytes of something else", () => Buffer.alloc(20_000, 7)],

@@ -2,6 +2,8 @@
 // that after a crash only flushed data counts.
 import { assert } from "../../base/assert.js";
 import { isNoSpace } from "../../base/no-space.js";
+import { decodeMeta } from "../../library/replica/state/meta.js";
+import { versionInForce } from "../../paxos/cluster/roster.js";
 import {
   chunkName,
   headName,
@@ -10,49 +12,34 @@ import {
   type RecordStore,
   type Replacement,
   type RevisionKey,
-  recordName,
-  StoreCorrupt,
-  type StoredRecord,
   sealedCopy,
   type TakeRecord,
   unseal,
 } from "../kv/records/record-store.js";
 import { spareAddressSpace } from "./address-space.js";
 import type { LmdbStats } from "./database.js";
-import { damaged } from "./errors.js";
+import { damaged, reading } from "./errors.js";
 import type { Change, RoomSource } from "./growth.js";
-import {
-  AREAS,
-  checkRecordKey,
-  chunkKey,
-  mainOf,
-  recordKey,
-  subOf,
-  TAG_CHUNK,
-  TAG_END,
-  TAG_HEAD,
-} from "./keys.js";
+import { AREAS, areaEnd, chunkKey, recordKey, TAG_CHUNK, TAG_END, TAG_HEAD } from "./keys.js";
+import { RecordEntries, type UnreadRecord } from "./record-entries.js";
 import { LmdbReplacement } from "./replacement.js";
 import { type ReadDatabase, StoreFile } from "./store-file.js";
 import { type StoreWatch, UNWATCHED } from "./store-watch.js";
 import { ValueCopies } from "./values.js";
 import { LmdbWrites, sizeOf } from "./writes.js";
 
-/** Writes passed to lmdb between two pauses: about 2 ms. */
+/** The protocol version whose releases read packs (V7). */
+const VERSION_WITH_PACKS = 5;
+/** Keys removed between two pauses: about 2 ms. */
 const SLICE_WRITES = 1_000;
+/** To remove a record changes a page of the tree, and perhaps that of a pack. */
+const PAGES_PER_REMOVAL = 2;
 /** The head begins with area and revision, followed by the owner's bytes. */
 const HEAD_FACTS = 10;
-/** Reused for every read. */
-const READ_KEY = recordKey(0, 0, 0);
 const PASS: (head: Uint8Array) => void = () => {};
 const SYSTEM: RoomSource = { spareAddressSpace };
 /** For writes that remove a range of keys, slice by slice. */
 const CLEARING: Change = { added: [], removed: SLICE_WRITES };
-
-interface UnreadRecord extends RevisionKey {
-  /** Throws `StoreCorrupt`. */
-  read(): Uint8Array;
-}
 
 export class LmdbRecordStore implements RecordStore {
   /** Even a small commit takes several syncs, which delay those of the log. */
@@ -60,18 +47,23 @@ export class LmdbRecordStore implements RecordStore {
   readonly #file: StoreFile;
   readonly #values: ValueCopies;
   readonly #watch: StoreWatch;
+  readonly #entries: RecordEntries;
   /** A replacement's records are in another area, which becomes this one with a commit. */
   #area: number;
   /** Areas that were replaced, until a later commit has removed them. */
   #leftAreas: number[];
   /** Records of this area that a commit should have removed, but had no space to. */
   #needless: readonly RevisionKey[];
+  /** A commit has failed, and may have left packs that overlap those of the next one. */
+  #hasLeftovers: boolean;
 
   private constructor(file: StoreFile, values: ValueCopies, watch: StoreWatch) {
     this.#file = file;
     this.#values = values;
     this.#watch = watch;
+    this.#entries = new RecordEntries(file, values, () => this.yieldToLoop());
     this.#needless = [];
+    this.#hasLeftovers = false;
     this.#area = 0;
     this.#leftAreas = [];
   }
@@ -107,17 +99,6 @@ export class LmdbRecordStore implements RecordStore {
     }
   }
 
-  /**
-   * Every error of lmdb while reading counts as damage, not as a rejection of the command that needs the record (F32).
-   */
-  #reading<T>(read: () => T): T {
-    try {
-      return read();
-    } catch (error) {
-      throw error instanceof StoreCorrupt ? error : damaged(error);
-    }
-  }
-
   get #db(): ReadDatabase {
     return this.#file.db;
   }
@@ -147,7 +128,7 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   #readHead(): Uint8Array | undefined {
-    const sealed = this.#reading(() => this.#db.getBinary(Buffer.of(TAG_HEAD)));
+    const sealed = reading(() => this.#db.getBinary(Buffer.of(TAG_HEAD)));
     return sealed === undefined ? undefined : unseal(sealed, 0, 0, headName);
   }
 
@@ -173,46 +154,32 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   read(main: number, sub: number): Uint8Array | undefined {
-    const sealed = this.#reading(() => this.#db.get(recordKey(this.#area, main, sub, READ_KEY)));
-    return sealed === undefined ? undefined : unseal(sealed, main, sub, recordName);
+    const body = this.peek(main, sub);
+    return body === undefined ? undefined : this.#values.copy(body);
   }
 
   peek(main: number, sub: number): Uint8Array | undefined {
-    return this.#values.lend(() => this.read(main, sub));
+    return this.#entries.peek(this.#area, main, sub);
   }
 
   scan(main: number, sub: number, limit: number): ReadRecord[] {
     const found: ReadRecord[] = [];
-    this.#walk(this.#range(main, sub, limit), (main, sub, body) => found.push({ main, sub, body }) > 0);
+    if (limit === 0) return found;
+    this.visit(
+      main,
+      sub,
+      (main, sub, body) => found.push({ main, sub, body: this.#values.copy(body) }) < limit,
+    );
     return found;
   }
 
   visit(main: number, sub: number, take: TakeRecord): void {
-    this.#values.lend(() => this.#walk(this.#range(main, sub), take));
-  }
-
-  #walk(records: Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>, take: TakeRecord): void {
-    const walk = this.#reading(() => records[Symbol.iterator]());
-    const next = () => walk.next();
-    for (let step = this.#reading(next); step.done !== true; step = this.#reading(next)) {
-      let goesOn = false;
-      try {
-        const { key, value } = step.value;
-        checkRecordKey(key);
-        const main = mainOf(key);
-        const sub = subOf(key);
-        // Outside `#reading`, because an error thrown by `take` does not mean damage.
-        goesOn = take(main, sub, unseal(value, main, sub, recordName));
-      } finally {
-        if (!goesOn) walk.return?.();
-      }
-      if (!goesOn) return;
-    }
+    this.#entries.visit(this.#area, main, sub, take);
   }
 
   /** Whether lmdb returns as many keys as it counts. If not, its pages are damaged. */
   showsEveryKey(): boolean {
-    return this.#reading(() => {
+    return reading(() => {
       const { entryCount } = this.#db.getStats() as LmdbStats;
       let shown = 0;
       // In a damaged tree, lmdb may loop forever.
@@ -224,29 +191,18 @@ export class LmdbRecordStore implements RecordStore {
   /**
    * Returns all records without reading them, so that a damaged one does not hide the others. Throws `StoreCorrupt`.
    */
-  *everything(): Generator<UnreadRecord> {
-    try {
-      for (const { key, value } of this.#range(0, 0, Number.POSITIVE_INFINITY)) {
-        checkRecordKey(key);
-        const main = mainOf(key);
-        const sub = subOf(key);
-        yield { main, sub, read: () => unseal(value, main, sub, recordName) };
-      }
-    } catch (error) {
-      throw error instanceof StoreCorrupt ? error : damaged(error);
-    }
-  }
-
-  #range(main: number, sub: number, limit = Number.POSITIVE_INFINITY) {
-    const start = recordKey(this.#area, main, sub);
-    const end = this.#area + 1 < AREAS ? recordKey(this.#area + 1, 0, 0) : Buffer.of(TAG_CHUNK);
-    return this.#db.getRange({ start, end, limit });
+  everything(): Iterable<UnreadRecord> {
+    return this.#entries.everything(this.#area);
   }
 
   chunk(generation: number, number: number): Uint8Array | undefined {
-    const sealed = this.#reading(() => this.#db.getBinary(chunkKey(generation, number)));
+    const sealed = reading(() => this.#db.getBinary(chunkKey(generation, number)));
     if (sealed === undefined) return undefined;
     return unseal(sealed, generation, number, chunkName);
+  }
+
+  mayPack(meta: Uint8Array): boolean {
+    return versionInForce(decodeMeta(meta)?.roster ?? null) >= VERSION_WITH_PACKS;
   }
 
   /** Records may need several transactions. They are written before the head, without which they do not count. */
@@ -255,7 +211,10 @@ export class LmdbRecordStore implements RecordStore {
     await this.#writing({ added, removed: 0 }, () => this.#commit(batch));
     this.#needless = this.#needless.concat(batch.remove);
     try {
-      const change = { added: [], removed: Math.max(this.#needless.length, SLICE_WRITES) };
+      const change = {
+        added: [],
+        removed: Math.max(PAGES_PER_REMOVAL * this.#needless.length, SLICE_WRITES),
+      };
       await this.#writing(change, () => this.#tidy(batch.keepGenerations), sizeOf(added));
     } catch (error) {
       // The commit is already durable. A later one removes the rest.
@@ -264,7 +223,13 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   async #commit(batch: RecordBatch): Promise<void> {
-    await this.#write(this.#area, batch.append);
+    const first = batch.append[0];
+    if (this.#hasLeftovers && first !== undefined) {
+      await this.#removeKeys(recordKey(this.#area, first.main, first.sub), areaEnd(this.#area));
+    }
+    const mayPack = batch.mayPack === true;
+    this.#hasLeftovers = mayPack;
+    await this.#entries.append(this.#area, batch.append, mayPack);
     const chunks = new LmdbWrites();
     for (const { generation, number, sealed } of batch.chunks) {
       chunks.add(this.#put(chunkKey(generation, number), sealed));
@@ -283,6 +248,7 @@ export class LmdbRecordStore implements RecordStore {
     // Requested in the same turn as the write, `flushed` refers to exactly that write.
     const since = performance.now();
     await this.#answered(Promise.all([head.done(), this.#db.flushed]));
+    this.#hasLeftovers = false;
     this.#watch.committed?.(performance.now() - since);
     // The read transaction must be renewed in this turn, so that the new records are visible.
     this.#db.resetReadTxn();
@@ -290,22 +256,11 @@ export class LmdbRecordStore implements RecordStore {
 
   /** Removes what the durable head does not need. */
   async #tidy(keepGenerations: readonly number[]): Promise<void> {
-    await this.#remove(this.#needless);
+    await this.#entries.remove(this.#area, this.#needless);
     this.#needless = [];
     await this.#removeOtherGenerations(keepGenerations);
     for (const area of this.#leftAreas) await this.#forget(area);
     this.#leftAreas = [];
-  }
-
-  async #write(area: number, records: readonly StoredRecord[]): Promise<void> {
-    const writes = new LmdbWrites();
-    const key = recordKey(area, 0, 0);
-    for (let i = 0; i < records.length; i += 1) {
-      const { main, sub, sealed } = records[i]!;
-      writes.add(this.#put(recordKey(area, main, sub, key), sealed));
-      if ((i + 1) % SLICE_WRITES === 0) await this.yieldToLoop();
-    }
-    await this.#answered(writes.done());
   }
 
   #put(key: Buffer, sealed: Uint8Array): Promise<unknown> {
@@ -313,16 +268,8 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   remove(revisions: readonly RevisionKey[]): Promise<void> {
-    return this.#writing({ added: [], removed: revisions.length }, () => this.#remove(revisions));
-  }
-
-  async #remove(revisions: readonly RevisionKey[]): Promise<void> {
-    const writes = new LmdbWrites();
-    for (let i = 0; i < revisions.length; i += 1) {
-      writes.add(this.#file.remove(recordKey(this.#area, revisions[i]!.main, revisions[i]!.sub)));
-      if ((i + 1) % SLICE_WRITES === 0) await this.yieldToLoop();
-    }
-    await this.#answered(writes.done());
+    const change = { added: [], removed: PAGES_PER_REMOVAL * revisions.length };
+    return this.#writing(change, () => this.#entries.remove(this.#area, revisions));
   }
 
   async #removeOtherGenerations(kept: readonly number[]): Promise<void> {
@@ -339,20 +286,21 @@ export class LmdbRecordStore implements RecordStore {
     await this.#writing(CLEARING, () => this.#forget(area));
     return new LmdbReplacement(
       area,
-      (to, records) => this.#writing({ added: records, removed: 0 }, () => this.#write(to, records)),
+      (to, records) =>
+        this.#writing({ added: records, removed: 0 }, () => this.#entries.append(to, records, false)),
       (from) => this.#writing(CLEARING, () => this.#forget(from)),
     );
   }
 
   async #forget(area: number): Promise<void> {
-    const end = area + 1 < AREAS ? recordKey(area + 1, 0, 0) : Buffer.of(TAG_CHUNK);
-    await this.#removeKeys(recordKey(area, 0, 0), end);
+    await this.#removeKeys(recordKey(area, 0, 0), areaEnd(area));
   }
 
   adopt(replacement: Replacement): void {
     assert(replacement instanceof LmdbReplacement, "a replacement comes from the store that adopts it");
     this.#leftAreas.push(this.#area);
     this.#area = replacement.area;
+    this.#entries.forgetPacks();
     this.#needless = [];
     this.#db.resetReadTxn();
   }

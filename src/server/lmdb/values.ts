@@ -21,6 +21,10 @@ export class ValueCopies {
     return value;
   }
 
+  copy(bytes: Uint8Array): Uint8Array {
+    return this.#blocks.copy(bytes);
+  }
+
   /** During `read`, each value is valid only until the next one. */
   lend<T>(read: () => T): T {
     assert(!this.#isLending, "lent values are gone when lmdb reads something else");
@@ -38,6 +42,6 @@ export class ValueCopies {
    */
   decode(bytes: Uint8Array, length = bytes.length): Uint8Array {
     const value = new Uint8Array(bytes.buffer, bytes.byteOffset, length);
-    return this.#isLending ? value : this.#blocks.copy(value);
+    return this.#isLending ? value : this.copy(value);
   }
 }

@@ -15,6 +15,8 @@ const FORMAT = 2;
 const FORMAT_WITH_LEASES = 3;
 const FORMAT_WITH_SESSIONS = 4;
 const FORMAT_WITH_LEASE_CHECKPOINTS = 5;
+/** The same fields, but the store may have packs of records. */
+const FORMAT_WITH_PACKS = 6;
 
 /** A checkpoint of the index: every change up to `base`, in `chunks` chunks. */
 export interface Checkpoint {
@@ -53,6 +55,8 @@ export interface Head {
   /** `chunks` and `base` are 0 if there is no checkpoint yet. */
   readonly checkpoint: Checkpoint;
   readonly keys: KeyCount;
+  /** Once records may have been packed, this stays true. */
+  readonly isPacked: boolean;
   readonly leases: StoredLeases;
   readonly sessions: StoredSessions;
 }
@@ -65,6 +69,7 @@ export const FRESH_HEAD: Head = {
   digest: FRESH_DIGEST,
   checkpoint: { generation: 0, chunks: 0, base: 0 },
   keys: { live: 0, sum: 0 },
+  isPacked: false,
   leases: {
     journal: { generation: FIRST_LEASE_JOURNAL, chunks: 0, bytes: 0 },
     lastGrant: 0,
@@ -74,7 +79,8 @@ export const FRESH_HEAD: Head = {
   sessions: { journal: { generation: FIRST_SESSION_JOURNAL, chunks: 0, bytes: 0 }, uses: 0 },
 };
 
-function formatOf({ leases, sessions }: Head): number {
+function formatOf({ leases, sessions, isPacked }: Head): number {
+  if (isPacked) return FORMAT_WITH_PACKS;
   if (leases.lastCheckpoint > 0) return FORMAT_WITH_LEASE_CHECKPOINTS;
   if (sessions.uses > 0) return FORMAT_WITH_SESSIONS;
   return leases.lastGrant > 0 || leases.begun > 0 ? FORMAT_WITH_LEASES : FORMAT;
@@ -111,9 +117,9 @@ export function encodeHead(head: Head): Uint8Array {
 export function decodeHead(bytes: Uint8Array): Head {
   const reader = new ByteReader(bytes);
   const format = reader.u8();
-  if (format < FORMAT || format > FORMAT_WITH_LEASE_CHECKPOINTS) {
+  if (format < FORMAT || format > FORMAT_WITH_PACKS) {
     throw new UnknownStoreFormat(
-      `the head of the store has format ${format}, but this version supports ${FORMAT} to ${FORMAT_WITH_LEASE_CHECKPOINTS}: start a version that supports it`,
+      `the head of the store has format ${format}, but this version supports ${FORMAT} to ${FORMAT_WITH_PACKS}: start a version that supports it`,
     );
   }
   const slot = reader.varint();
@@ -131,7 +137,8 @@ export function decodeHead(bytes: Uint8Array): Head {
   if (format >= FORMAT_WITH_LEASE_CHECKPOINTS) leases = { ...leases, lastCheckpoint: reader.varint() };
   if (reader.failed || !reader.atEnd)
     throw new StoreCorrupt("the head of the store cannot be decoded, although its checksum is correct");
-  return { slot, meta, revision, compactRevision, digest, checkpoint, keys, leases, sessions };
+  const isPacked = format >= FORMAT_WITH_PACKS;
+  return { slot, meta, revision, compactRevision, digest, checkpoint, keys, isPacked, leases, sessions };
 }
 
 function writeJournal(writer: ByteWriter, { generation, chunks, bytes }: JournalPlace): void {

@@ -148,6 +148,7 @@ export class RecordCommitter {
         digest,
         checkpoint,
         keys,
+        isPacked: this.#head.isPacked || this.#records.mayPack?.(meta) === true,
         leases: { journal: ofLeases.place, lastGrant, begun, lastCheckpoint },
         sessions: { journal: ofSessions.place, uses },
       };
@@ -159,6 +160,7 @@ export class RecordCommitter {
         head: encodeHead(head),
         revision,
         append,
+        mayPack: head.isPacked,
         remove,
         chunks: [...chunks, ...ofLeases.chunks, ...ofSessions.chunks],
         keepGenerations,

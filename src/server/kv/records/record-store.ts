@@ -74,6 +74,8 @@ export interface RecordBatch {
   readonly revision: number;
   /** Ascending, and above everything that was committed before. */
   readonly append: readonly StoredRecord[];
+  /** The store may keep several records together, which releases before 0.3.0 would not find. */
+  readonly mayPack?: boolean;
   /** Removed by this commit, or by a later one if there is no space to do it. */
   readonly remove: readonly RevisionKey[];
   readonly chunks: readonly CheckpointChunk[];
@@ -109,6 +111,8 @@ export interface RecordStore extends Pick<DurableState, "commitAfter"> {
    * for lack of space may be repeated; any other error is final.
    */
   commit(batch: RecordBatch): Promise<void>;
+  /** Whether the store packs records, and may do so from a commit with this `meta` of the replica on. */
+  mayPack?(meta: Uint8Array): boolean;
   /** Removes records that no reader needs any more. This is durable after a later commit at the latest. */
   remove(revisions: readonly RevisionKey[]): Promise<void>;
   replacement(): Promise<Replacement>;

@@ -1,0 +1,132 @@
+// A pack: small records that follow each other, as one value of lmdb that fits into a page. It begins with a table that
+// is sealed for the place of the last record. The records keep their own seals, so a read checks only the one it needs.
+//
+// seal (4), number of records (1), then for each record: how far its main revision is below that of the pack (4), its
+// sub revision (4), and where it ends (2). Then the records. Numbers are little-endian.
+import type { ByteBlocks } from "../../base/byte-blocks.js";
+import { setU32, u32At } from "../../base/bytes.js";
+import {
+  type RevisionKey,
+  recordName,
+  SEAL_BYTES,
+  type StoredRecord,
+  seal,
+  unseal,
+} from "../kv/records/record-store.js";
+
+/** A page of 4 KB without its header. lmdb copies a whole value to read it, so larger packs would slow down reads. */
+const PACK_BYTES = 4_072;
+/** Every read checks the whole table. */
+const MOST_RECORDS = 32;
+const TABLE_AT = SEAL_BYTES + 1;
+const ROW_BYTES = 10;
+const MOST_DISTANCE = 2 ** 32 - 1;
+
+/** Where the pack that begins with `records[from]` ends. It has at least that record, however large. */
+export function packEnd(records: readonly StoredRecord[], from: number): number {
+  const first = records[from]!;
+  let bytes = TABLE_AT + ROW_BYTES + first.sealed.length;
+  let to = from + 1;
+  for (const end = Math.min(records.length, from + MOST_RECORDS); to < end; to += 1) {
+    const { main, sealed } = records[to]!;
+    bytes += ROW_BYTES + sealed.length;
+    if (bytes > PACK_BYTES || main - first.main > MOST_DISTANCE) break;
+  }
+  return to;
+}
+
+/** `place` is that of the last record that the pack had when it was first written. */
+export function encodePack(
+  blocks: ByteBlocks,
+  place: RevisionKey,
+  records: readonly StoredRecord[],
+): Uint8Array {
+  const tableEnd = TABLE_AT + ROW_BYTES * records.length;
+  let length = tableEnd;
+  for (const { sealed } of records) length += sealed.length;
+  const bytes = blocks.allocate(length);
+  bytes[SEAL_BYTES] = records.length;
+  let row = TABLE_AT;
+  let end = tableEnd;
+  for (const { main, sub, sealed } of records) {
+    bytes.set(sealed, end);
+    end += sealed.length;
+    setU32(bytes, row, place.main - main);
+    setU32(bytes, row + 4, sub);
+    bytes[row + 8] = end;
+    bytes[row + 9] = end >>> 8;
+    row += ROW_BYTES;
+  }
+  seal(bytes.subarray(0, tableEnd), place.main, place.sub);
+  return bytes;
+}
+
+/** Reads a pack in place. Its records are numbered from 0. */
+export class Pack {
+  readonly count: number;
+  readonly #bytes: Uint8Array;
+  readonly #main: number;
+
+  /** Throws `StoreCorrupt` if the table is damaged. */
+  constructor(bytes: Uint8Array, main: number, sub: number) {
+    this.count = bytes[SEAL_BYTES] ?? 0;
+    this.#bytes = bytes;
+    this.#main = main;
+    unseal(bytes.subarray(0, TABLE_AT + ROW_BYTES * this.count), main, sub, packName);
+  }
+
+  main(i: number): number {
+    return this.#main - u32At(this.#bytes, TABLE_AT + ROW_BYTES * i);
+  }
+
+  sub(i: number): number {
+    return u32At(this.#bytes, TABLE_AT + ROW_BYTES * i + 4);
+  }
+
+  /** The record without its seal, as a view. Throws `StoreCorrupt`. */
+  body(i: number): Uint8Array {
+    return unseal(this.#sealed(i), this.main(i), this.sub(i), recordName);
+  }
+
+  #sealed(i: number): Uint8Array {
+    const from = i === 0 ? TABLE_AT + ROW_BYTES * this.count : this.#end(i - 1);
+    return this.#bytes.subarray(from, this.#end(i));
+  }
+
+  #end(i: number): number {
+    const at = TABLE_AT + ROW_BYTES * i + 8;
+    return this.#bytes[at]! | (this.#bytes[at + 1]! << 8);
+  }
+
+  /** The first record from this revision on; `count` if there is none. */
+  seek(main: number, sub: number): number {
+    let i = 0;
+    while (i < this.count && (this.main(i) - main || this.sub(i) - sub) < 0) i += 1;
+    return i;
+  }
+
+  /** The record of this revision as a view, with its seal unchecked. */
+  find(main: number, sub: number): Uint8Array | undefined {
+    const i = this.#indexOf(main, sub);
+    return i < 0 ? undefined : this.#sealed(i);
+  }
+
+  #indexOf(main: number, sub: number): number {
+    const i = this.seek(main, sub);
+    return i < this.count && this.main(i) === main && this.sub(i) === sub ? i : -1;
+  }
+
+  /** The other records as views, with their seals unchecked. Null if the pack has none of these. */
+  without(revisions: readonly RevisionKey[]): StoredRecord[] | null {
+    const gone = revisions.map(({ main, sub }) => this.#indexOf(main, sub));
+    const left: StoredRecord[] = [];
+    for (let i = 0; i < this.count; i += 1) {
+      if (!gone.includes(i)) left.push({ main: this.main(i), sub: this.sub(i), sealed: this.#sealed(i) });
+    }
+    return left.length === this.count ? null : left;
+  }
+}
+
+function packName(main: number, sub: number): string {
+  return `pack that ends with the ${recordName(main, sub)}`;
+}

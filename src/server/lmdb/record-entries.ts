@@ -1,0 +1,246 @@
+// Keeps records as entries of lmdb: large ones alone, and small ones together in packs, because an entry costs far more
+// than its bytes. Rule: entries never overlap, and the key of each is at or above the revisions in it, so the first
+// entry from a revision on is the only one that can have its record.
+import { ByteBlocks } from "../../base/byte-blocks.js";
+import {
+  type RevisionKey,
+  recordName,
+  type StoredRecord,
+  type TakeRecord,
+  unseal,
+} from "../kv/records/record-store.js";
+import { damaged, reading } from "./errors.js";
+import { areaEnd, checkRecordKey, isPackKey, mainOf, packKey, recordKey, subOf } from "./keys.js";
+import { encodePack, Pack, packEnd } from "./pack.js";
+import { PackHints } from "./pack-hints.js";
+import type { StoreFile } from "./store-file.js";
+import type { ValueCopies } from "./values.js";
+import { LmdbWrites } from "./writes.js";
+
+/** Entries written, and entries looked up to remove records, between two pauses: about 2 ms. */
+const SLICE_PUTS = 500;
+const SLICE_REMOVALS = 250;
+/** Records that are sorted at once to remove them, so that each of their packs is written only once. */
+const SORTED_REMOVALS = 4_096;
+
+/** Used again and again, since lmdb copies keys at once. */
+const RECORD_KEY = recordKey(0, 0, 0);
+const PACK_KEY = packKey(0, 0, 0);
+
+export interface UnreadRecord extends RevisionKey {
+  /** Throws `StoreCorrupt`. */
+  read(): Uint8Array;
+}
+
+/** Methods that write must be called during `StoreFile.writing`. Those that read throw `StoreCorrupt`. */
+export class RecordEntries {
+  readonly #file: StoreFile;
+  readonly #values: ValueCopies;
+  readonly #pause: () => Promise<void>;
+  readonly #hints = new PackHints();
+  readonly #blocks = new ByteBlocks(1 << 18);
+  /** The last removal. They run one after the other, because each writes what it has read of a pack. */
+  #removal: Promise<unknown> = Promise.resolve();
+
+  constructor(file: StoreFile, values: ValueCopies, pause: () => Promise<void>) {
+    this.#file = file;
+    this.#values = values;
+    this.#pause = pause;
+  }
+
+  /** The record without its seal, valid until lmdb reads something else. */
+  peek(area: number, main: number, sub: number): Uint8Array | undefined {
+    const sealed =
+      this.#inKnownPack(area, main, sub) ??
+      this.#get(recordKey(area, main, sub, RECORD_KEY)) ??
+      this.#inNextPack(area, main, sub);
+    return sealed === undefined ? undefined : unseal(sealed, main, sub, recordName);
+  }
+
+  #inKnownPack(area: number, main: number, sub: number): Uint8Array | undefined {
+    if (!this.#hints.find(main, sub)) return undefined;
+    const pack = this.#packAt(area, this.#hints.foundMain, this.#hints.foundSub);
+    const sealed = pack?.find(main, sub);
+    if (sealed === undefined) this.#hints.drop(main);
+    return sealed;
+  }
+
+  #inNextPack(area: number, main: number, sub: number): Uint8Array | undefined {
+    const key = this.#nextKey(area, main, sub);
+    if (key === undefined || !isPackKey(key)) return undefined;
+    const place = { main: mainOf(key), sub: subOf(key) };
+    const pack = this.#packAt(area, place.main, place.sub);
+    const sealed = pack?.find(main, sub);
+    if (pack === undefined || sealed === undefined) return undefined;
+    this.#hints.add(main, { main: pack.main(0), sub: pack.sub(0) }, place);
+    return sealed;
+  }
+
+  #packAt(area: number, main: number, sub: number): Pack | undefined {
+    const bytes = this.#get(packKey(area, main, sub, PACK_KEY));
+    return bytes === undefined ? undefined : new Pack(bytes, main, sub);
+  }
+
+  #get(key: Buffer): Uint8Array | undefined {
+    try {
+      const bytes = this.#file.db.getBinaryFast(key);
+      // lmdb has changed the length of its buffer, which the methods of arrays do not notice.
+      return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+    } catch (error) {
+      throw damaged(error);
+    }
+  }
+
+  /** The key of the first entry from this revision on. */
+  #nextKey(area: number, main: number, sub: number): Uint8Array | undefined {
+    const range = { start: recordKey(area, main, sub, RECORD_KEY), end: areaEnd(area) };
+    const key = reading(() => {
+      const [first] = this.#file.db.getKeys(range);
+      return first;
+    });
+    if (key !== undefined) checkRecordKey(key);
+    return key;
+  }
+
+  /** To be called when the records of another area are used. */
+  forgetPacks(): void {
+    this.#hints.clear();
+  }
+
+  visit(area: number, main: number, sub: number, take: TakeRecord): void {
+    this.#values.lend(() => {
+      const walk = reading(() => this.#range(area, main, sub)[Symbol.iterator]());
+      const next = () => walk.next();
+      for (let step = reading(next); step.done !== true; step = reading(next)) {
+        let goesOn = false;
+        try {
+          // Outside `reading`, because an error thrown by `take` does not mean damage.
+          goesOn = visitEntry(step.value.key, step.value.value, main, sub, take);
+        } finally {
+          if (!goesOn) walk.return?.();
+        }
+        if (!goesOn) return;
+      }
+    });
+  }
+
+  /** Returns all records without reading them, so that a damaged one does not hide the others. */
+  *everything(area: number): Generator<UnreadRecord> {
+    const walk = reading(() => this.#range(area, 0, 0)[Symbol.iterator]());
+    const next = () => walk.next();
+    try {
+      for (let step = reading(next); step.done !== true; step = reading(next)) {
+        yield* unreadIn(step.value.key, step.value.value);
+      }
+    } finally {
+      walk.return?.();
+    }
+  }
+
+  #range(area: number, main: number, sub: number) {
+    return this.#file.db.getRange({ start: recordKey(area, main, sub), end: areaEnd(area) });
+  }
+
+  /** The records are ascending, and above all others of the area. */
+  async append(area: number, records: readonly StoredRecord[], mayPack: boolean): Promise<void> {
+    const writes = new LmdbWrites();
+    for (let from = 0, puts = 1; from < records.length; puts += 1) {
+      const to = mayPack ? packEnd(records, from) : from + 1;
+      const first = records[from]!;
+      const last = records[to - 1]!;
+      if (first === last) {
+        writes.add(this.#file.put(recordKey(area, last.main, last.sub, RECORD_KEY), last.sealed));
+      } else {
+        writes.add(this.#putPack(area, last, records.slice(from, to)));
+        this.#hints.add(first.main, first, last);
+        this.#hints.add(last.main, first, last);
+      }
+      from = to;
+      if (puts % SLICE_PUTS === 0) await this.#pause();
+    }
+    await this.#file.answered(writes.done());
+  }
+
+  #putPack(area: number, place: RevisionKey, records: readonly StoredRecord[]): Promise<unknown> {
+    const key = packKey(area, place.main, place.sub, PACK_KEY);
+    if (records.length === 0) return this.#file.remove(key);
+    return this.#file.put(key, encodePack(this.#blocks, place, records));
+  }
+
+  /** A pack is written again with the records that are left, so it gives their space back. */
+  remove(area: number, revisions: readonly RevisionKey[]): Promise<void> {
+    const removal = this.#removal.then(async () => {
+      for (let from = 0; from < revisions.length; from += SORTED_REMOVALS) {
+        await this.#removeSorted(area, revisions.slice(from, from + SORTED_REMOVALS).sort(byRevision));
+      }
+    });
+    this.#removal = Promise.allSettled([removal]);
+    return removal;
+  }
+
+  async #removeSorted(area: number, revisions: readonly RevisionKey[]): Promise<void> {
+    const writes = new LmdbWrites();
+    this.#file.db.resetReadTxn();
+    for (let from = 0, entries = 1; from < revisions.length; entries += 1) {
+      const key = this.#nextKey(area, revisions[from]!.main, revisions[from]!.sub);
+      if (key === undefined) break;
+      const place = { main: mainOf(key), sub: subOf(key) };
+      const gone: RevisionKey[] = [];
+      // At least one, because a damaged tree may return a lower key.
+      do {
+        gone.push(revisions[from]!);
+        this.#hints.drop(revisions[from]!.main);
+        from += 1;
+      } while (from < revisions.length && byRevision(revisions[from]!, place) <= 0);
+      if (isPackKey(key)) {
+        const left = this.#packAt(area, place.main, place.sub)?.without(gone) ?? null;
+        if (left !== null) writes.add(this.#putPack(area, place, left));
+      } else if (byRevision(gone.at(-1)!, place) === 0) {
+        writes.add(this.#file.remove(recordKey(area, place.main, place.sub, RECORD_KEY)));
+      }
+      if (entries % SLICE_REMOVALS === 0) await this.#pause();
+    }
+    await this.#file.answered(writes.done());
+  }
+}
+
+function byRevision(a: RevisionKey, b: RevisionKey): number {
+  return a.main - b.main || a.sub - b.sub;
+}
+
+/** Passes on the entry's records from revision (`main`, `sub`) on. Returns whether to go on. */
+function visitEntry(
+  key: Uint8Array,
+  value: Uint8Array,
+  main: number,
+  sub: number,
+  take: TakeRecord,
+): boolean {
+  checkRecordKey(key);
+  const keyMain = mainOf(key);
+  const keySub = subOf(key);
+  if (!isPackKey(key)) return take(keyMain, keySub, unseal(value, keyMain, keySub, recordName));
+  const pack = new Pack(value, keyMain, keySub);
+  for (let i = pack.seek(main, sub); i < pack.count; i += 1) {
+    if (!take(pack.main(i), pack.sub(i), pack.body(i))) return false;
+  }
+  return true;
+}
+
+function unreadIn(key: Uint8Array, value: Uint8Array): UnreadRecord[] {
+  checkRecordKey(key);
+  const main = mainOf(key);
+  const sub = subOf(key);
+  if (!isPackKey(key)) return [{ main, sub, read: () => unseal(value, main, sub, recordName) }];
+  try {
+    const pack = new Pack(value, main, sub);
+    return Array.from({ length: pack.count }, (_, i) => {
+      return { main: pack.main(i), sub: pack.sub(i), read: () => pack.body(i) };
+    });
+  } catch (error) {
+    const read = (): never => {
+      throw error;
+    };
+    return [{ main, sub, read }];
+  }
+}
