@@ -2,6 +2,7 @@
 // mistakes gets the same error as from etcd. Commands are checked before they are proposed, and again when they are
 // applied.
 import { unreachable } from "../../../base/assert.js";
+import { EMPTY_DIGEST, mixBytes } from "../../../base/digest.js";
 import { latin1OfBytes } from "../../../base/latin1.js";
 import {
   type DeleteRangeRequest,
@@ -132,7 +133,26 @@ function checkDeleteRange(request: DeleteRangeRequest): KvRefusal | null {
 function checkTxn(request: TxnRequest): KvRefusal | null {
   const refusal = checkOperations(request, MAX_TXN_OPS);
   if (refusal !== null) return refusal;
-  return changesOf(request.success) === null || changesOf(request.failure) === null ? "duplicateKey" : null;
+  return hasDuplicates(request.success) || hasDuplicates(request.failure) ? "duplicateKey" : null;
+}
+
+function hasDuplicates(ops: readonly RequestOp[]): boolean {
+  return !isPlainlyDistinct(ops) && changesOf(ops) === null;
+}
+
+/** A quick check for most branches: a single operation, or only reads and puts whose keys have different hashes. */
+function isPlainlyDistinct(ops: readonly RequestOp[]): boolean {
+  if (ops.length <= 1) return ops[0]?.requestTxn === undefined;
+  const hashes = new Set<number>();
+  for (const { requestPut, requestRange } of ops) {
+    if (requestRange !== undefined) continue;
+    if (requestPut === undefined) return false;
+    // With 30 bits, the number is not an object on the heap.
+    const hash = mixBytes(EMPTY_DIGEST, requestPut.key) >>> 2;
+    if (hashes.has(hash)) return false;
+    hashes.add(hash);
+  }
+  return true;
 }
 
 function checkOperations(request: TxnRequest, budget: number): KvRefusal | null {
