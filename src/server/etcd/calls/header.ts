@@ -2,7 +2,7 @@
 // ballot, which never decreases.
 import { encodeMessage } from "../../../transport/proto/encode.js";
 import type { KeyValue } from "../../../transport/proto/gen/kv.js";
-import { type ResponseHeader, WatchResponse } from "../../../transport/proto/gen/rpc.js";
+import { type ResponseHeader, type TxnResponse, WatchResponse } from "../../../transport/proto/gen/rpc.js";
 import type { KvReplica } from "./kv-replica.js";
 import { clusterIdOf, memberIdOf } from "./member-id.js";
 import { SingleKeyResponses } from "./single-key-response.js";
@@ -54,6 +54,14 @@ export class Headers {
   /** The whole encoded response to a read of one key, or without `count` to a put. */
   withKey(revision: number, kv: KeyValue | undefined, count = 0): Uint8Array {
     return this.#singleKey.encode(revision, this.#term, kv, count);
+  }
+
+  /** The whole encoded response to a transaction; null unless it has nothing but puts without previous values. */
+  withPuts(revision: number, { succeeded, responses }: TxnResponse): Uint8Array | null {
+    for (const { responsePut } of responses) {
+      if (responsePut === undefined || responsePut.prevKv !== undefined) return null;
+    }
+    return this.#singleKey.encodePuts(revision, this.#term, succeeded, responses.length);
   }
 
   /** With `revision` 0 the header has none, as in the Cluster service. */

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../../test/support/seeded.js";
-import { PutResponse, RangeResponse } from "../../../transport/proto/gen/rpc.js";
+import { PutResponse, RangeResponse, TxnResponse } from "../../../transport/proto/gen/rpc.js";
 import { SingleKeyResponses } from "./single-key-response.js";
 
 const number = fc.oneof(fc.constantFrom(0, 1, 127, 128, 2 ** 32), fc.maxSafeNat());
@@ -31,5 +31,19 @@ test("the bytes are those of the generated codecs", () => {
       assert.deepEqual(put, PutResponse.encode({ header, prevKv: kv }).finish());
     }),
     { numRuns: 1000 },
+  );
+});
+
+test("so are those for transactions of puts", () => {
+  fc.assert(
+    fc.property(headers, fc.boolean(), fc.nat(128), (some, succeeded, puts) => {
+      const header = { ...some, revision: Math.max(1, some.revision) };
+      const { clusterId, memberId, revision, raftTerm } = header;
+      const responses = Array.from({ length: puts }, () => ({ responsePut: { header: { revision } } }));
+      assert.deepEqual(
+        new SingleKeyResponses(clusterId, memberId).encodePuts(revision, raftTerm, succeeded, puts),
+        TxnResponse.encode(TxnResponse.fromPartial({ header, succeeded, responses })).finish(),
+      );
+    }),
   );
 });
