@@ -51,7 +51,9 @@ export class SingleKeyResponses {
     const inPut = fieldLength(inHeader);
     const inOp = fieldLength(inPut);
     const flag = Number(succeeded);
-    const bytes = this.#blocks.allocate(fieldLength(headerLength) + numberLength(flag) + puts * fieldLength(inOp));
+    const bytes = this.#blocks.allocate(
+      fieldLength(headerLength) + numberLength(flag) + puts * fieldLength(inOp),
+    );
     let at = writeNumber(bytes, this.#writeHeader(bytes, revision, raftTerm), TXN.succeeded, flag);
     for (let i = 0; i < puts; i += 1) {
       at = writeNumber(bytes, at, TXN.op, inOp);

@@ -40,22 +40,27 @@ export class KvService {
         if (isShort(response)) return encodeMessage(DeleteRangeResponse, response);
         return encodeLong((budget) => encodeDelete(response, budget), call.signal);
       }),
-      unaryEncoded(path("Txn"), TxnRequest, async (request, call) => {
-        const response = await this.#txn(request, call);
-        if (isShort(response)) return encodeMessage(TxnResponse, response);
-        return encodeLong((budget) => encodeTxn(response, budget), call.signal);
-      }),
+      unaryEncoded(path("Txn"), TxnRequest, (request, call) => this.#txn(request, call)),
       unary(path("Compact"), CompactionRequest, CompactionResponse, (request, call) =>
         this.#store.forward({ kind: "compact", request }, call),
       ),
     ];
   }
 
-  async #txn(request: TxnRequest, call: UnaryCall): Promise<TxnResponse> {
-    if (!isReadOnly(request)) return this.#store.forward({ kind: "txn", request }, call);
-    const local = isSerializable(request);
-    const { response, revision } = await this.#store.readLong({ kind: "txn", request }, call, local);
-    return { ...response, header: this.#store.header(revision) };
+  async #txn(request: TxnRequest, call: UnaryCall): Promise<Uint8Array> {
+    if (isReadOnly(request)) {
+      const local = isSerializable(request);
+      const { response, revision } = await this.#store.readLong({ kind: "txn", request }, call, local);
+      return this.#encodeTxn(revision, response, call);
+    }
+    const { response, revision } = await this.#store.txn(request, call);
+    return this.#store.encodedPuts(revision, response) ?? this.#encodeTxn(revision, response, call);
+  }
+
+  #encodeTxn(revision: number, bare: TxnResponse, { signal }: UnaryCall): Uint8Array | Promise<Uint8Array> {
+    const response = { ...bare, header: this.#store.header(revision) };
+    if (isShort(response)) return encodeMessage(TxnResponse, response);
+    return encodeLong((budget) => encodeTxn(response, budget), signal);
   }
 }
 

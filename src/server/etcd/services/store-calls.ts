@@ -1,7 +1,13 @@
 // How services change and read the store: refusals become etcd's errors, and responses get their header.
 import type { CancelSignal } from "../../../base/cancel.js";
 import { Closed, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
-import type { PutRequest, RangeRequest, ResponseHeader } from "../../../transport/proto/gen/rpc.js";
+import type {
+  PutRequest,
+  RangeRequest,
+  ResponseHeader,
+  TxnRequest,
+  TxnResponse,
+} from "../../../transport/proto/gen/rpc.js";
 import { checkCommand, checkQuery } from "../../kv/requests/check.js";
 import type { ClientCommand, KvAnswer, KvCommand, KvQuery, KvResult } from "../../kv/state/commands.js";
 import { notForLearners, refused, requestTooLarge } from "../calls/errors.js";
@@ -37,6 +43,11 @@ export class StoreCalls {
 
   header(revision: number): ResponseHeader {
     return this.#headers.at(revision);
+  }
+
+  /** See `Headers.withPuts`. */
+  encodedPuts(revision: number, response: TxnResponse): Uint8Array | null {
+    return this.#headers.withPuts(revision, response);
   }
 
   /** Encoded as the first field of a response. */
@@ -110,6 +121,14 @@ export class StoreCalls {
     const { revision, response } = this.#settle("put", result);
     return this.#headers.withKey(revision, response.prevKv);
   };
+
+  /** Like `forward`, but returns the result itself, which has no header and must not be changed. */
+  txn(request: TxnRequest, call: Call): Promise<ResultOf<"txn">> {
+    const proposed = this.#proposalFor({ kind: "txn", request, encoded: call.request }, call);
+    return this.#propose(proposed, call.signal, this.#settleTxn);
+  }
+
+  readonly #settleTxn = (result: KvResult): ResultOf<"txn"> => this.#settle("txn", result);
 
   async change<Kind extends ClientCommand["kind"]>(
     command: ClientCommand & { readonly kind: Kind },

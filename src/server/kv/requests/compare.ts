@@ -1,6 +1,7 @@
 // Evaluates the comparisons of a transaction as etcd does. Over a range, a comparison must hold for every key. A
 // missing key counts as all zeros, except that a comparison of its value never holds.
 import { compareBytes } from "../../../base/bytes.js";
+import { latin1OfBytes } from "../../../base/latin1.js";
 import type { KeyValue } from "../../../transport/proto/gen/kv.js";
 import {
   type Compare,
@@ -10,12 +11,14 @@ import {
 import type { Budget } from "../reads/read-scheduler.js";
 import { costOfRecord, type Steps, visitInSteps } from "../reads/steps.js";
 import { boundsOf } from "../state/bounds.js";
+import { NO_KEY } from "../state/key-index.js";
 import type { MvccStore } from "../state/mvcc-store.js";
 
 const NO_BYTES = new Uint8Array(0);
 
-const MISSING: KeyValue = {
-  key: NO_BYTES,
+type Compared = Omit<KeyValue, "key">;
+
+const MISSING: Compared = {
   createRevision: 0,
   modRevision: 0,
   version: 0,
@@ -25,9 +28,10 @@ const MISSING: KeyValue = {
 
 /** Whether a comparison of a single key holds at `revision`. */
 export function holdsForKey(store: MvccStore, compare: Compare, revision: number, budget: Budget): boolean {
-  const kv = store.get(compare.key, revision);
-  budget.left -= costOfRecord(kv?.value.length ?? 0);
-  return kv === undefined ? holdsForMissing(compare) : holdsFor(compare, kv);
+  const id = store.index.find(latin1OfBytes(compare.key));
+  budget.left -= 1;
+  const exists = id !== NO_KEY && store.index.isLiveAt(id, revision);
+  return exists ? holdsForFound(store, compare, id, budget) : holdsForMissing(compare);
 }
 
 /** The same for a comparison with a `rangeEnd`. */
@@ -43,19 +47,36 @@ export function* holdsForRange(
   yield* visitInSteps(index, boundsOf(compare.key, compare.rangeEnd), budget, (_key, id) => {
     if (!index.isLiveAt(id, revision)) return true;
     isEmpty = false;
-    const kv = store.peek(index.foundMain, index.foundSub);
-    budget.left -= costOfRecord(kv.value.length);
-    result = holdsFor(compare, kv);
+    result = holdsForFound(store, compare, id, budget);
     return result;
   });
   return isEmpty ? holdsForMissing(compare) : result;
+}
+
+/** For the put that the index has just found. Of the newest one it knows the numbers, so no record is read for them. */
+function holdsForFound(store: MvccStore, compare: Compare, id: number, budget: Budget): boolean {
+  const { index } = store;
+  const { target } = compare;
+  if (target !== CompareTarget.VALUE && target !== CompareTarget.LEASE && index.isFoundNewest(id)) {
+    budget.left -= costOfRecord(0);
+    return holdsFor(compare, {
+      createRevision: index.created(id),
+      modRevision: index.foundMain,
+      version: index.version(id),
+      value: NO_BYTES,
+      lease: 0n,
+    });
+  }
+  const kv = store.peek(index.foundMain, index.foundSub);
+  budget.left -= costOfRecord(kv.value.length);
+  return holdsFor(compare, kv);
 }
 
 function holdsForMissing(compare: Compare): boolean {
   return compare.target !== CompareTarget.VALUE && holdsFor(compare, MISSING);
 }
 
-function holdsFor(compare: Compare, kv: KeyValue): boolean {
+function holdsFor(compare: Compare, kv: Compared): boolean {
   const order = orderOf(compare, kv);
   switch (compare.result) {
     case CompareResult.EQUAL:
@@ -75,7 +96,7 @@ function holdsFor(compare: Compare, kv: KeyValue): boolean {
  * Negative, zero or positive if the key's field is less than, equal to or greater than the one given in the comparison.
  * An unknown target counts as equal, as in etcd.
  */
-function orderOf(compare: Compare, kv: KeyValue): number {
+function orderOf(compare: Compare, kv: Compared): number {
   switch (compare.target) {
     case CompareTarget.VERSION:
       return kv.version - (compare.version ?? 0);

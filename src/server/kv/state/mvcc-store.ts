@@ -102,10 +102,10 @@ export class MvccStore {
     return putOf(this.overlay.read(main, sub) ?? this.#records.peek(main, sub), main, sub);
   }
 
-  /** The key at `revision`, by default including the change in progress; undefined if it does not exist. */
-  get(key: Uint8Array, revision = this.readRevision): KeyValue | undefined {
+  /** The current state of the key, including the change in progress; undefined if it does not exist. */
+  get(key: Uint8Array): KeyValue | undefined {
     const id = this.index.find(latin1OfBytes(key));
-    if (id === NO_KEY || !this.index.isLiveAt(id, revision)) return undefined;
+    if (id === NO_KEY || !this.index.isLiveAt(id, this.readRevision)) return undefined;
     return this.read(this.index.foundMain, this.index.foundSub);
   }
 
