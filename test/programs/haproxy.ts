@@ -8,7 +8,7 @@ import { start } from "../support/process.js";
 import { get, type RealCluster } from "../support/real-cluster.js";
 import { until } from "../support/until.js";
 import { findProgram } from "./find-program.js";
-import { FAULTS, type Program, type Trial, whileMemberIs } from "./trial.js";
+import { callGateway, FAULTS, type Program, type Trial, whileMemberIs } from "./trial.js";
 
 const configuration = ({ endpoints }: RealCluster, port: number): string => `
 defaults
@@ -56,11 +56,8 @@ async function run(trial: Trial): Promise<void> {
     );
     const answerers = new Set<string>();
     for (const _ of cluster.members) {
-      const body = JSON.stringify({ key: btoa("key"), value: btoa("value") });
-      const response = await fetch(`http://127.0.0.1:${port}/v3/kv/put`, { method: "POST", body });
-      const text = await response.text();
-      assert.equal(response.status, 200, text);
-      answerers.add(JSON.parse(text).header.member_id);
+      const { header } = await callGateway(`127.0.0.1:${port}`, "kv/put", { key: btoa("key") });
+      answerers.add(header.member_id);
     }
     assert.equal(answerers.size, missing === null ? 3 : 2);
   };

@@ -4,9 +4,13 @@ import { parseArgs } from "node:util";
 import { etcdProgram } from "../support/go-programs.js";
 import { helpIfAsked } from "../support/help.js";
 import { haproxy } from "./haproxy.js";
+import { kubernetes } from "./kubernetes/kubernetes.js";
+import { patroni } from "./patroni/patroni.js";
+import { grpcio } from "./python/grpcio.js";
+import { openstack } from "./python/openstack.js";
 import { type Program, Trial, type TrialOptions } from "./trial.js";
 
-const PROGRAMS: readonly Program[] = [haproxy];
+const PROGRAMS: readonly Program[] = [kubernetes, patroni, openstack, grpcio, haproxy];
 
 const USAGE = `npm run test:programs -- [--quick] [--etcd] [PROGRAM...]
 

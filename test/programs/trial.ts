@@ -1,5 +1,7 @@
 // What a program under test is given: three real members of Synod or of etcd, faults for them, and a way to run steps.
-import { type ClusterOptions, RealCluster } from "../support/real-cluster.js";
+import assert from "node:assert/strict";
+import { type ClusterOptions, get, RealCluster } from "../support/real-cluster.js";
+import { until } from "../support/until.js";
 
 export interface Program {
   readonly name: string;
@@ -67,15 +69,58 @@ export class Trial {
 }
 
 /** Kills or pauses member `i`, runs `meanwhile`, brings the member back, and waits until all members serve. */
-export async function whileMemberIs(
+export async function whileMemberIs<T>(
   fault: Fault,
   cluster: RealCluster,
   i: number,
-  meanwhile: () => Promise<unknown>,
-): Promise<void> {
+  meanwhile: () => Promise<T>,
+): Promise<T> {
   await cluster.signal(i, fault === "killed" ? "SIGKILL" : "SIGSTOP");
-  await meanwhile();
+  const result = await meanwhile();
   if (fault === "killed") cluster.launch(i);
   else await cluster.signal(i, "SIGCONT");
   await cluster.ready();
+  return result;
+}
+
+/** Waits until the members other than `gone` have a leader again. */
+export async function othersServe(cluster: RealCluster, gone: number): Promise<void> {
+  for (const endpoint of cluster.endpoints.filter((_, i) => i !== gone)) {
+    await until(
+      () => get(`http://${endpoint}/health`),
+      () => cluster.outputs,
+      { everyMs: 100 },
+    );
+  }
+}
+
+/** So that a fault of member `i` also causes an election. */
+export async function makeLeader(cluster: RealCluster, i: number): Promise<void> {
+  const targetID = (await callGateway(cluster.endpoint(i), "maintenance/status", {})).header.member_id;
+  let answer = "";
+  // On a busy machine, an election can come between finding the leader and asking it.
+  const leads = async (): Promise<boolean> => {
+    const leader = await cluster.leader();
+    if (leader === i) return true;
+    const response = await post(cluster.endpoint(leader), "maintenance/transfer-leadership", { targetID });
+    answer = await response.text();
+    return false;
+  };
+  await until(leads, () => answer, { everyMs: 100 });
+}
+
+function post(endpoint: string, method: string, request: object): Promise<Response> {
+  return fetch(`http://${endpoint}/v3/${method}`, { method: "POST", body: JSON.stringify(request) });
+}
+
+/** Calls a method, such as `kv/put`, with JSON. Rejects if it fails. */
+export async function callGateway(
+  endpoint: string,
+  method: string,
+  request: object,
+): Promise<{ header: { member_id: string; revision: string } }> {
+  const response = await post(endpoint, method, request);
+  const text = await response.text();
+  assert.equal(response.status, 200, text);
+  return JSON.parse(text);
 }

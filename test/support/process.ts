@@ -15,6 +15,8 @@ export interface StartOptions {
   /** In addition to the variables of this process. */
   readonly env?: NodeJS.ProcessEnv;
   readonly cwd?: string;
+  /** Runs it as another user, which only root can do. */
+  readonly user?: { readonly uid: number; readonly gid: number };
   /** Written to its standard input, which stays open. */
   readonly input?: string;
   /** Opens a channel for `process.send`, to a program that Node.js runs. */
@@ -92,10 +94,11 @@ function readable(line: string): string {
 }
 
 export function start(program: string, args: readonly string[], options: StartOptions = {}): Running {
-  const { env, cwd, input, ipc, onLine } = options;
+  const { env, cwd, user, input, ipc, onLine } = options;
   const child = spawn(program, args, {
     env: { ...process.env, ...env },
     cwd,
+    ...user,
     stdio: [input === undefined ? "ignore" : "pipe", "pipe", "pipe", ipc ? "ipc" : "ignore"],
   });
   // A program may end without reading its input.
