@@ -53,7 +53,12 @@ export class Apiserver {
 
     const args = [
       `--etcd-servers=${storeUrls.join(",")}`,
-      ...["--bind-address=127.0.0.1", `--secure-port=${port}`, "--tls-cert-file=cert", "--tls-private-key-file=key"],
+      ...[
+        "--bind-address=127.0.0.1",
+        `--secure-port=${port}`,
+        "--tls-cert-file=cert",
+        "--tls-private-key-file=key",
+      ],
       // It cannot publish a loopback address as the endpoint of its service.
       ...["--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none"],
       ...["--token-auth-file=tokens", "--authorization-mode=RBAC", "--service-cluster-ip-range=10.0.0.0/24"],

@@ -14,7 +14,9 @@ interface Store {
 }
 
 async function startStore(trial: Trial): Promise<Store> {
-  const certificates = await CertificateFolder.make({ after: (cleanup) => trial.atEnd(cleanup as () => void) });
+  const certificates = await CertificateFolder.make({
+    after: (cleanup) => trial.atEnd(cleanup as () => void),
+  });
   const { caFile } = certificates;
   const cluster = await trial.startCluster({
     certificate: await certificates.issue(),
@@ -33,7 +35,7 @@ async function startStore(trial: Trial): Promise<Store> {
 
 async function run(trial: Trial): Promise<void> {
   const { cluster, serve } = await startStore(trial);
-  const server = await trial.step("the apiserver gets ready", () => serve("--event-ttl=5s"));
+  const server = await trial.step("the apiserver gets ready", () => serve("--event-ttl=3s"));
   await trial.step("kubectl creates and gets objects", () => objects.createWithKubectl(server));
   await trial.step("an update of an old version is a conflict", () => objects.staleUpdateConflicts(server));
   await trial.step("the pages of a list show one moment", () => objects.pagesShowOneMoment(server));

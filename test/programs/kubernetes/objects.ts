@@ -4,7 +4,7 @@ import { until } from "../../support/until.js";
 import type { Apiserver } from "./apiserver.js";
 
 export const CONFIG_MAPS = "/api/v1/namespaces/default/configmaps";
-const EVENT = "/api/v1/namespaces/default/events/first";
+const EVENTS = "/api/v1/namespaces/default/events";
 
 export interface ConfigMap {
   readonly metadata: { readonly name: string; readonly resourceVersion: string };
@@ -20,7 +20,12 @@ export function configMap(name: string, data: ConfigMap["data"] = {}): object {
   return { apiVersion: "v1", kind: "ConfigMap", metadata: { name }, data };
 }
 
-async function send<T = ConfigMap>(server: Apiserver, method: string, path: string, object?: object): Promise<T> {
+async function send<T = ConfigMap>(
+  server: Apiserver,
+  method: string,
+  path: string,
+  object?: object,
+): Promise<T> {
   const { status, body } = await server.request(method, path, object);
   assert.ok(status < 300, `${method} ${path}: ${status} ${body}`);
   return JSON.parse(body);
@@ -37,11 +42,9 @@ async function untilStatus(server: Apiserver, path: string, status: number): Pro
 
 export async function createWithKubectl(server: Apiserver): Promise<void> {
   const metadata = { name: "first" };
-  const involvedObject = { kind: "ConfigMap", namespace: "default", name: "first" };
   const items = [
     configMap("first", { text: "one" }),
     { apiVersion: "v1", kind: "Secret", metadata, stringData: { text: "two" } },
-    { apiVersion: "v1", kind: "Event", metadata, involvedObject },
   ];
   await untilStatus(server, "/api/v1/namespaces/default", 200);
   await server.kubectl(["create", "--validate=false", "-f", "-"], { apiVersion: "v1", kind: "List", items });
@@ -49,9 +52,11 @@ export async function createWithKubectl(server: Apiserver): Promise<void> {
   assert.equal(texts, `one ${btoa("two")}`);
 }
 
-/** The store deletes the event of `createWithKubectl` when its lease expires. */
-export function eventExpires(server: Apiserver): Promise<void> {
-  return untilStatus(server, EVENT, 404);
+/** Events have a lease. Needs a short `--event-ttl`. */
+export async function eventExpires(server: Apiserver): Promise<void> {
+  const involvedObject = { kind: "ConfigMap", namespace: "default", name: "first" };
+  await send(server, "POST", EVENTS, { metadata: { name: "brief" }, involvedObject });
+  await untilStatus(server, `${EVENTS}/brief`, 404);
 }
 
 export async function staleUpdateConflicts(server: Apiserver): Promise<void> {
@@ -96,5 +101,9 @@ export async function cacheServesLists(server: Apiserver): Promise<void> {
 export async function oldVersionExpires(server: Apiserver): Promise<void> {
   const { resourceVersion } = (await list(server)).metadata;
   await send(server, "DELETE", `${CONFIG_MAPS}/first`);
-  await untilStatus(server, `${CONFIG_MAPS}?resourceVersion=${resourceVersion}&resourceVersionMatch=Exact`, 410);
+  await untilStatus(
+    server,
+    `${CONFIG_MAPS}?resourceVersion=${resourceVersion}&resourceVersionMatch=Exact`,
+    410,
+  );
 }

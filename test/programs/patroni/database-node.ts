@@ -94,7 +94,11 @@ export class DatabaseNode {
 
   async patronictl(...args: string[]): Promise<string> {
     const program = ["-c", "from patroni.ctl import ctl; ctl()", "--config-file", this.#file];
-    const { status, stdout, stderr } = await run(this.#site.python, [...program, ...args], this.#site.startOptions);
+    const { status, stdout, stderr } = await run(
+      this.#site.python,
+      [...program, ...args],
+      this.#site.startOptions,
+    );
     assert.equal(status, 0, stdout + stderr);
     return stdout;
   }

@@ -13,7 +13,8 @@ type Nodes = readonly DatabaseNode[];
 const FIRST_MEMBER = 0;
 const POLL = { timeoutMs: 180_000, everyMs: 500 };
 
-const logsOf = (nodes: Nodes): string => nodes.map(({ name, log }) => [name, ...log.slice(-40)].join("\n")).join("\n\n");
+const logsOf = (nodes: Nodes): string =>
+  nodes.map(({ name, log }) => [name, ...log.slice(-40)].join("\n")).join("\n\n");
 
 async function primaryOf(nodes: Nodes): Promise<DatabaseNode> {
   const find = async (): Promise<DatabaseNode | null> => {
@@ -62,7 +63,8 @@ async function run(trial: Trial): Promise<void> {
   const site = await prepareSite();
   const cluster = await trial.startCluster();
   const nodes: DatabaseNode[] = [];
-  for (const name of ["a", "b", "c"]) nodes.push(await DatabaseNode.create(site, `node-${name}`, cluster.endpoint(FIRST_MEMBER)));
+  for (const name of ["a", "b", "c"])
+    nodes.push(await DatabaseNode.create(site, `node-${name}`, cluster.endpoint(FIRST_MEMBER)));
   trial.atEnd(() => Promise.all(nodes.map((node) => node.crash())));
 
   await trial.step("three nodes elect a primary, and replicate from it", async () => {
@@ -83,24 +85,30 @@ async function run(trial: Trial): Promise<void> {
     await old.crash();
     await replicates(others, "failover");
   });
-  await trial.step("the old primary comes back as a replica, and patronictl switches over to it", async () => {
-    old.launch();
-    await replicates(nodes, "back");
-    const isStreaming = async (): Promise<boolean> => {
-      const rows: Record<string, string>[] = JSON.parse(await old.patronictl("list", "--format=json"));
-      return rows.some(({ Member, State }) => Member === old.name && State === "streaming");
-    };
-    await until(isStreaming, () => logsOf(nodes), POLL);
-    await old.patronictl("switchover", "--force", "--candidate", old.name);
-    await primaryOf([old]);
-    await replicates(nodes, "switchover");
-  });
-  await trial.step("without a majority of members nobody takes writes, and with one they resume", async () => {
-    for (const i of [1, 2]) await cluster.signal(i, "SIGKILL");
-    await allAnswer(nodes, "select pg_is_in_recovery()", "t");
-    for (const i of [1, 2]) cluster.launch(i);
-    await replicates(nodes, "majority");
-  });
+  await trial.step(
+    "the old primary comes back as a replica, and patronictl switches over to it",
+    async () => {
+      old.launch();
+      await replicates(nodes, "back");
+      const isStreaming = async (): Promise<boolean> => {
+        const rows: Record<string, string>[] = JSON.parse(await old.patronictl("list", "--format=json"));
+        return rows.some(({ Member, State }) => Member === old.name && State === "streaming");
+      };
+      await until(isStreaming, () => logsOf(nodes), POLL);
+      await old.patronictl("switchover", "--force", "--candidate", old.name);
+      await primaryOf([old]);
+      await replicates(nodes, "switchover");
+    },
+  );
+  await trial.step(
+    "without a majority of members nobody takes writes, and with one they resume",
+    async () => {
+      for (const i of [1, 2]) await cluster.signal(i, "SIGKILL");
+      await allAnswer(nodes, "select pg_is_in_recovery()", "t");
+      for (const i of [1, 2]) cluster.launch(i);
+      await replicates(nodes, "majority");
+    },
+  );
 }
 
 export const patroni: Program = { name: "patroni", what: "Patroni with three PostgreSQL nodes", run };

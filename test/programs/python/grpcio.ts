@@ -15,7 +15,10 @@ async function run(trial: Trial): Promise<void> {
   const write = async (): Promise<number[]> => {
     const revisions: number[] = [];
     while (revisions.length < (trial.isQuick ? 3 : 30)) {
-      const { header } = await callGateway(cluster.endpoint(2), "kv/put", { key: btoa(KEY), value: btoa("value") });
+      const { header } = await callGateway(cluster.endpoint(2), "kv/put", {
+        key: btoa(KEY),
+        value: btoa("value"),
+      });
       revisions.push(Number(header.revision));
     }
     return revisions;

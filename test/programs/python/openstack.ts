@@ -21,19 +21,22 @@ async function run(trial: Trial): Promise<void> {
     await call("still_holds");
   });
   for (const fault of FAULTS) {
-    await trial.step(`their member leads and is ${fault}: lock and group stay, no event is lost`, async () => {
-      await makeLeader(cluster, OWN);
-      await whileMemberIs(fault, cluster, OWN, async () => {
-        await call("miss_heartbeat");
-        await othersServe(cluster, OWN);
+    await trial.step(
+      `their member leads and is ${fault}: lock and group stay, no event is lost`,
+      async () => {
+        await makeLeader(cluster, OWN);
+        await whileMemberIs(fault, cluster, OWN, async () => {
+          await call("miss_heartbeat");
+          await othersServe(cluster, OWN);
+          await call("still_holds");
+          await call("write", fault);
+        });
+        if (fault === "killed") await call("watch");
+        await call("receive");
+        await call("heartbeat");
         await call("still_holds");
-        await call("write", fault);
-      });
-      if (fault === "killed") await call("watch");
-      await call("receive");
-      await call("heartbeat");
-      await call("still_holds");
-    });
+      },
+    );
   }
   await trial.step("tooz: the rival gets the lock once it is released", () => call("leave_and_unlock"));
 }
