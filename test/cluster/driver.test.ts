@@ -258,6 +258,19 @@ test("leadership moves on request and at shutdown, and commands in flight meanwh
   for (const id of rest) await c.clock.settle(c.replica(id).close());
 });
 
+test("a transfer to a replica that hangs fails, although another one takes over", async () => {
+  const c = cluster();
+  await c.startAll();
+  const first = await c.leader();
+  const [target, third] = c.ids.filter((id) => id !== first) as [number, number];
+  for (const id of [first, third]) c.network.wire(id, target).loss = c.network.wire(target, id).loss = 1;
+  await assert.rejects(c.clock.settle(c.replica(first).transferLeadership(target)), {
+    code: "UNAVAILABLE",
+    message: new RegExp(`replica ${target} did not take over in time, and replica ${third} leads`),
+  });
+  await c.closeAll();
+});
+
 test("a replica that shuts down but could not hand over never leads again in the rest of its life", async () => {
   const restless: number[] = [];
   for (let seed = 1; seed <= 20; seed += 1) {

@@ -82,7 +82,7 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
   measurements(): ReplicaMeasurements;
   /**
    * Makes replica `to` the leader, or the most suitable one. Rejects with `Unavailable` if this replica does not lead,
-   * or if no other takes over.
+   * if no other takes over, or if one other than `to` does.
    */
   transferLeadership(to?: number): Promise<void>;
   /** The members of the cluster, as far as this replica knows. */

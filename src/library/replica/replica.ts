@@ -444,7 +444,7 @@ export class Replica<C, R, Q, A> {
     this.#questions.answerWith(topic, answer);
   }
 
-  /** To `to`, or to whom it suits best; rejects with `Unavailable` when it does not lead, or nobody takes over. */
+  /** To `to`, or to whom it suits best; rejects with `Unavailable` when it does not lead, or that fails. */
   async transferLeadership(to = 0): Promise<void> {
     this.#checkOpen();
     const { id, requestTimeoutMs } = this.options;
@@ -466,6 +466,11 @@ export class Replica<C, R, Q, A> {
     }
     if (!(await this.#isTakenOver(phase, requestTimeoutMs, () => phase.transfer(to)))) {
       throw new Unavailable("no other replica has taken the leadership over: is a majority running?");
+    }
+    if (to !== 0 && phase.leader !== to) {
+      throw new Unavailable(
+        `replica ${to} did not take over in time, and replica ${phase.leader} leads instead`,
+      );
     }
   }
 
