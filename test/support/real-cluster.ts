@@ -208,7 +208,9 @@ export function metricOf(metrics: string, name: string): number {
 
 export async function get(url: string): Promise<string | null> {
   try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(2000) });
+    // On a starved machine, reading etcd's compressed metrics has hung in spite of the timeout.
+    const headers = { "accept-encoding": "identity" };
+    const response = await fetch(url, { headers, signal: AbortSignal.timeout(2000) });
     return response.ok ? await response.text() : null;
   } catch {
     return null; // Not listening yet, or paused: the caller asks again.

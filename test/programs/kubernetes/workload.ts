@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Running } from "../../support/process.js";
 import { until } from "../../support/until.js";
-import type { Apiserver } from "./apiserver.js";
+import type { Apiserver, Reply } from "./apiserver.js";
 import { CONFIG_MAPS, type ConfigMap, configMap, list } from "./objects.js";
 
 const WRITERS = 8;
@@ -40,13 +40,22 @@ export class Workload {
   async #createOne(name: string): Promise<void> {
     const deadline = performance.now() + PATIENCE_MS;
     for (let isRepeated = false; ; isRepeated = true) {
-      const object = configMap(name, dataOf(name));
-      const { status, body } = await this.#server.request("POST", `${CONFIG_MAPS}?timeout=2s`, object);
+      const { status, body } = await this.#post(name);
       if (status === 201 || (status === 409 && isRepeated)) break;
       assert.ok((status >= 500 || status === 429) && performance.now() < deadline, `${name}: ${body}`);
       await sleep(100);
     }
     this.#created.push(name);
+  }
+
+  async #post(name: string): Promise<Reply> {
+    try {
+      return await this.#server.request("POST", `${CONFIG_MAPS}?timeout=2s`, configMap(name, dataOf(name)));
+    } catch (error) {
+      // If the time is up when it has begun to answer, the apiserver closes the connection instead.
+      if ((error as NodeJS.ErrnoException).code !== "ECONNRESET") throw error;
+      return { status: 504, body: String(error) };
+    }
   }
 
   /** The one watch has seen each object once, and in the order of their versions. */

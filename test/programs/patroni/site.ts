@@ -1,9 +1,9 @@
 // What the nodes of a Patroni cluster share: a folder, the programs, and the user that runs them.
 import { randomUUID } from "node:crypto";
 import { existsSync, readdirSync } from "node:fs";
-import { chown, cp } from "node:fs/promises";
+import { chown } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { StartOptions } from "../../support/process.js";
+import { type StartOptions, start } from "../../support/process.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { findProgram } from "../find-program.js";
 import { pythonEnvironment } from "../python/environment.js";
@@ -35,7 +35,7 @@ export async function prepareSite(): Promise<Site> {
   if (process.getuid?.() !== 0) return { ...site, python: join(environment, "bin/python") };
 
   // PostgreSQL refuses to run as root, and another user may not be able to read the checkout.
-  await cp(environment, join(folder, "python"), { recursive: true, verbatimSymlinks: true });
+  await start("cp", ["-RP", environment, join(folder, "python")]).succeeded();
   await chown(folder, NOBODY, NOBODY);
   const user = { uid: NOBODY, gid: NOBODY };
   return { ...site, python: join(folder, "python/bin/python"), startOptions: { ...startOptions, user } };

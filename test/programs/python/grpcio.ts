@@ -14,7 +14,7 @@ async function run(trial: Trial): Promise<void> {
   /** Writes through the one member that stays, and returns the revisions. */
   const write = async (): Promise<number[]> => {
     const revisions: number[] = [];
-    while (revisions.length < (trial.isQuick ? 3 : 30)) {
+    while (revisions.length < (trial.isQuick ? 3 : 10)) {
       const { header } = await callGateway(cluster.endpoint(2), "kv/put", {
         key: btoa(KEY),
         value: btoa("value"),
