@@ -18,8 +18,15 @@ const sessionSeconds = 30
 // TestFailover uses every feature while the leader is killed and restarted three times.
 func TestFailover(t *testing.T) {
 	var isOver atomic.Bool
+	// Without a leader, a new watch that requires one is refused, so the kills wait until all are open.
+	opened := make(chan struct{})
+	watches := func(t *testing.T, isOver *atomic.Bool) {
+		onOpened := sync.OnceFunc(func() { close(opened) })
+		defer onOpened()
+		watchesThroughout(t, isOver, onOpened)
+	}
 	uses := map[string]func(*testing.T, *atomic.Bool){
-		"watches": watchesThroughout, "lease": leaseThroughout, "mutex": mutexThroughout,
+		"watches": watches, "lease": leaseThroughout, "mutex": mutexThroughout,
 		"election": electionThroughout, "transfers": transfersThroughout,
 	}
 	for name, use := range uses {
@@ -31,6 +38,7 @@ func TestFailover(t *testing.T) {
 	t.Run("kills", func(t *testing.T) {
 		t.Parallel()
 		defer isOver.Store(true)
+		<-opened
 		for range 3 {
 			time.Sleep(time.Second)
 			leader := order(t, "leader")
@@ -56,7 +64,7 @@ func persist(t *testing.T, ctx context.Context, call func() error) {
 	}
 }
 
-func watchesThroughout(t *testing.T, isOver *atomic.Bool) {
+func watchesThroughout(t *testing.T, isOver *atomic.Bool, onOpened func()) {
 	const watches = 300
 	client, ctx := connect(t), limitedContext(t)
 	var watchers sync.WaitGroup
@@ -82,6 +90,7 @@ func watchesThroughout(t *testing.T, isOver *atomic.Bool) {
 			t.Errorf("the watch has ended after version %d", version)
 		})
 	}
+	onOpened()
 	put := func(value string) {
 		persist(t, ctx, func() error {
 			_, err := client.Put(ctx, "throughout", value)
