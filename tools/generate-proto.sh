@@ -10,17 +10,19 @@ protoc --plugin=node_modules/.bin/protoc-gen-ts_proto --proto_path=../src/transp
   --ts_proto_opt=env=both,importSuffix=.js,outputServices=generic-definitions,outputJsonMethods=false \
   ../src/transport/proto/*.proto
 
-# Three corrections to what ts-proto 2.18.0 writes:
+# Four corrections to what ts-proto 2.18.0 writes:
 # - it forgets the conversion of JS_NUMBER fields inside a oneof (Compare), which does not type-check;
 # - it throws on an int64 beyond 2^53. A client may send the largest int64 as a limit or a revision and must get
 #   the answer for a very large one, so such numbers are cut to the largest safe one (no real one comes near).
 # - it makes an empty array for each field of bytes of each message; one is enough for all of them.
+# - it stops at 100 messages in each other, but a transaction takes two for each of its 128 levels.
 number='message\.(version|createRevision|modRevision)'
 sed -E -i \
   -e "s/asIntN\(64, $number\) !== message\.[A-Za-z]+\)/asIntN(64, BigInt(message.\1)) !== BigInt(message.\1))/" \
   -e "s/\.int64\($number\)/.int64(BigInt(message.\1))/" \
   -e 's/throw new globalThis\.Error\("Value is larger than Number\.MAX_SAFE_INTEGER"\)/return globalThis.Number.MAX_SAFE_INTEGER/' \
   -e 's/throw new globalThis\.Error\("Value is smaller than Number\.MIN_SAFE_INTEGER"\)/return globalThis.Number.MIN_SAFE_INTEGER/' \
+  -e 's/previousRecursionDepth >= 100/previousRecursionDepth >= 512/' \
   ../src/transport/proto/gen/*.ts
 sed -E -i \
   -e 's/new Uint8Array\(0\)/NO_BYTES/g' \

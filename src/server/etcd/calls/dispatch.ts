@@ -3,7 +3,7 @@ import type { CancelSignal } from "../../../base/cancel.js";
 import { Histogram } from "../../../base/histogram.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { CallSignal } from "./call-signal.js";
-import { failureOf, nestedTooDeeply, notForLearners, stopped } from "./errors.js";
+import { failureOf, notForLearners, refused, stopped } from "./errors.js";
 import {
   BadMessage,
   type CallContext,
@@ -274,8 +274,8 @@ export class Dispatch {
 
   #failureOf(path: string, error: unknown, isCanceled: boolean): GrpcError {
     if (error instanceof BadMessage) {
-      // Only transactions can contain themselves.
-      if (error.message.includes("recursion limit")) return nestedTooDeeply();
+      // Only transactions can contain themselves, and each level counts as an operation.
+      if (error.message.includes("recursion limit")) return refused("tooManyOps");
       return new GrpcError(
         GrpcCode.internal,
         `grpc: failed to unmarshal the received message: ${error.message}`,

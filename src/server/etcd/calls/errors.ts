@@ -86,11 +86,10 @@ export const noLeader = (): GrpcError => new GrpcError(GrpcCode.unavailable, "et
 export const stopped = (): GrpcError => new GrpcError(GrpcCode.unavailable, "etcdserver: server stopped");
 export const notServing = (): GrpcError =>
   new GrpcError(GrpcCode.unavailable, "etcdserver: this member cannot serve its state now");
-/** The limit is that of the generated decoders, which all members must share, because they also read the log. */
-export const nestedTooDeeply = (): GrpcError =>
+export const nestedTooDeeply = (levels: number): GrpcError =>
   new GrpcError(
     GrpcCode.invalidArgument,
-    "etcdserver: txn request is nested too deeply; use at most 49 levels",
+    `etcdserver: txn request is nested too deeply; use at most ${levels} levels until all members run Synod 0.3.0`,
   );
 export const timedOut = (): GrpcError => new GrpcError(GrpcCode.unavailable, "etcdserver: request timed out");
 export const tooManyRequests = (): GrpcError =>

@@ -46,6 +46,8 @@ export interface KvReplica {
   status(): KvReplicaStatus;
   /** Whether it takes part without a vote. Cheap, because every call needs it. */
   readonly isLearner: boolean;
+  /** Has the protocol version that all members know. */
+  readonly roster: { readonly version: number } | null;
   members(): readonly MemberStatus[];
   /** The changes reject with `MemberError` if they are refused. */
   addMember(member: NewMember): Promise<MemberStatus>;

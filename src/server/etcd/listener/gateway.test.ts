@@ -275,3 +275,14 @@ test("a server without the gateway", async (t) => {
   const { address } = await run(t, { hasGateway: false });
   assert.equal((await fetch(`http://${address}/v3/kv/range`, { method: "POST", body: "{}" })).status, 404);
 });
+
+test("a transaction can be nested 128 levels deep", async (t) => {
+  const running = await run(t);
+  const nested = (levels: number): unknown => ({
+    success: [levels === 1 ? { request_put: { key: base64("k") } } : { request_txn: nested(levels - 1) }],
+  });
+  const { status, body } = await post(running, "/v3/kv/txn", nested(128));
+  assert.equal(status, 200);
+  assert.equal(JSON.stringify(body).split("response_txn").length, 128);
+  for (const levels of [129, 300]) assert.equal((await post(running, "/v3/kv/txn", nested(levels))).status, 400);
+});

@@ -208,19 +208,25 @@ test("the largest int64 is accepted as a very large number", async (t) => {
   assert.equal(RangeResponse.decode(await callBytes(client, RANGE, request)).count, 1);
 });
 
-test("transactions can be nested 49 levels deep, and deeper ones are refused with that limit", async (t) => {
+function nested(levels: number): TxnRequest {
+  const op = levels === 1 ? { requestPut: putRequest("k", "v") } : { requestTxn: nested(levels - 1) };
+  return txnRequest([], [op]);
+}
+
+test("transactions can be nested 128 levels deep, and deeper ones have too many operations", async (t) => {
   const { client } = await run(t);
-  const nested = (levels: number): TxnRequest =>
-    txnRequest(
-      [],
-      [levels === 1 ? { requestPut: putRequest("k", "v") } : { requestTxn: nested(levels - 1) }],
-    );
-  assert.equal((await call(client, TXN, txns, nested(49))).succeeded, true);
-  for (const levels of [50, 128, 500]) {
+  assert.equal((await call(client, TXN, txns, nested(128))).succeeded, true);
+  for (const levels of [129, 500]) {
     const { code, text } = await failureOfCall(call(client, TXN, txns, nested(levels)));
-    assert.deepEqual(
-      [code, text],
-      [3, "etcdserver: txn request is nested too deeply; use at most 49 levels"],
-    );
+    assert.deepEqual([code, text], [3, "etcdserver: too many operations in txn request"]);
   }
+});
+
+test("transactions that write have at most 49 levels while a member of 0.2.0 may read the log", async (t) => {
+  const { client, replica } = await run(t);
+  replica.roster = { version: 4 };
+  assert.equal((await call(client, TXN, txns, nested(49))).succeeded, true);
+  const { code, text } = await failureOfCall(call(client, TXN, txns, nested(50)));
+  assert.equal(code, 3);
+  assert.match(text, /use at most 49 levels until all members run Synod 0\.3\.0$/);
 });

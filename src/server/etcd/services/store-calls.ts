@@ -10,11 +10,15 @@ import type {
 } from "../../../transport/proto/gen/rpc.js";
 import { checkCommand, checkQuery } from "../../kv/requests/check.js";
 import type { ClientCommand, KvAnswer, KvCommand, KvQuery, KvResult } from "../../kv/state/commands.js";
-import { notForLearners, refused, requestTooLarge } from "../calls/errors.js";
+import { nestedTooDeeply, notForLearners, refused, requestTooLarge } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
 import type { KvReplica } from "../calls/kv-replica.js";
 import type { Call, UnaryCall } from "../calls/service.js";
 import { sessionWriteOf } from "./session-service.js";
+
+/** Before this protocol version, members cannot decode a transaction in the log that has more levels (V7). */
+const DEEP_TXN_VERSION = 5;
+const LEVELS_BEFORE = 49;
 
 /** Counts commands for the metrics. */
 export interface ProposalCounts {
@@ -107,8 +111,17 @@ export class StoreCalls {
     command: ClientCommand & { readonly kind: Kind },
     call: Call,
   ): Promise<ResponseTo<Kind>> {
-    const proposed = this.#proposalFor({ ...command, encoded: call.request }, call);
+    const proposed = this.#proposalFor(this.#readableByAll(command, call.request), call);
     return this.#propose(proposed, call.signal, (result) => this.#responseTo<Kind>(command.kind, result));
+  }
+
+  #readableByAll(command: ClientCommand, encoded: Uint8Array): ClientCommand {
+    if (command.kind !== "txn" || (this.#replica.roster?.version ?? 0) >= DEEP_TXN_VERSION) {
+      return { ...command, encoded };
+    }
+    if (levelsOf(command.request) > LEVELS_BEFORE) throw nestedTooDeeply(LEVELS_BEFORE);
+    // It is encoded again, because the client's bytes may have a deeper field that a later one has replaced.
+    return command;
   }
 
   /** Like `forward`, but returns the encoded response. */
@@ -176,6 +189,11 @@ function answerTo<Kind extends KvQuery["kind"]>(kind: Kind, answer: KvAnswer): A
   if (answer.kind === "refused") throw refused(answer.refusal);
   if (answer.kind !== kind) throw mismatch(kind, answer.kind);
   return answer as AnswerTo<Kind>;
+}
+
+function levelsOf({ success, failure }: TxnRequest): number {
+  const levels = [...success, ...failure].map(({ requestTxn }) => (requestTxn ? levelsOf(requestTxn) : 0));
+  return 1 + levels.reduce((a, b) => Math.max(a, b), 0);
 }
 
 function check(command: ClientCommand): void {

@@ -118,7 +118,7 @@ describe("encoding of commands", () => {
 
   test("a deeply nested command is rejected because of its bytes, not because the stack overflows", () => {
     let request = txnRequest([], []);
-    for (let depth = 0; depth < 60; depth += 1) request = txnRequest([], [{ requestTxn: request }]);
+    for (let depth = 0; depth < 300; depth += 1) request = txnRequest([], [{ requestTxn: request }]);
     const encoded = encodeCommand({ kind: "txn", request });
     assert.throws(() => decodeCommand(encoded), { name: "MalformedCommand" });
   });
