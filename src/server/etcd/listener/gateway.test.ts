@@ -284,5 +284,6 @@ test("a transaction can be nested 128 levels deep", async (t) => {
   const { status, body } = await post(running, "/v3/kv/txn", nested(128));
   assert.equal(status, 200);
   assert.equal(JSON.stringify(body).split("response_txn").length, 128);
-  for (const levels of [129, 300]) assert.equal((await post(running, "/v3/kv/txn", nested(levels))).status, 400);
+  for (const levels of [129, 300])
+    assert.equal((await post(running, "/v3/kv/txn", nested(levels))).status, 400);
 });

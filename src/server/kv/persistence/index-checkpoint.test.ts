@@ -12,6 +12,7 @@ import { applyCommand } from "../requests/apply.js";
 import { compact, del, put, range } from "../requests/requests-for-tests.js";
 import type { KvCommand } from "../state/commands.js";
 import { KeyIndex, NO_KEY } from "../state/key-index.js";
+import { KeyMap } from "../state/key-map.js";
 import { MvccStore, NEVER_COMPACTED } from "../state/mvcc-store.js";
 import { ChunkEncoder } from "./index-checkpoint.js";
 import { IndexDecoder } from "./index-decoder.js";
@@ -42,7 +43,7 @@ function encoded(
   for (let slices = 1; !encoder.step(); slices += 1) between(slices);
   assert.equal(encoder.next, null, "every key is in");
   const index = new KeyIndex();
-  const decoder = new IndexDecoder(index, new Map());
+  const decoder = new IndexDecoder(index, new KeyMap());
   decoder.add(encoder.take().subarray(SEAL_BYTES));
   decoder.end();
   return index;

@@ -5,6 +5,7 @@ import { MemoryRecordStore } from "../records/memory-record-store.js";
 import { SEAL_BYTES, StoreCorrupt } from "../records/record-store.js";
 import { FRESH_DIGEST } from "../records/running-digest.js";
 import { KeyIndex } from "../state/key-index.js";
+import { KeyMap } from "../state/key-map.js";
 import { MvccStore, NEVER_COMPACTED } from "../state/mvcc-store.js";
 import { ChunkEncoder } from "./index-checkpoint.js";
 import { IndexDecoder } from "./index-decoder.js";
@@ -41,7 +42,7 @@ function filled(): { index: KeyIndex; chunks: Uint8Array[] } {
 
 function decoded(chunks: readonly Uint8Array[]): KeyIndex {
   const index = new KeyIndex();
-  const decoder = new IndexDecoder(index, new Map());
+  const decoder = new IndexDecoder(index, new KeyMap());
   for (const chunk of chunks) decoder.add(chunk);
   decoder.end();
   return index;

@@ -5,6 +5,7 @@ import { ByteReader } from "../../../base/bytes.js";
 import { latin1OfBytes } from "../../../base/latin1.js";
 import { StoreCorrupt } from "../records/record-store.js";
 import type { KeyIndex } from "../state/key-index.js";
+import type { KeyMap } from "../state/key-map.js";
 import { readLeaseId } from "../state/lease-codec.js";
 
 export class IndexDecoder {
@@ -14,10 +15,10 @@ export class IndexDecoder {
   /** The changes of the key being decoded. The arrays are reused for every key. */
   readonly #mains: number[];
   readonly #marks: number[];
-  readonly #leaseOfKey: Map<string, bigint>;
+  readonly #leaseOfKey: KeyMap<bigint>;
 
   /** `index` must be empty. The leases of keys are added to `leaseOfKey`. */
-  constructor(index: KeyIndex, leaseOfKey: Map<string, bigint>) {
+  constructor(index: KeyIndex, leaseOfKey: KeyMap<bigint>) {
     this.#index = index;
     this.#leaseOfKey = leaseOfKey;
     this.#keys = [];

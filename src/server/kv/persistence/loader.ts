@@ -15,6 +15,7 @@ import {
 import { FRESH_DIGEST } from "../records/running-digest.js";
 import { ClientSessions } from "../state/client-sessions.js";
 import { KeyIndex, NO_KEY } from "../state/key-index.js";
+import { KeyMap } from "../state/key-map.js";
 import { readLeaseChange } from "../state/lease-codec.js";
 import { Leases } from "../state/leases.js";
 import { MvccStore, NEVER_COMPACTED } from "../state/mvcc-store.js";
@@ -47,7 +48,7 @@ export async function loadStore(records: RecordStore): Promise<{ head: Head; sto
   const sessions = new ClientSessions(head.sessions.uses);
   await loadJournal(records, head.sessions.journal, readSessionChange, sessions);
   const index = new KeyIndex();
-  const leaseOfKey = new Map<string, bigint>();
+  const leaseOfKey = new KeyMap<bigint>();
   const { checkpoint } = head;
   const decoder = new IndexDecoder(index, leaseOfKey);
   for (let number = 0; number < checkpoint.chunks; number += 1) {
@@ -98,7 +99,7 @@ export async function loadStore(records: RecordStore): Promise<{ head: Head; sto
  */
 function addToIndex(
   index: KeyIndex,
-  leaseOfKey: Map<string, bigint>,
+  leaseOfKey: KeyMap<bigint>,
   main: number,
   sub: number,
   bytes: Uint8Array,
@@ -116,7 +117,7 @@ function addToIndex(
     if (version === 0) index.restoreDelete(key, main, sub);
     else index.restorePut(key, main, sub, createRevision, version, id);
     if (lease !== 0n) leaseOfKey.set(key, lease);
-    else if (leaseOfKey.size > 0) leaseOfKey.delete(key);
+    else if (!leaseOfKey.isEmpty) leaseOfKey.delete(key);
   }
   return outlines.length;
 }
@@ -128,7 +129,7 @@ export async function loadSnapshot(
   replacement: Replacement,
 ): Promise<MvccStore> {
   const index = new KeyIndex();
-  const leaseOfKey = new Map<string, bigint>();
+  const leaseOfKey = new KeyMap<bigint>();
   let leases = new Leases();
   let sessions = new ClientSessions();
   let revision = 0;
@@ -202,7 +203,7 @@ export async function loadSnapshot(
 
 function addRecord(
   index: KeyIndex,
-  leaseOfKey: Map<string, bigint>,
+  leaseOfKey: KeyMap<bigint>,
   main: number,
   sub: number,
   sealed: Uint8Array,

@@ -16,6 +16,7 @@ import {
 } from "../../../transport/proto/gen/rpc.js";
 import { MAX_SESSION_ID } from "../state/client-sessions.js";
 import type { KvCommand, KvQuery, KvRefusal } from "../state/commands.js";
+import { KeyMap } from "../state/key-map.js";
 import { KeyRanges } from "./key-ranges.js";
 
 /**
@@ -186,7 +187,7 @@ function checkOperation(op: RequestOp, budget: number): KvRefusal | null {
 }
 
 interface Changes {
-  readonly puts: Set<string>;
+  readonly puts: KeyMap<true>;
   readonly deletes: KeyRanges;
 }
 
@@ -202,7 +203,7 @@ function changesOf(ops: readonly RequestOp[]): Changes | null {
     const start = latin1OfBytes(request.key);
     deletes.add(start, request.rangeEnd.length === 0 ? `${start}\0` : latin1OfBytes(request.rangeEnd));
   }
-  const puts = new Set<string>();
+  const puts = new KeyMap<true>();
   for (const { requestTxn } of ops) {
     if (requestTxn !== undefined && !addNested(requestTxn, puts, deletes)) return null;
   }
@@ -210,19 +211,19 @@ function changesOf(ops: readonly RequestOp[]): Changes | null {
     if (requestPut === undefined) continue;
     const key = latin1OfBytes(requestPut.key);
     if (puts.has(key) || deletes.has(key)) return null;
-    puts.add(key);
+    puts.set(key, true);
   }
   return { puts, deletes };
 }
 
-function addNested(txn: TxnRequest, puts: Set<string>, deletes: KeyRanges): boolean {
+function addNested(txn: TxnRequest, puts: KeyMap<true>, deletes: KeyRanges): boolean {
   const success = changesOf(txn.success);
   const failure = changesOf(txn.failure);
   if (success === null || failure === null) return false;
-  for (const key of success.puts) if (puts.has(key) || deletes.has(key)) return false;
-  for (const key of failure.puts) if (puts.has(key) || deletes.has(key)) return false;
-  for (const key of success.puts) puts.add(key);
-  for (const key of failure.puts) puts.add(key);
+  for (const [key] of success.puts) if (puts.has(key) || deletes.has(key)) return false;
+  for (const [key] of failure.puts) if (puts.has(key) || deletes.has(key)) return false;
+  for (const [key] of success.puts) puts.set(key, true);
+  for (const [key] of failure.puts) puts.set(key, true);
   deletes.addAll(success.deletes);
   deletes.addAll(failure.deletes);
   return true;

@@ -4,6 +4,7 @@ import { assert } from "../../../base/assert.js";
 import { doublingBounds, Histogram } from "../../../base/histogram.js";
 import type { Journaled } from "../records/journal.js";
 import { type KeyIndex, NO_KEY } from "./key-index.js";
+import type { KeyMap } from "./key-map.js";
 import { Lease } from "./lease.js";
 
 /** What the journal and a snapshot have of a lease that exists: its grant, and perhaps a checkpoint. */
@@ -172,7 +173,7 @@ export class Leases implements Journaled<LeaseChange> {
   }
 
   /** Attaches keys when the state is loaded. Returns false if one has a lease that does not exist. */
-  restoreKeys(leaseOfKey: ReadonlyMap<string, bigint>, index: KeyIndex): boolean {
+  restoreKeys(leaseOfKey: KeyMap<bigint>, index: KeyIndex): boolean {
     for (const [key, id] of leaseOfKey) {
       if (!this.#leases.has(id)) return false;
       const entry = index.find(key);

@@ -1,6 +1,7 @@
 // Watches by what they want to see, so that a change finds those it concerns. Watches that want to see the same share
 // one `Audience`: whatever is worked out for it is worked out once, however many they are.
 import type { Bounds } from "../state/bounds.js";
+import { KeyMap } from "../state/key-map.js";
 import { type KeyRange, RangeTree } from "./range-tree.js";
 import type { Interest, Watch } from "./watch.js";
 
@@ -28,8 +29,8 @@ class Place implements KeyRange {
 }
 
 export class WatchGroup {
-  readonly #singles = new Map<string, Place>();
-  readonly #ranges = new Map<string, Place>();
+  readonly #singles = new KeyMap<Place>();
+  readonly #ranges = new KeyMap<Place>();
   readonly #tree = new RangeTree<Place>();
   readonly #watches = new Set<Watch>();
 
@@ -78,7 +79,7 @@ export class WatchGroup {
     if (!interest.bounds.isSingle) this.#tree.delete(place);
   }
 
-  #placesOf({ start, end, isSingle }: Bounds): [Map<string, Place>, string] {
+  #placesOf({ start, end, isSingle }: Bounds): [KeyMap<Place>, string] {
     if (isSingle) return [this.#singles, start];
     return [this.#ranges, end === null ? `- ${start}` : `${start.length} ${start}${end}`];
   }
