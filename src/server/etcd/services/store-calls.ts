@@ -111,17 +111,8 @@ export class StoreCalls {
     command: ClientCommand & { readonly kind: Kind },
     call: Call,
   ): Promise<ResponseTo<Kind>> {
-    const proposed = this.#proposalFor(this.#readableByAll(command, call.request), call);
+    const proposed = this.#proposalFor({ ...command, encoded: call.request }, call);
     return this.#propose(proposed, call.signal, (result) => this.#responseTo<Kind>(command.kind, result));
-  }
-
-  #readableByAll(command: ClientCommand, encoded: Uint8Array): ClientCommand {
-    if (command.kind !== "txn" || (this.#replica.roster?.version ?? 0) >= DEEP_TXN_VERSION) {
-      return { ...command, encoded };
-    }
-    if (levelsOf(command.request) > LEVELS_BEFORE) throw nestedTooDeeply(LEVELS_BEFORE);
-    // It is encoded again, because the client's bytes may have a deeper field that a later one has replaced.
-    return command;
   }
 
   /** Like `forward`, but returns the encoded response. */
@@ -151,8 +142,16 @@ export class StoreCalls {
     return this.#propose(command, signal, (result) => this.#responseTo<Kind>(command.kind, result));
   }
 
-  #proposalFor(command: ClientCommand & KvCommand, call: Call): KvCommand {
-    check(command);
+  #readableByAll(command: ClientCommand): ClientCommand {
+    if (command.kind !== "txn" || (this.#replica.roster?.version ?? 0) >= DEEP_TXN_VERSION) return command;
+    if (levelsOf(command.request) > LEVELS_BEFORE) throw nestedTooDeeply(LEVELS_BEFORE);
+    // It is encoded again, because the client's bytes may have a deeper field that a later one has replaced.
+    return { kind: "txn", request: command.request };
+  }
+
+  #proposalFor(asked: ClientCommand, call: Call): KvCommand {
+    check(asked);
+    const command = this.#readableByAll(asked);
     if (call.request.length > this.#maxRequestBytes) throw requestTooLarge();
     const write = sessionWriteOf(call);
     return write === null ? command : { kind: "sessionWrite", write, command };
