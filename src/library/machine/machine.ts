@@ -113,9 +113,10 @@ export interface StateMachine<Command, Result, Query, Answer> {
   snapshotInSteps?(): Iterable<Uint8Array>;
   /**
    * Replaces the state with that of a snapshot. If it rejects, the replica stops, except for an error with the `code`
-   * `ENOSPC`: then the state must be unchanged, and the replica tries again when there may be space.
+   * `ENOSPC`: then the state must be unchanged, and the replica tries again when there may be space. `meta` is only for
+   * machines with `durable`: the next `commit` gets the same.
    */
-  restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  restore(chunks: AsyncIterable<Uint8Array>, meta?: Uint8Array): Promise<void>;
   /**
    * A hash of the state, from 0 to `Number.MAX_SAFE_INTEGER`. Equal states must have equal digests, also after a
    * snapshot was restored. Replicas compare digests about every thousand slots; one whose state differs from the

@@ -295,8 +295,8 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   }
 
   /** Throws `BadSnapshot`, and then nothing has changed. The restored state is durable after the next `commit`. */
-  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const replacement = await this.#records.replacement();
+  async restore(chunks: AsyncIterable<Uint8Array>, meta?: Uint8Array): Promise<void> {
+    const replacement = await this.#records.replacement(meta && this.#records.mayPack?.(meta));
     let store: MvccStore;
     try {
       store = await loadSnapshot(chunks, this.#records, replacement);

@@ -281,13 +281,13 @@ export class LmdbRecordStore implements RecordStore {
     await this.#removeKeys(chunkKey(from, 0), Buffer.of(TAG_END));
   }
 
-  async replacement(): Promise<Replacement> {
+  async replacement(mayPack = false): Promise<Replacement> {
     const area = (this.#area + 1) % AREAS;
     await this.#writing(CLEARING, () => this.#forget(area));
     return new LmdbReplacement(
       area,
       (to, records) =>
-        this.#writing({ added: records, removed: 0 }, () => this.#entries.append(to, records, false)),
+        this.#writing({ added: records, removed: 0 }, () => this.#entries.append(to, records, mayPack)),
       (from) => this.#writing(CLEARING, () => this.#forget(from)),
     );
   }

@@ -71,7 +71,7 @@ async function restore<C, R, Q, A>(
   const { meta, decoded, chunks } = await loaded(info, files);
   executor.checkVersion(decoded.roster ?? null);
   try {
-    await machine.restore(chunks);
+    await machine.restore(chunks, meta);
   } catch (error) {
     // If the disk was full, nothing has changed. After any other error the state of the machine is unknown.
     if (!isNoSpace(error)) onReplaced();

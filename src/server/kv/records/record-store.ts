@@ -115,7 +115,8 @@ export interface RecordStore extends Pick<DurableState, "commitAfter"> {
   mayPack?(meta: Uint8Array): boolean;
   /** Removes records that no reader needs any more. This is durable after a later commit at the latest. */
   remove(revisions: readonly RevisionKey[]): Promise<void>;
-  replacement(): Promise<Replacement>;
+  /** `mayPack` is as in the batch that will commit it. */
+  replacement(mayPack?: boolean): Promise<Replacement>;
   /** Reads use the replacement from now on. The next commit makes it durable and discards the old records. */
   adopt(replacement: Replacement): void;
   /** Resolves after all other pending work has had a turn: the pause between slices of long work. */
