@@ -1,4 +1,4 @@
-// Snapshots of a store in lmdb reuse the same memory for all chunks, without any effect on the result.
+// Snapshots of a store in lmdb reuse their memory, and are restored in packs, without any effect on the result.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -8,7 +8,9 @@ import type { DiskCallback } from "../../library/wal/disk.js";
 import { MemoryDisk } from "../../library/wal/memory-disk.js";
 import { KvMachine } from "../kv/machine.js";
 import { compact, put } from "../kv/requests/requests-for-tests.js";
+import { openDatabase } from "./database.js";
 import { LmdbRecordStore } from "./record-store.js";
+import { ValueCopies } from "./values.js";
 
 /** A machine with thousands of records, the last of which are not committed. */
 async function machineWithRecords(t: TestContext): Promise<KvMachine> {
@@ -88,4 +90,26 @@ test("a snapshot file has the same content on a slow disk as on a fast one", asy
   assert.ok(contents[0]!.length > 2_500_000);
   assert.equal(Buffer.compare(contents[0]!, contents[1]!), 0);
   assert.equal(Buffer.compare(contents[0]!, contents[2]!), 0);
+});
+
+test("a restored store is packed only if the snapshot's `meta` allows it, and is the same either way", async (t) => {
+  const source = await machineWithRecords(t);
+  const hash = await source.query({ kind: "hash" });
+  const entries: number[] = [];
+  for (const meta of [Uint8Array.of(0), Uint8Array.of(1)]) {
+    const directory = scratchFolder();
+    const records = await LmdbRecordStore.open(directory);
+    records.mayPack = (given) => given[0] === 1;
+    const machine = await KvMachine.open(records);
+    await machine.restore(source.snapshot(), meta);
+    await machine.commit(2, meta);
+    await machine.close();
+    const again = await KvMachine.open(await LmdbRecordStore.open(directory));
+    assert.deepEqual(await again.query({ kind: "hash" }), hash);
+    await again.close();
+    const database = openDatabase(directory, new ValueCopies(), 1 << 26);
+    entries.push(database.getKeysCount());
+    await database.close();
+  }
+  assert.ok(entries[0]! > 4_000 && entries[1]! < 400, `${entries} entries`);
 });

@@ -37,7 +37,7 @@ export function packEnd(records: readonly StoredRecord[], from: number): number 
 
 /** `place` is that of the last record that the pack had when it was first written. */
 export function encodePack(
-  blocks: ByteBlocks,
+  blocks: Pick<ByteBlocks, "allocate">,
   place: RevisionKey,
   records: readonly StoredRecord[],
 ): Uint8Array {

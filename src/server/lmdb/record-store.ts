@@ -284,12 +284,11 @@ export class LmdbRecordStore implements RecordStore {
   async replacement(mayPack = false): Promise<Replacement> {
     const area = (this.#area + 1) % AREAS;
     await this.#writing(CLEARING, () => this.#forget(area));
-    return new LmdbReplacement(
-      area,
-      (to, records) =>
-        this.#writing({ added: records, removed: 0 }, () => this.#entries.append(to, records, mayPack)),
-      (from) => this.#writing(CLEARING, () => this.#forget(from)),
-    );
+    return new LmdbReplacement(area, mayPack, {
+      file: this.#file,
+      pause: () => this.yieldToLoop(),
+      forget: () => this.#writing(CLEARING, () => this.#forget(area)),
+    });
   }
 
   async #forget(area: number): Promise<void> {

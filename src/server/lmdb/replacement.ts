@@ -1,26 +1,103 @@
-// A second set of records in an area of its own, for a snapshot that replaces the whole state.
+// A second set of records in an area of its own, for a snapshot that replaces the whole state. They are written in
+// batches, each while the next one is filled. Rule: the memory of a batch is used again only after it was written.
+import { isNoSpace } from "../../base/no-space.js";
 import type { Replacement, StoredRecord } from "../kv/records/record-store.js";
+import { packKey, recordKey } from "./keys.js";
+import { encodePack, packEnd } from "./pack.js";
+import type { StoreFile } from "./store-file.js";
+import { LmdbWrites } from "./writes.js";
+
+/** A write takes about as long for a few records as for many. */
+const BATCH_BYTES = 4 << 20;
+/** Room for the records that complete a batch. */
+const SPARE_BYTES = 1 << 20;
+/** Entries written between two pauses: about 2 ms. */
+const SLICE_PUTS = 1_000;
+
+/** A pack, or a single record. */
+interface Entry extends StoredRecord {
+  readonly isPack: boolean;
+}
+
+/** Its values share a buffer, because as much garbage as the snapshot is long would take long to collect. */
+class Batch {
+  entries: Entry[] = [];
+  bytes = 0;
+  readonly #memory = Buffer.allocUnsafeSlow(BATCH_BYTES + SPARE_BYTES).buffer;
+
+  allocate(length: number): Uint8Array {
+    const at = this.bytes;
+    this.bytes += length;
+    return this.bytes > this.#memory.byteLength
+      ? new Uint8Array(length)
+      : new Uint8Array(this.#memory, at, length);
+  }
+}
+
+export interface ReplacementPorts {
+  readonly file: Pick<StoreFile, "writing" | "put" | "answered">;
+  pause(): Promise<void>;
+  /** Removes everything from the area. */
+  forget(): Promise<void>;
+}
 
 export class LmdbReplacement implements Replacement {
   readonly area: number;
-  readonly #write: (area: number, records: readonly StoredRecord[]) => Promise<void>;
-  readonly #forget: (area: number) => Promise<void>;
+  readonly #mayPack: boolean;
+  readonly #ports: ReplacementPorts;
+  #filling = new Batch();
+  #other = new Batch();
+  /** The write of the other batch. */
+  #written: Promise<void> = Promise.resolve();
 
-  constructor(
-    area: number,
-    write: (area: number, records: readonly StoredRecord[]) => Promise<void>,
-    forget: (area: number) => Promise<void>,
-  ) {
+  constructor(area: number, mayPack: boolean, ports: ReplacementPorts) {
     this.area = area;
-    this.#write = write;
-    this.#forget = forget;
+    this.#mayPack = mayPack;
+    this.#ports = ports;
   }
 
-  async load(records: readonly StoredRecord[]): Promise<void> {
-    await this.#write(this.area, records);
+  async load(records: readonly StoredRecord[], hasMore = false): Promise<void> {
+    const batch = this.#filling;
+    for (let from = 0, to = 0; from < records.length; from = to) {
+      to = this.#mayPack ? packEnd(records, from) : from + 1;
+      const last = records[to - 1]!;
+      const isPack = to - from > 1;
+      const sealed = isPack
+        ? encodePack(batch, last, records.slice(from, to))
+        : batch.allocate(last.sealed.length);
+      if (!isPack) sealed.set(last.sealed);
+      batch.entries.push({ main: last.main, sub: last.sub, sealed, isPack });
+    }
+    if (hasMore && batch.bytes < BATCH_BYTES) return;
+    await this.#written;
+    this.#filling = this.#other;
+    this.#other = batch;
+    this.#written = this.#write(batch);
+    // If it fails, the next call reports that.
+    if (hasMore) this.#written.catch(() => {});
+    else await this.#written;
+  }
+
+  async #write(batch: Batch): Promise<void> {
+    const { file, pause } = this.#ports;
+    const { entries } = batch;
+    await file.writing({ added: entries, removed: 0 }, async () => {
+      const writes = new LmdbWrites();
+      for (const [i, { main, sub, sealed, isPack }] of entries.entries()) {
+        if (i > 0 && i % SLICE_PUTS === 0) await pause();
+        writes.add(file.put((isPack ? packKey : recordKey)(this.area, main, sub), sealed));
+      }
+      await file.answered(writes.done());
+    });
+    batch.entries = [];
+    batch.bytes = 0;
   }
 
   async abandon(): Promise<void> {
-    await this.#forget(this.area);
+    // Without space for that write, it is abandoned all the same. Any other failure is final, and is not hidden.
+    await this.#written.catch((error: unknown) => {
+      if (!isNoSpace(error)) throw error;
+    });
+    await this.#ports.forget();
   }
 }

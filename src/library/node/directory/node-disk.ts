@@ -122,9 +122,9 @@ class NodeFile implements DiskFile {
   }
 
   async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
-    const left = Math.max(0, (await this.size()) - position);
-    const most = Math.min(length, left);
-    const bytes = into === undefined ? new Uint8Array(most) : into.subarray(0, most);
+    const bytes =
+      into?.subarray(0, length) ??
+      new Uint8Array(Math.min(length, Math.max(0, (await this.size()) - position)));
     let at = 0;
     while (at < bytes.length) {
       const from = at;

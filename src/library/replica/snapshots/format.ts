@@ -176,17 +176,33 @@ export class FrameWalk extends FrameRow {
 
 /**
  * Reads and checks all frames of `file`. Throws `SnapshotDamaged` at the first damaged one, and at the end if they are
- * not those of `info`. `areKept`: the caller may keep the frames; otherwise all use the same memory.
+ * not those of `info`. `areKept`: the caller may keep the frames; otherwise each is valid until the next.
  */
 export async function* framesOf(file: DiskFile, info: SnapshotInfo, areKept: boolean): AsyncGenerator<Frame> {
   const size = await file.size();
   if (size !== info.bytes) throw damaged(file.name, `it has ${size} bytes instead of ${info.bytes}`);
   const walk = new FrameWalk(file, info.bytes);
-  const memory = areKept ? undefined : new Uint8Array(Math.min(FRAME_BYTES, size));
-  while (walk.position < info.bytes) {
-    const frame = await walk.next(memory);
-    if (frame === null) throw damaged(file.name, `no intact frame at byte ${walk.position}`);
-    yield frame;
+  const allocate = () => new Uint8Array(Math.min(FRAME_BYTES, size));
+  const memory: Uint8Array[] = [];
+  // The next frame is read while the caller uses this one.
+  const read = (): Promise<Frame | null> | null => {
+    if (walk.position >= info.bytes) return null;
+    if (!areKept) memory[walk.frames % 2] ??= allocate();
+    const reading = walk.next(memory[walk.frames % 2] ?? allocate());
+    // A failure is reported when the frame is requested.
+    reading.catch(() => {});
+    return reading;
+  };
+  let reading = read();
+  try {
+    while (reading !== null) {
+      const frame = await reading;
+      if (frame === null) throw damaged(file.name, `no intact frame at byte ${walk.position}`);
+      reading = read();
+      yield frame;
+    }
+  } finally {
+    await Promise.allSettled([reading]);
   }
   if (!walk.isAt(info)) throw damaged(file.name, "its frames are not those of this snapshot");
 }

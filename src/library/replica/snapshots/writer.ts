@@ -69,7 +69,10 @@ class FrameWriter {
   readonly #file: SteppedFile;
   /** It grows, because the snapshots of a new cluster are much shorter than a full frame. */
   #frame: Uint8Array;
+  /** The previous frame, which is written while this one is filled. */
+  #other: Uint8Array;
   #filled: number;
+  written: Promise<void>;
   position: number;
   frames: number;
   sum: number;
@@ -77,7 +80,9 @@ class FrameWriter {
   constructor(file: SteppedFile) {
     this.#file = file;
     this.#frame = new Uint8Array(FIRST_BYTES);
+    this.#other = new Uint8Array(FIRST_BYTES);
     this.#filled = FRAME_HEAD;
+    this.written = Promise.resolve();
     this.position = SECTOR;
     this.frames = 0;
     this.sum = 0;
@@ -105,7 +110,11 @@ class FrameWriter {
   async end(kind: FrameKind): Promise<void> {
     const frame = this.#frame.subarray(0, this.#filled);
     sealFrame(frame, kind, this.frames);
-    await this.#file.write(this.position, frame);
+    await this.written;
+    this.written = this.#file.write(this.position, frame);
+    // The next frame reports a failure.
+    this.written.catch(() => {});
+    [this.#frame, this.#other] = [this.#other, this.#frame];
     this.#filled = FRAME_HEAD;
     this.position += frame.length;
     this.frames += 1;
@@ -120,10 +129,16 @@ export async function writeFrames(
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<{ readonly bytes: number; readonly frames: number; readonly sum: number }> {
   const writer = new FrameWriter(file);
-  await writer.add(META, meta);
-  await writer.end(META);
-  for await (const chunk of chunks) await writer.add(STATE, chunk);
-  await writer.end(LAST);
+  try {
+    await writer.add(META, meta);
+    await writer.end(META);
+    // The state is not read for a disk that takes nothing.
+    await writer.written;
+    for await (const chunk of chunks) await writer.add(STATE, chunk);
+    await writer.end(LAST);
+  } finally {
+    await writer.written;
+  }
   await file.sync();
   return { bytes: writer.position, frames: writer.frames, sum: writer.sum };
 }

@@ -1,5 +1,4 @@
-// The records of a snapshot are loaded while the next ones are read. These tests check that order and errors stay
-// right.
+// The records of a snapshot are passed to the store as they are read, with pauses.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ByteBlocks } from "../../../base/byte-blocks.js";
@@ -39,65 +38,19 @@ function load(frames: readonly Uint8Array[], replacement: Replacement) {
   return loadSnapshot(chunks(), new MemoryRecordStore(), replacement);
 }
 
-/** Each load continues until the test ends it. */
-function slow() {
+test("the records of every frame are loaded, and a failure of the last load is reported", async () => {
   const trace: string[] = [];
-  const ends: ((error?: Error) => void)[] = [];
   const replacement: Replacement = {
-    load: (records) =>
-      new Promise((resolve, reject) => {
-        trace.push(`load ${records.map(({ main }) => main).join()}`);
-        ends.push((error) => {
-          trace.push("loaded");
-          if (error === undefined) resolve();
-          else reject(error);
-        });
-      }),
+    async load(records, hasMore) {
+      trace.push(records.map(({ main }) => main).join());
+      if (!hasMore) throw new Error("no room");
+    },
     abandon: async () => {},
   };
-  const yieldToLoop = () => new Promise(setImmediate);
-  return { trace, ends, replacement, yieldToLoop };
-}
-
-test("loads run one at a time, and the last one is awaited", async () => {
-  const { trace, ends, replacement, yieldToLoop } = slow();
   const frames = [2, 3].map((main) => frameOf(record(main)));
-  let isOver = false;
-  const store = load([...frames, encodeEndFrame(2)], replacement).then(() => {
-    isOver = true;
-  });
-  await yieldToLoop();
-  assert.deepEqual(trace, ["load 2"]);
-  ends[0]!();
-  await yieldToLoop();
-  assert.deepEqual([trace, isOver], [["load 2", "loaded", "load 3"], false]);
-  ends[1]!();
-  await store;
-});
-
-test("a bad snapshot is reported only after the load in progress has ended", async () => {
-  const { trace, ends, replacement, yieldToLoop } = slow();
-  const store = load([frameOf(record(2)), encodeEndFrame(7)], replacement);
-  let isOver = false;
-  const rejected = assert.rejects(store, BadSnapshot).then(() => {
-    isOver = true;
-  });
-  await yieldToLoop();
-  assert.deepEqual([trace, isOver], [["load 2"], false]);
-  ends[0]!();
-  await rejected;
-});
-
-test("a failed load is reported, whatever was read in the meantime", async () => {
-  for (const after of [[], [frameOf(record(3))]]) {
-    const { ends, replacement, yieldToLoop } = slow();
-    const frames = [frameOf(record(2)), ...after];
-    const store = load([...frames, encodeEndFrame(frames.length)], replacement);
-    const rejected = assert.rejects(store, /no room/);
-    await yieldToLoop();
-    ends[0]!(new Error("no room"));
-    await rejected;
-  }
+  await assert.rejects(load([...frames, encodeEndFrame(2)], replacement), /no room/);
+  assert.deepEqual(trace, ["2", "3", ""]);
+  await assert.rejects(load([...frames, encodeEndFrame(7)], replacement), BadSnapshot);
 });
 
 test("records that arrive all at once are processed in slices, whether they are small or large", async () => {

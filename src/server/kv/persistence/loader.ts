@@ -9,7 +9,6 @@ import {
   recordName,
   SEAL_BYTES,
   StoreCorrupt,
-  type StoredRecord,
   seal,
 } from "../records/record-store.js";
 import { FRESH_DIGEST } from "../records/running-digest.js";
@@ -31,11 +30,6 @@ const SLICE_RECORDS = 500;
 /** Keys or bytes of a snapshot's records read between two pauses. */
 const SLICE_TAKEN = 1_000;
 const SLICE_BYTES = 1 << 20;
-
-/**
- * Bytes of a snapshot's records passed to the store at once: a load takes about as long for a few records as for many.
- */
-const LOAD_BYTES = 4 << 20;
 
 /**
  * Loads the state from the store. This reads the whole index, but only the records that its checkpoint does not cover.
@@ -137,65 +131,43 @@ export async function loadSnapshot(
   let digest = FRESH_DIGEST;
   let count = 0;
   let isComplete = false;
-  let waiting: StoredRecord[] = [];
-  let waitingBytes = 0;
   let sliceTaken = 0;
   let sliceBytes = 0;
-  // One batch is written while the next one is read.
-  let loading: Promise<void> = Promise.resolve();
-  const load = async (): Promise<void> => {
-    await loading;
-    loading = replacement.load(waiting);
-    // The error is reported where `loading` is awaited.
-    loading.catch(() => {});
-    waiting = [];
-    waitingBytes = 0;
-  };
-  try {
-    for await (const frame of framesOf(chunks)) {
-      if (isComplete) throw new BadSnapshot("the snapshot continues after its end");
-      if ((frame.kind === "header") !== (revision === 0))
-        throw new BadSnapshot("the frames of the snapshot are out of order");
-      if (frame.kind === "header") {
-        revision = frame.revision;
-        compactRevision = frame.compactRevision;
-        digest = frame.digest;
-        leases = new Leases(frame.lastGrant, frame.begun, frame.lastCheckpoint);
-        sessions = new ClientSessions(frame.sessionUses);
-      } else if (frame.kind === "leases") {
-        for (const lease of frame.leases) leases.restore(lease);
-      } else if (frame.kind === "sessions") {
-        for (const session of frame.sessions) sessions.restore(session);
-      } else if (frame.kind === "records") {
-        for (const record of frame.records) {
-          const { main, sub, sealed } = record;
-          sliceTaken += addRecord(index, leaseOfKey, main, sub, sealed, compactRevision);
-          seal(sealed, main, sub);
-          waiting.push(record);
-          waitingBytes += sealed.length;
-          sliceBytes += sealed.length;
-        }
-        if (waitingBytes >= LOAD_BYTES) await load();
-        count += frame.records.length;
-        if (sliceTaken >= SLICE_TAKEN || sliceBytes >= SLICE_BYTES) {
-          await records.yieldToLoop();
-          sliceTaken = 0;
-          sliceBytes = 0;
-        }
-      } else {
-        if (frame.count !== count)
-          throw new BadSnapshot(`the snapshot has ${count} of its ${frame.count} records`);
-        isComplete = true;
+  for await (const frame of framesOf(chunks)) {
+    if (isComplete) throw new BadSnapshot("the snapshot continues after its end");
+    if ((frame.kind === "header") !== (revision === 0))
+      throw new BadSnapshot("the frames of the snapshot are out of order");
+    if (frame.kind === "header") {
+      revision = frame.revision;
+      compactRevision = frame.compactRevision;
+      digest = frame.digest;
+      leases = new Leases(frame.lastGrant, frame.begun, frame.lastCheckpoint);
+      sessions = new ClientSessions(frame.sessionUses);
+    } else if (frame.kind === "leases") {
+      for (const lease of frame.leases) leases.restore(lease);
+    } else if (frame.kind === "sessions") {
+      for (const session of frame.sessions) sessions.restore(session);
+    } else if (frame.kind === "records") {
+      for (const { main, sub, sealed } of frame.records) {
+        sliceTaken += addRecord(index, leaseOfKey, main, sub, sealed, compactRevision);
+        seal(sealed, main, sub);
+        sliceBytes += sealed.length;
       }
+      await replacement.load(frame.records, true);
+      count += frame.records.length;
+      if (sliceTaken >= SLICE_TAKEN || sliceBytes >= SLICE_BYTES) {
+        await records.yieldToLoop();
+        sliceTaken = 0;
+        sliceBytes = 0;
+      }
+    } else {
+      if (frame.count !== count)
+        throw new BadSnapshot(`the snapshot has ${count} of its ${frame.count} records`);
+      isComplete = true;
     }
-    if (!isComplete || revision === 0) throw new BadSnapshot("the snapshot is truncated");
-    if (waiting.length > 0) await load();
-    await loading;
-  } catch (error) {
-    // The caller removes what was loaded, so no load may still be running.
-    await Promise.allSettled([loading]);
-    throw error;
   }
+  if (!isComplete || revision === 0) throw new BadSnapshot("the snapshot is truncated");
+  await replacement.load([]);
   if (!leases.restoreKeys(leaseOfKey, index))
     throw new BadSnapshot("a key is attached to a lease that is missing in the snapshot");
   return new MvccStore(records, index, revision, compactRevision, digest, count, leases, sessions);

@@ -176,13 +176,15 @@ export function encodeEndFrame(count: number): Uint8Array {
   });
 }
 
-/** Decodes the frames of a stream that arrives in chunks of any length. Records stay valid. Throws `BadSnapshot`. */
+/**
+ * Decodes the frames of a stream that arrives in chunks of any length. The records of a frame are valid only until the
+ * next one is requested. Throws `BadSnapshot`.
+ */
 export async function* framesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<SnapshotFrame> {
-  let waiting = new Uint8Array(0);
+  const waiting = new ByteWriter();
   for await (const chunk of chunks) {
-    const all = new Uint8Array(waiting.length + chunk.length);
-    all.set(waiting);
-    all.set(chunk, waiting.length);
+    waiting.raw(chunk);
+    const all = waiting.finish();
     let at = 0;
     while (all.length - at >= FRAME_HEAD) {
       const reader = new ByteReader(all, at);
@@ -193,10 +195,12 @@ export async function* framesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerat
       if (all.length - at - FRAME_HEAD < length) break;
       const payload = all.subarray(at + FRAME_HEAD, at + FRAME_HEAD + length);
       if (crc32(payload) !== sum) throw new BadSnapshot("a frame of the snapshot is damaged");
-      yield decodeFrame(payload);
+      // What is decoded from other frames is kept, and may refer to their bytes.
+      yield decodeFrame(payload[0] === KIND_RECORDS ? payload : payload.slice());
       at += FRAME_HEAD + length;
     }
-    waiting = all.slice(at);
+    all.copyWithin(0, at);
+    waiting.length -= at;
   }
   if (waiting.length > 0) throw new BadSnapshot("the snapshot ends within a frame");
 }

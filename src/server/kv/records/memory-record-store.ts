@@ -42,7 +42,7 @@ class Records implements Replacement {
   bytes = 0;
 
   async load(records: readonly StoredRecord[]): Promise<void> {
-    for (const record of records) this.append(record);
+    for (const { main, sub, sealed } of records) this.append({ main, sub, sealed: new Uint8Array(sealed) });
   }
 
   async abandon(): Promise<void> {

@@ -85,8 +85,11 @@ export interface RecordBatch {
 
 /** A second set of records, loaded beside the first one, for a snapshot that replaces the whole state. */
 export interface Replacement {
-  /** Adds records in ascending order. Resolves when more may be loaded. */
-  load(records: readonly StoredRecord[]): Promise<void>;
+  /**
+   * Adds copies of records, in ascending order. Resolves when all are written. With `hasMore`, it resolves as soon as
+   * more may be loaded, and a later call reports a failure.
+   */
+  load(records: readonly StoredRecord[], hasMore?: boolean): Promise<void>;
   abandon(): Promise<void>;
 }
 
