@@ -45,6 +45,8 @@ export class HistorySlice {
   #main: number;
   #sub: number;
   #bytes = 0;
+  /** The revision of the last event. */
+  #lastAdded = 0;
   readonly batches = new Map<Audience, EventBatch>();
 
   constructor(store: MvccStore, records: RecordStore, group: WatchGroup, part: HistoryPart) {
@@ -87,7 +89,16 @@ export class HistorySlice {
     });
     const { limit } = this.#part;
     if (!isFound || (this.#at.main > limit && this.#main < limit)) throw missing(this.#main, this.#sub + 1);
-    for (const one of found) this.#add(one, budget);
+    for (const one of found) {
+      const { modRevision } = one.kv;
+      // Previous values can make the events far larger than the records that were read.
+      if (this.#bytes >= SLICE_BYTES && modRevision > this.#lastAdded) {
+        this.#main = modRevision - 1;
+        return true;
+      }
+      this.#add(one, budget);
+      this.#lastAdded = modRevision;
+    }
     if (this.#main < limit && this.#bytes < SLICE_BYTES) return false;
     return this.#at.main > this.#main || !this.#continues();
   }
