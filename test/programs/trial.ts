@@ -21,6 +21,9 @@ export type Fault = "killed" | "paused";
 
 export const FAULTS: readonly Fault[] = ["killed", "paused"];
 
+/** etcd's defaults, for both systems. Synod's are too short while many clusters start on few cores. */
+const TIMING = ["--heartbeat-interval=100", "--election-timeout=1000"];
+
 /** One run of one program. */
 export class Trial {
   readonly etcd: string | null;
@@ -40,6 +43,7 @@ export class Trial {
   async startCluster(options: ClusterOptions = {}): Promise<RealCluster> {
     const cluster = await RealCluster.start(3, {
       ...options,
+      flags: [...TIMING, ...(options.flags ?? [])],
       ...(this.etcd === null ? {} : { command: [this.etcd] }),
     });
     this.atEnd(() => cluster.close());

@@ -84,7 +84,8 @@ export class Apiserver {
       try {
         return (await this.request("GET", "/readyz")).status === 200;
       } catch (error) {
-        if ((error as NodeJS.ErrnoException).code === "ECONNREFUSED") return false;
+        const { code } = error as NodeJS.ErrnoException;
+        if (code === "ECONNREFUSED" || code === "ECONNRESET") return false;
         throw error;
       }
     };

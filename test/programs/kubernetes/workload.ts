@@ -18,14 +18,29 @@ export class Workload {
   /** The names of all objects that the apiserver has confirmed. */
   readonly #created: string[] = [];
   #next = 0;
-  readonly #watch: Running;
+  readonly #firstVersion: string;
+  #watch: Running | null = null;
+  /** The output of kubectl: one event in each line. */
   readonly #watched: string[] = [];
 
   /** Watches everything after `resourceVersion`. */
   constructor(server: Apiserver, resourceVersion: string) {
     this.#server = server;
-    const path = `${CONFIG_MAPS}?watch=true&resourceVersion=${resourceVersion}`;
-    this.#watch = server.startKubectl(["get", "--raw", path], (line) => this.#watched.push(line));
+    this.#firstVersion = resourceVersion;
+    this.#startWatch();
+  }
+
+  #startWatch(): void {
+    const version = this.#watchedObjects().at(-1)?.metadata.resourceVersion ?? this.#firstVersion;
+    const path = `${CONFIG_MAPS}?watch=true&resourceVersion=${version}`;
+    this.#watch = this.#server.startKubectl(["get", "--raw", path], (line) => this.#watched.push(line));
+  }
+
+  #watchedObjects(): ConfigMap[] {
+    return this.#watched.map((line) => {
+      assert.match(line, /^\{"type":"ADDED"/);
+      return JSON.parse(line).object;
+    });
   }
 
   async create(count: number): Promise<void> {
@@ -58,13 +73,19 @@ export class Workload {
     }
   }
 
-  /** The one watch has seen each object once, and in the order of their versions. */
+  /** The watch has seen each object once, and in the order of their versions. */
   async checkWatch(): Promise<void> {
-    const isDone = (): boolean => this.#watched.length >= this.#created.length || !this.#watch.isRunning;
+    const isDone = async (): Promise<boolean> => {
+      // The apiserver ends a watch that reads too slowly. Like an informer, this goes on from the last version.
+      if (this.#watch?.isRunning === false) {
+        await this.#watch.ended;
+        this.#startWatch();
+      }
+      return this.#watched.length >= this.#created.length;
+    };
     const progress = (): string => `${this.#watched.length} of ${this.#created.length} events`;
     await until(isDone, progress, { timeoutMs: PATIENCE_MS, everyMs: 100 });
-    assert.ok(this.#watch.isRunning, `the watch has ended after ${progress()}: ${this.#watched.at(-1)}`);
-    const objects: ConfigMap[] = this.#watched.map((line) => JSON.parse(line).object);
+    const objects = this.#watchedObjects();
     this.#assertComplete(objects);
     const versions = objects.map(({ metadata }) => Number(metadata.resourceVersion));
     assert.deepEqual(
@@ -84,6 +105,6 @@ export class Workload {
   }
 
   async stop(): Promise<void> {
-    await this.#watch.stop();
+    await this.#watch?.stop();
   }
 }
