@@ -13,6 +13,7 @@ import { type Bounds, boundsOf } from "../state/bounds.js";
 import { NO_KEY } from "../state/key-index.js";
 import type { MvccStore } from "../state/mvcc-store.js";
 import type { Budget } from "./read-scheduler.js";
+import { orderOf, type Steps } from "./steps.js";
 
 /** Cost of reading a record, counted in keys stepped over, and how many bytes of its value cost one more. */
 export const RECORD_COST = 20;
@@ -39,6 +40,9 @@ export class RangeRead {
   #count = 0;
   /** Where the next step starts. */
   #next: string;
+  #isRead = false;
+  /** Sorts the records once all are read. It has a budget of its own, because each step may come with another one. */
+  #sorting: { readonly steps: Steps<KeyValue[]>; readonly budget: Budget } | null = null;
   #isDone = false;
 
   /** The request must have been checked, and its revision must be readable. */
@@ -59,8 +63,21 @@ export class RangeRead {
 
   /** Continues until the budget is spent. Returns whether the read is complete. */
   step(budget: Budget): boolean {
-    if (!this.#isDone) this.#isDone = this.#bounds.isSingle ? this.#readOne(budget) : this.#readOn(budget);
+    this.#isRead ||= this.#bounds.isSingle ? this.#readOne(budget) : this.#readOn(budget);
+    this.#isDone ||= this.#isRead && (this.#isInOrder || this.#sortOn(budget));
     return this.#isDone;
+  }
+
+  #sortOn(budget: Budget): boolean {
+    if (this.#sorting === null) {
+      const own = { left: 0 };
+      this.#sorting = { steps: sorted(this.#kvs, this.#request, own), budget: own };
+    }
+    this.#sorting.budget.left = budget.left;
+    const { done, value } = this.#sorting.steps.next();
+    budget.left = this.#sorting.budget.left;
+    if (done === true) this.#kvs = value;
+    return done === true;
   }
 
   #readOne(budget: Budget): boolean {
@@ -110,7 +127,6 @@ export class RangeRead {
     const { limit, keysOnly } = this.#request;
     let kvs = this.#kvs;
     this.#kvs = [];
-    sortKvs(kvs, this.#request);
     if (limit > 0 && this.#taken + kvs.length > limit) kvs = kvs.slice(0, limit - this.#taken);
     this.#taken += kvs.length;
     if (keysOnly) for (const kv of kvs) kv.value = NO_BYTES;
@@ -150,23 +166,25 @@ function isFilteredOut(request: RangeRequest, kv: KeyValue): boolean {
 /**
  * Records are found in key order. Those that compare equal stay in that order, also when sorting in descending order.
  */
-function sortKvs(kvs: KeyValue[], request: RangeRequest): void {
+function* sorted(kvs: KeyValue[], request: RangeRequest, budget: Budget): Steps<KeyValue[]> {
   const sign = request.sortOrder === SortOrder.DESCEND ? -1 : 1;
-  switch (request.sortTarget) {
-    case SortTarget.KEY:
-      if (sign < 0) kvs.reverse();
-      return;
-    case SortTarget.VERSION:
-      kvs.sort((a, b) => sign * (a.version - b.version));
-      return;
-    case SortTarget.CREATE:
-      kvs.sort((a, b) => sign * (a.createRevision - b.createRevision));
-      return;
-    case SortTarget.MOD:
-      kvs.sort((a, b) => sign * (a.modRevision - b.modRevision));
-      return;
-    case SortTarget.VALUE:
-      kvs.sort((a, b) => sign * compareBytes(a.value, b.value));
-      return;
+  if (request.sortTarget === SortTarget.KEY) return sign < 0 ? kvs.reverse() : kvs;
+  const compare = comparisonFor(request, budget);
+  const result: KeyValue[] = [];
+  for (const at of yield* orderOf(kvs, (a, b) => sign * compare(a, b), budget)) {
+    if (budget.left <= 0) yield;
+    budget.left -= 1;
+    result.push(kvs[at]!);
   }
+  return result;
+}
+
+function comparisonFor({ sortTarget }: RangeRequest, budget: Budget): (a: KeyValue, b: KeyValue) => number {
+  if (sortTarget === SortTarget.VERSION) return (a, b) => a.version - b.version;
+  if (sortTarget === SortTarget.CREATE) return (a, b) => a.createRevision - b.createRevision;
+  if (sortTarget === SortTarget.MOD) return (a, b) => a.modRevision - b.modRevision;
+  return (a, b) => {
+    budget.left -= Math.min(a.value.length, b.value.length) >> 8;
+    return compareBytes(a.value, b.value);
+  };
 }

@@ -9,8 +9,8 @@ export type Steps<T> = Generator<undefined, T, undefined>;
 const RECORD_COST = 20;
 const BYTES_PER_COST = 64;
 /** Items that are sorted without a pause, and the cost of each. */
-const SORTED_AT_ONCE = 512;
-const SORTING_COST = 10;
+const SORTED_AT_ONCE = 32;
+const SORTING_COST = 8;
 
 export function costOfRecord(bytes: number): number {
   return RECORD_COST + Math.floor(bytes / BYTES_PER_COST);

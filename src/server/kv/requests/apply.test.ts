@@ -1,7 +1,11 @@
 // Commands that pause: they have the same effect as without a pause, and nobody sees a part of one.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Compare_CompareResult, Compare_CompareTarget } from "../../../transport/proto/gen/rpc.js";
+import {
+  Compare_CompareResult,
+  Compare_CompareTarget,
+  RangeRequest_SortTarget,
+} from "../../../transport/proto/gen/rpc.js";
 import { KvMachine } from "../machine.js";
 import { MemoryMedium, MemoryRecordStore } from "../records/memory-record-store.js";
 import { boundsOf } from "../state/bounds.js";
@@ -149,6 +153,15 @@ test("between the leases of one expiry, readers see whole revisions", async () =
     if (answer.kind === "range") seen.add(`${answer.response.count} at ${answer.revision}`);
   }
   assert.deepEqual([...seen], [`${KEYS} at ${KEYS + 1}`, `${KEYS - KEYS / 10} at ${KEYS + 2}`]);
+});
+
+test("a transaction pauses while it sorts a range", async () => {
+  const machine = await filled();
+  const pauses = (sortTarget: RangeRequest_SortTarget) => {
+    const ops = [{ requestPut: putRequest("a", "b") }, { requestRange: { ...all, sortTarget } }];
+    return [...machine.applyInSteps(txn([], ops), 1 + sortTarget)].length;
+  };
+  assert.ok(pauses(RangeRequest_SortTarget.MOD) > pauses(RangeRequest_SortTarget.KEY) + 5);
 });
 
 test("the commands of a slot share a slice, and the next slot has a new one", async () => {
