@@ -16,7 +16,7 @@ import {
 
 /** A page of 4 KB without its header. lmdb copies a whole value to read it, so larger packs would slow down reads. */
 const PACK_BYTES = 4_072;
-/** Every read checks the whole table. */
+/** A read searches the table row by row. */
 const MOST_RECORDS = 32;
 const TABLE_AT = SEAL_BYTES + 1;
 const ROW_BYTES = 10;
@@ -66,13 +66,20 @@ export class Pack {
   readonly count: number;
   readonly #bytes: Uint8Array;
   readonly #main: number;
+  readonly #sub: number;
 
-  /** Throws `StoreCorrupt` if the table is damaged. */
+  /** `main` and `sub` are its place. Call `check` before anything but `find`. */
   constructor(bytes: Uint8Array, main: number, sub: number) {
     this.count = bytes[SEAL_BYTES] ?? 0;
     this.#bytes = bytes;
     this.#main = main;
-    unseal(bytes.subarray(0, TABLE_AT + ROW_BYTES * this.count), main, sub, packName);
+    this.#sub = sub;
+  }
+
+  /** Throws `StoreCorrupt` if the table is damaged. */
+  check(): this {
+    unseal(this.#bytes.subarray(0, TABLE_AT + ROW_BYTES * this.count), this.#main, this.#sub, packName);
+    return this;
   }
 
   main(i: number): number {
@@ -105,9 +112,13 @@ export class Pack {
     return i;
   }
 
-  /** The record of this revision as a view, with its seal unchecked. */
+  /**
+   * The record of this revision as a view, whose seal the caller must check. That also proves its row, so the table is
+   * checked only if the record is missing, or is the first, which makes a scrub cover it. Throws `StoreCorrupt`.
+   */
   find(main: number, sub: number): Uint8Array | undefined {
     const i = this.#indexOf(main, sub);
+    if (i <= 0) this.check();
     return i < 0 ? undefined : this.#sealed(i);
   }
 

@@ -8,7 +8,13 @@ import { Random } from "../../base/random.js";
 import { KvMachine } from "../kv/machine.js";
 import { decodeHead } from "../kv/persistence/head.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";
-import { type RecordBatch, type StoredRecord, sealedCopy } from "../kv/records/record-store.js";
+import {
+  type RecordBatch,
+  recordName,
+  type StoredRecord,
+  sealedCopy,
+  unseal,
+} from "../kv/records/record-store.js";
 import { put } from "../kv/requests/requests-for-tests.js";
 import { encodePack, Pack } from "./pack.js";
 import { LmdbRecordStore } from "./record-store.js";
@@ -76,9 +82,14 @@ test("damage to any bit of a pack is detected, and so is a pack in the wrong pla
   const records = [record(7, 0, 3), record(7, 1, 0), record(9, 0, 5)];
   const bytes = encodePack(new ByteBlocks(), { main: 9, sub: 0 }, records);
   const read = (main: number) => {
-    const pack = new Pack(bytes, main, 0);
+    const pack = new Pack(bytes, main, 0).check();
     return Array.from({ length: pack.count }, (_, i) => pack.body(i).length);
   };
+  const readEach = () => {
+    for (const { main, sub } of records)
+      unseal(new Pack(bytes, 9, 0).find(main, sub)!, main, sub, recordName);
+  };
+  readEach();
   assert.deepEqual(read(9), [3, 0, 5]);
   assert.throws(() => read(10), {
     name: "StoreCorrupt",
@@ -87,6 +98,7 @@ test("damage to any bit of a pack is detected, and so is a pack in the wrong pla
   for (let bit = 0; bit < 8 * bytes.length; bit += 1) {
     bytes[bit >> 3]! ^= 1 << (bit & 7);
     assert.throws(() => read(9), { name: "StoreCorrupt" });
+    assert.throws(readEach, { name: "StoreCorrupt" });
     bytes[bit >> 3]! ^= 1 << (bit & 7);
   }
 });

@@ -193,7 +193,7 @@ export class RecordEntries {
         from += 1;
       } while (from < revisions.length && byRevision(revisions[from]!, place) <= 0);
       if (isPackKey(key)) {
-        const left = this.#packAt(area, place.main, place.sub)?.without(gone) ?? null;
+        const left = this.#packAt(area, place.main, place.sub)?.check().without(gone) ?? null;
         if (left !== null) writes.add(this.#putPack(area, place, left));
       } else if (byRevision(gone.at(-1)!, place) === 0) {
         writes.add(this.#file.remove(recordKey(area, place.main, place.sub, RECORD_KEY)));
@@ -220,7 +220,7 @@ function visitEntry(
   const keyMain = mainOf(key);
   const keySub = subOf(key);
   if (!isPackKey(key)) return take(keyMain, keySub, unseal(value, keyMain, keySub, recordName));
-  const pack = new Pack(value, keyMain, keySub);
+  const pack = new Pack(value, keyMain, keySub).check();
   for (let i = pack.seek(main, sub); i < pack.count; i += 1) {
     if (!take(pack.main(i), pack.sub(i), pack.body(i))) return false;
   }
@@ -233,7 +233,7 @@ function unreadIn(key: Uint8Array, value: Uint8Array): UnreadRecord[] {
   const sub = subOf(key);
   if (!isPackKey(key)) return [{ main, sub, read: () => unseal(value, main, sub, recordName) }];
   try {
-    const pack = new Pack(value, main, sub);
+    const pack = new Pack(value, main, sub).check();
     return Array.from({ length: pack.count }, (_, i) => {
       return { main: pack.main(i), sub: pack.sub(i), read: () => pack.body(i) };
     });
