@@ -27,7 +27,7 @@ import { RangeList } from "./reads/range-list.js";
 import { type Budget, ReadScheduler } from "./reads/read-scheduler.js";
 import type { Steps } from "./reads/steps.js";
 import type { RecordStore } from "./records/record-store.js";
-import { applyCommand, applyInSteps } from "./requests/apply.js";
+import { applyCommand, applyLong, applyShort, isLong } from "./requests/apply.js";
 import { checkQuery, growsState } from "./requests/check.js";
 import { decodeCommand, encodeCommand } from "./requests/codec.js";
 import { listKeys } from "./requests/lease-steps.js";
@@ -108,30 +108,50 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     return applyCommand(this.#store, command);
   }
 
-  /** The commands of a slot share a budget, because many short ones take long, too. */
-  *applyInSteps(command: KvCommand, slot: number): Steps<KvResult> {
+  /**
+   * The commands of a slot share a budget, because many short ones take long, too. Most need no pause, and then no
+   * generator, which would make a put a quarter slower here.
+   */
+  applyInSteps(command: KvCommand, slot: number): Iterator<undefined, KvResult, undefined> {
     const budget = this.#budget;
-    if (slot === this.#slot && budget.left <= 0) yield;
-    if (slot !== this.#slot || budget.left <= 0) budget.left = this.#slice;
+    if (slot !== this.#slot) budget.left = this.#slice;
     this.#slot = slot;
-    const steps = applyInSteps(this.#store, command, budget);
-    let step = steps.next();
-    if (step.done !== true) {
-      this.#isInCommand = true;
-      try {
-        do {
-          yield;
-          budget.left = this.#slice;
-          step = steps.next();
-        } while (step.done !== true);
-      } catch (error) {
-        for (const { reject } of this.#waiting.splice(0)) reject(error);
-        throw error;
-      } finally {
-        this.#isInCommand = false;
-      }
-      for (const { ask } of this.#waiting.splice(0)) ask();
+    if (budget.left <= 0) return this.#afterPause(command, slot);
+    if (!isLong(command)) return this.#finished(applyShort(this.#store, command, budget));
+    const steps = applyLong(this.#store, command, budget);
+    const step = steps.next();
+    if (step.done === true) return this.#finished(step.value);
+    this.#isInCommand = true;
+    return this.#rest(steps);
+  }
+
+  #finished(value: KvResult): Iterator<undefined, KvResult, undefined> {
+    this.watches.wake();
+    return { next: () => ({ done: true, value }) };
+  }
+
+  *#afterPause(command: KvCommand, slot: number): Steps<KvResult> {
+    yield;
+    this.#budget.left = this.#slice;
+    return yield* { [Symbol.iterator]: () => this.applyInSteps(command, slot) };
+  }
+
+  /** Continues a command that has paused. */
+  *#rest(steps: Steps<KvResult>): Steps<KvResult> {
+    let step: IteratorResult<undefined, KvResult>;
+    try {
+      do {
+        yield;
+        this.#budget.left = this.#slice;
+        step = steps.next();
+      } while (step.done !== true);
+    } catch (error) {
+      for (const { reject } of this.#waiting.splice(0)) reject(error);
+      throw error;
+    } finally {
+      this.#isInCommand = false;
     }
+    for (const { ask } of this.#waiting.splice(0)) ask();
     this.watches.wake();
     return step.value;
   }

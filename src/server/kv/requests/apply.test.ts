@@ -52,6 +52,10 @@ async function filled(medium = new MemoryMedium(), value = "old"): Promise<KvMac
   return machine;
 }
 
+function pausesOf(machine: KvMachine, command: KvCommand, slot: number): Iterable<undefined> {
+  return { [Symbol.iterator]: () => machine.applyInSteps(command, slot) };
+}
+
 const BOTH = [
   { id: 2n, grant: 2 },
   { id: 1n, grant: 1 },
@@ -148,7 +152,7 @@ for (const [what, command, digest] of COMMANDS) {
 test("between the leases of one expiry, readers see whole revisions", async () => {
   const machine = await filled();
   const seen = new Set<string>();
-  for (const _ of machine.applyInSteps({ kind: "leaseExpiry", ballot: 1, leases: BOTH }, 1)) {
+  for (const _ of pausesOf(machine, { kind: "leaseExpiry", ballot: 1, leases: BOTH }, 1)) {
     const answer = await machine.query({ kind: "range", request: { ...all, countOnly: true } });
     if (answer.kind === "range") seen.add(`${answer.response.count} at ${answer.revision}`);
   }
@@ -159,14 +163,14 @@ test("a transaction pauses while it sorts a range", async () => {
   const machine = await filled();
   const pauses = (sortTarget: RangeRequest_SortTarget) => {
     const ops = [{ requestPut: putRequest("a", "b") }, { requestRange: { ...all, sortTarget } }];
-    return [...machine.applyInSteps(txn([], ops), 1 + sortTarget)].length;
+    return [...pausesOf(machine, txn([], ops), 1 + sortTarget)].length;
   };
   assert.ok(pauses(RangeRequest_SortTarget.MOD) > pauses(RangeRequest_SortTarget.KEY) + 5);
 });
 
 test("the commands of a slot share a slice, and the next slot has a new one", async () => {
   const machine = await filled();
-  const pauses = (slot: number) => [...machine.applyInSteps(put("a", "b"), slot)].length;
+  const pauses = (slot: number) => [...pausesOf(machine, put("a", "b"), slot)].length;
   const total = (slotOf: (i: number) => number) =>
     Array.from({ length: 1_000 }, (_, i) => pauses(slotOf(i))).reduce((sum, one) => sum + one);
   assert.deepEqual([total(() => 1), total((i) => 2 + i)], [9, 0]);

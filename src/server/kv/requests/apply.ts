@@ -18,23 +18,27 @@ type LongCommand = Extract<
   KvCommand,
   { kind: "deleteRange" | "txn" | "leaseRevoke" | "leaseExpiry" | "sessionWrite" }
 >;
+type ShortCommand = Exclude<KvCommand, LongCommand>;
 
 /** Executes it without a pause. */
 export function applyCommand(store: MvccStore, command: KvCommand): KvResult {
-  return applyInSteps(store, command, { left: Number.POSITIVE_INFINITY }).next().value!;
+  const budget = { left: Number.POSITIVE_INFINITY };
+  return isLong(command)
+    ? applyLong(store, command, budget).next().value!
+    : applyShort(store, command, budget);
 }
 
-/** Where it pauses has no influence on the result or the state. */
-export function* applyInSteps(store: MvccStore, command: KvCommand, budget: Budget): Steps<KvResult> {
-  const outcome =
-    checkCommand(command) ??
-    (isLong(command) ? yield* executeLong(store, command, budget) : execute(store, command, budget));
+export function applyShort(store: MvccStore, command: ShortCommand, budget: Budget): KvResult {
+  return resultOf(store, checkCommand(command) ?? execute(store, command, budget));
+}
+
+function resultOf(store: MvccStore, outcome: Outcome): KvResult {
   if (typeof outcome !== "string") return outcome;
   store.digest.refusal(outcome);
   return { kind: "refused", revision: store.revision, refusal: outcome };
 }
 
-function isLong(command: KvCommand): command is LongCommand {
+export function isLong(command: KvCommand): command is LongCommand {
   const { kind } = command;
   return (
     kind === "txn" ||
@@ -45,7 +49,10 @@ function isLong(command: KvCommand): command is LongCommand {
   );
 }
 
-function* executeLong(store: MvccStore, command: LongCommand, budget: Budget): Steps<Outcome> {
+/** Where it pauses has no influence on the result or the state. */
+export function* applyLong(store: MvccStore, command: LongCommand, budget: Budget): Steps<KvResult> {
+  const refusal = checkCommand(command);
+  if (refusal !== null) return resultOf(store, refusal);
   switch (command.kind) {
     case "deleteRange": {
       store.beginChange();
@@ -55,11 +62,12 @@ function* executeLong(store: MvccStore, command: LongCommand, budget: Budget): S
     }
     case "txn": {
       const response = yield* executeTxn(store, command.request, true, budget);
-      return typeof response === "string" ? response : { kind: "txn", revision: store.revision, response };
+      if (typeof response === "string") return resultOf(store, response);
+      return { kind: "txn", revision: store.revision, response };
     }
     case "leaseRevoke": {
       const lease = store.leases.get(command.request.ID);
-      if (lease === undefined) return "leaseNotFound";
+      if (lease === undefined) return resultOf(store, "leaseNotFound");
       yield* endLeases(store, [lease], budget);
       return { kind: "leaseRevoke", revision: store.revision, response: { header: undefined } };
     }
@@ -70,13 +78,13 @@ function* executeLong(store: MvccStore, command: LongCommand, budget: Budget): S
       return { kind: "leaseExpiry", revision: store.revision, ended: leases.size };
     }
     case "sessionWrite":
-      return yield* executeOnce(store, command.write, command.command, budget);
+      return resultOf(store, yield* executeOnce(store, command.write, command.command, budget));
     default:
       return unreachable(command);
   }
 }
 
-function execute(store: MvccStore, command: Exclude<KvCommand, LongCommand>, budget: Budget): Outcome {
+function execute(store: MvccStore, command: ShortCommand, budget: Budget): Outcome {
   switch (command.kind) {
     case "put": {
       const { request } = command;
@@ -129,7 +137,9 @@ function* executeOnce(
   if (typeof known === "string") return known;
   if (known !== null) return decodeAnswer(known);
   store.digest.session(write.session, write.number);
-  const result = yield* applyInSteps(store, command, budget);
+  const result = isLong(command)
+    ? yield* applyLong(store, command, budget)
+    : applyShort(store, command, budget);
   store.sessions.keep(write, yield* answerToKeep(result, budget));
   return result;
 }
