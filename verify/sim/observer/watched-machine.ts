@@ -222,6 +222,9 @@ function describeResult(result: KvResult): string {
   return result.kind === "refused" ? `${kind} ${revision} ${result.refusal}` : `${kind} ${revision}`;
 }
 
+/** Most turns take no time here, so a transaction pauses for many, and timers, reads and crashes come between. */
+const PAUSE_TURNS = 40;
+
 export class WatchedMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvAnswer> {
   readonly durable?: DurableState;
   readonly sharesNothing = true;
@@ -285,7 +288,8 @@ export class WatchedMachine implements StateMachine<KvCommand, KvResult, KvQuery
     for (; step.done !== true; step = steps.next()) {
       this.#executions.checkPause(this.#id, command, this.#machine);
       // An expiry creates a revision for each lease, and the observer learns of them only with the result.
-      if (this.#machine.revision === revision) yield;
+      if (this.#machine.revision > revision) continue;
+      for (let turn = command.kind === "txn" ? PAUSE_TURNS : 1; turn > 0; turn -= 1) yield;
       this.#onUse();
     }
     const result = step.value;
