@@ -10,6 +10,7 @@ import { connect, put } from "../test/system/cluster/unary.js";
 import { benchAgainst } from "./against/against.js";
 import { isComparison } from "./against/plan.js";
 import { benchEmbedded } from "./embedded/embedded.js";
+import { benchKubernetes } from "./kubernetes/kubernetes.js";
 import { benchLeases } from "./leases.js";
 import { median } from "./median.js";
 import { benchReplace } from "./replace.js";
@@ -23,12 +24,12 @@ const USAGE = `npm run bench -- [--seconds N] [--trials N] [--part PART]
 
 npm run bench -- store --folder DIR [options]
   memory, restarts, disk and stalls of a cluster with many keys
-  --keys N        default 1000000
+  --keys A,B      default 1000000; with several, also shows how the figures grow
   --value-bytes N default 256
   --etcd          measure etcd too, for ratios
   --seconds N     length of each phase of puts; default 20
   --rate N        puts per second in phases with a fixed rate; default 1000
-  --minutes N     time limit; default 30
+  --minutes N     time limit for each system and size; default 30
 
 npm run bench -- watches [options]
   how fast events reach watches, and what watches cost puts
@@ -49,9 +50,18 @@ npm run bench -- replace [options]
   --clients N     how many clients write all the time; default 100
   --seconds N     length of the measurement before it; default 10
 
+npm run bench -- kubernetes [options]
+  a real kube-apiserver on Synod and on etcd, in turns
+  --rounds N      default 3
+  --objects N     how many are created and listed; default 5000
+  --seconds N     for how long it is idle; default 30
+
 npm run bench -- --against etcd [options]
   the same work on Synod and on etcd, in turns
-  --rows A,B      default: all
+  --rows A,B      rows, or the groups objects, small and catch-up; default: all
+  --clients A,B   for the group objects: go (etcd's client), synod (synod/client); default: both
+  --objects N     for the group objects; default 20000
+  --keys N        how many a member misses in catch-up; default 1000000
   --rounds N      default 5
   --seconds N     length of each measurement; default 3
   --results DIR   for the JSON file and the chart; default bench-results
@@ -86,6 +96,7 @@ if (args[0] === "store") process.exit(await benchStore(args.slice(1)));
 if (args[0] === "watches") process.exit(await benchWatches(args.slice(1)));
 if (args[0] === "leases") process.exit(await benchLeases(args.slice(1)));
 if (args[0] === "replace") process.exit(await benchReplace(args.slice(1)));
+if (args[0] === "kubernetes") process.exit(await benchKubernetes(args.slice(1)));
 if (isComparison(args)) process.exit(await benchAgainst(args));
 
 const { seconds, trials, part: onlyPart } = readOptions();

@@ -2,33 +2,45 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { PutRequest, TxnRequest } from "../../src/transport/proto/gen/rpc.js";
-import { failedCalls } from "./against.js";
 import { chartOf } from "./chart.js";
-import { busyWarning, type Figures, jsonOf, type RowFigures, tableOf } from "./comparison.js";
+import { busyWarning, jsonOf, type Table, tablesOf } from "./comparison.js";
 import { randomPuts, randomTxns } from "./generator.js";
 import { timesOf } from "./h2load.js";
 import { loadOf } from "./load.js";
 import { machineSeconds, shareOfOthers } from "./machine-use.js";
+import type { Figures } from "./measure.js";
 import { isComparison, readComparisonPlan } from "./plan.js";
-import { ROWS } from "./rows.js";
+import { failedCalls } from "./small-values.js";
 
 const figures = (perSecond: number, others = 0): Figures => ({
-  ...{ perSecond, p50: 1, p99: 2, cpu: 3, memory: 4e6, others },
+  ...{ perSecond, seconds: 100 / perSecond, p50: 1, p99: 2, others },
+  ...{ cpu: 3, mainThread: 0.5, memory: 4e6, anonymous: 2e6 },
 });
 const row = { name: "put", title: "put <a> & b", unit: "puts" };
 const systems = ["etcd", "Synod"];
 
 test("arguments are read, and invalid ones are rejected with a message that says what is allowed", () => {
   assert.ok(isComparison(["--rounds", "2", "--against=etcd"]) && !isComparison(["--part", "puts"]));
-  const plan = readComparisonPlan(["--against", "etcd", "--rows", "txn,put", "--rounds", "2"]);
-  assert.deepEqual([plan.rows.map(({ name }) => name), plan.rounds], [["txn", "put"], 2]);
-  assert.deepEqual(readComparisonPlan(["--against", "etcd"]).rows, ROWS);
+  const rowsOf = (...args: string[]): string[] =>
+    readComparisonPlan(["--against", "etcd", ...args]).suites.map(({ rows }) =>
+      rows.map(({ name }) => name).join(),
+    );
+  assert.deepEqual(rowsOf("--rows", "txn,put,count"), ["count", "count", "put,txn"]);
+  assert.deepEqual(rowsOf("--rows", "objects,catch-up", "--clients", "go"), [rowsOf()[0], "catch-up"]);
+  assert.equal(rowsOf().length, 4);
   const refused =
     (...args: string[]) =>
     () =>
       readComparisonPlan(args);
   assert.throws(refused("--against", "consul"), /consul: the only system to compare with is etcd/);
-  assert.throws(refused("--against", "etcd", "--rows", "get"), /get: there is no such row; there are put, /);
+  assert.throws(
+    refused("--against", "etcd", "--rows", "get"),
+    /get: there is no such row; there are objects, create, /,
+  );
+  assert.throws(
+    refused("--against", "etcd", "--clients", "c"),
+    /c: there is no such client; there are go, synod/,
+  );
   assert.throws(refused("--against", "etcd", "--rounds", "1.5"), /1\.5 is not a whole number from 1/);
   assert.throws(refused("--against", "etcd", "--seconds", "x"), /x is not a number from 1 to 600/);
 });
@@ -75,21 +87,34 @@ test("a ratio is the median of the rounds' ratios, so that a slow minute does no
     [figures(100), figures(10), figures(100)],
     [figures(200), figures(20), figures(50)],
   ];
-  const rows: RowFigures[] = [{ row, rounds }];
-  const lines = tableOf(systems, rows);
-  assert.equal(lines.length, 3);
-  assert.match(lines[2]!, /Synod +50 puts\/s .* 2\.00 x etcd$/);
-  const json = JSON.parse(jsonOf(systems, rows));
+  const time = { name: "wait", title: "a wait", unit: null, shows: "seconds" } as const;
+  const table: Table = {
+    title: "Work",
+    rows: [
+      { row, rounds },
+      { row: time, rounds },
+    ],
+  };
+  assert.deepEqual(tablesOf(systems, table).slice(-2), [
+    "| put <a> & b (`put`) | 50 puts/s | 100 puts/s | 2.00 | 3 µs | 3 µs | 0.5 µs | 2 ms | 2 ms |",
+    "| a wait (`wait`) | 2 s | 1 s | 0.50 |  |  |  |  |  |",
+  ]);
+  const withoutCosts = tablesOf(systems, { ...table, rows: table.rows.slice(1) });
+  assert.deepEqual(withoutCosts.slice(-3, -1), [
+    "| work | Synod | etcd | Synod / etcd |",
+    "|---|---|---|---|",
+  ]);
+  const json = JSON.parse(jsonOf(systems, [table]));
   assert.deepEqual(json.rows[0].ratios, { etcd: 1, Synod: 2 });
   assert.equal(json.rows[0].rounds.Synod.length, 3);
-  const chart = chartOf(systems, rows, "note");
+  const chart = chartOf(systems, [table], "note");
   assert.match(chart, /put &lt;a&gt; &amp; b/);
   assert.match(chart, /width="440\.0".*\n.*100 puts\/s/);
 });
 
 test("a warning says when the machine was busy", () => {
-  const measured = (others: number): RowFigures[] => [
-    { row, rounds: [[figures(1, others)], [figures(1, others)]] },
+  const measured = (others: number): Table[] => [
+    { title: "Work", rows: [{ row, rounds: [[figures(1, others)], [figures(1, others)]] }] },
   ];
   assert.equal(busyWarning(measured(0.05)), null);
   assert.match(busyWarning(measured(0.4))!, /other programs used 40 % of it/);

@@ -1,6 +1,7 @@
-// Draws the medians of a comparison as an SVG chart. Each row has a bar per system, whose length is its share of the
+// Draws the rates of a comparison as an SVG chart. Each row has a bar per system, whose length is its share of the
 // fastest.
-import { mediansOf, type RowFigures } from "./comparison.js";
+import { amount } from "../markdown.js";
+import { mediansOf, type Table } from "./comparison.js";
 
 const WIDTH = 760;
 const LEFT = 20;
@@ -18,7 +19,7 @@ function textAt(x: number, y: number, text: string, style = ""): string {
   return `<text x="${x}" y="${y}"${style}>${escaped(text)}</text>`;
 }
 
-export function chartOf(systems: readonly string[], rows: readonly RowFigures[], note: string): string {
+export function chartOf(systems: readonly string[], tables: readonly Table[], note: string): string {
   const parts: string[] = [];
   let y = 30;
   parts.push(
@@ -31,14 +32,18 @@ export function chartOf(systems: readonly string[], rows: readonly RowFigures[],
     parts.push(textAt(LEFT + 18, y, system));
   }
   y += GAP;
-  for (const { row, rounds } of rows) {
+  const rates = tables.flatMap(({ title, rows }) =>
+    rows.filter(({ row }) => row.shows === undefined).map((figures) => ({ ...figures, title })),
+  );
+  for (const { title, row, rounds } of rates) {
     y += TITLE_HEIGHT;
-    parts.push(textAt(LEFT, y - 6, row.title));
+    parts.push(textAt(LEFT, y - 6, `${title}: ${row.title}`.replaceAll("`", "")));
     const medians = rounds.map(mediansOf);
     const fastest = Math.max(...medians.map(({ perSecond }) => perSecond));
     for (const [i, { perSecond, p99 }] of medians.entries()) {
       const width = Math.max(1, (perSecond / fastest) * BAR_WIDTH);
-      const label = `${Math.round(perSecond).toLocaleString("en-US")} ${row.unit}/s, p99 ${p99.toFixed(1)} ms`;
+      const label =
+        amount(perSecond, `${row.unit}/s`) + (Number.isNaN(p99) ? "" : `, p99 ${amount(p99, "ms")}`);
       parts.push(
         `<rect x="${LEFT}" y="${y}" width="${width.toFixed(1)}" height="${BAR_HEIGHT - 2}" fill="${colorOf(i)}"/>`,
         textAt(LEFT + Math.ceil(width) + 8, y + 11, label),

@@ -1,83 +1,115 @@
 // The results of a comparison, for each row, system and round, and their medians.
+import { cpus } from "node:os";
+import { amount, duration, markdownTable, ratio } from "../markdown.js";
 import { median } from "../median.js";
-import type { Load } from "./load.js";
-import type { Row } from "./rows.js";
-
-export interface Figures extends Omit<Load, "calls"> {
-  /** Milliseconds of CPU time for 1,000 operations, over all members. */
-  readonly cpu: number;
-  /** Resident memory of the largest member after the measurement, in bytes. */
-  readonly memory: number;
-  /** The share of the machine that other programs used during the measurement. */
-  readonly others: number;
-}
+import type { Figures } from "./measure.js";
+import type { Row } from "./suite.js";
 
 /** The other systems are compared with the first one. */
 export interface RowFigures {
-  readonly row: Pick<Row, "name" | "title" | "unit">;
+  readonly row: Row;
   /** By system, then by round. */
-  readonly rounds: readonly (readonly Figures[])[];
+  readonly rounds: readonly Figures[][];
+}
+
+export interface Table {
+  readonly title: string;
+  readonly rows: readonly RowFigures[];
 }
 
 /** If other programs use more than this, only ratios are reliable, and only after several rounds. */
 const BUSY = 0.1;
 
 export function mediansOf(rounds: readonly Figures[]): Figures {
-  const middle = (name: keyof Figures): number => median(rounds.map((figures) => figures[name]));
-  return {
-    perSecond: middle("perSecond"),
-    p50: middle("p50"),
-    p99: middle("p99"),
-    cpu: middle("cpu"),
-    memory: middle("memory"),
-    others: middle("others"),
-  };
+  const medians = { ...rounds[0]! };
+  for (const name of Object.keys(medians) as (keyof Figures)[]) {
+    medians[name] = median(rounds.map((figures) => figures[name]));
+  }
+  return medians;
 }
 
 /**
  * The median of the ratios of each round, because whatever slows the machine down for a while slows both systems down.
  */
-export function ratioOf({ rounds }: RowFigures, system: number, name: keyof Figures = "perSecond"): number {
+function ratioOf({ row, rounds }: RowFigures, system: number): number {
+  const name = row.shows ?? "perSecond";
   return median(rounds[system]!.map((figures, round) => figures[name] / rounds[0]![round]![name]));
 }
 
-export function figuresLine(system: string, unit: string, figures: Figures): string {
-  const { perSecond, p50, p99, cpu, memory } = figures;
-  return [
-    `  ${system.padEnd(24)}`,
-    `${Math.round(perSecond).toLocaleString("en-US").padStart(9)} ${unit}/s`.padEnd(19),
-    `p50 ${p50.toFixed(2).padStart(7)} ms  p99 ${p99.toFixed(2).padStart(7)} ms`,
-    `  CPU ${cpu.toFixed(1).padStart(6)} ms/1,000`,
-    `  ${(memory / 1e6).toFixed(0).padStart(4)} MB`,
-  ].join("");
+function cellsOf({ unit, shows }: Row, figures: Figures) {
+  const each = (micros: number): string => (unit === null ? "" : duration(micros / 1e6));
+  const shown = {
+    perSecond: amount(figures.perSecond, `${unit}/s`),
+    p99: duration(figures.p99 / 1000),
+    seconds: duration(figures.seconds),
+    cpu: each(figures.cpu),
+    anonymous: amount(figures.anonymous / 1e6, "MB"),
+  };
+  return {
+    result: shown[shows ?? "perSecond"],
+    cpu: shown.cpu,
+    mainThread: each(figures.mainThread),
+    p99: shows === undefined ? shown.p99 : "",
+  };
 }
 
-export function tableOf(systems: readonly string[], rows: readonly RowFigures[]): string[] {
-  return rows.flatMap((row) => [
-    row.row.title,
-    ...systems.map((system, i) => {
-      const line = figuresLine(system, row.row.unit, mediansOf(row.rounds[i]!));
-      return i === 0 ? line : `${line}  ${ratioOf(row, i).toFixed(2)} x ${systems[0]}`;
-    }),
-  ]);
+/** One measurement, to show progress. */
+export function figuresLine(system: string, row: Row, figures: Figures): string {
+  const { result, cpu, p99 } = cellsOf(row, figures);
+  const memory = amount(figures.memory / 1e6, "MB resident");
+  const details = [cpu && `CPU ${cpu}`, p99 && `p99 ${p99}`, memory].filter((text) => text !== "");
+  return `  ${system.padEnd(24)}${result.padStart(22)}  ${details.join(", ")}`;
+}
+
+/** A Markdown table for each system but the first. Columns without figures are left out. */
+export function tablesOf(systems: readonly string[], { title, rows }: Table): string[] {
+  return systems.slice(1).flatMap((system, i) => {
+    const lines = rows.map((figures) => {
+      const { row, rounds } = figures;
+      const [own, etcd] = [cellsOf(row, mediansOf(rounds[i + 1]!)), cellsOf(row, mediansOf(rounds[0]!))];
+      return {
+        work: `${row.title} (\`${row.name}\`)`,
+        Synod: own.result,
+        etcd: etcd.result,
+        "Synod / etcd": ratio(ratioOf(figures, i + 1)),
+        "Synod, CPU": own.cpu,
+        "etcd, CPU": etcd.cpu,
+        "Synod, leader's main thread": own.mainThread,
+        "Synod, p99": own.p99,
+        "etcd, p99": etcd.p99,
+      };
+    });
+    const all = Object.keys(lines[0]!) as (keyof (typeof lines)[number])[];
+    const columns = all.filter((column) => lines.some((line) => line[column] !== ""));
+    const cells = lines.map((line) => columns.map((column) => line[column]));
+    return ["", `${title}; ${system}:`, "", ...markdownTable(columns, cells)];
+  });
+}
+
+export function conditionsOf(rounds: number): string {
+  const machine = `${cpus().length} x ${cpus()[0]?.model.trim() ?? "CPU"}`;
+  return `Medians of ${rounds === 1 ? "1 round" : `${rounds} rounds`}; three members on ${machine}, fsync on.`;
 }
 
 /** Returns null if the machine had little else to do. */
-export function busyWarning(rows: readonly RowFigures[]): string | null {
-  const others = median(rows.flatMap(({ rounds }) => rounds.flat().map((figures) => figures.others)));
+export function busyWarning(tables: readonly Table[]): string | null {
+  const all = tables.flatMap(({ rows }) => rows.flatMap(({ rounds }) => rounds.flat()));
+  const others = median(all.map((figures) => figures.others));
   if (others <= BUSY) return null;
   const share = `${Math.round(others * 100)} %`;
   return `The machine was busy: other programs used ${share} of it. Measure again when it is quiet; until then these figures mean little.`;
 }
 
-export function jsonOf(systems: readonly string[], rows: readonly RowFigures[]): string {
+export function jsonOf(systems: readonly string[], tables: readonly Table[]): string {
   const byName = <Value>(value: (i: number) => Value): Record<string, Value> =>
     Object.fromEntries(systems.map((system, i) => [system, value(i)]));
-  const all = rows.map((row) => ({
-    ...{ name: row.row.name, title: row.row.title, unit: row.row.unit },
-    medians: byName((i) => mediansOf(row.rounds[i]!)),
-    ratios: byName((i) => ratioOf(row, i)),
-    rounds: byName((i) => row.rounds[i]!),
-  }));
-  return `${JSON.stringify({ systems, warning: busyWarning(rows), rows: all }, null, 2)}\n`;
+  const all = tables.flatMap(({ title, rows }) =>
+    rows.map((row) => ({
+      ...{ table: title, name: row.row.name, title: row.row.title, unit: row.row.unit },
+      medians: byName((i) => mediansOf(row.rounds[i]!)),
+      ratios: byName((i) => ratioOf(row, i)),
+      rounds: byName((i) => row.rounds[i]!),
+    })),
+  );
+  return `${JSON.stringify({ systems, warning: busyWarning(tables), rows: all }, null, 2)}\n`;
 }

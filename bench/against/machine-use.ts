@@ -7,7 +7,7 @@ const TICKS_PER_SECOND = 100;
 /** All of these are in seconds. */
 export interface MachineUse {
   readonly members: number;
-  /** This process and the programs that it has started and that have ended. */
+  /** This process, the programs that it has started and that have ended, and those that make the load. */
   readonly load: number;
   /** Everything that ran on the machine. */
   readonly all: number;
@@ -15,14 +15,26 @@ export interface MachineUse {
   readonly capacity: number;
 }
 
-export async function readMachineUse(pids: readonly number[]): Promise<MachineUse> {
-  const times = await Promise.all(pids.map(async (pid) => ownSeconds(await readStat(pid))));
-  const self = await readStat(process.pid);
+export async function readMachineUse(
+  members: readonly number[],
+  load: readonly number[],
+): Promise<MachineUse> {
+  const self = await readStat("self");
   return {
-    members: times.reduce((a, b) => a + b, 0),
-    load: ownSeconds(self) + childSeconds(self),
+    members: await readSeconds(members),
+    load: ownSeconds(self) + childSeconds(self) + (await readSeconds(load)),
     ...machineSeconds(await readFile("/proc/stat", "latin1")),
   };
+}
+
+/** The CPU time of the thread that a process began with, in seconds. In Node.js, it runs the event loop. */
+export async function readMainThread(pid: number): Promise<number> {
+  return ownSeconds(await readStat(`${pid}/task/${pid}`));
+}
+
+async function readSeconds(pids: readonly number[]): Promise<number> {
+  const stats = await Promise.all(pids.map((pid) => readStat(String(pid))));
+  return stats.reduce((sum, stat) => sum + ownSeconds(stat), 0);
 }
 
 /** The share of the machine that neither the members nor their load used between the two readings. */
@@ -32,8 +44,8 @@ export function shareOfOthers(before: MachineUse, after: MachineUse): number {
 }
 
 /** The fields of /proc/PID/stat after the name, which may contain anything. */
-async function readStat(pid: number): Promise<number[]> {
-  const text = await readFile(`/proc/${pid}/stat`, "latin1");
+async function readStat(folder: string): Promise<number[]> {
+  const text = await readFile(`/proc/${folder}/stat`, "latin1");
   return text
     .slice(text.lastIndexOf(")") + 2)
     .split(" ")

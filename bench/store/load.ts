@@ -13,8 +13,18 @@ const ATTEMPTS = 50;
 const AGAIN_MS = 200;
 const encoder = new TextEncoder();
 
-export function keyOf(number: number): string {
-  return `key-${String(number).padStart(12, "0")}`;
+/** The load consists of large transactions. With etcd's default of 100,000 all of them would stay in its memory. */
+export const ETCD_FLAGS: readonly string[] = [
+  "--snapshot-count",
+  "10000",
+  "--quota-backend-bytes",
+  String(64 * 2 ** 30),
+];
+export const KEY_PREFIX = "key-";
+
+/** Multiplying by a large odd number scatters the keys, and keeps them distinct. */
+function keyOf(number: number): string {
+  return KEY_PREFIX + String(Math.imul(number, 0x9e3779b1) >>> 0).padStart(12, "0");
 }
 
 /** Puts the keys from 0 up to but not including `keys`. The values differ, because a store may compress them. */

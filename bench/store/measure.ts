@@ -1,17 +1,19 @@
 // Measures one system, starting with an empty folder: a member that misses the whole load, a backup while puts
 // continue, and kills. Synod and etcd get the same calls, so that their results can be compared as ratios.
 
+import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@grpc/grpc-js";
+import { connect } from "../../src/client/index.js";
 import { metricOf, type RealCluster } from "../../test/support/real-cluster.js";
-import { fill, type PutFigures, type PutsOptions, putUntil } from "./load.js";
-import { clientOf, mark, servesNewest, takeSnapshot } from "./member-calls.js";
-import type { StorePlan } from "./plan.js";
+import { pagesOf } from "../against/objects/pages.js";
+import { bringBack, fillWithoutOne, SETTLE_MS } from "./catch-up.js";
+import { KEY_PREFIX, type PutFigures, type PutsOptions, putUntil } from "./load.js";
+import { clientOf, takeSnapshot } from "./member-calls.js";
+import type { StoreRun } from "./plan.js";
 import { diskBytes, type Memory, MemoryWatch, readDiskWritten, readMemory } from "./process-figures.js";
 
 const IN_FLIGHT = 100;
-/** Time for buffered data to be written, and for garbage collectors to run. */
-const SETTLE_MS = 10_000;
 /**
  * A snapshot takes only a few seconds, so whether garbage is collected meanwhile would decide the result of a single
  * round.
@@ -32,6 +34,7 @@ export interface StoreFigures {
   readonly fillSeconds: number;
   readonly catchUpSeconds: number;
   readonly isCaughtUpBySnapshot: boolean;
+  readonly listSeconds: number;
   readonly diskAfterFill: ReadonlyMap<string, number>;
   readonly full: { readonly before: Phase; readonly during: Phase; readonly after: Phase };
   /** Each round adds one phase of each kind, both equally long. */
@@ -46,20 +49,18 @@ export interface StoreFigures {
 }
 
 export class StoreMeasurement {
-  readonly #plan: StorePlan;
+  readonly #plan: StoreRun;
   readonly #cluster: RealCluster;
   readonly #clients: readonly Client[];
   readonly #withinMs: number;
   readonly #say: (line: string) => void;
-  #marks: number;
 
-  constructor(plan: StorePlan, cluster: RealCluster, say: (line: string) => void) {
+  constructor(plan: StoreRun, cluster: RealCluster, say: (line: string) => void) {
     this.#plan = plan;
     this.#cluster = cluster;
     this.#clients = cluster.endpoints.map(clientOf);
     this.#withinMs = plan.minutes * 60_000;
     this.#say = say;
-    this.#marks = 0;
   }
 
   get #pids(): number[] {
@@ -71,6 +72,7 @@ export class StoreMeasurement {
     try {
       const filled = await this.#fillWithoutOne();
       const diskAfterFill = await diskBytes(this.#cluster.dataDir(0));
+      const listSeconds = await this.#listAll();
       await this.#puts({ inFlight: IN_FLIGHT }, sleep(2_000)); // Warms up the compilers.
       const puts = await this.#measurePuts();
       await sleep(SETTLE_MS);
@@ -84,7 +86,17 @@ export class StoreMeasurement {
       const restarted = await this.#memory();
       const { anonymous, file, both } = watch;
       const peak = { anonymous, file, both };
-      return { ...filled, diskAfterFill, ...puts, steady, peak, diskAtEnd, restartSeconds, restarted };
+      return {
+        ...filled,
+        listSeconds,
+        diskAfterFill,
+        ...puts,
+        steady,
+        peak,
+        diskAtEnd,
+        restartSeconds,
+        restarted,
+      };
     } finally {
       watch.stop();
       for (const client of this.#clients) client.close();
@@ -95,34 +107,33 @@ export class StoreMeasurement {
     return Promise.all(this.#pids.map(readMemory));
   }
 
-  /** Makes a change through another member. Once `i` shows it, `i` has everything. */
-  async #marked(i: number): Promise<string> {
-    this.#marks += 1;
-    const text = String(this.#marks);
-    await mark(this.#clients[(i + 1) % this.#clients.length]!, text);
-    return text;
-  }
-
   async #fillWithoutOne() {
     const cluster = this.#cluster;
-    const away = ((await cluster.leader()) + 1) % cluster.members.length;
-    await cluster.signal(away, "SIGTERM");
-    const present = this.#clients.filter((_, i) => i !== away);
-    let startedAt = performance.now();
-    await fill(present, this.#plan.keys, this.#plan.valueBytes);
-    const fillSeconds = (performance.now() - startedAt) / 1000;
+    const { away, fillSeconds } = await fillWithoutOne(cluster, this.#plan.keys, this.#plan.valueBytes);
     this.#say(`filled in ${fillSeconds.toFixed(1)} s`);
-    await sleep(SETTLE_MS);
-    const text = await this.#marked(away);
-    startedAt = performance.now();
-    cluster.launch(away);
-    await servesNewest(cluster.endpoint(away), text, this.#withinMs);
-    const catchUpSeconds = (performance.now() - startedAt) / 1000;
+    const catchUpSeconds = await bringBack(cluster, away, this.#withinMs);
     this.#say(`brought back in ${catchUpSeconds.toFixed(1)} s`);
     const metrics = await cluster.metrics(away);
     const names = ["synod_replica_snapshots_installed_total", "etcd_network_snapshot_receive_success"];
     const isCaughtUpBySnapshot = names.some((name) => metricOf(metrics, name) > 0);
     return { fillSeconds, catchUpSeconds, isCaughtUpBySnapshot };
+  }
+
+  /** Returns the seconds that it takes to list all keys in pages. */
+  async #listAll(): Promise<number> {
+    const endpoints = this.#cluster.endpoint(await this.#cluster.leader());
+    const client = await connect({ endpoints, timeoutMs: this.#withinMs });
+    try {
+      const startedAt = performance.now();
+      let seen = 0;
+      for await (const kvs of pagesOf(client, KEY_PREFIX)) seen += kvs.length;
+      assert.equal(seen, this.#plan.keys, "the number of keys");
+      const seconds = (performance.now() - startedAt) / 1000;
+      this.#say(`listed in ${seconds.toFixed(1)} s`);
+      return seconds;
+    } finally {
+      client.close();
+    }
   }
 
   #puts(how: Pick<PutsOptions, "inFlight" | "rate">, end: Promise<unknown>): Promise<PutFigures> {
@@ -206,11 +217,7 @@ export class StoreMeasurement {
     const cluster = this.#cluster;
     const killed = sleep(2_000).then(() => cluster.signal(i, "SIGKILL"));
     await this.#puts({ inFlight: IN_FLIGHT }, killed);
-    const text = await this.#marked(i);
-    const startedAt = performance.now();
-    cluster.launch(i);
-    await servesNewest(cluster.endpoint(i), text, this.#withinMs);
-    const seconds = (performance.now() - startedAt) / 1000;
+    const seconds = await bringBack(cluster, i, this.#withinMs);
     this.#say(`member ${i + 1} serves ${seconds.toFixed(2)} s after its start`);
     return seconds;
   }

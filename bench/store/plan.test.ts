@@ -14,7 +14,10 @@ test("invalid arguments are rejected with a message that says what to do", () =>
   assert.throws(() => readStorePlan([]), /--folder DIR is missing/);
   assert.throws(() => readStorePlan(["--folder", "/nowhere"]), /\/nowhere does not exist/);
   const folder = ["--folder", tmpdir()];
-  assert.throws(() => readStorePlan([...folder, "--keys", "many"]), /--keys many is not a number from 100/);
+  assert.throws(
+    () => readStorePlan([...folder, "--keys", "100,many"]),
+    /--keys many is not a whole number from 100/,
+  );
   assert.throws(() => readStorePlan([...folder, "--rate", "0"]), /--rate 0 is not a number from 1/);
   assert.throws(() => readStorePlan(["--folder", "/dev/shm"]), /file system in memory/);
 });

@@ -2,6 +2,7 @@
 import { existsSync, statfsSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { wholeNumber } from "../arguments.js";
 
 const OPTIONS = {
   keys: { type: "string", default: "1000000" },
@@ -15,7 +16,8 @@ const OPTIONS = {
 /** tmpfs and ramfs. Syncs cost nothing there, and files take up memory. */
 const IN_MEMORY = [0x01021994, 0x858458f6];
 
-export interface StorePlan {
+/** The measurement of one system with one number of keys. */
+export interface StoreRun {
   readonly keys: number;
   readonly valueBytes: number;
   /** A folder on a disk. Each run creates its own folder in it and removes it afterwards. */
@@ -24,15 +26,20 @@ export interface StorePlan {
   readonly seconds: number;
   /** Puts per second in the phases with a fixed rate. */
   readonly rate: number;
-  /** The whole benchmark is aborted after this time. */
+  /** It is aborted after this time. */
   readonly minutes: number;
+}
+
+export interface StorePlan extends Omit<StoreRun, "keys"> {
+  /** Numbers of keys, in ascending order. */
+  readonly sizes: readonly number[];
   readonly withEtcd: boolean;
 }
 
 /** Throws an `Error` if the arguments are not valid. */
 export function readStorePlan(args: string[]): StorePlan {
   const { values } = parseArgs({ args, options: OPTIONS });
-  const number = (name: "keys" | "value-bytes" | "seconds" | "rate" | "minutes", least: number): number => {
+  const number = (name: "seconds" | "rate" | "minutes", least: number): number => {
     const value = Number(values[name]);
     if (Number.isFinite(value) && value >= least) return value;
     throw new Error(`--${name} ${values[name]} is not a number from ${least}`);
@@ -44,8 +51,11 @@ export function readStorePlan(args: string[]): StorePlan {
     throw new Error(`${folder} is a file system in memory: give a folder on a disk with --folder`);
   }
   return {
-    keys: Math.floor(number("keys", 100)),
-    valueBytes: Math.floor(number("value-bytes", 1)),
+    sizes: values.keys
+      .split(",")
+      .map((keys) => wholeNumber("keys", keys, 100))
+      .sort((a, b) => a - b),
+    valueBytes: wholeNumber("value-bytes", values["value-bytes"], 1),
     folder,
     seconds: number("seconds", 1),
     rate: number("rate", 1),

@@ -1,16 +1,16 @@
-// `npm run bench -- store`: measures a cluster of three processes with many keys, and optionally the same with etcd,
-// for ratios. Whatever happens, its folder is removed and its processes are ended, by their ids, at the latest when its
-// time is over.
+// `npm run bench -- store`: measures a cluster of three processes with many keys, optionally at several sizes, and
+// the same with etcd. Whatever happens, its folder is removed and its processes are ended, by their ids, at the latest
+// when its time is over.
 
 import { ETCD_VERSION, etcdProgram } from "../../test/support/go-programs.js";
 import { type ClusterOptions, RealCluster } from "../../test/support/real-cluster.js";
 import { withClusters } from "../clusters.js";
+import { amount } from "../markdown.js";
+import { growthTable } from "./growth.js";
+import { ETCD_FLAGS } from "./load.js";
 import { type StoreFigures, StoreMeasurement } from "./measure.js";
-import { readStorePlan, type StorePlan } from "./plan.js";
+import { readStorePlan, type StorePlan, type StoreRun } from "./plan.js";
 import { report } from "./report.js";
-
-/** The load consists of large transactions. With etcd's default of 100,000 all of them would stay in its memory. */
-const ETCD_FLAGS = ["--snapshot-count", "10000", "--quota-backend-bytes", String(64 * 2 ** 30)] as const;
 
 /** Returns the exit status. */
 export async function benchStore(args: string[]): Promise<number> {
@@ -23,28 +23,46 @@ export async function benchStore(args: string[]): Promise<number> {
     console.error((error as Error).message);
     return 2;
   }
-  const synod = await measure(plan, "Synod", {});
-  let etcd: StoreFigures | null = null;
-  let failure: unknown = null;
+  const synod: StoreFigures[] = [];
+  const etcd: StoreFigures[] = [];
   try {
-    if (program !== null) etcd = await measure(plan, "etcd", { command: [program, ...ETCD_FLAGS] });
+    for (const keys of plan.sizes) synod.push(await measure({ ...plan, keys }, "Synod", {}));
+    if (program === null) return 0;
+    const options = { command: [program], flags: ETCD_FLAGS } as const;
+    for (const keys of plan.sizes) etcd.push(await measure({ ...plan, keys }, "etcd", options));
+    return 0;
   } catch (error) {
-    // The results so far are still reported.
-    failure = error;
+    console.error(String(error));
+    return 1;
+  } finally {
+    // After a failure, the results so far are still reported.
+    tell(plan, synod, etcd);
   }
-  console.log(`${plan.keys} keys with values of ${plan.valueBytes} bytes, three members on this machine`);
-  if (program !== null) console.log(`compared with etcd ${ETCD_VERSION}`);
-  for (const line of report(synod, etcd)) console.log(line);
-  if (failure !== null) console.error(`etcd: ${String(failure)}`);
-  return failure === null ? 0 : 1;
+}
+
+/** Both systems' figures are in the order of the sizes. */
+function tell(plan: StorePlan, synod: readonly StoreFigures[], etcd: readonly StoreFigures[]): void {
+  const print = (title: string, lines: readonly string[]): void =>
+    console.log(["", title, "", ...lines].join("\n"));
+  const values = `with values of ${amount(plan.valueBytes, "bytes")}`;
+  for (const [i, figures] of synod.entries()) {
+    const beside = i < etcd.length ? `, beside etcd ${ETCD_VERSION}` : "";
+    const title = `${amount(plan.sizes[i]!, "keys")} ${values}, three members on this machine${beside}:`;
+    print(title, report(figures, etcd[i] ?? null));
+  }
+  for (const [name, all] of Object.entries({ Synod: synod, etcd })) {
+    if (all.length < 2) continue;
+    const sizeAt = (i: number) => ({ keys: plan.sizes[i]!, figures: all[i]! });
+    print(`How ${name} grows, ${values}:`, growthTable(sizeAt(0), sizeAt(all.length - 1)));
+  }
 }
 
 async function measure(
-  plan: StorePlan,
+  plan: StoreRun,
   system: "Synod" | "etcd",
   options: ClusterOptions,
 ): Promise<StoreFigures> {
-  const say = (line: string): void => console.error(`${system}: ${line}`);
+  const say = (line: string): void => console.error(`${system}, ${amount(plan.keys, "keys")}: ${line}`);
   const cluster = await RealCluster.start(3, { parent: plan.folder, ...options });
   const work = (): Promise<StoreFigures> => new StoreMeasurement(plan, cluster, say).run();
   try {

@@ -21,7 +21,7 @@ export interface Reply {
   readonly body: string;
 }
 
-function find(name: "kube-apiserver" | "kubectl"): string {
+export function findKubernetes(name: "kube-apiserver" | "kubectl"): string {
   const advice = "install conda-forge's kubernetes-server, or set TEST_KUBERNETES_DIR to its folder";
   return findProgram(name, advice, [process.env.TEST_KUBERNETES_DIR]);
 }
@@ -65,7 +65,7 @@ export class Apiserver {
       `--service-account-issuer=${url}`,
       ...["--service-account-key-file=accountKey", "--service-account-signing-key-file=accountKey"],
     ];
-    const running = start(find("kube-apiserver"), [...args, ...flags], { cwd: folder });
+    const running = start(findKubernetes("kube-apiserver"), [...args, ...flags], { cwd: folder });
     const server = new Apiserver(url, running, folder, token, cert);
     try {
       await server.ready();
@@ -108,13 +108,13 @@ export class Apiserver {
   /** Runs kubectl with `object` as its input, and returns its output. Rejects if it fails. */
   async kubectl(args: readonly string[], object?: unknown): Promise<string> {
     const input = JSON.stringify(object) ?? "";
-    const { status, stdout, stderr } = await run(find("kubectl"), this.#withLogin(args), { input });
+    const { status, stdout, stderr } = await run(findKubernetes("kubectl"), this.#withLogin(args), { input });
     assert.equal(status, 0, stderr);
     return stdout.trim();
   }
 
   startKubectl(args: readonly string[], onLine: (line: string) => void): Running {
-    return start(find("kubectl"), this.#withLogin(args), { onLine });
+    return start(findKubernetes("kubectl"), this.#withLogin(args), { onLine });
   }
 
   async stop(): Promise<void> {

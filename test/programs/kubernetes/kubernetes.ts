@@ -13,7 +13,7 @@ interface Store {
   readonly serve: (...flags: string[]) => Promise<Apiserver>;
 }
 
-async function startStore(trial: Trial): Promise<Store> {
+export async function startStore(trial: Trial): Promise<Store> {
   const certificates = await CertificateFolder.make({
     after: (cleanup) => trial.atEnd(cleanup as () => void),
   });

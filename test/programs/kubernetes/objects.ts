@@ -35,7 +35,7 @@ export function list(server: Apiserver, query = ""): Promise<List> {
   return send<List>(server, "GET", `${CONFIG_MAPS}?${query}`);
 }
 
-async function untilStatus(server: Apiserver, path: string, status: number): Promise<void> {
+export async function untilStatus(server: Apiserver, path: string, status: number): Promise<void> {
   const hasStatus = async (): Promise<boolean> => (await server.request("GET", path)).status === status;
   await until(hasStatus, () => `${path} never gave ${status}`, { everyMs: 200 });
 }
