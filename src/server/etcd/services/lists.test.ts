@@ -104,6 +104,7 @@ test("RangeStream gives Range's answer in messages, of which the last has the he
     const kvs = messages.flatMap((message) => message.kvs);
     assert.deepEqual({ ...messages.at(-1), kvs }, await call(running.client, RANGE, ranges, request));
     assert.ok(messages.every((message) => message.kvs.length <= 3));
+    assert.deepEqual(messages.at(-1)!.kvs.at(-1), kvs.at(-1), "the last key comes with the header");
     assert.ok(messages.slice(0, -1).every(({ header, count }) => header === undefined && count === 0));
   }
 });

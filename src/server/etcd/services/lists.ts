@@ -63,15 +63,20 @@ export class Lists {
     return new Uint8Array(0);
   }
 
-  /** As in etcd, only the last message has the header and the count. */
+  /**
+   * As in etcd, only the last message has the header and the count. It also has the last keys, because kube-apiserver
+   * stops reading as soon as it has as many as its limit.
+   */
   async *stream(request: RangeRequest, call: Call): AsyncGenerator<Uint8Array> {
     checkStreamed(request);
     const list = new RangeList(request, true);
     try {
       const { piece } = await this.#store.read({ kind: "list", list }, call, request.serializable);
-      if (piece.length > 0) yield* this.#piecesOf(list, piece, call);
       const rangeResponse = { ...endOf(list), header: this.#store.header(list.storeRevision) };
-      yield encodeMessage(RangeStreamResponse, { rangeResponse });
+      if (piece.length === 0) return yield encodeMessage(RangeStreamResponse, { rangeResponse });
+      for await (const message of this.#piecesOf(list, piece, call)) {
+        yield list.isDone ? list.pieceWith(encodeMessage(RangeResponse, rangeResponse)) : message;
+      }
     } finally {
       list.close();
     }

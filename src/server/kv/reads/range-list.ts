@@ -55,6 +55,8 @@ export class RangeList {
   #rest: KeysAt = { start: "", end: null, revision: 0 };
   #left = 0;
   #buffer: Uint8Array | null = null;
+  /** Where the last piece ends in the buffer. */
+  #end = HEADROOM;
   #encoded = 0;
   /** The first piece has been read, so the fields below are known. */
   hasBegun = false;
@@ -126,13 +128,22 @@ export class RangeList {
     const end = this.#left === 0 ? HEADROOM : yield* this.#fill(store, budget);
     this.hasBegun = true;
     if (end === HEADROOM) return NO_BYTES;
+    this.#end = end;
+    if (this.#isStream) return this.#messageUpTo(end);
+    this.#encoded += end - HEADROOM;
+    const isRight = this.#left === 0 ? this.#encoded === this.length : this.#encoded < this.length;
+    assert(isRight, "a list is as long as it has announced");
+    return this.#buffer!.subarray(HEADROOM, end);
+  }
+
+  /** The piece of a stream that was read last, with further `fields` of a `RangeResponse`. It must not be empty. */
+  pieceWith(fields: Uint8Array): Uint8Array {
+    this.#roomFor(this.#end, fields.length).set(fields, this.#end);
+    return this.#messageUpTo(this.#end + fields.length);
+  }
+
+  #messageUpTo(end: number): Uint8Array {
     const length = end - HEADROOM;
-    if (!this.#isStream) {
-      this.#encoded += length;
-      const isRight = this.#left === 0 ? this.#encoded === this.length : this.#encoded < this.length;
-      assert(isRight, "a list is as long as it has announced");
-      return this.#buffer!.subarray(HEADROOM, end);
-    }
     const start = HEADROOM - numberLength(length);
     writeNumber(this.#buffer!, start, TAG.rangeResponse, length);
     return this.#buffer!.subarray(start, end);
