@@ -13,6 +13,7 @@ import { sleep } from "../connection/waiting.js";
 import { Histories } from "./history.js";
 import { FIRST_ATTEMPT_MS, listenForSilence, probe } from "./probe.js";
 import { isHarmless, isLate, isLoggedOut, isPassing, isPassingRefusal, refusalIn } from "./server-errors.js";
+import { streamedRange } from "./streamed-range.js";
 import type { CallEnd, NumberedWrite, WriteSessions } from "./write-session.js";
 
 interface Codec<T> extends MessageEncoder<T> {
@@ -48,6 +49,8 @@ export interface Handling extends CallOptions {
   readonly needsLogin?: boolean;
   /** The revision in the answer is at least that of every write that ended before the call. Default: false. */
   readonly isLinearizable?: boolean;
+  /** For a `Range` in key order without filters: it is sent as a `RangeStream` to servers that have it. */
+  readonly isStreamed?: boolean;
 }
 
 interface Exchange extends Omit<Handling, "timeoutMs" | "signal">, CallEnd {
@@ -266,12 +269,13 @@ export interface StreamingCall {
 
 function ask(
   link: Link,
-  { path, request, signal }: Exchange,
+  { path, request, signal, isStreamed }: Exchange,
   metadata: Record<string, string>,
   timeoutMs: number,
 ): Promise<Uint8Array> {
   const options = { timeoutMs: Math.max(1, timeoutMs), signal, metadata };
-  return link.channel!.client.unary(path, request, options);
+  const { client } = link.channel!;
+  return isStreamed ? streamedRange(client, path, request, options) : client.unary(path, request, options);
 }
 
 /** Waits for the answer as long as the server answers other calls within `patienceMs`. */

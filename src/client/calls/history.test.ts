@@ -51,6 +51,8 @@ async function clientAtTen(t: TestContext) {
       const response = RangeResponse.fromPartial({ header, kvs: [KV], more: true });
       const answer = () => call.reply(RangeResponse.encode(response).finish());
       if (!state.onRead(call, answer)) answer();
+    } else if (name === "RangeStream") {
+      call.fail(GrpcCode.unimplemented, "unknown method RangeStream");
     } else if (name === "Txn") {
       const response = TxnResponse.fromPartial({ header: headerOf(true), succeeded: true });
       call.reply(TxnResponse.encode(response).finish());

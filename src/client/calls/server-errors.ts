@@ -15,7 +15,7 @@ const OF_SERVER = "etcdserver: ";
 /** The check for a leader comes before everything else. */
 const NO_LEADER = "etcdserver: no leader";
 /** The server has no vote yet. Others have one. */
-const LEARNER = "etcdserver: rpc not supported for learner";
+export const LEARNER = "etcdserver: rpc not supported for learner";
 const SESSION_FULL = "synod: session has too many unconfirmed answers";
 const SESSION_CLOSED = "synod: session not found";
 

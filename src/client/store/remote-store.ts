@@ -81,7 +81,7 @@ export class RemoteStore implements Store {
     const first = listRequest(keys, { revision, keysOnly }, namespace);
     let history: History | undefined;
     return new KeyScan(first, namespace, async (request) => {
-      const page = await this.range(request, options, false);
+      const page = await this.range(request, options, false, true);
       // In another history, the same revision has other keys.
       history ??= calls.histories.current;
       history.check();
@@ -94,8 +94,13 @@ export class RemoteStore implements Store {
     return (await this.range({ ...request, countOnly: true }, options, false)).count;
   }
 
-  /** Set `isQuick` if a healthy server answers at once. */
-  async range(request: RangeRequest, options: ReadOptions, isQuick: boolean): Promise<List> {
+  /** See `Handling` for `isQuick` and `isStreamed`. */
+  async range(
+    request: RangeRequest,
+    options: ReadOptions,
+    isQuick: boolean,
+    isStreamed = false,
+  ): Promise<List> {
     const { calls, namespace } = this.parts;
     const { serializable = false, signal, timeoutMs } = options;
     const message = { ...request, serializable };
@@ -103,6 +108,7 @@ export class RemoteStore implements Store {
       signal,
       timeoutMs,
       isQuick,
+      isStreamed,
       needsLeader: !serializable,
       isLinearizable: !serializable,
     };

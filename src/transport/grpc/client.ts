@@ -43,7 +43,21 @@ export class GrpcClient {
   }
 
   /** Sends one message and returns the single message of the answer. Rejects with `GrpcError`. */
-  async unary(path: string, request: Uint8Array, options: UnaryOptions = {}): Promise<Uint8Array> {
+  unary(path: string, request: Uint8Array, options: UnaryOptions = {}): Promise<Uint8Array> {
+    return this.#ask(path, request, options, onlyMessageOf);
+  }
+
+  /** Like `unary`, for an answer with any number of messages. */
+  collect(path: string, request: Uint8Array, options: UnaryOptions = {}): Promise<Uint8Array[]> {
+    return this.#ask(path, request, options, messagesOf);
+  }
+
+  async #ask<T>(
+    path: string,
+    request: Uint8Array,
+    options: UnaryOptions,
+    read: (call: ClientCall) => Promise<T>,
+  ): Promise<T> {
     const { signal } = options;
     const call = this.open(path, options);
     const cancel = (): void => call.cancel();
@@ -52,10 +66,7 @@ export class GrpcClient {
       const sent = call.send(request);
       call.finish();
       await sent;
-      const response = await call.next();
-      if (response !== null && (await call.next()) === null) return response;
-      call.cancel();
-      throw new GrpcError(GrpcCode.internal, "the server did not answer with one message");
+      return await read(call);
     } finally {
       signal?.removeEventListener("abort", cancel);
     }
@@ -96,4 +107,17 @@ export class GrpcClient {
     }
     return block;
   }
+}
+
+async function onlyMessageOf(call: ClientCall): Promise<Uint8Array> {
+  const response = await call.next();
+  if (response !== null && (await call.next()) === null) return response;
+  call.cancel();
+  throw new GrpcError(GrpcCode.internal, "the server did not answer with one message");
+}
+
+async function messagesOf(call: ClientCall): Promise<Uint8Array[]> {
+  const messages: Uint8Array[] = [];
+  for (let message = await call.next(); message !== null; message = await call.next()) messages.push(message);
+  return messages;
 }
