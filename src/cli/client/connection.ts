@@ -5,7 +5,6 @@ import type { TlsOptions } from "../../client/api/tls-options.js";
 import { Calls, type Method, type Service } from "../../client/calls/calls.js";
 import { Connections } from "../../client/connection/connections.js";
 import { parseEndpoint } from "../../client/connection/endpoint.js";
-import type { ClientCall } from "../../transport/grpc/client-call.js";
 import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
 import { CommandFailed, UsageError } from "../failures.js";
 
@@ -66,22 +65,29 @@ export class Connection {
   }
 
   /**
-   * Passes the messages of a stream to `take`, in order, without retrying. With `isLimited`, the whole stream must
-   * arrive within the command timeout.
+   * Passes the messages of a stream to `take`, in order, without retrying. `limited` says what must arrive within the
+   * command timeout.
    */
   async stream<Request, Response>(
     service: Service,
     method: Method<Request, Response>,
     request: Request,
-    isLimited: boolean,
+    limited: "all" | "each" | "nothing",
     take: (message: Response) => Promise<void>,
   ): Promise<void> {
-    const timeoutMs = isLimited ? this.#commandTimeoutMs : Number.POSITIVE_INFINITY;
+    const timeoutMs = limited === "all" ? this.#commandTimeoutMs : Number.POSITIVE_INFINITY;
     const { call } = await this.calls.stream(service, method, { ...HANDLING, timeoutMs }).catch(fail);
     void call.send(method.requestType.encode(request).finish());
     call.finish();
+    const next = (): Promise<Uint8Array | null> => {
+      const timer = limited === "each" ? setTimeout(() => call.expire(), this.#commandTimeoutMs) : undefined;
+      return call
+        .next()
+        .catch(fail)
+        .finally(() => clearTimeout(timer));
+    };
     try {
-      for (let message = await nextOf(call); message !== null; message = await nextOf(call)) {
+      for (let message = await next(); message !== null; message = await next()) {
         await take(method.responseType.decode(message));
       }
     } finally {
@@ -92,11 +98,6 @@ export class Connection {
   close(): void {
     this.calls.close();
   }
-}
-
-/** Returns the next message of a stream, or null at its end. */
-function nextOf(call: ClientCall): Promise<Uint8Array | null> {
-  return call.next().catch(fail);
 }
 
 function orUsageError<T>(work: () => T): T {

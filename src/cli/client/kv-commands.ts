@@ -1,7 +1,9 @@
 // `put`, `get`, `del` and `compaction`: each sends one request and prints the response.
+import { once } from "node:events";
 import { Command } from "commander";
-import { KVDefinition } from "../../transport/proto/gen/rpc.js";
+import { KVDefinition, type RangeRequest, RangeResponse } from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
+import type { Output } from "../print/printer.js";
 import { kvPrinter } from "../print/printers.js";
 import { nearestSafe, parseInteger } from "./go-numbers.js";
 import { delCommand, getCommand, putCommand } from "./request-commands.js";
@@ -34,7 +36,7 @@ export function put(): Command {
 export function get(): Command {
   const command = getCommand();
   return command.action(async () => {
-    const flags = command.optsWithGlobals<ClientFlags & GetFlags>();
+    const flags = command.optsWithGlobals<ClientFlags & GetFlags & { stream?: boolean }>();
     const request = getRequest(command.args, flags);
     if (flags.countOnly && flags.writeOut !== "fields") {
       throw new UsageError("--count-only is only for `--write-out=fields`");
@@ -43,9 +45,30 @@ export function get(): Command {
       throw new UsageError("print-value-only is only for `--write-out=simple`");
     }
     const printer = await kvPrinter(flags.writeOut, flags.hex === true);
-    const response = await withConnection(flags, (to) => to.read(KVDefinition, methods.range, request));
-    print(printer.get(response, flags.printValueOnly === true));
+    const outputOf = (response: RangeResponse): Output =>
+      printer.get(response, flags.printValueOnly === true);
+    if (flags.stream) return printStream(flags, request, outputOf);
+    print(outputOf(await withConnection(flags, (to) => to.read(KVDefinition, methods.range, request))));
   });
+}
+
+/** Only the simple format can be printed piece by piece. The others begin with the header, which arrives last. */
+async function printStream(
+  flags: ClientFlags,
+  request: RangeRequest,
+  outputOf: (response: RangeResponse) => Output,
+): Promise<void> {
+  const pieces: RangeResponse[] = [];
+  await withConnection(flags, (to) =>
+    to.stream(KVDefinition, methods.rangeStream, request, "each", async ({ rangeResponse }) => {
+      const piece = rangeResponse ?? RangeResponse.create();
+      if (flags.writeOut === "simple") print(outputOf(piece));
+      else pieces.push(piece);
+      if (process.stdout.writableNeedDrain) await once(process.stdout, "drain");
+    }),
+  );
+  const last = pieces.at(-1);
+  if (last !== undefined) print(outputOf({ ...last, kvs: pieces.flatMap(({ kvs }) => kvs) }));
 }
 
 export function del(): Command {

@@ -14,9 +14,10 @@ export async function saveFromServer(path: string, flags: ClientFlags, isLimited
     );
   }
   refuseDirectory(path);
+  const limited = isLimited ? "all" : "nothing";
   await writeBackup(path, (write) =>
     withConnection(flags, (to) =>
-      to.stream(MaintenanceDefinition, MaintenanceDefinition.methods.snapshot, {}, isLimited, ({ blob }) =>
+      to.stream(MaintenanceDefinition, MaintenanceDefinition.methods.snapshot, {}, limited, ({ blob }) =>
         write(blob),
       ),
     ),
