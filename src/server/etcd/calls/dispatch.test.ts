@@ -217,7 +217,7 @@ test("status, members and health", async (t) => {
   await call(client, PUT, puts, putRequest("k", "v"));
   const ask = () => call(client, "/etcdserverpb.Maintenance/Status", [StatusRequest, StatusResponse], {});
   const status = await ask();
-  assert.match(status.version, /^3\.6\.\d+$/);
+  assert.match(status.version, /^3\.7\.\d+$/);
   assert.deepEqual([status.leader, status.raftTerm, status.raftIndex], [memberIdOf(CLUSTER_ID, 1), 7, 1]);
   assert.equal(status.header!.revision, 2);
   assert.deepEqual(status.errors, []);

@@ -1,6 +1,6 @@
 // What all calls have in common, over any transport: the `hasleader` check, errors as codes and texts, and metrics.
 import type { CancelSignal } from "../../../base/cancel.js";
-import { Histogram } from "../../../base/histogram.js";
+import { doublingBounds, Histogram } from "../../../base/histogram.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { CallSignal } from "./call-signal.js";
 import { failureOf, notForLearners, refused, stopped } from "./errors.js";
@@ -25,6 +25,9 @@ export interface MethodCounts {
   sentBytes: number;
   /** Duration of the calls. */
   readonly seconds: Histogram;
+  /** The same for unary calls by their outcome, with the bounds of etcd's own metric. */
+  readonly succeeded: Histogram;
+  readonly failed: Histogram;
 }
 
 /** A member without a vote answers only these calls, as in etcd, and of `Range` only serializable ones. */
@@ -36,6 +39,7 @@ const FOR_LEARNERS: ReadonlySet<string> = new Set([
 
 /** The same as in gRPC's Go middleware. */
 const SECONDS_BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+const REQUEST_BOUNDS = doublingBounds(0.001, 14);
 
 export interface DispatchOptions {
   /** Why a call whose client needs a leader is refused; null: it is not. */
@@ -160,12 +164,12 @@ export class Dispatch {
       (response) => {
         counts.sentBytes += call.sentBytes + response.length;
         count(counts, GrpcCode.ok);
-        countDuration(counts, since);
+        counts.succeeded.observe(countDuration(counts, since));
         responder.reply(response);
       },
       (error: unknown) => {
         const { code, message } = this.#fail(counts, error, call.isCanceled);
-        countDuration(counts, since);
+        counts.failed.observe(countDuration(counts, since));
         responder.fail(code, message);
       },
     );
@@ -312,14 +316,26 @@ function unlessAborted<T>(outcome: Promise<T>, signal: CancelSignal): Promise<T 
 }
 
 function emptyCounts({ path, kind }: Method): MethodCounts {
-  const seconds = new Histogram(SECONDS_BOUNDS);
-  return { path, kind, started: 0, ended: new Map(), receivedBytes: 0, sentBytes: 0, seconds };
+  return {
+    path,
+    kind,
+    started: 0,
+    ended: new Map(),
+    receivedBytes: 0,
+    sentBytes: 0,
+    seconds: new Histogram(SECONDS_BOUNDS),
+    succeeded: new Histogram(REQUEST_BOUNDS),
+    failed: new Histogram(REQUEST_BOUNDS),
+  };
 }
 
 function count(counts: MethodCounts, code: number): void {
   counts.ended.set(code, (counts.ended.get(code) ?? 0) + 1);
 }
 
-function countDuration(counts: MethodCounts, since: number): void {
-  counts.seconds.observe((performance.now() - since) / 1000);
+/** Returns it, in seconds. */
+function countDuration(counts: MethodCounts, since: number): number {
+  const seconds = (performance.now() - since) / 1000;
+  counts.seconds.observe(seconds);
+  return seconds;
 }

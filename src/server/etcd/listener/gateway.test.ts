@@ -287,3 +287,20 @@ test("a transaction can be nested 128 levels deep", async (t) => {
   for (const levels of [129, 300])
     assert.equal((await post(running, "/v3/kv/txn", nested(levels))).status, 400);
 });
+
+test("a downgrade is validated as in etcd, and cannot be enabled", async (t) => {
+  const running = await run(t);
+  const ask = async (action: string, version = "") => {
+    const { body } = await post(running, "/v3/maintenance/downgrade", { action, version });
+    return body.version ?? `${body.code} ${body.message}`;
+  };
+  for (const version of ["3.6", "3.6.11", "3.6.0-rc.1"]) assert.equal(await ask("VALIDATE", version), "3.7");
+  for (const version of ["3.5", "3.7", "2.6"]) {
+    assert.equal(await ask("VALIDATE", version), "3 etcdserver: invalid downgrade target version");
+  }
+  for (const version of ["", "3", "v3.6"]) {
+    assert.equal(await ask("VALIDATE", version), "3 etcdserver: wrong downgrade target version format");
+  }
+  assert.match(await ask("ENABLE", "3.6"), /^9 etcdserver: Synod has no downgrade/);
+  assert.equal(await ask("CANCEL"), "3.7");
+});

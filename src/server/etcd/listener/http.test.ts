@@ -65,8 +65,8 @@ test("/version returns etcd's version and Synod's", async (t) => {
   const { address } = await run(t);
   const { text } = await get(address, "/version");
   const { etcdserver, etcdcluster, synod } = JSON.parse(text);
-  assert.match(etcdserver, /^3\.6\.\d+$/);
-  assert.deepEqual([etcdcluster, synod], ["3.6.0", packageVersion()]);
+  assert.match(etcdserver, /^3\.7\.\d+$/);
+  assert.deepEqual([etcdcluster, synod], ["3.7.0", packageVersion()]);
 });
 
 test("a member whose state differs from the majority's is unhealthy, also in its metrics", async (t) => {
@@ -223,6 +223,24 @@ test("/metrics has metrics of the process and of calls, etcd's and Synod's own",
 async function firstMetrics(address: string): Promise<string[]> {
   return (await get(address, "/metrics")).text.split("\n").filter((line) => !line.startsWith("#"));
 }
+
+test("the cluster's version stays at 3.6 until all members are upgraded", async (t) => {
+  const { address, replica } = await run(t);
+  replica.roster = { version: 4 };
+  assert.equal(JSON.parse((await get(address, "/version")).text).etcdcluster, "3.6.0");
+});
+
+test("durations of requests are counted by type and outcome", async (t) => {
+  const { address, client } = await run(t);
+  const put = (key: string) =>
+    call(client, "/etcdserverpb.KV/Put", [PutRequest, PutResponse], putRequest(key, "v"));
+  await Promise.all([put("a"), put("b"), failureOfCall(put(""))]);
+  const name = "etcd_server_request_duration_seconds_count";
+  assert.deepEqual(
+    (await firstMetrics(address)).filter((line) => line.startsWith(name) && !line.endsWith(" 0")),
+    [`${name}{success="true",type="Put"} 2`, `${name}{success="false",type="Put"} 1`],
+  );
+});
 
 test("every method has all codes and durations from the start", async (t) => {
   const { address } = await run(t);

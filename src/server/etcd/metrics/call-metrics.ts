@@ -26,6 +26,18 @@ const CODE_NAMES = [
 
 const LABEL_NAMES = ["grpc_type", "grpc_service", "grpc_method"];
 
+/** The methods whose durations etcd also reports itself, and its names for them. */
+const REQUEST_TYPES = {
+  "KV/Range": "Range",
+  "KV/Put": "Put",
+  "KV/DeleteRange": "DeleteRange",
+  "KV/Txn": "Txn",
+  "KV/Compact": "Compaction",
+  "Lease/LeaseGrant": "LeaseGrant",
+  "Lease/LeaseRevoke": "LeaseRevoke",
+  "Maintenance/Alarm": "Alarm",
+};
+
 export function addCallMetrics(metrics: ScrapedMetrics, dispatch: Dispatch): void {
   const methods = [...dispatch.counts.values()].map((counts) => ({ counts, labels: labelsOf(counts) }));
   metrics.counters("grpc_server_started_total", "Calls started.", LABEL_NAMES, () =>
@@ -45,6 +57,18 @@ export function addCallMetrics(metrics: ScrapedMetrics, dispatch: Dispatch): voi
   );
   metrics.histograms("grpc_server_handling_seconds", "Duration of calls.", () =>
     methods.map(({ counts, labels }) => ({ labels, value: counts.seconds })),
+  );
+  metrics.histograms(
+    "etcd_server_request_duration_seconds",
+    "Duration of requests, by type and outcome.",
+    () =>
+      Object.entries(REQUEST_TYPES).flatMap(([method, type]) => {
+        const { succeeded, failed } = dispatch.counts.get(`/etcdserverpb.${method}`)!;
+        return [
+          { labels: { success: "true", type }, value: succeeded },
+          { labels: { success: "false", type }, value: failed },
+        ];
+      }),
   );
   const sum = (read: (counts: MethodCounts) => number) => () =>
     methods.reduce((total, { counts }) => total + read(counts), 0);

@@ -11,6 +11,8 @@ import {
   AlarmType,
   DefragmentRequest,
   DefragmentResponse,
+  DowngradeRequest,
+  DowngradeResponse,
   HashKVRequest,
   HashKVResponse,
   HashRequest,
@@ -28,8 +30,9 @@ import type { Headers } from "../calls/header.js";
 import { type KvReplica, withNames } from "../calls/kv-replica.js";
 import { type Call, type Method, serverStream, unary } from "../calls/service.js";
 import { NO_STORE_STATUS, type StoreDisk, storeSizeOf, storeStatusOf } from "../calls/store-status.js";
-import { API_CLUSTER_VERSION, API_VERSION } from "../calls/version.js";
+import { API_CLUSTER_VERSION, API_VERSION, clusterVersionOf } from "../calls/version.js";
 import type { AlarmBoard } from "./alarm-board.js";
+import { answerDowngrade } from "./downgrade.js";
 import { ENCODED, SnapshotResponses } from "./snapshot-responses.js";
 import type { StoreCalls } from "./store-calls.js";
 
@@ -117,6 +120,13 @@ export function maintenanceMethods(
     });
     yield { header: undefined };
   }
+  const downgrade = async (request: DowngradeRequest, call: Call): Promise<DowngradeResponse> => {
+    const { revision } = await store.read({ kind: "revision" }, call);
+    return {
+      header: headers.at(revision),
+      version: answerDowngrade(request, clusterVersionOf(replica.roster)),
+    };
+  };
   const snapshot = (_: SnapshotRequest, { signal }: Call) => backupOf(replica, clusterId, signal);
   return [
     unary("/etcdserverpb.Maintenance/Alarm", AlarmRequest, AlarmResponse, alarm),
@@ -135,6 +145,7 @@ export function maintenanceMethods(
       },
     ),
     unary("/etcdserverpb.Maintenance/MoveLeader", MoveLeaderRequest, MoveLeaderResponse, moveLeader),
+    unary("/etcdserverpb.Maintenance/Downgrade", DowngradeRequest, DowngradeResponse, downgrade),
     serverStream("/etcdserverpb.Maintenance/Snapshot", SnapshotRequest, ENCODED, snapshot),
   ];
 }
