@@ -8,9 +8,11 @@ import { kubernetes } from "./kubernetes/kubernetes.js";
 import { patroni } from "./patroni/patroni.js";
 import { grpcio } from "./python/grpcio.js";
 import { openstack } from "./python/openstack.js";
+import { robustness } from "./robustness.js";
 import { type Program, Trial, type TrialOptions } from "./trial.js";
 
-const PROGRAMS: readonly Program[] = [kubernetes, patroni, openstack, grpcio, haproxy];
+/** `robustness` is first, because its build blocks this process. */
+const PROGRAMS: readonly Program[] = [robustness, kubernetes, patroni, openstack, grpcio, haproxy];
 
 const USAGE = `npm run test:programs -- [--quick] [--etcd] [PROGRAM...]
 

@@ -28,6 +28,8 @@ export interface ClusterOptions extends Launch {
   readonly certificate?: { readonly cert: string; readonly key: string };
   /** How many more members can join later. They have ports, but are not among the first members. */
   readonly spares?: number;
+  /** The index of the member that only votes. */
+  readonly witness?: number;
 }
 
 interface Member {
@@ -43,12 +45,14 @@ export class RealCluster {
   readonly members: readonly Member[];
   /** Removed with the cluster. */
   readonly folder: string;
+  readonly witness: number | null;
   readonly #port: number;
   readonly #founders: number;
   readonly #isSecure: boolean;
 
   private constructor(folder: string, port: number, count: number, options: ClusterOptions) {
     this.folder = folder;
+    this.witness = options.witness ?? null;
     this.#port = port;
     this.#founders = count;
     this.#isSecure = options.certificate !== undefined;
@@ -128,6 +132,7 @@ export class RealCluster {
       ...["--name", member.name, "--data-dir", this.dataDir(i), "--initial-cluster", this.initialCluster()],
       ...["--listen-client-urls", ...listen, "--advertise-client-urls", client],
       ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
+      ...(this.witness === null ? [] : ["--witness", this.members[this.witness]!.name]),
     ];
     member.running = start(command[0], [...command.slice(1), ...args, ...flags], {
       ...member.launch,
@@ -143,13 +148,19 @@ export class RealCluster {
   async ready(): Promise<void> {
     for (const [i, member] of this.members.entries()) {
       const serves = async (): Promise<boolean> => {
-        if (member.running === null || (await get(`http://${this.endpoint(i)}/health`)) !== null) return true;
+        if (member.running === null || (await this.#isHealthy(i))) return true;
         const failed = this.members.find(({ running }) => running?.isRunning === false);
         if (failed === undefined) return false;
         throw new Error(`${failed.name} has ended with ${await failed.running!.ended}:\n${this.outputs}`);
       };
       await until(serves, () => `${member.name} does not serve:\n${this.outputs}`, POLL);
     }
+  }
+
+  /** A witness has no health check, but says when it can vote. */
+  async #isHealthy(i: number): Promise<boolean> {
+    if (i === this.witness) return this.members[i]!.running!.output.includes("ready to vote");
+    return (await get(`http://${this.endpoint(i)}/health`)) !== null;
   }
 
   /** Pauses or resumes member `i`. With any other signal, waits for its end. */
@@ -208,7 +219,7 @@ export function metricOf(metrics: string, name: string): number {
 
 export async function get(url: string): Promise<string | null> {
   try {
-    // On a starved machine, reading etcd's compressed metrics has hung in spite of the timeout.
+    // In Node.js 20, a body never ends if the timeout comes while it is decompressed.
     const headers = { "accept-encoding": "identity" };
     const response = await fetch(url, { headers, signal: AbortSignal.timeout(2000) });
     return response.ok ? await response.text() : null;
