@@ -27,8 +27,8 @@ export interface UnaryCall extends Call {
   /** From now on only the client's own deadline ends the call. */
   liftTimeLimit(): void;
   /**
-   * Sends the next parts of a response of `length` bytes, whose last part the handler returns. Resolves when their bytes
-   * may change. Only for reads, because it rejects if the server has no room for a long response.
+   * Sends the next parts of a response of `length` bytes, whose last part the handler returns. Resolves when their
+   * bytes may change. Only for reads: it rejects if there is no room, and a client may repeat a call that is cut off.
    */
   sendParts(parts: readonly Uint8Array[], length: number): Promise<void>;
 }
