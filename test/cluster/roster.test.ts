@@ -53,7 +53,10 @@ test("all replicas know it, after a restart and a snapshot, too", async () => {
   await c.level();
   for (const id of [1, 2, 3, 4]) {
     const { nextId, version, members: known } = c.replica(id).roster!;
-    assert.deepEqual([nextId, version, known.map((member) => member.id)], [9, PROTOCOL_VERSION, [1, 2, 3, 4]]);
+    assert.deepEqual(
+      [nextId, version, known.map((member) => member.id)],
+      [9, PROTOCOL_VERSION, [1, 2, 3, 4]],
+    );
   }
   await c.closeAll();
 });
