@@ -5,7 +5,7 @@ import { isNoSpace } from "../../base/no-space.js";
 import { firstMapBytes } from "./address-space.js";
 import { answered } from "./answer.js";
 import { type LmdbStats, openDatabase, threadsOf } from "./database.js";
-import { damaged, isOfDamage, notOpened } from "./errors.js";
+import { damaged, isOfDamage, notOpened, reading } from "./errors.js";
 import { leaveOpenAtExit } from "./exit.js";
 import { type Change, type Extent, Growth, type RoomSource } from "./growth.js";
 import { TAG_END, TAG_HEAD } from "./keys.js";
@@ -103,6 +103,26 @@ export class Environment {
     // The file begins with two meta pages.
     const pages = 2 + stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
     return { total: (stats.lastPageNumber + 1) * pageBytes, inUse: pages * pageBytes, pageBytes, mapBytes };
+  }
+
+  /**
+   * lmdb keeps the pages of the state before its last transaction, which may have removed most of the data. Writing the
+   * head once more ends that, if there is space for it.
+   */
+  async forgetPrevious(): Promise<void> {
+    const key = Buffer.of(TAG_HEAD);
+    this.db.resetReadTxn();
+    const head = reading(() => this.db.getBinary(key));
+    if (head === undefined) return;
+    try {
+      await this.writing({ added: [{ sealed: head }], removed: 0 }, () => {
+        const writes = new LmdbWrites();
+        writes.add(this.db.put(key, head));
+        return this.answered(Promise.all([writes.done(), this.db.flushed]));
+      });
+    } catch (error) {
+      if (!isNoSpace(error)) throw error;
+    }
   }
 
   /** Resolves when everything is flushed, and lmdb does nothing with the file until the next write. */

@@ -49,7 +49,6 @@ class Twins {
     twins.apply(compact(twins.machine.revision));
     await twins.commit();
     await twins.machine.settled();
-    await twins.commit();
     return twins;
   }
 

@@ -165,6 +165,7 @@ export class StoreFile {
     const { pageBytes } = this.extent();
     await this.#turns.alone(async () => {
       this.#checkIsUsable();
+      await this.#environment.forgetPrevious();
       await this.#environment.rest();
       // An older meta page on the disk could lead to other pages.
       await file.datasync().catch((error: unknown) => {
