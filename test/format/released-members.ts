@@ -114,6 +114,20 @@ function noting<C, R, Q, A>(
       throw error;
     }
   };
+  const applyInSteps = machine.applyInSteps?.bind(machine);
+  if (applyInSteps === undefined) return machine;
+  // A machine may call this method of its own again for the same command.
+  let isInCommand = false;
+  const noted = function* (command: C, slot: number): Generator<undefined, R> {
+    isInCommand = true;
+    const steps = applyInSteps(command, slot);
+    let step = steps.next();
+    for (; step.done !== true; step = steps.next()) yield;
+    isInCommand = false;
+    outcomes.push(textOf(step.value));
+    return step.value;
+  };
+  machine.applyInSteps = (command, slot) => (isInCommand ? applyInSteps : noted)(command, slot);
   return machine;
 }
 
