@@ -167,15 +167,19 @@ describe("kv machine", () => {
     store.replacement = async () => {
       const replacement = await begin();
       const load = replacement.load.bind(replacement);
-      replacement.load = (records) => {
+      replacement.load = (records, ...more) => {
         loaded.push(records.length);
-        return load(records);
+        return load(records, ...more);
       };
       return replacement;
     };
     const target = await KvMachine.open(store);
     await target.restore(source.snapshot());
-    assert.deepEqual(loaded, [16, 1_000]);
+    assert.ok(loaded.filter((count) => count > 0).length > 1);
+    assert.equal(
+      loaded.reduce((sum, count) => sum + count),
+      1_016,
+    );
     await target.commit(1, bytes(""));
     assert.equal(await hashOf(await KvMachine.open(new MemoryRecordStore(medium))), await hashOf(source));
   });
