@@ -182,7 +182,10 @@ export class RecordEntries {
     const writes = new LmdbWrites();
     this.#file.db.resetReadTxn();
     for (let from = 0, entries = 1; from < revisions.length; entries += 1) {
-      const key = this.#nextKey(area, revisions[from]!.main, revisions[from]!.sub);
+      const { main, sub } = revisions[from]!;
+      // A search takes much longer than asking for a record that is stored alone.
+      const own = recordKey(area, main, sub, RECORD_KEY);
+      const key = this.#get(own) === undefined ? this.#nextKey(area, main, sub) : own;
       if (key === undefined) break;
       const place = { main: mainOf(key), sub: subOf(key) };
       const gone: RevisionKey[] = [];
