@@ -22,7 +22,7 @@ export interface Reply {
 }
 
 export function findKubernetes(name: "kube-apiserver" | "kubectl"): string {
-  const advice = "install conda-forge's kubernetes-server, or set TEST_KUBERNETES_DIR to its folder";
+  const advice = "install conda-forge's kubernetes-server and kubernetes-client, or set TEST_KUBERNETES_DIR";
   return findProgram(name, advice, [process.env.TEST_KUBERNETES_DIR]);
 }
 
