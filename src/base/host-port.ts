@@ -6,6 +6,13 @@ export interface HostPort {
   readonly port: number;
 }
 
+export interface ListenPlace extends HostPort {
+  /** Of a Unix socket. Host and port then mean nothing. */
+  readonly path?: string | undefined;
+  /** Whether 0.0.0.0 includes IPv6, as in Go. In Node.js it does not. */
+  readonly isDualStack?: boolean | undefined;
+}
+
 const FORM = /^(?:\[([\da-f.]*:[\da-f:.]*(?:%[\w.-]+)?)\]|([^\s/:;?#@[\]]+)):(\d{1,5})$/i;
 const MAX_PORT = 65_535;
 

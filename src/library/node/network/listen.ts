@@ -1,15 +1,8 @@
 // Makes a server listen at a TCP address or on a Unix socket.
 import { lstatSync, rmSync } from "node:fs";
 import { connect, type Server } from "node:net";
-import type { HostPort } from "../../../base/host-port.js";
+import type { ListenPlace } from "../../../base/host-port.js";
 import { ListenError } from "./listen-error.js";
-
-export interface ListenPlace extends HostPort {
-  /** Of a Unix socket. Host and port then mean nothing. */
-  readonly path?: string | undefined;
-  /** Whether 0.0.0.0 includes IPv6, as in Go. In Node.js it does not. */
-  readonly isDualStack?: boolean | undefined;
-}
 
 /** Rejects with `ListenError`. */
 export async function listenAt(server: Server, place: ListenPlace, what: string): Promise<void> {

@@ -2,7 +2,7 @@
 // decided by `replica/reception.ts`. Invalid bytes are counted and reported, and close the connection.
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { assert } from "../../../base/assert.js";
-import { type HostPort, hostPortText, parseHostPort } from "../../../base/host-port.js";
+import { type HostPort, hostPortText, type ListenPlace, parseHostPort } from "../../../base/host-port.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
@@ -16,7 +16,7 @@ import type { PeerMessage } from "../../wire/peer-message.js";
 import { NodeClock } from "../node-clock.js";
 import { AddressBook } from "./address-book.js";
 import { Link, type LinkEvents } from "./link.js";
-import { type ListenPlace, listenAt } from "./listen.js";
+import { listenAt } from "./listen.js";
 import { Peer } from "./peer.js";
 import { lookUpPeer } from "./peer-names.js";
 import { SecureLinks } from "./secure-links.js";

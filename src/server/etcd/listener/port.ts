@@ -3,8 +3,9 @@
 // and counted.
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { assert } from "../../../base/assert.js";
+import type { ListenPlace } from "../../../base/host-port.js";
 import { hostPortText } from "../../../base/host-port.js";
-import { type ListenPlace, listenAt } from "../../../library/node/network/listen.js";
+import { listenAt } from "../../../library/node/network/listen.js";
 import type { TlsListener } from "../../../transport/tls/tls-listener.js";
 import type { Limits } from "../calls/limits.js";
 import { type ClientTls, listenerFor, turnAway } from "./client-tls.js";
