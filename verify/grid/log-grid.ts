@@ -27,6 +27,8 @@ const SYNC_MS = 20;
 const QUIET_MS = 400;
 const BEFORE = "the entry before";
 const entryOf = (part: number) => `entry ${part + 1}`;
+/** A new cluster saves its protocol version in slot 1. */
+const firstSlotAfter = (before: readonly string[]) => 2 + before.length;
 
 export class LogGrid {
   readonly #written: Written;
@@ -51,7 +53,7 @@ export class LogGrid {
     const random = new Random(combination);
     for (const [id, disk] of disks) {
       for (const record of recordsOf(disk)) {
-        const part = record.slot - before.length - 1;
+        const part = record.slot - firstSlotAfter(before);
         if (PARTS.includes(part) && isDamaged(combination, id, part))
           flip(disk, record, this.#damage, random);
       }
@@ -69,7 +71,7 @@ export class LogGrid {
     const texts = [...before, ...PARTS.map(entryOf)];
     const lost = lostParts(this.effect(combination));
     if (lost.length === 0) return { texts, loss: null };
-    const slots = lost.map((part) => before.length + 1 + part);
+    const slots = lost.map((part) => firstSlotAfter(before) + part);
     const alarm = `cannot recover log slot${slots.length === 1 ? "" : "s"} ${runs(slots)}: the records are damaged on too many `;
     const isKnown = this.#layout !== "votes";
     return { texts, loss: { safe: before.length + lost[0]!, slot: slots[0]!, alarms: [alarm], isKnown } };
@@ -99,6 +101,7 @@ async function apart(): Promise<Written> {
   const { cluster } = new Trial(new Map());
   await cluster.startAll();
   const leader = await cluster.leader();
+  await cluster.clock.pass(QUIET_MS);
   for (const part of PARTS) {
     await cluster.clock.settle(cluster.replica(leader).propose(entryOf(part)));
     await cluster.clock.pass(QUIET_MS);
@@ -115,6 +118,7 @@ async function together(endsAtOnce: boolean): Promise<Written> {
   const { cluster } = new Trial(new Map(), { syncMs: () => syncMs });
   await cluster.startAll();
   const leader = await cluster.leader();
+  await cluster.clock.pass(QUIET_MS);
   syncMs = SYNC_MS;
   const results: Promise<number>[] = [];
   for (const text of [BEFORE, ...PARTS.map(entryOf)]) {
@@ -130,12 +134,13 @@ async function together(endsAtOnce: boolean): Promise<Written> {
 /** Makes sure that the logs look as the grid expects. */
 function check({ disks, before }: Written, layout: LogLayout): void {
   for (const id of REPLICAS) {
-    const records = recordsOf(disks.get(id)!).filter(({ slot }) => slot > before.length);
-    const slots = PARTS.map((part) => before.length + 1 + part);
+    const records = recordsOf(disks.get(id)!).filter(({ slot }) => slot >= firstSlotAfter(before));
+    const slots = PARTS.map((part) => firstSlotAfter(before) + part);
     const found = records.map(({ slot }) => slot);
     assert.deepEqual(found, slots, `replica ${id} has each entry once in its log`);
     const chosen = chosenUpToOf(disks.get(id)!);
-    if (layout === "votes") assert.ok(chosen <= before.length, `replica ${id} remembers slot ${chosen}`);
+    if (layout === "votes")
+      assert.ok(chosen < firstSlotAfter(before), `replica ${id} remembers slot ${chosen}`);
     else assert.equal(chosen, slots.at(-1), `what replica ${id} remembers`);
     const batches = new Set(records.map(({ batch }) => batch.sequence));
     assert.equal(batches.size, layout === "apart" ? PARTS.length : 1, `batches of replica ${id}`);
