@@ -93,6 +93,23 @@ test("of two members that start under the same name, only the first gets it and 
   await c.closeAll();
 });
 
+test("a new member's directory never takes the name that it was added under for its own", async () => {
+  const names = new Map([[4, "new"]]);
+  const c = cluster(2, 3, names);
+  await c.startAll();
+  await c.clock.settle(c.replica(await c.leader()).addMember({ address: "memory:4", name: "old" }));
+  await c.start(4);
+  const saved = new Set<string | undefined>();
+  for (let ms = 0; ms < 1000; ms += 1) {
+    await c.clock.pass(1);
+    const identity = new TextDecoder().decode(c.disks.get(4)!.bytesOf("identity"));
+    saved.add(/"name":"(old|new)"/.exec(identity)?.[1]);
+  }
+  saved.delete(undefined);
+  assert.deepEqual([...saved], ["new"]);
+  await c.closeAll();
+});
+
 test("a learner waits until somebody promotes it", async () => {
   const c = cluster(1);
   await c.startAll();

@@ -67,8 +67,11 @@ export class RosterWatch<C, R, Q, A> {
     const { options, events } = surroundings;
     const { clock, cluster } = options;
     peers.knowMembers(roster.members);
+    // The next start recognizes its directory by this name, and the roster may still have that of a predecessor.
+    const ownName = options.about?.name ?? cluster.members.find(({ id }) => id === options.id)?.name;
     const known = roster.members.flatMap((member): ClusterMember[] => {
-      const { id, address, name } = completed(member, cluster.members);
+      const { id, address, name: listed } = completed(member, cluster.members);
+      const name = id === options.id ? (ownName ?? listed) : listed;
       if (address === undefined) return [];
       return [name === undefined ? { id, address } : { id, address, name }];
     });
