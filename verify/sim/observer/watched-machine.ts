@@ -277,6 +277,8 @@ export class WatchedMachine implements StateMachine<KvCommand, KvResult, KvQuery
   }
 
   *applyInSteps(command: KvCommand, slot: Slot): Generator<undefined, KvResult> {
+    // Other commands are decoded while this one pauses.
+    const payload = this.#payload;
     this.#onUse();
     this.#at = slot === this.#slot ? this.#at + 1 : 0;
     if (this.#at === 0) for (let i = this.#wrongly(slot); i > 0; i -= 1) this.#machine.apply(NEVER_ASKED);
@@ -295,7 +297,7 @@ export class WatchedMachine implements StateMachine<KvCommand, KvResult, KvQuery
     const result = step.value;
     for (const lease of due) if (!leases.has(lease)) this.#executions.onExpired(lease.id);
     this.#slot = slot;
-    this.#executions.note(this.#id, slot, this.#at, command, this.#payload, result);
+    this.#executions.note(this.#id, slot, this.#at, command, payload, result);
     return result;
   }
 
