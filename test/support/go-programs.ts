@@ -22,7 +22,7 @@ const ETCD_PACKAGES = {
 
 /**
  * The path of one of etcd's programs: in the folder that the variable `TEST_ETCD_DIR` names, or else built. A build
- * blocks this process for minutes, so ask before anything else runs. Throws an `Error` if there is no such program.
+ * blocks this process for minutes, so call this before starting anything else. Throws if there is no such program.
  */
 export function etcdProgram(name: keyof typeof ETCD_PACKAGES): string {
   const folder = process.env.TEST_ETCD_DIR;

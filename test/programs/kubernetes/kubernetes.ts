@@ -1,5 +1,5 @@
 // kube-apiserver and kubectl. As with kubeadm, the apiserver reaches the members over TLS with a client certificate.
-// It spreads its calls over all of them, so every member is one that it uses.
+// It spreads its calls over all members, so a fault of any member affects it.
 import { CertificateFolder } from "../../../src/transport/tls/certificates-for-tests.js";
 import type { RealCluster } from "../../support/real-cluster.js";
 import { FAULTS, type Program, type Trial, whileMemberIs } from "../trial.js";

@@ -100,15 +100,12 @@ async function run(trial: Trial): Promise<void> {
       await replicates(nodes, "switchover");
     },
   );
-  await trial.step(
-    "without a majority of members nobody takes writes, and with one they resume",
-    async () => {
-      for (const i of [1, 2]) await cluster.signal(i, "SIGKILL");
-      await allAnswer(nodes, "select pg_is_in_recovery()", "t");
-      for (const i of [1, 2]) cluster.launch(i);
-      await replicates(nodes, "majority");
-    },
-  );
+  await trial.step("writes stop when the majority is lost, and resume when it is back", async () => {
+    for (const i of [1, 2]) await cluster.signal(i, "SIGKILL");
+    await allAnswer(nodes, "select pg_is_in_recovery()", "t");
+    for (const i of [1, 2]) cluster.launch(i);
+    await replicates(nodes, "majority");
+  });
 }
 
 export const patroni: Program = { name: "patroni", what: "Patroni with three PostgreSQL nodes", run };

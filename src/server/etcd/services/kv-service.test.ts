@@ -103,7 +103,7 @@ test("reads do not go through the log, and serializable ones ask no other member
   const asked = { requestRange: range("a") };
   const equal = [compare("a", { version: 0 })];
   await call(client, TXN, txns, txnRequest(equal, [local], [local]));
-  // A transaction reads the state here after it has waited, for a quorum or for nothing.
+  // A transaction takes two reads: one that waits for a quorum unless it is serializable, then a local one.
   assert.deepEqual(counts(), [0, 1, 3]);
   await call(client, TXN, txns, txnRequest(equal, [local], [asked]));
   assert.deepEqual(counts(), [0, 2, 4]);
