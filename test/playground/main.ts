@@ -266,7 +266,8 @@ test("a failing run of `simulate`, with the machine that failed", async (t) => {
   await browser.open(url);
   assert.equal(await textOf(".what"), "The invariant does not hold after { add: 7 }: it got { total: 21 }");
   assert.match(await textOf(".side"), /\{ total: 21 \}.*\{ add: 7 \}/s);
-  assert.match(await textOf(".outcome + .executed"), /^7/);
+  assert.equal(await textOf(".outcome + .executed"), "✓");
+  assert.match(await textOf('.outcome[title*="add: 7"] + .executed'), /^7/);
   for (let i = 0; i < 100; i += 1) await browser.press("ArrowLeft");
   assert.match(await textOf(".state"), /^\{ total: 0 \}$/);
   await browser.press("ArrowRight");

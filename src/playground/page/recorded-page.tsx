@@ -117,7 +117,8 @@ function Row({ slot }: { readonly slot: Slot }) {
 
 function ResultCell({ cell }: { readonly cell: Cell | undefined }) {
   if (cell === undefined) return <td class="empty" aria-label="nothing" />;
-  const hasResult = cell.state === "executed" && cell.result !== "undefined";
+  // A slot without commands, such as the one that sets the protocol version, has no result.
+  const hasResult = cell.state === "executed" && cell.result !== "" && cell.result !== "undefined";
   const text = hasResult ? (cell.result ?? "") : SIGNS[cell.state];
   return (
     <td class={`cell ${cell.state}`} title={`${cell.state} ${text}`}>
