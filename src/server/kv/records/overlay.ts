@@ -20,7 +20,8 @@ class Layer {
   }
 
   find(main: number, sub: number): StoredRecord | undefined {
-    const start = this.starts[main - this.first];
+    // A negative index would be converted to a string, which takes as long as copying a value.
+    const start = main < this.first ? undefined : this.starts[main - this.first];
     if (start === undefined) return undefined;
     const record = this.records[start + sub];
     return record?.main === main ? record : undefined;
