@@ -38,7 +38,7 @@ const bundle = (entryPoints, write) =>
     platform: "node",
     target: "node20.19",
     // Packages are bundled already.
-    external: ["ffi-rs", "./src/packages/*"],
+    external: ["@node-rs/crc32", "ffi-rs", "./src/packages/*"],
     banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
     plugins: [requiring],
     logLevel: "warning",

@@ -1,17 +1,24 @@
 // CRC-32 (IEEE 802.3, as in zlib), eight bytes at a time. It detects damaged data and incomplete writes, but does not
-// protect against an attacker. Long inputs go to Node's zlib where available, because every value is checked several
+// protect against an attacker. Long inputs go to native code where available, because every value is checked several
 // times on its way. Source: Kounavis and Berry, "A systematic approach to building high performance software-based CRC
 // generators".
 
+type NativeCrc32 = (bytes: Uint8Array, seed: number) => number;
+
 interface Platform {
-  readonly process?: {
-    getBuiltinModule?(name: "node:zlib"): { crc32?(bytes: Uint8Array, seed: number): number } | undefined;
-  };
+  readonly process?: { getBuiltinModule?(name: "node:zlib"): { crc32?: NativeCrc32 } | undefined };
 }
 
-const native = (globalThis as Platform).process?.getBuiltinModule?.("node:zlib")?.crc32;
-/** For shorter inputs, the call costs more than it saves. */
-const NATIVE_FROM = 256;
+const zlib = (globalThis as Platform).process?.getBuiltinModule?.("node:zlib")?.crc32;
+let fastest = zlib;
+/** For shorter inputs, these calls cost more than they save. */
+const ZLIB_FROM = 256;
+const FASTEST_FROM = 512;
+
+/** Gives the whole process a faster implementation than zlib's for long inputs. */
+export function useForLongInputs(implementation: NativeCrc32): void {
+  fastest = implementation;
+}
 
 const POLYNOMIAL = 0xedb88320;
 /** Eight tables of 256 entries. Table k has the effect of a byte that is followed by k more bytes. */
@@ -36,7 +43,8 @@ function makeTable(): Int32Array {
  * before.
  */
 export function crc32(bytes: Uint8Array, seed = 0, from = 0, to = bytes.length): number {
-  if (native !== undefined && to - from >= NATIVE_FROM) return native(bytes.subarray(from, to), seed);
+  const native = to - from >= FASTEST_FROM ? fastest : to - from >= ZLIB_FROM ? zlib : undefined;
+  if (native !== undefined) return native(bytes.subarray(from, to), seed);
   let crc = ~seed;
   let at = from;
   for (const end = to - 7; at < end; at += 8) {

@@ -56,6 +56,7 @@ export const LAYOUT: Layout = {
     "verify/sim": words("cli runs trials faults world observer history"),
   },
   packages: {
+    "@node-rs/crc32": "src/cli",
     commander: "src/cli",
     "ffi-rs": "src/cli",
     pino: "src/cli",

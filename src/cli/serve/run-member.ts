@@ -7,6 +7,7 @@ import { Ousted } from "../../library/replica/health/ousted-file.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import { CommandFailed } from "../failures.js";
 import { dataDirFailure } from "./data-dir-failure.js";
+import { useFastChecksums } from "./fast-checksums.js";
 import type { Note } from "./foreign-settings.js";
 import { keepReturningFreedMemory } from "./freed-memory.js";
 import { isJsonLog, relayNativeText } from "./log-output.js";
@@ -38,6 +39,9 @@ export async function runMember(plan: ServePlan, logger: Logger, notes: readonly
   // Before there are sockets: ffi-rs creates a diagnostic report when it loads, which would look up their host names.
   await keepReturningFreedMemory().catch((error) =>
     logger.debug({ error }, "cannot return freed memory to the system"),
+  );
+  await useFastChecksums().catch((error) =>
+    logger.debug({ error }, "using zlib for checksums, which is slower"),
   );
   if (isJsonLog(plan.logFormat)) {
     await relayNativeText(plan.name).catch((error) =>
