@@ -31,3 +31,17 @@ export function checkSignal(signal: CancelSignal | undefined): void {
   if (signal === undefined || signal === null || typeof signal.addEventListener === "function") return;
   throw new TypeError("signal must be an AbortSignal: pass the `signal` of an AbortController");
 }
+
+/** Like `work`, but rejects as soon as the signal is aborted. The work itself goes on. */
+export function untilCanceled<T>(
+  work: Promise<T>,
+  signal: CancelSignal,
+  reason = (): unknown => signal.reason,
+): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(reason());
+    if (signal.aborted) onAbort();
+    else signal.addEventListener("abort", onAbort);
+    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", onAbort));
+  });
+}

@@ -162,7 +162,12 @@ export async function startMember(
       ...listenUrlsOf(plan),
       limits: { maxRequestBytes: plan.maxRequestBytes },
       pings: plan.pings,
-      disk: { commits, room: () => storeRoom(plan.dataDir), defragment: () => defragmenter!.run() },
+      disk: {
+        commits,
+        room: () => storeRoom(plan.dataDir),
+        compacted: () => defragmenter!.compacted(),
+        defragment: () => defragmenter!.run(),
+      },
       electionMs: plan.electionMs,
       tls: tls.clients,
       certificates: () => expiry!.check(),

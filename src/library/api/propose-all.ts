@@ -1,6 +1,6 @@
 // `proposeAll`: sends many commands, several at a time. Rule: when the caller's loop has ended, in whatever way, no
 // command is in flight any more.
-import { type CancelSignal, checkSignal } from "../../base/cancel.js";
+import { type CancelSignal, checkSignal, untilCanceled } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import type { Clock } from "../replica/ports.js";
 import type { ProposeOptions } from "../replica/replica.js";
@@ -108,7 +108,9 @@ class Source<Command> {
 
   async #read(take: (command: Command) => void): Promise<void> {
     const next = this.#iterator.next();
-    const { done, value } = await (this.#signal === undefined ? next : unlessAborted(next, this.#signal));
+    const { done, value } = await (this.#signal === undefined
+      ? next
+      : untilCanceled(Promise.resolve(next), this.#signal));
     const command = await value;
     if (done === true) this.isOver = true;
     else if (!this.isOver) take(command);
@@ -125,15 +127,4 @@ class Source<Command> {
   check(): void {
     if (this.#failure !== null) throw this.#failure.reason;
   }
-}
-
-function unlessAborted<T>(value: T | PromiseLike<T>, signal: CancelSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(signal.reason);
-    signal.addEventListener("abort", abort);
-    if (signal.aborted) abort();
-    Promise.resolve(value)
-      .then(resolve, reject)
-      .finally(() => signal.removeEventListener("abort", abort));
-  });
 }

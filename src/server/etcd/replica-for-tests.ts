@@ -20,6 +20,7 @@ import type { StoreDisk } from "./calls/store-status.js";
 export const DISK_FOR_TESTS: StoreDisk = {
   commits: new Histogram([0.001]),
   room: async () => ({ usedBytes: 4096, freeBytes: 1_000_000 }),
+  compacted: async () => {},
   defragment: async () => {},
 };
 

@@ -101,7 +101,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
   const queue = new KeyQueue({ store, watches, leases, times });
   const alarms = new AlarmBoard(replica);
   const methods = [
-    ...new KvService(store).methods(),
+    ...new KvService(store, options.disk).methods(),
     ...watch.methods(),
     ...sessionMethods(replica),
     ...quorumsMethods(replica),

@@ -42,12 +42,17 @@ export class Defragmenter {
     }, LOOK_MS);
   }
 
-  async run(): Promise<void> {
+  /** Resolves when the last compaction has freed its records, except those that reads in progress need. */
+  async compacted(): Promise<void> {
     const { state } = this.#ports;
     for (let polls = 0; polls < SAVED_POLLS && state.hasUnsavedCompaction; polls += 1) await sleep(POLL_MS);
     await state.settled();
+  }
+
+  async run(): Promise<void> {
+    await this.compacted();
     const before = await this.#ports.usage();
-    await state.defragment();
+    await this.#ports.state.defragment();
     this.#ports.onDone(before.onDisk, (await this.#ports.usage()).onDisk);
   }
 

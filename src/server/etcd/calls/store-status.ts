@@ -9,6 +9,8 @@ export interface StoreDisk {
   /** Duration of commits, in seconds. */
   readonly commits: Distribution;
   room(): Promise<{ readonly usedBytes: number; readonly freeBytes: number }>;
+  /** Resolves when the records of compacted revisions are freed. */
+  compacted(): Promise<void>;
   /** Resolves when the store has given its unused space back. */
   defragment(): Promise<void>;
 }

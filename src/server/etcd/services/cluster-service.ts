@@ -1,5 +1,5 @@
 // The Cluster service: lists and changes the members, with etcd's ids. Its headers have no revision.
-import type { CancelSignal } from "../../../base/cancel.js";
+import { type CancelSignal, untilCanceled } from "../../../base/cancel.js";
 import { hostPortText } from "../../../base/host-port.js";
 import { OutcomeUnknown } from "../../../library/replica/calls/errors.js";
 import { MemberError } from "../../../library/replica/members/member-error.js";
@@ -190,10 +190,9 @@ function placeOf(given: readonly string[]): { address: string; peerUrls: readonl
 
 /** If the call ends early, the members go on changing. */
 function unlessEnded<T>(change: Promise<T>, signal: CancelSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(new OutcomeUnknown("the call ended before the members had changed"));
-    if (signal.aborted) onAbort();
-    signal.addEventListener("abort", onAbort);
-    change.then(resolve, reject).finally(() => signal.removeEventListener("abort", onAbort));
-  });
+  return untilCanceled(
+    change,
+    signal,
+    () => new OutcomeUnknown("the call ended before the members had changed"),
+  );
 }

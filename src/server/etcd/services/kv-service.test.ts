@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { Etcd3 } from "etcd3";
+import { until } from "../../../../test/support/until.js";
 import {
   CompactionRequest,
   CompactionResponse,
@@ -26,6 +27,7 @@ import {
 } from "../../kv/requests/requests-for-tests.js";
 import { memberIdOf } from "../calls/member-id.js";
 import { CLUSTER_ID, call, callBytes, failureOfCall, run } from "../client-for-tests.js";
+import { DISK_FOR_TESTS } from "../replica-for-tests.js";
 
 const PUT = "/etcdserverpb.KV/Put";
 const RANGE = "/etcdserverpb.KV/Range";
@@ -161,6 +163,23 @@ test("invalid requests get etcd's codes and texts, and are not proposed", async 
     code: 5,
     text: "etcdserver: requested lease not found",
   });
+});
+
+test("only a physical compaction waits until the records are freed, and the server's time limit does not end it", async (t) => {
+  const waiting: (() => void)[] = [];
+  const disk = { ...DISK_FOR_TESTS, compacted: () => new Promise<void>((free) => waiting.push(free)) };
+  const { client, replica } = await run(t, { disk, requestTimeoutMs: 500 });
+  for (const value of ["1", "2", "3"]) await call(client, PUT, puts, putRequest("k", value));
+  await call(client, COMPACT, compactions, { revision: 2, physical: false });
+  assert.equal(waiting.length, 0);
+  let isFreed = false;
+  const answer = call(client, COMPACT, compactions, { revision: 3, physical: true }).then(() => isFreed);
+  await until(() => waiting.length === 1);
+  replica.isHolding = true;
+  assert.match((await failureOfCall(call(client, PUT, puts, putRequest("k", "4")))).text, /timed out/);
+  isFreed = true;
+  waiting[0]!();
+  assert.equal(await answer, true);
 });
 
 test("reading compacted revisions, and compacting to invalid ones, fails", async (t) => {

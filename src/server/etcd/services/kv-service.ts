@@ -1,5 +1,6 @@
 // The KV service: writes are proposed, reads are not. Every replica accepts every request.
 
+import { untilCanceled } from "../../../base/cancel.js";
 import { encodeMessage } from "../../../transport/proto/encode.js";
 import {
   CompactionRequest,
@@ -15,15 +16,18 @@ import { isReadOnly } from "../../kv/requests/check.js";
 import { encodeDelete, encodeTxn, isShort } from "../../kv/requests/response-steps.js";
 import { encodeLong } from "../calls/long-response.js";
 import { type Method, streamEncoded, type UnaryCall, unary, unaryEncoded } from "../calls/service.js";
+import type { StoreDisk } from "../calls/store-status.js";
 import { Lists } from "./lists.js";
 import type { StoreCalls } from "./store-calls.js";
 
 export class KvService {
   readonly #store: StoreCalls;
+  readonly #disk: Pick<StoreDisk, "compacted">;
   readonly #lists: Lists;
 
-  constructor(store: StoreCalls) {
+  constructor(store: StoreCalls, disk: Pick<StoreDisk, "compacted">) {
     this.#store = store;
+    this.#disk = disk;
     this.#lists = new Lists(store);
   }
 
@@ -42,9 +46,18 @@ export class KvService {
       }),
       unaryEncoded(path("Txn"), TxnRequest, (request, call) => this.#txn(request, call)),
       unary(path("Compact"), CompactionRequest, CompactionResponse, (request, call) =>
-        this.#store.forward({ kind: "compact", request }, call),
+        this.#compact(request, call),
       ),
     ];
+  }
+
+  async #compact(request: CompactionRequest, call: UnaryCall): Promise<CompactionResponse> {
+    const response = await this.#store.forward({ kind: "compact", request }, call);
+    if (request.physical) {
+      call.liftTimeLimit();
+      await untilCanceled(this.#disk.compacted(), call.signal);
+    }
+    return response;
   }
 
   async #txn(request: TxnRequest, call: UnaryCall): Promise<Uint8Array> {

@@ -1,6 +1,7 @@
 // The Maintenance service: status and snapshots of the member that is asked, and the alarms of all.
 
 import { createHash } from "node:crypto";
+import { untilCanceled } from "../../../base/cancel.js";
 import { isNoSpace } from "../../../base/no-space.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
@@ -114,10 +115,10 @@ export function maintenanceMethods(
   };
   async function* defragment(_: DefragmentRequest, { signal }: Call): AsyncGenerator<DefragmentResponse> {
     // As in etcd, it goes on if the client does not wait.
-    await new Promise<void>((resolve, reject) => {
-      signal.addEventListener("abort", () => reject(signal.reason));
-      disk.defragment().then(resolve, (error: Error) => reject(notDefragmented(error)));
-    });
+    await untilCanceled(
+      disk.defragment().catch((error: Error) => Promise.reject(notDefragmented(error))),
+      signal,
+    );
     yield { header: undefined };
   }
   const downgrade = async (request: DowngradeRequest, call: Call): Promise<DowngradeResponse> => {
