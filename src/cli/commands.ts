@@ -76,6 +76,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./client/cluster-commands.js")).endpoint(),
   },
   {
+    name: "alarm",
+    description: "Lists and clears the alarms of the members",
+    programFlags: "all",
+    load: async () => (await import("./client/alarm-commands.js")).alarm(),
+  },
+  {
     name: "defrag",
     description: "Gives the unused space of the endpoints' stores back to the file system",
     programFlags: "all",
@@ -98,6 +104,24 @@ export const COMMANDS: readonly CommandEntry[] = [
     description: "Saves and verifies backups, and creates new clusters from them",
     programFlags: "all",
     load: async () => (await import("./snapshot/snapshot-commands.js")).snapshot(),
+  },
+  {
+    name: "auth",
+    description: "Turns authentication on and off",
+    programFlags: "all",
+    load: async () => (await import("./client/auth-commands.js")).auth(),
+  },
+  {
+    name: "user",
+    description: "Creates, changes and lists users",
+    programFlags: "all",
+    load: async () => (await import("./client/user-commands.js")).user(),
+  },
+  {
+    name: "role",
+    description: "Creates, changes and lists roles, which permit access to keys",
+    programFlags: "all",
+    load: async () => (await import("./client/role-commands.js")).role(),
   },
   {
     name: "version",

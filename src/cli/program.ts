@@ -62,7 +62,7 @@ export async function runProgram(args: readonly string[]): Promise<number> {
   const program = await buildProgram(args);
   try {
     const words = withTwoDashes(program, args);
-    await program.parseAsync(withoutBooleanValues(program, words), { from: "user" });
+    await program.parseAsync(withoutBooleanValues(commandOf(program, words), words), { from: "user" });
     return Number(process.exitCode ?? 0);
   } catch (error) {
     return report(program, args, explained(error));
@@ -100,8 +100,10 @@ function usageText(error: CommanderError, command: Command): string {
     return `${command.name()} takes no arguments, but got "${command.args[0]}"`;
   }
   const group = command.commands.length > 0 ? command : (command.parent ?? command);
+  // The value of a misspelled flag may be a password.
   return error.message
     .replace(/^error: /, "")
+    .replace(/^(unknown option '[^=']*)=.*'/s, "$1'")
     .replace(/^unknown option '([^']*)'$/, (_, flag) => `unknown flag: ${flag}${flagHint(command, flag)}`)
     .replace(/^unknown option '([^']*)'/, "unknown flag: $1")
     .replace(/^unknown command '([^']*)'/, `unknown command "$1" for "${pathOf(group)}"`)
@@ -125,7 +127,9 @@ function listHint(error: CommanderError, args: readonly string[]): string {
 /** Returns the innermost command that the arguments name. */
 function commandOf(program: Command, args: readonly string[]): Command {
   let command = program;
-  for (const arg of args) {
+  for (const [i, arg] of args.entries()) {
+    const isValue = program.options.some(({ long, required }) => required && long === args[i - 1]);
+    if (isValue) continue;
     const below = command.commands.find((one) => one.name() === arg);
     if (below !== undefined) command = below;
   }

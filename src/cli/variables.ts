@@ -15,6 +15,9 @@ export const CLIENT_SETTINGS: readonly string[] = [
   "cacert",
   "cert",
   "key",
+  "user",
+  "password",
+  "auth-jwt-token",
   "insecure-skip-tls-verify",
   "insecure-transport",
 ];

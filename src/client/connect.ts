@@ -9,6 +9,7 @@ import type { Bytes } from "./api/keys.js";
 import type { Lease, LeaseOptions } from "./api/lease.js";
 import type { Lock, LockOptions } from "./api/lock.js";
 import { Calls } from "./calls/calls.js";
+import { Login } from "./calls/login.js";
 import { WriteSessions } from "./calls/write-session.js";
 import { Connections } from "./connection/connections.js";
 import { parseEndpoint } from "./connection/endpoint.js";
@@ -103,7 +104,7 @@ export function connect(options: ConnectOptions): Client {
   const calls = new Calls(connections, {
     timeoutMs,
     connectTimeoutMs: options.timeoutMs ?? connectTimeoutMs,
-    auth,
+    login: auth && new Login(auth),
   });
   const { open } = SessionDefinition.methods;
   calls.sessions = new WriteSessions(() => calls.repeatable(SessionDefinition, open, {}, { isQuick: true }));

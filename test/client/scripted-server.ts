@@ -4,6 +4,7 @@ import type { TestContext } from "node:test";
 import type { ServerCall } from "../../src/transport/grpc/server-call.js";
 import { DEFAULT_CONNECTION_LIMITS } from "../../src/transport/http2/limits.js";
 import { encodeMessage } from "../../src/transport/proto/encode.js";
+import { AuthDefinition } from "../../src/transport/proto/gen/auth.js";
 import { KVDefinition, LeaseDefinition, WatchDefinition } from "../../src/transport/proto/gen/rpc.js";
 import { SessionDefinition } from "../../src/transport/proto/gen/session.js";
 import { BudgetForTests } from "../../src/transport/sockets/calls-for-tests.js";
@@ -44,11 +45,12 @@ export async function serveScript(
 ): Promise<ScriptedServer> {
   const called: string[] = [];
   const sockets = new Set<Socket>();
-  const served = [KVDefinition, LeaseDefinition, WatchDefinition].flatMap(({ fullName, methods }) =>
-    Object.values(methods).map(({ name }): { service: string; name: string } => ({
-      service: fullName,
-      name,
-    })),
+  const served = [KVDefinition, LeaseDefinition, WatchDefinition, AuthDefinition].flatMap(
+    ({ fullName, methods }) =>
+      Object.values(methods).map(({ name }): { service: string; name: string } => ({
+        service: fullName,
+        name,
+      })),
   );
   if (hasSessions) served.push({ service: SessionDefinition.fullName, name: open.name });
   const methods = new Map(

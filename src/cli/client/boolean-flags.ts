@@ -4,8 +4,8 @@ import { UsageError } from "../failures.js";
 import { parseBoolean } from "../format/go-boolean.js";
 
 /**
- * Rewrites the flags of `command` and its subcommands for commander: `--flag=true` becomes `--flag`. `--flag=false` is
- * removed, or becomes `--no-flag` if that exists.
+ * Rewrites the flags of `command` and of those above it for commander: `--flag=true` becomes `--flag`.
+ * `--flag=false` is removed, or becomes `--no-flag` if that exists.
  */
 export function withoutBooleanValues(command: Command, args: readonly string[]): string[] {
   const names = booleanFlags(command);
@@ -27,5 +27,5 @@ function booleanFlags(command: Command): Set<string> {
   const own = command.options
     .filter((option) => option.isBoolean() || option.negate)
     .map((option) => option.long ?? "");
-  return new Set([...own, ...command.commands.flatMap((below) => [...booleanFlags(below)])]);
+  return new Set([...own, ...(command.parent === null ? [] : booleanFlags(command.parent))]);
 }

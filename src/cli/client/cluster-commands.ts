@@ -117,7 +117,7 @@ function endpointHealth(): Command {
   });
 }
 
-/** An endpoint is healthy if it answers a linearizable read, with any result. */
+/** An endpoint is healthy if it answers a linearizable read, with any result. A denial counts as one, as in etcdctl. */
 async function healthOf(flags: ClientFlags, endpoint: string): Promise<EndpointHealth> {
   const request = getRequest(["health"], { rev: 0, limit: 0, sortBy: "", order: "", consistency: "l" });
   const start = process.hrtime.bigint();
@@ -126,7 +126,8 @@ async function healthOf(flags: ClientFlags, endpoint: string): Promise<EndpointH
     (to) => to.read(KVDefinition, KVDefinition.methods.range, request).then(() => "", failureText),
     [endpoint],
   );
-  return { endpoint, isHealthy: error === "", took: process.hrtime.bigint() - start, error };
+  const isHealthy = error === "" || error === "etcdserver: permission denied";
+  return { endpoint, isHealthy, took: process.hrtime.bigint() - start, error: isHealthy ? "" : error };
 }
 
 function failureText(error: unknown): string {

@@ -3,6 +3,7 @@
 import { InvalidArgument } from "../../client/api/errors.js";
 import type { TlsOptions } from "../../client/api/tls-options.js";
 import { Calls, type Method, type Service } from "../../client/calls/calls.js";
+import type { Login } from "../../client/calls/login.js";
 import { Connections } from "../../client/connection/connections.js";
 import { parseEndpoint } from "../../client/connection/endpoint.js";
 import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
@@ -17,6 +18,7 @@ export interface ConnectionOptions {
   readonly tls: TlsOptions;
   /** Whether endpoints without a scheme use TLS. */
   readonly usesTls: boolean;
+  readonly login?: Login | undefined;
 }
 
 /** As in etcdctl, a server without a leader waits for one instead of refusing the call. */
@@ -27,7 +29,7 @@ export class Connection {
   readonly #commandTimeoutMs: number;
 
   /** Throws `UsageError`. */
-  constructor({ endpoints, commandTimeoutMs, dialTimeoutMs, tls, usesTls }: ConnectionOptions) {
+  constructor({ endpoints, commandTimeoutMs, dialTimeoutMs, tls, usesTls, login }: ConnectionOptions) {
     if (endpoints.length === 0) throw new UsageError("--endpoints is empty");
     if ((tls.cert === undefined) !== (tls.key === undefined)) {
       throw new UsageError("--cert and --key must be used together");
@@ -42,7 +44,11 @@ export class Connection {
           ? "if it requires a client certificate, use --cert and --key"
           : `check its log to see whether it rejected the certificate in ${tls.cert}`,
     });
-    this.calls = new Calls(connections, { timeoutMs: commandTimeoutMs, connectTimeoutMs: dialTimeoutMs });
+    this.calls = new Calls(connections, {
+      timeoutMs: commandTimeoutMs,
+      connectTimeoutMs: dialTimeoutMs,
+      login,
+    });
     this.#commandTimeoutMs = commandTimeoutMs;
   }
 
@@ -112,7 +118,11 @@ function orUsageError<T>(work: () => T): T {
 export function fail(error: unknown): never {
   const { cause, code, message } = error as Error & { readonly code?: unknown };
   const answer = [error, cause].find((each) => each instanceof GrpcError);
-  if (answer !== undefined) throw new CommandFailed(textOf(answer as GrpcError));
+  if (answer !== undefined) {
+    // etcdctl logs in while it connects, and has its own status for a failure to connect.
+    const isOfLogin = answer.message.startsWith("etcdserver: authentication failed");
+    throw new CommandFailed(textOf(answer), isOfLogin ? 2 : 1);
+  }
   // The client's other errors have a code too, and a message for users.
   throw typeof code === "string" ? new CommandFailed(message) : error;
 }

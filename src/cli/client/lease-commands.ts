@@ -31,10 +31,10 @@ function idOf({ args }: Command, missing: string): bigint {
   return id.value;
 }
 
-/** etcdctl puts the server's error in brackets for these two commands. */
+/** etcdctl puts the server's error in brackets for these two commands, unless it is that of the login. */
 function failedTo(action: "grant" | "revoke"): (error: unknown) => never {
   return (error) => {
-    throw error instanceof CommandFailed
+    throw error instanceof CommandFailed && error.status === 1
       ? new CommandFailed(`failed to ${action} lease (${error.message})`)
       : error;
   };

@@ -1,5 +1,5 @@
 // Renews a lease again and again. If the cluster does not answer, that is repeated until the lease may have ended.
-import { TimedOut, Unavailable } from "../../client/api/errors.js";
+import { isWorthRepeating } from "../../client/calls/server-errors.js";
 import { sleep } from "../../client/connection/waiting.js";
 import type { LeaseKeepAliveResponse } from "../../transport/proto/gen/rpc.js";
 import { fail } from "./connection.js";
@@ -40,8 +40,7 @@ async function renewBefore(
     try {
       return await renew();
     } catch (error) {
-      const isPassing = error instanceof Unavailable || error instanceof TimedOut;
-      if (!isPassing || time.now() + RETRY_MS >= endsAt) fail(error);
+      if (!isWorthRepeating(error) || time.now() + RETRY_MS >= endsAt) fail(error);
       await time.sleep(RETRY_MS);
     }
   }

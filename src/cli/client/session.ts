@@ -9,8 +9,9 @@ import { type Format, formatOf } from "../print/formats.js";
 import type { Output } from "../print/printer.js";
 import { variableName } from "../variables.js";
 import type { Connection, ConnectionOptions } from "./connection.js";
+import { loginOf, type UserFlags } from "./user-flags.js";
 
-export interface ClientFlags {
+export interface ClientFlags extends UserFlags {
   readonly endpoints: readonly string[];
   readonly commandTimeout: number;
   readonly dialTimeout: number;
@@ -44,6 +45,13 @@ export function addClientFlags(program: Command): void {
     .addOption(variableToo(new Option("--cacert <file>", "trusted CAs for server certificates")))
     .addOption(variableToo(new Option("--cert <file>", "client certificate to present to servers")))
     .addOption(variableToo(new Option("--key <file>", "private key of --cert")))
+    .addOption(
+      variableToo(new Option("--user <name[:password]>", "user to log in as; asks for a missing password")),
+    )
+    .addOption(
+      variableToo(new Option("--password <password>", "password of --user, which is then only a name")),
+    )
+    .addOption(variableToo(new Option("--auth-jwt-token <token>", "token to present instead of logging in")))
     .option("--insecure-skip-tls-verify", "accept any server certificate")
     .option("--insecure-transport", "connect without TLS to endpoints that have no scheme (default: true)")
     .addOption(new Option("--no-insecure-transport").hideHelp())
@@ -112,6 +120,7 @@ export async function withConnection<T>(
     commandTimeoutMs: flags.commandTimeout,
     dialTimeoutMs: flags.dialTimeout,
     ...tlsOf(flags),
+    login: await loginOf(flags),
   });
   try {
     return await work(connection);

@@ -6,6 +6,7 @@ import { kvPrinter } from "../print/printers.js";
 import { type ClientFlags, print, withConnection } from "./session.js";
 import { lineReader } from "./standard-input.js";
 import { readTxn } from "./txn-grammar.js";
+import { loginOf } from "./user-flags.js";
 
 const TXN_HELP = `
 Reads three parts from standard input, each ended by an empty line: the comparisons, the requests to execute
@@ -31,6 +32,8 @@ export function txn(): Command {
     if (command.args.length > 0) throw new UsageError("txn command does not accept argument");
     const flags = command.optsWithGlobals<ClientFlags & { interactive?: boolean }>();
     const printer = await kvPrinter(flags.writeOut, flags.hex === true);
+    // A password comes before the transaction.
+    await loginOf(flags);
     const lines = lineReader(process.stdin);
     const prompt = (text: string): void => {
       if (flags.interactive) print([`${text}\n`]);

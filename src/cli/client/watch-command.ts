@@ -1,7 +1,8 @@
 // The command `watch`.
 import { Command } from "commander";
-import { Compacted } from "../../client/api/errors.js";
+import { Compacted, Refused } from "../../client/api/errors.js";
 import type { RemoteStore } from "../../client/store/remote-store.js";
+import { GrpcCode } from "../../transport/grpc/codes.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { quote } from "../format/go-quote.js";
 import { bytesOfText } from "../format/utf8.js";
@@ -32,6 +33,7 @@ interface WatchPlan {
 
 /** The exit status of a program that SIGTERM has ended, as shells report it. */
 const TERMINATED = 143;
+const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
 
 const WATCH_HELP = `
 The command runs once for each change. It finds the change in the variables ETCD_WATCH_EVENT_TYPE ("PUT" or
@@ -160,8 +162,11 @@ async function printWatch(
       }
     }
   } catch (error) {
-    if (!(error instanceof Compacted)) fail(error);
-    console.error("watch was canceled (etcdserver: mvcc: required revision has been compacted)");
+    // Other codes are those of calls, such as the login.
+    const isCanceled = error instanceof Refused && error.grpcCode === GrpcCode.unknown;
+    if (!isCanceled && !(error instanceof Compacted)) fail(error);
+    const reason = isCanceled ? (error.cause as Error).message : COMPACTED;
+    console.error(`watch was canceled (${reason})`);
     throw new CommandFailed("watch is canceled by the server", 5);
   }
 }

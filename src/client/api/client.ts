@@ -16,7 +16,7 @@ export interface ConnectOptions {
   readonly endpoints: string | readonly string[];
   /** For connections with TLS. With it, endpoints without `http://` or `https://` use TLS. */
   readonly tls?: TlsOptions | undefined;
-  /** For etcd clusters that require users to log in. */
+  /** For clusters that require users to log in. The client logs in again whenever that is needed. */
   readonly auth?: { readonly username: string; readonly password: string } | undefined;
   /** Milliseconds until a call gives up. Default: 10000. */
   readonly timeoutMs?: number | undefined;

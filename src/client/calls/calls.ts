@@ -9,8 +9,9 @@ import type { CallOptions } from "../api/call-options.js";
 import { InvalidArgument, OutcomeUnknown, Refused, TimedOut, Unavailable } from "../api/errors.js";
 import type { Connections } from "../connection/connections.js";
 import type { Link } from "../connection/link.js";
-import { sleep } from "../connection/waiting.js";
+import { sleep, within } from "../connection/waiting.js";
 import { Histories } from "./history.js";
+import { type Credentials, type Login, MAX_LOGINS } from "./login.js";
 import { FIRST_ATTEMPT_MS, listenForSilence, probe } from "./probe.js";
 import { isHarmless, isLate, isLoggedOut, isPassing, isPassingRefusal, refusalIn } from "./server-errors.js";
 import { streamedRange } from "./streamed-range.js";
@@ -34,7 +35,7 @@ export interface Service {
 export interface CallsOptions {
   readonly timeoutMs: number;
   readonly connectTimeoutMs: number;
-  readonly auth?: { readonly username: string; readonly password: string } | undefined;
+  readonly login?: Login | undefined;
 }
 
 /** How a call is made, in addition to the options of its caller. */
@@ -64,16 +65,13 @@ interface Exchange extends Omit<Handling, "timeoutMs" | "signal">, CallEnd {
 
 const LEADER_NEEDED = { hasleader: "true" };
 const PAUSE_MS = 20;
-/** A server that is behind may not know the latest login or user yet, so one attempt is not enough. */
-const MAX_LOGINS = 5;
 const MAX_PAUSE_MS = 200;
 
 export class Calls {
   readonly #connections: Connections;
   readonly #options: CallsOptions;
   readonly #atClose: Set<() => void>;
-  /** The result of logging in, empty if the cluster has no users. Null before that. */
-  #token: Promise<string> | null;
+  #loggingIn: Promise<string> | null = null;
   /** If set, writes are repeated where servers have sessions. This costs the first write a round trip. */
   sessions: WriteSessions | null = null;
   readonly histories = new Histories();
@@ -82,7 +80,6 @@ export class Calls {
     this.#connections = connections;
     this.#options = options;
     this.#atClose = new Set();
-    this.#token = null;
   }
 
   /** Makes a call that is safe to execute more than once. */
@@ -148,11 +145,9 @@ export class Calls {
     const mayLeave = (isQuick || (isRepeatable && !exchange.isOrdered)) && this.#connections.size > 1;
     let attemptMs = mayLeave ? FIRST_ATTEMPT_MS : Number.POSITIVE_INFINITY;
     let pauseMs = PAUSE_MS;
-    let loginsLeft = this.#options.auth === undefined || exchange.needsLogin === false ? 0 : MAX_LOGINS;
+    let loginsLeft = exchange.needsLogin === false ? 0 : MAX_LOGINS;
     for (let attempt = 1; ; attempt += 1) {
       if (signal?.aborted) throw signal.reason;
-      // The login is shared by all calls, so it does not wait for a connection as long as this one may.
-      if (loginsLeft > 0) await this.#connect(exchange);
       const metadata = await this.#metadata(exchange);
       const link = this.#connections.current() ?? (await this.#connect(exchange));
       const leftMs = deadline - performance.now();
@@ -161,9 +156,8 @@ export class Calls {
         return await ask(link, exchange, { ...metadata, ...write?.metadata }, Math.min(attemptMs, leftMs));
       } catch (error) {
         if (!(error instanceof GrpcError)) throw error;
-        if (loginsLeft > 0 && isLoggedOut(error.message)) {
+        if (loginsLeft > 0 && isLoggedOut(error.message) && this.#options.login?.forget(metadata.token)) {
           loginsLeft -= 1;
-          this.logOut();
           await sleep(pauseMs, signal);
           continue;
         }
@@ -185,32 +179,44 @@ export class Calls {
     }
   }
 
-  async #metadata({ needsLeader = true, needsLogin = true }: Handling): Promise<Record<string, string>> {
+  /** Logs in if that is needed. */
+  async #metadata(call: Omit<Handling, "timeoutMs"> & CallEnd): Promise<Record<string, string>> {
+    const { needsLeader = true, needsLogin = true, deadline, timeoutMs, signal } = call;
     const leader = needsLeader ? LEADER_NEEDED : {};
-    if (this.#options.auth === undefined || !needsLogin) return leader;
-    this.#token ??= this.#logIn(this.#options.auth);
-    const token = await this.#token;
+    const { login } = this.#options;
+    if (login === undefined || !needsLogin) return leader;
+    let { token } = login;
+    if (token === null) {
+      // The login is shared by all calls, so it does not wait for a connection as long as this one may.
+      await this.#connect(call);
+      token =
+        login.token ?? (await within(this.#logIn(login, needsLeader), deadline - performance.now(), signal));
+    }
+    if (token === null) throw new TimedOut(`the client could not log in within ${timeoutMs} ms`);
     return token === "" ? leader : { ...leader, token };
   }
 
-  async #logIn({ username, password }: NonNullable<CallsOptions["auth"]>): Promise<string> {
+  #logIn(login: Login, needsLeader: boolean): Promise<string> {
+    this.#loggingIn ??= login
+      .renew((credentials) => this.#authenticate(credentials, needsLeader))
+      .finally(() => {
+        this.#loggingIn = null;
+      });
+    return this.#loggingIn;
+  }
+
+  async #authenticate({ username, password }: Credentials, needsLeader: boolean): Promise<string> {
     // Loaded only here, because most clusters have no users.
     const { AuthDefinition } = await import("../../transport/proto/gen/auth.js");
     const request = { name: username, password };
-    const handling = { isQuick: true, needsLogin: false };
+    const handling = { isQuick: true, needsLogin: false, needsLeader };
     try {
       const { authenticate } = AuthDefinition.methods;
       return (await this.repeatable(AuthDefinition, authenticate, request, handling)).token;
     } catch (error) {
       if (error instanceof Refused && error.message === "authentication is not enabled") return "";
-      this.logOut();
       throw error;
     }
-  }
-
-  /** Makes the next call log in again. */
-  logOut(): void {
-    this.#token = null;
   }
 
   #connect({ deadline, hasOwnTimeout, signal }: Omit<CallEnd, "timeoutMs">): Promise<Link> {
@@ -227,8 +233,9 @@ export class Calls {
   ): Promise<StreamingCall> {
     const { timeoutMs = Number.POSITIVE_INFINITY } = handling;
     const deadline = performance.now() + timeoutMs;
-    const metadata = await this.#metadata(handling);
-    const link = this.#connections.current() ?? (await this.#connect({ deadline, hasOwnTimeout: false }));
+    const end = { deadline, timeoutMs, hasOwnTimeout: false };
+    const metadata = await this.#metadata({ ...handling, ...end });
+    const link = this.#connections.current() ?? (await this.#connect(end));
     const channel = link.channel!;
     const isOnly = this.#connections.size === 1;
     const call = channel.client.open(pathOf(service, method), {
@@ -239,6 +246,7 @@ export class Calls {
       call,
       link,
       avoid: () => this.#connections.avoid(link),
+      logOut: () => this.#options.login?.forget(metadata.token) ?? false,
       probe: (patienceMs, onHang) => (isOnly ? () => {} : probe(link, metadata, patienceMs, onHang)),
       listen: (patienceMs, onHang) => (isOnly ? () => {} : listenForSilence(channel, patienceMs, onHang)),
     };
@@ -260,6 +268,8 @@ export interface StreamingCall {
   readonly call: ClientCall;
   /** Makes the next call use another server. For when this one has failed. */
   avoid(): void;
+  /** For when the server has refused the call's token. Returns whether the next call will have another one. */
+  logOut(): boolean;
   readonly link: Link;
   /** Calls `onHang` if the server hangs and there is another one. Returns a function that stops probing. */
   probe(patienceMs: number, onHang: () => void): () => void;

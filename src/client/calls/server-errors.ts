@@ -9,6 +9,8 @@ import {
   NoSpace,
   Overloaded,
   Refused,
+  TimedOut,
+  Unavailable,
 } from "../api/errors.js";
 
 const OF_SERVER = "etcdserver: ";
@@ -70,6 +72,11 @@ export function refusalIn(error: GrpcError): ClientError | null {
 /** Whether another server, or the same one later, may still say yes. */
 export function isPassingRefusal(refusal: ClientError | null): boolean {
   return refusal instanceof NoSpace || refusal instanceof Overloaded || refusal instanceof AccessDenied;
+}
+
+/** For what a client keeps alive by itself: a call that failed with this error is worth making again. */
+export function isWorthRepeating(error: unknown): boolean {
+  return error instanceof Unavailable || error instanceof TimedOut || error instanceof Overloaded;
 }
 
 /** The error for a text that a server gave, also as the reason why it ended a watch. */

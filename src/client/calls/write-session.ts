@@ -5,7 +5,7 @@ import { GrpcCode } from "../../transport/grpc/codes.js";
 import type { SessionOpenResponse } from "../../transport/proto/gen/session.js";
 import { Compacted, OutcomeUnknown, Refused, TimedOut, Unavailable } from "../api/errors.js";
 import { sleep, within } from "../connection/waiting.js";
-import { SessionClosed } from "./server-errors.js";
+import { isPassingRefusal, SessionClosed } from "./server-errors.js";
 
 const REOPEN_MS = 200;
 
@@ -149,7 +149,8 @@ async function waitFor<T>(promise: Promise<T>, { deadline, timeoutMs, signal }: 
 
 /** What the caller is told of a write that ended with `error` after it had been cut off. */
 function outcomeAfter(error: unknown, signal: CancelSignal | undefined): unknown {
-  const isAnswer = error instanceof Refused || error instanceof Compacted;
+  // A refusal that may pass is that of a login, and says nothing about the write.
+  const isAnswer = (error instanceof Refused && !isPassingRefusal(error)) || error instanceof Compacted;
   if (error instanceof OutcomeUnknown || (isAnswer && !(error instanceof SessionClosed))) return error;
   if (signal?.aborted) {
     return new OutcomeUnknown("the write was canceled, but may have been executed", { cause: signal.reason });

@@ -3,9 +3,10 @@
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
 import { LeaseDefinition, type LeaseGrantResponse } from "../../transport/proto/gen/rpc.js";
 import type { CallOptions } from "../api/call-options.js";
-import { InvalidArgument, LeaseLost, LeaseNotFound, TimedOut, Unavailable } from "../api/errors.js";
+import { InvalidArgument, LeaseLost, LeaseNotFound } from "../api/errors.js";
 import type { Lease, LossSignal } from "../api/lease.js";
 import type { Calls } from "../calls/calls.js";
+import { isWorthRepeating } from "../calls/server-errors.js";
 
 const { methods } = LeaseDefinition;
 /** A lease is renewed after a third of its time, which leaves time to try other servers. */
@@ -90,8 +91,7 @@ export class KeptLease implements Lease {
       if (histories.isBehind(header, seen)) this.#calls.checkRevision(ANY_KEY).catch(() => {});
     } catch (error) {
       if (this.#isRevoked || this.signal.aborted) return;
-      const isPassing = error instanceof Unavailable || error instanceof TimedOut;
-      if (isPassing) this.#renewal = setTimeout(() => void this.#renew(), RETRY_MS);
+      if (isWorthRepeating(error)) this.#renewal = setTimeout(() => void this.#renew(), RETRY_MS);
       else this.#lose("the lease cannot be kept alive", error);
     }
   }

@@ -11,8 +11,9 @@ import {
 } from "../../transport/proto/gen/rpc.js";
 import { Closed, Compacted, Unavailable } from "../api/errors.js";
 import type { Calls, StreamingCall } from "../calls/calls.js";
+import { MAX_LOGINS } from "../calls/login.js";
 import { FIRST_ATTEMPT_MS } from "../calls/probe.js";
-import { isLoggedOut, refusalIn, refusalOf } from "../calls/server-errors.js";
+import { isLoggedOut, isWorthRepeating, refusalIn, refusalOf } from "../calls/server-errors.js";
 import { sleep } from "../connection/waiting.js";
 
 /** A watch that uses the stream. */
@@ -46,6 +47,8 @@ export class WatchStream {
   #probe: () => () => void = () => () => {};
   /** Set while the server is probed, which is while it owes an answer. */
   #stopProbing: (() => void) | null = null;
+  /** Until a server creates a watch again. */
+  #loginsLeft = MAX_LOGINS;
   #isRunning: boolean;
   #isClosed: boolean;
 
@@ -127,6 +130,7 @@ export class WatchStream {
 
   async #run(): Promise<void> {
     this.#isRunning = true;
+    this.#loginsLeft = MAX_LOGINS;
     let pauseMs = FIRST_PAUSE_MS;
     let patienceMs = FIRST_ATTEMPT_MS;
     while (this.#watchers.size > 0) {
@@ -152,6 +156,8 @@ export class WatchStream {
           if (this.#call !== stream.call) continue;
           const response = WatchDefinition.methods.watch.responseType.decode(bytes);
           histories.note(response.header, seen, false);
+          // A stream keeps the token that it began with, so all watches move to a new one.
+          if (response.canceled && this.#logsInAgain(stream, response.cancelReason)) break;
           if (!isChecked && response.created && !response.canceled) {
             // A server waits in silence for a revision that it does not have, whether it lags or was restored.
             isChecked = !histories.isBehind(response.header, seen) || (await this.#checkRevision());
@@ -160,7 +166,7 @@ export class WatchStream {
           if (this.#call === stream.call) this.#take(response);
         }
       } catch (error) {
-        if (stream === null || this.#call === stream.call) this.#judge(error);
+        if (stream === null || this.#call === stream.call) this.#judge(error, stream);
       }
       stream?.link.atHang.delete(leave);
       stopListening();
@@ -200,10 +206,17 @@ export class WatchStream {
   }
 
   /** Ends all watches if another server would return the same error. */
-  #judge(error: unknown): void {
-    if (error instanceof Unavailable) return;
+  #judge(error: unknown, stream: StreamingCall | null): void {
+    if (isWorthRepeating(error)) return;
+    if (stream !== null && this.#logsInAgain(stream, (error as Error).message)) return;
     const refusal = error instanceof GrpcError ? refusalIn(error) : (error as Error);
     if (refusal !== null) this.#endAll(refusal);
+  }
+
+  #logsInAgain(stream: StreamingCall, reason: string): boolean {
+    if (this.#loginsLeft === 0 || !isLoggedOut(reason)) return false;
+    this.#loginsLeft -= 1;
+    return stream.logOut();
   }
 
   #take(response: WatchResponse): void {
@@ -230,16 +243,11 @@ export class WatchStream {
       if (!response.canceled) this.#cancel(response.watchId);
       return;
     }
-    if (response.canceled && isLoggedOut(response.cancelReason)) {
-      // The stream still has the old login, so all watches need a new one.
-      this.#calls.logOut();
-      this.#call?.cancel();
-      return;
-    }
     if (response.canceled) {
       this.#end(watcher, response);
       return;
     }
+    this.#loginsLeft = MAX_LOGINS;
     this.#taken.set(response.watchId, watcher);
     this.#ids.set(watcher, response.watchId);
     watcher.onCreated();
@@ -248,13 +256,14 @@ export class WatchStream {
   #end(watcher: Watcher, { watchId, compactRevision, cancelReason }: WatchResponse): void {
     this.#forget(watchId);
     this.#watchers.delete(watcher);
+    const reason = new GrpcError(GrpcCode.unknown, cancelReason || "the server ended the watch");
     watcher.onEnd(
       compactRevision > 0
         ? new Compacted(
             `changes were missed: the history before revision ${compactRevision} has been compacted`,
             compactRevision,
           )
-        : refusalOf(cancelReason || "the server ended the watch", GrpcCode.unknown),
+        : refusalOf(reason.message, reason.code, reason),
     );
   }
 

@@ -6,6 +6,8 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { test } from "node:test";
 import { promisify } from "node:util";
+import { nextCommand } from "../../../src/cli/client/next-command.js";
+import { STANDARD_ENDPOINT } from "../../../src/cli/client/session.js";
 import { run } from "../../../src/server/etcd/client-for-tests.js";
 import { PROGRAM } from "../../support/checkout.js";
 
@@ -62,6 +64,23 @@ test("endpoints without commas between them, or split by the shell, get a helpfu
     await failure("--endpoints", "127.0.0.1:1,", "127.0.0.1:2", "get", "a"),
     '2 Error: unknown command "127.0.0.1:2" for "synod"; put quotes around a list that contains spaces',
   );
+});
+
+test("a password is in no error and in no command to copy", () => {
+  const misspelled = spawnSync(process.execPath, [PROGRAM, "get", "a", "--pasword=secret"], {
+    encoding: "utf8",
+  });
+  assert.match(misspelled.stderr, /^Error: unknown flag: --pasword\n/);
+  assert.doesNotMatch(misspelled.stderr, /secret/);
+  const flags = {
+    endpoints: [STANDARD_ENDPOINT],
+    commandTimeout: 1,
+    dialTimeout: 1,
+    writeOut: "simple",
+  } as const;
+  for (const user of [{ user: "app:secret" }, { user: "app", password: "secret", authJwtToken: "secret" }]) {
+    assert.equal(nextCommand({ ...flags, ...user }, "member list"), "synod member list --user=app");
+  }
 });
 
 test("proxy variables do not keep a client from its server", async (t) => {

@@ -1,0 +1,34 @@
+// Whom a client command logs in as: `--user` and `--password`, or `--auth-jwt-token`.
+import { Login } from "../../client/calls/login.js";
+
+export interface UserFlags {
+  /** `name` or `name:password`. */
+  readonly user?: string;
+  readonly password?: string;
+  readonly authJwtToken?: string;
+}
+
+/** `name:password` in its parts. The password is null if there is no colon. */
+export function splitUser(text: string): { readonly name: string; readonly password: string | null } {
+  const colon = text.indexOf(":");
+  if (colon < 0) return { name: text, password: null };
+  return { name: text.slice(0, colon), password: text.slice(colon + 1) };
+}
+
+let login: Promise<Login | undefined> | undefined;
+
+/** The same for all connections of a command, so that it asks for the password and logs in only once. */
+export function loginOf(flags: UserFlags): Promise<Login | undefined> {
+  login ??= newLogin(flags);
+  return login;
+}
+
+async function newLogin({ user, password, authJwtToken }: UserFlags): Promise<Login | undefined> {
+  if (authJwtToken) return new Login(authJwtToken);
+  if (!user) return undefined;
+  const given = password ? { name: user, password } : splitUser(user);
+  const secret = given.password ?? (await (await import("./password-input.js")).askPassword("Password: "));
+  // As in etcdctl, the client's certificate then says who it is.
+  if (given.name === "" || secret === "") return undefined;
+  return new Login({ username: given.name, password: secret });
+}
