@@ -88,6 +88,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./client/cluster-commands.js")).defrag(),
   },
   {
+    name: "limits",
+    description: "Shows and changes the limits of the cluster, such as its quota",
+    programFlags: "all",
+    load: async () => (await import("./client/limits-command.js")).limits(),
+  },
+  {
     name: "member",
     description: "Lists, adds, removes and replaces the members of the cluster",
     programFlags: "all",

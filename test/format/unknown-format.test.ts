@@ -120,7 +120,7 @@ test("the head of a store with an unknown format", async () => {
   await assert.rejects(KvMachine.open(records), {
     name: "UnknownStoreFormat",
     message:
-      "the head of the store has format 9, but this version supports 2 to 6: start a version that supports it",
+      "the head of the store has format 9, but this version supports 2 to 7: start a version that supports it",
   });
   await records.close();
 });
@@ -147,7 +147,7 @@ test("the state in a snapshot with an unknown format", async () => {
   viewOf(frame).setUint32(4, crc32(frame, 0, 8), true);
   await assert.rejects(async () => {
     for await (const _ of framesOf(inChunks(frame)));
-  }, /state in the snapshot has format 9, but this version supports 2 to 5:/);
+  }, /state in the snapshot has format 9, but this version supports 2 to 6:/);
 });
 
 test("a first sector with another format is reported with its number, whatever follows it", () => {

@@ -58,16 +58,6 @@ const GROUPS: readonly Group[] = [
   },
   {
     outcome: "missing",
-    reason: "the store can grow until the disk is full",
-    settings: { "quota-backend-bytes": "0" },
-  },
-  {
-    outcome: "missing",
-    reason: "a transaction can have at most 128 operations",
-    settings: { "max-txn-ops": "128" },
-  },
-  {
-    outcome: "missing",
     reason: "Synod has no v2 API",
     settings: { "enable-v2": OFF, "experimental-enable-v2v3": "" },
   },

@@ -20,13 +20,13 @@ describe("settings of etcd", () => {
   });
 
   test("the log names missing features and the alternatives", () => {
-    const environment = { ETCD_QUOTA_BACKEND_BYTES: "4294967296", SYNOD_SNAPSHOT_COUNT: "50000" };
+    const environment = { ETCD_ENABLE_V2: "true", SYNOD_SNAPSHOT_COUNT: "50000" };
     assert.deepEqual(judge({ "enable-pprof": "true" }, environment), {
       refusals: [],
       notes: [
         {
           level: "warn",
-          text: "ETCD_QUOTA_BACKEND_BYTES is not supported: the store can grow until the disk is full",
+          text: "ETCD_ENABLE_V2 is not supported: Synod has no v2 API",
         },
         {
           level: "info",

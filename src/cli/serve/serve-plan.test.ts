@@ -31,6 +31,7 @@ test("without settings, a single member runs on localhost, as with etcd", () => 
       ...{ otherListenPeerUrls: [], listenHttpUrls: [] },
       tls: { clients: null, peers: null },
       ...{ listenMetricsUrls: [], maxRequestBytes: 1_572_864, compaction: null },
+      limitFlags: {},
       pings: { minPingIntervalMs: 5_000, pingIntervalMs: 7_200_000, pingTimeoutMs: 20_000 },
       ...{
         watchProgressMs: 600_000,
@@ -270,4 +271,15 @@ test("a member can have several peer URLs, in any order", () => {
   assert.deepEqual(texts([listenPeerUrl, ...otherListenPeerUrls]), ["http://x:1", "http://y:1"]);
   assert.throws(() => advertising("http://x:1"), /they must be the same/);
   assert.throws(() => advertising("http://x:1,https://y:1"), /use one scheme/);
+});
+
+test("limits that ask for nothing in etcd are like no flag, and others must be whole numbers", () => {
+  const flagsOf = (quota: string) =>
+    plan({ "max-txn-ops": "1024" }, { ETCD_QUOTA_BACKEND_BYTES: quota }).limitFlags;
+  for (const none of ["", "0", "-1"]) assert.deepEqual(flagsOf(none), { "max-txn-ops": 1024 });
+  assert.equal(flagsOf("9223372036854775807")["quota-backend-bytes"], Number.MAX_SAFE_INTEGER);
+  assert.throws(
+    () => flagsOf("8GB"),
+    /ETCD_QUOTA_BACKEND_BYTES: "8GB" is not a valid limit; use a whole number/,
+  );
 });

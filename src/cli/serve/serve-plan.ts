@@ -2,6 +2,8 @@
 // them changes nothing on disk.
 import { type GivenQuorums, quorumsRefusal } from "../../library/node/quorum-options.js";
 import type { GivenSettings } from "../../library/wal/identity.js";
+import { LIMIT_NAMES, type LimitValues } from "../../server/kv/state/cluster-limits.js";
+import { parseInteger } from "../client/go-numbers.js";
 import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
 import { type CompactionRule, compactionRuleOf } from "./compaction-schedule.js";
@@ -58,6 +60,7 @@ export interface ServePlan extends Later {
   readonly listenMetricsUrls: readonly HostUrl[];
   readonly tls: TlsPlan;
   readonly maxRequestBytes: number;
+  readonly limitFlags: LimitValues;
   readonly pings: PingTimes;
   readonly watchProgressMs: number;
   /** Whether the API is also served as JSON. */
@@ -140,6 +143,7 @@ export function planServe(settings: Settings): ServePlan {
       members,
     }),
     maxRequestBytes: requestBytesOf(get("max-request-bytes")),
+    limitFlags: limitFlagsOf(settings),
     pings: pingTimesOf(get),
     watchProgressMs: watchProgressOf(get("watch-progress-notify-interval")),
     hasGateway: isOn(get("enable-grpc-gateway")),
@@ -320,6 +324,19 @@ function requestBytesOf(given: Given): number {
   throw new UsageError(
     `${given.source}: "${given.text}" is not a valid size; use a number of bytes from 1 to ${MAX_REQUEST_BYTES}`,
   );
+}
+
+/** A value of 0 or less is like none: with those, etcd takes its default quota or has none. */
+function limitFlagsOf(settings: Settings): LimitValues {
+  const values = LIMIT_NAMES.flatMap((name) => {
+    const given = settings.get(name);
+    if (given === undefined || given.text === "") return [];
+    const parsed = parseInteger(given.text, 0);
+    if ("fault" in parsed)
+      throw new UsageError(`${given.source}: "${given.text}" is not a valid limit; use a whole number`);
+    return parsed.value > 0n ? [[name, Math.min(Number(parsed.value), Number.MAX_SAFE_INTEGER)]] : [];
+  });
+  return Object.fromEntries(values);
 }
 
 function watchProgressOf(given: Given): number {

@@ -152,6 +152,20 @@ export const SETTINGS = [
     isNumber: true,
   },
   {
+    name: "quota-backend-bytes",
+    placeholder: "bytes",
+    description: "for the whole cluster: most bytes of keys, values and their history; 0 sets no quota",
+    standard: "0",
+    isNumber: true,
+  },
+  {
+    name: "max-txn-ops",
+    placeholder: "number",
+    description: "for the whole cluster: most operations in a transaction",
+    standard: "128",
+    isNumber: true,
+  },
+  {
     name: "grpc-keepalive-min-time",
     placeholder: "duration",
     description: "minimum time between pings from a client; clients that ping more often are disconnected",

@@ -151,7 +151,10 @@ export async function startMember(
     const leases = leaseTimesOf(replica, state!, plan);
     defragmenter = defragmenterOf(replica, state, plan.dataDir, logger);
     const server = await startEtcdServer({
-      replica: Object.assign(replica, { reword: (text: string) => names.reword(text) }),
+      replica: Object.assign(replica, {
+        reword: (text: string) => names.reword(text),
+        limits: () => state!.limits,
+      }),
       watches: state!.watches,
       watchProgressMs: plan.watchProgressMs,
       hasGateway: plan.hasGateway,
@@ -161,6 +164,8 @@ export async function startMember(
       members: () => memberInfos(replica.status().members, plan),
       ...listenUrlsOf(plan),
       limits: { maxRequestBytes: plan.maxRequestBytes },
+      limitFlags: plan.limitFlags,
+      onLimitNotice: (level, text) => logger[level]({}, text),
       pings: plan.pings,
       disk: {
         commits,
@@ -179,7 +184,7 @@ export async function startMember(
     const stopCompaction =
       plan.compaction === null ? () => {} : startAutoCompaction(plan.compaction, replica, logger);
     return {
-      ready: () => replica.ready(),
+      ready: () => replica.ready().then(() => server.limitsEntered()),
       crashed: replica.crashed,
       isWitness: false,
       close: () => {

@@ -12,6 +12,7 @@ import { PROTOCOL_VERSION } from "../../library/wire/handshake.js";
 import { LeaseTimes } from "../kv/expiry/lease-times.js";
 import { KvMachine } from "../kv/machine.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";
+import type { ClusterLimits } from "../kv/state/cluster-limits.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../kv/state/commands.js";
 import type { Watches } from "../kv/watch/watches.js";
 import type { KvReplica, KvReplicaStatus } from "./calls/kv-replica.js";
@@ -122,6 +123,10 @@ export class ReplicaForTests implements KvReplica {
 
   get watches(): Watches {
     return this.#machine.watches;
+  }
+
+  limits(): ClusterLimits {
+    return this.#machine.limits;
   }
 
   get held(): number {

@@ -1,5 +1,6 @@
 // Serves etcd's API for one replica: the services, and the client port for gRPC and HTTP/1.1.
 import type { LeaseTimes } from "../kv/expiry/lease-times.js";
+import type { LimitValues } from "../kv/state/cluster-limits.js";
 import type { Watches } from "../kv/watch/watches.js";
 import { Dispatch } from "./calls/dispatch.js";
 import { Headers } from "./calls/header.js";
@@ -16,12 +17,15 @@ import { ClientPort, type ListenAddress } from "./listener/port.js";
 import { NO_ROUTES, Routes } from "./listener/routes.js";
 import { type CertificateExpiry, Metrics } from "./metrics/metrics.js";
 import { AlarmBoard } from "./services/alarm-board.js";
+import { alarmMethods } from "./services/alarm-service.js";
 import { ClusterService, type MemberInfo } from "./services/cluster-service.js";
 import { ElectionService } from "./services/election-service.js";
 import { healthMethods } from "./services/health-service.js";
 import { KeyQueue } from "./services/key-queue.js";
 import { KvService } from "./services/kv-service.js";
 import { LeaseService } from "./services/lease-service.js";
+import { LimitsKeeper, type LimitsPorts } from "./services/limits-keeper.js";
+import { limitsMethods } from "./services/limits-service.js";
 import { lockMethods } from "./services/lock-service.js";
 import { maintenanceMethods } from "./services/maintenance-service.js";
 import { quorumsMethods } from "./services/quorums-service.js";
@@ -66,6 +70,9 @@ export interface EtcdServerOptions {
   /** How often a watch without events reports its progress, if its client asks for that. */
   readonly watchProgressMs?: number;
   readonly limits?: Partial<Limits>;
+  /** What the flags of this member say about the limits of the whole cluster. */
+  readonly limitFlags?: LimitValues;
+  readonly onLimitNotice?: LimitsPorts["onNotice"];
   /** The part of `limits.http2` for which etcd has flags. */
   readonly pings?: Pick<Limits["http2"], "minPingIntervalMs" | "pingIntervalMs" | "pingTimeoutMs">;
   /** An unexpected error has ended a call. The server goes on. */
@@ -77,6 +84,8 @@ export interface EtcdServerOptions {
 export interface EtcdServer {
   /** `HOST:PORT` for each URL. */
   readonly addresses: readonly string[];
+  /** Resolves when `limitFlags` have taken effect, or cannot do so soon. */
+  limitsEntered(): Promise<void>;
   /** Refuses new calls, lets the others finish within the drain time, and closes every connection. */
   close(): Promise<void>;
 }
@@ -100,15 +109,23 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
   const leases = new LeaseService(store, times, electionMs);
   const queue = new KeyQueue({ store, watches, leases, times });
   const alarms = new AlarmBoard(replica);
+  const keeper = new LimitsKeeper({
+    replica,
+    flags: options.limitFlags ?? {},
+    onBug: (error) => options.onBug?.(error, "keeping the limits"),
+    onNotice: options.onLimitNotice ?? (() => {}),
+  });
   const methods = [
-    ...new KvService(store, options.disk).methods(),
+    ...new KvService(store, options.disk, keeper).methods(),
     ...watch.methods(),
     ...sessionMethods(replica),
     ...quorumsMethods(replica),
+    ...limitsMethods(replica, store, keeper),
     ...leases.methods(),
     ...lockMethods(store, queue),
     ...new ElectionService(store, queue, watches).methods(),
-    ...maintenanceMethods(replica, store, options.disk, headers, options.clusterId, alarms),
+    ...maintenanceMethods(replica, store, options.disk, headers, options.clusterId),
+    ...alarmMethods(replica, headers, alarms, keeper),
     ...new ClusterService(replica, headers, options.members).methods(),
   ];
   const services = new Set(methods.map(({ path }) => path.split("/")[1]!));
@@ -171,6 +188,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
     for (const one of ports) one.stopAccepting();
     sessions.stop();
     alarms.stop();
+    keeper.stop();
     leaderLoss.stop();
     dispatch.close();
     for (const one of [grpc, httpOnly, metricsOnly, clientHttp, http, metricsHttp]) one.close();
@@ -189,6 +207,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
   let closing: Promise<void> | undefined;
   return {
     addresses,
+    limitsEntered: () => keeper.started(),
     close: () => {
       closing ??= close();
       return closing;

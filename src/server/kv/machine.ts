@@ -23,6 +23,7 @@ import {
 import { SnapshotFrames } from "./persistence/snapshot-frames.js";
 import { frozenRecords, type SlicedRecords } from "./reads/frozen.js";
 import { hashHistory, hashState } from "./reads/hashes.js";
+import { countLiveBytes } from "./reads/live-bytes.js";
 import { RangeList } from "./reads/range-list.js";
 import { type Budget, ReadScheduler } from "./reads/read-scheduler.js";
 import type { Steps } from "./reads/steps.js";
@@ -33,8 +34,10 @@ import { decodeCommand, encodeCommand } from "./requests/codec.js";
 import { listKeys } from "./requests/lease-steps.js";
 import { type PresentState, readAtOnce, readInSteps, readTxn } from "./requests/reading.js";
 import type { StoredSession } from "./state/client-sessions.js";
+import type { ClusterLimits } from "./state/cluster-limits.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "./state/commands.js";
 import type { Leases, StoredLease } from "./state/leases.js";
+import { encodeLimits } from "./state/limits-codec.js";
 import type { MvccStore } from "./state/mvcc-store.js";
 import { Watches } from "./watch/watches.js";
 
@@ -42,8 +45,14 @@ import { Watches } from "./watch/watches.js";
 const LEASES_AT_ONCE = 4_000;
 /** What the commands of a slot may spend between two pauses, in the unit of `Budget`: about 5 ms. */
 const SLOT_SLICE = 50_000;
-/** Leases and sessions have no history, so while a command is in progress, these queries wait for its end. */
-const UNVERSIONED: ReadonlySet<KvQuery["kind"]> = new Set(["lease", "leases", "sessions", "hash"]);
+/** Leases, sessions and limits have no history, so while a command is in progress, these queries wait for its end. */
+const UNVERSIONED: ReadonlySet<KvQuery["kind"]> = new Set([
+  "lease",
+  "leases",
+  "sessions",
+  "liveBytes",
+  "hash",
+]);
 
 /** A snapshot has replaced the state that was being read. */
 class StateReplaced extends BadSnapshot {}
@@ -92,6 +101,10 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
 
   get leases(): Leases {
     return this.#store.leases;
+  }
+
+  get limits(): ClusterLimits {
+    return this.#store.limits;
   }
 
   encode(command: KvCommand): Uint8Array {
@@ -162,7 +175,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
 
   query(query: KvQuery, signal?: CancelSignal): KvAnswer | Promise<KvAnswer> {
     if (this.watches.failure !== null) throw this.watches.failure;
-    const refusal = checkQuery(query);
+    const refusal = checkQuery(query, this.#store.limits.maxTxnOps);
     if (refusal !== null) return { kind: "refused", revision: this.#store.revision, refusal };
     if (this.#isInCommand && UNVERSIONED.has(query.kind)) return this.#askLater(query, signal);
     const store = this.#store;
@@ -204,6 +217,8 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
         return { kind: "leases", revision: store.revision, ids: store.leases.ids() };
       case "sessions":
         return { kind: "sessions", revision: store.revision, sessions: [...store.sessions.inUse()] };
+      case "liveBytes":
+        return this.#readAll(query, countLiveBytes, signal);
       case "hash":
         return this.#readAll(query, hashState, signal);
       case "historyHash":
@@ -268,6 +283,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
       begun: store.leases.begun,
       lastCheckpoint: store.leases.lastCheckpoint,
       sessionUses: store.sessions.uses,
+      limits: encodeLimits(store.limits),
     });
     const leases = store.leases.all();
     const sessions = [...store.sessions.all()];

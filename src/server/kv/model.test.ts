@@ -60,6 +60,21 @@ class Model {
     return this.states.at(-1)!;
   }
 
+  /** The keys as of the compaction, and every later change. */
+  get liveBytes(): number {
+    const first = Math.max(this.compactRevision, 1);
+    let sum = 64 * this.leases.size;
+    for (let revision = first; revision <= this.revision; revision += 1) {
+      const state = this.states[revision]!;
+      for (const [key, { modRevision, value }] of state) {
+        if (revision === first || modRevision === revision) sum += 32 + key.length + value.length;
+      }
+      if (revision === first) continue;
+      for (const key of this.states[revision - 1]!.keys()) if (!state.has(key)) sum += 32 + key.length;
+    }
+    return sum;
+  }
+
   change(edit: (state: Map<string, KeyValue>, revision: number) => boolean): void {
     const state = new Map(this.newest);
     if (edit(state, this.revision + 1)) this.states.push(state);
@@ -112,7 +127,7 @@ const someValue = fc.constantFrom("", "1", "22", "\xff\0");
 interface Step {
   readonly command?: KvCommand;
   readonly model?: (model: Model) => void;
-  readonly event?: "commit" | "begin commit" | "crash" | "restart" | "settle" | "snapshot";
+  readonly event?: "commit" | "begin commit" | "crash" | "restart" | "settle" | "snapshot" | "count";
   /** Of a session that was last used `back` uses before its real last use. */
   readonly expiry?: { readonly id: number; readonly back: number };
   readonly look?: { readonly key: string; readonly end: string; readonly back: number };
@@ -272,11 +287,27 @@ const compactStep = fc.integer({ min: -1, max: 6 }).map(
   }),
 );
 const eventStep = fc
-  .constantFrom("commit", "commit", "begin commit", "begin commit", "crash", "restart", "settle", "snapshot")
+  .constantFrom(
+    "commit",
+    "commit",
+    "begin commit",
+    "begin commit",
+    "crash",
+    "restart",
+    "settle",
+    "snapshot",
+    "count",
+  )
   .map((event): Step => ({ event }) as Step);
 const lookStep = fc
   .tuple(keyOf, endOf, fc.integer({ min: 0, max: 20 }))
   .map(([key, end, back]): Step => ({ look: { key, end, back } }));
+/** Too large to be reached, or none. */
+const quotaStep = fc.constantFrom(1e9, 1e9, 0).map(
+  (value): Step => ({
+    command: { kind: "limits", change: { kind: "override", name: "quota-backend-bytes", value } },
+  }),
+);
 const stepOf = fc.oneof(
   { arbitrary: putStep, weight: 8 },
   { arbitrary: deleteStep, weight: 3 },
@@ -290,7 +321,8 @@ const stepOf = fc.oneof(
   { arbitrary: sessionWriteStep, weight: 10 },
   { arbitrary: sessionExpiryStep, weight: 1 },
   { arbitrary: compactStep, weight: 2 },
-  { arbitrary: eventStep, weight: 6 },
+  { arbitrary: quotaStep, weight: 1 },
+  { arbitrary: eventStep, weight: 7 },
   { arbitrary: lookStep, weight: 4 },
 );
 
@@ -303,6 +335,8 @@ class Trial {
   #steady!: KvMachine;
   #tossed!: KvMachine;
   #inFlight: Promise<void> = Promise.resolve();
+  /** Arrives in the log when the next count is taken. */
+  #lateCount: KvCommand | null = null;
 
   async run(steps: readonly Step[]): Promise<void> {
     this.#steady = await KvMachine.open(new MemoryRecordStore());
@@ -344,6 +378,8 @@ class Trial {
     if (command === undefined && model === undefined) await this.#look(look!);
     const { revision } = await this.#tossed.query({ kind: "status" });
     assert.equal(revision, this.model.revision);
+    const { quota, isCountDue, liveBytes } = this.#tossed.limits;
+    if (quota > 0 && !isCountDue) assert.equal(liveBytes, this.model.liveBytes);
   }
 
   async #event(event: NonNullable<Step["event"]>): Promise<void> {
@@ -364,6 +400,15 @@ class Trial {
         await this.#tossed.commit(this.log.length, bytes("meta"));
         await this.#tossed.close();
         return this.#open();
+      case "count": {
+        if (this.#lateCount !== null) this.#execute(this.#lateCount);
+        if (this.#tossed.limits.quota === 0) return;
+        const answer = await this.#tossed.query({ kind: "liveBytes" });
+        assert.ok(answer.kind === "liveBytes");
+        assert.equal(answer.count.bytes + 64 * this.model.leases.size, this.model.liveBytes);
+        this.#lateCount = { kind: "limits", change: { kind: "count", count: answer.count } };
+        return;
+      }
       case "settle":
         await this.#tossed.settled();
         return this.#compareHashes();

@@ -152,7 +152,7 @@ describe("a store whose head is of another version", () => {
         await assert.rejects(openKv(dataDir, { isAlone: false, tell: () => {} }), {
           name: "UnknownStoreFormat",
           message:
-            "the head of the store has format 9, but this version supports 2 to 6: start a version that supports it",
+            "the head of the store has format 9, but this version supports 2 to 7: start a version that supports it",
         });
         assert.ok(before.equals(await readFile(join(dataDir, DATA))), "nothing was written");
       }));

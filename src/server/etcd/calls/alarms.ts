@@ -1,8 +1,10 @@
-// etcd's alarms for this member. They cannot be raised or disarmed: each follows a fault of the member and ends with
-// it.
-import { AlarmType } from "../../../transport/proto/gen/rpc.js";
+// etcd's alarms for this member. Those that follow a fault of the member or the quota end with their cause; only
+// those that a client has raised need to be disarmed.
+import { type AlarmMember, AlarmType } from "../../../transport/proto/gen/rpc.js";
+import type { ClusterLimits } from "../../kv/state/cluster-limits.js";
 import type { KvReplicaStatus } from "./kv-replica.js";
 
+/** Those that follow a fault of the member. */
 export function activeAlarms(
   status: Pick<KvReplicaStatus, "isOutOfSpace" | "isFenced" | "rebuildingUpTo">,
 ): AlarmType[] {
@@ -11,6 +13,22 @@ export function activeAlarms(
   // The state differs from the majority's, or was damaged and is still being rebuilt.
   if (status.isFenced || status.rebuildingUpTo !== 0) alarms.push(AlarmType.CORRUPT);
   return alarms;
+}
+
+/** As a sentence, if there is one. Only a full store has etcd's alarm too, with which members count as unhealthy. */
+export function quotaAlarms({ isNearlyFull, isFull, quota }: ClusterLimits): string[] {
+  if (!isNearlyFull) return [];
+  const advice = "delete keys and compact, or run: synod limits set quota-backend-bytes BYTES";
+  if (!isFull) return [`the store has reached 80 % of its quota of ${quota} bytes; ${advice}`];
+  return [
+    `the store has reached its quota of ${quota} bytes, so requests that add data are refused; ${advice}`,
+  ];
+}
+
+export function distinctAlarms(alarms: readonly AlarmMember[]): AlarmMember[] {
+  const isSame = (a: AlarmMember, b: AlarmMember): boolean =>
+    a.memberID === b.memberID && a.alarm === b.alarm;
+  return alarms.filter((one, at) => alarms.findIndex((other) => isSame(one, other)) === at);
 }
 
 export function alarmName(alarm: AlarmType): string {

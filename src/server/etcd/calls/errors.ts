@@ -37,6 +37,12 @@ export const REFUSALS: Readonly<Record<KvRefusal, Told>> = {
   },
   invalidSortOption: { code: GrpcCode.invalidArgument, text: "etcdserver: invalid sort option" },
   malformed: { code: GrpcCode.invalidArgument, text: "etcdserver: malformed request" },
+  noSpace: { code: GrpcCode.resourceExhausted, text: "etcdserver: mvcc: database space exceeded" },
+  corrupt: { code: GrpcCode.dataLoss, text: "etcdserver: corrupt cluster" },
+  tooManyAlarms: {
+    code: GrpcCode.failedPrecondition,
+    text: "synod: too many alarms are raised; disarm some",
+  },
   sessionClosed: { code: GrpcCode.notFound, text: "synod: session not found" },
   sessionFull: { code: GrpcCode.unavailable, text: "synod: session has too many unconfirmed answers" },
   writeNumber: { code: GrpcCode.outOfRange, text: "synod: write is confirmed already or too far ahead" },
@@ -91,11 +97,12 @@ export const nestedTooDeeply = (levels: number): GrpcError =>
     GrpcCode.invalidArgument,
     `etcdserver: txn request is nested too deeply; use at most ${levels} levels until all members run Synod 0.3.0`,
   );
+export const notAllUpgraded = (): GrpcError =>
+  new GrpcError(GrpcCode.failedPrecondition, "synod: this needs all members to run Synod 0.3.0 or later");
 export const timedOut = (): GrpcError => new GrpcError(GrpcCode.unavailable, "etcdserver: request timed out");
 export const tooManyRequests = (): GrpcError =>
   new GrpcError(GrpcCode.resourceExhausted, "etcdserver: too many requests");
-export const noSpace = (): GrpcError =>
-  new GrpcError(GrpcCode.resourceExhausted, "etcdserver: mvcc: database space exceeded");
+export const noSpace = (): GrpcError => refused("noSpace");
 export const requestTooLarge = (): GrpcError =>
   new GrpcError(GrpcCode.invalidArgument, "etcdserver: request is too large");
 

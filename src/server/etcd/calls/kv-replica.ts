@@ -3,6 +3,7 @@ import type { CancelSignal } from "../../../base/cancel.js";
 import type { MemberStatus } from "../../../library/replica/members/member-status.js";
 import type { NewAddress, NewMember } from "../../../library/replica/members/requests.js";
 import type { ReplicaMeasurements, ReplicaStatus, StateSnapshot } from "../../../library/replica/status.js";
+import type { ClusterLimits } from "../../kv/state/cluster-limits.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../kv/state/commands.js";
 
 export interface KvReplicaStatus {
@@ -48,6 +49,8 @@ export interface KvReplica {
   readonly isLearner: boolean;
   /** Has the protocol version that all members know. */
   readonly roster: { readonly version: number } | null;
+  /** As far as this replica has executed the log. Only for reading. */
+  limits(): ClusterLimits;
   members(): readonly MemberStatus[];
   /** The changes reject with `MemberError` if they are refused. */
   addMember(member: NewMember): Promise<MemberStatus>;

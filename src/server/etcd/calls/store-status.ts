@@ -39,8 +39,8 @@ export async function storeStatusOf(replica: KvReplica): Promise<StoreStatus | n
 }
 
 /**
- * Returns the status of the store and the size to which it can grow. While the state may not be read, everything but
- * the size comes from `known`.
+ * Returns the status of the store and its quota, or else the size to which it can grow. While the state may not be
+ * read, everything but the size comes from `known`.
  */
 export async function storeSizeOf(
   replica: KvReplica,
@@ -51,5 +51,5 @@ export async function storeSizeOf(
   const store = (await storeStatusOf(replica)) ?? { ...known, size: usedBytes };
   // A full disk still has reserved space, but not for new data.
   const growth = replica.status().isOutOfSpace ? 0 : freeBytes;
-  return { store, limit: store.size + growth };
+  return { store, limit: replica.limits().quota || store.size + growth };
 }

@@ -57,9 +57,13 @@ export class Probes {
    */
   async #health(isSerializable: boolean, excluded: readonly string[]): Promise<Reply> {
     const { isOutOfSpace, leader } = this.#replica.status();
-    if (isOutOfSpace && !excluded.includes("NOSPACE")) return unhealthy("ALARM NOSPACE");
+    const limits = this.#replica.limits();
+    const isFull = isOutOfSpace || limits.isFull || limits.isRaised(AlarmType.NOSPACE);
+    if (isFull && !excluded.includes("NOSPACE")) return unhealthy("ALARM NOSPACE");
+    if (limits.isRaised(AlarmType.CORRUPT) && !excluded.includes("CORRUPT"))
+      return unhealthy("ALARM CORRUPT");
     if (!isSerializable && leader === 0) return unhealthy("RAFT NO LEADER");
-    // Not the alarm CORRUPT: the read fails with an error that says more.
+    // Not the member's own alarm CORRUPT: the read fails with an error that says more.
     const fault = await this.#read(isSerializable);
     if (fault !== null) return unhealthy(`QGET ERROR:${fault}`);
     return { status: 200, contentType: JSON_TYPE, body: '{"health":"true"}' };
@@ -71,7 +75,9 @@ export class Probes {
   }
 
   #corruption(): string | null {
-    const isCorrupt = activeAlarms(this.#replica.status()).includes(AlarmType.CORRUPT);
+    const isCorrupt =
+      activeAlarms(this.#replica.status()).includes(AlarmType.CORRUPT) ||
+      this.#replica.limits().isRaised(AlarmType.CORRUPT);
     return isCorrupt ? "alarm activated: CORRUPT" : null;
   }
 

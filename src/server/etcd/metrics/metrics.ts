@@ -3,6 +3,7 @@
 import { Counter, Registry } from "prom-client";
 import { counterMetric, STATUS_GAUGES } from "../../../library/replica/metrics.js";
 import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
+import { quotaAlarms } from "../calls/alarms.js";
 import type { Dispatch } from "../calls/dispatch.js";
 import type { Headers } from "../calls/header.js";
 import type { KvReplica } from "../calls/kv-replica.js";
@@ -146,8 +147,12 @@ export class Metrics {
       server_id: headers.memberId(status().id).toString(16),
     });
     this.#metrics.info("synod_info", "Version and name of this member.", { version: packageVersion(), name });
+    const withQuota = (known = status()) => ({
+      ...known,
+      alarms: [...known.alarms, ...quotaAlarms(replica.limits())],
+    });
     for (const { name, help, read } of STATUS_GAUGES) {
-      this.#metrics.gauge(name, help, () => read(status()));
+      this.#metrics.gauge(name, help, () => read(withQuota()));
     }
   }
 
@@ -160,11 +165,19 @@ export class Metrics {
       "Used part of the store, in bytes.",
       () => this.#store.sizeInUse,
     );
-    // Only the disk limits the store. Alerts compare this with its size.
+    // Alerts compare this with the size of the store, so it has a value without a quota too.
     this.#metrics.gauge(
       "etcd_server_quota_backend_bytes",
-      "Size of the store plus free disk space, in bytes.",
+      "The quota, or without one the size of the store plus free disk space, in bytes.",
       () => this.#limit,
+    );
+    this.#metrics.gauge(
+      "synod_quota_used_bytes",
+      "Bytes that count against the quota; 0 without one.",
+      () => {
+        const { quota, liveBytes } = this.#sources.replica.limits();
+        return quota > 0 ? liveBytes : 0;
+      },
     );
     this.#metrics.gauge(`${mvcc}_keys_total`, "Keys in the store.", () => this.#store.keys);
     this.#metrics.gauge(`${mvcc}_current_revision`, "Current revision.", () => this.#store.revision);

@@ -17,17 +17,20 @@ import { encodeDelete, encodeTxn, isShort } from "../../kv/requests/response-ste
 import { encodeLong } from "../calls/long-response.js";
 import { type Method, streamEncoded, type UnaryCall, unary, unaryEncoded } from "../calls/service.js";
 import type { StoreDisk } from "../calls/store-status.js";
+import type { LimitsKeeper } from "./limits-keeper.js";
 import { Lists } from "./lists.js";
 import type { StoreCalls } from "./store-calls.js";
 
 export class KvService {
   readonly #store: StoreCalls;
   readonly #disk: Pick<StoreDisk, "compacted">;
+  readonly #limits: LimitsKeeper;
   readonly #lists: Lists;
 
-  constructor(store: StoreCalls, disk: Pick<StoreDisk, "compacted">) {
+  constructor(store: StoreCalls, disk: Pick<StoreDisk, "compacted">, limits: LimitsKeeper) {
     this.#store = store;
     this.#disk = disk;
+    this.#limits = limits;
     this.#lists = new Lists(store);
   }
 
@@ -53,6 +56,7 @@ export class KvService {
 
   async #compact(request: CompactionRequest, call: UnaryCall): Promise<CompactionResponse> {
     const response = await this.#store.forward({ kind: "compact", request }, call);
+    await this.#limits.compacted(call);
     if (request.physical) {
       call.liftTimeLimit();
       await untilCanceled(this.#disk.compacted(), call.signal);

@@ -178,10 +178,6 @@ test("alarms begin and end with the member's faults", async (t) => {
     (await failureOfCall(alarm(running, AlarmAction.DEACTIVATE, AlarmType.NOSPACE))).text,
     /^etcdserver: alarm NOSPACE clears automatically once its cause is fixed;/,
   );
-  assert.match(
-    (await failureOfCall(alarm(running, AlarmAction.ACTIVATE, AlarmType.CORRUPT))).text,
-    /^etcdserver: clients cannot activate alarms; members do so themselves$/,
-  );
   running.replica.fence = "the state differs";
   assert.deepEqual(await types(AlarmType.NONE), [AlarmType.NOSPACE, AlarmType.CORRUPT]);
   running.replica.isOutOfSpace = false;

@@ -1,4 +1,4 @@
-// The Maintenance service: status and snapshots of the member that is asked, and the alarms of all.
+// The Maintenance service: status and snapshots of the member that is asked. Alarms have a file of their own.
 
 import { createHash } from "node:crypto";
 import { untilCanceled } from "../../../base/cancel.js";
@@ -6,9 +6,6 @@ import { isNoSpace } from "../../../base/no-space.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import {
-  AlarmRequest_AlarmAction as AlarmAction,
-  AlarmRequest,
-  AlarmResponse,
   AlarmType,
   DefragmentRequest,
   DefragmentResponse,
@@ -25,14 +22,13 @@ import {
   StatusResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import { backupBytes, backupPieces } from "../../kv/persistence/backup-format.js";
-import { activeAlarms, alarmName } from "../calls/alarms.js";
+import { activeAlarms, alarmName, distinctAlarms, quotaAlarms } from "../calls/alarms.js";
 import { badTransferee, notLeader } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
 import { type KvReplica, withNames } from "../calls/kv-replica.js";
 import { type Call, type Method, serverStream, unary } from "../calls/service.js";
-import { NO_STORE_STATUS, type StoreDisk, storeSizeOf, storeStatusOf } from "../calls/store-status.js";
+import { type StoreDisk, storeSizeOf } from "../calls/store-status.js";
 import { API_CLUSTER_VERSION, API_VERSION, clusterVersionOf } from "../calls/version.js";
-import type { AlarmBoard } from "./alarm-board.js";
 import { answerDowngrade } from "./downgrade.js";
 import { ENCODED, SnapshotResponses } from "./snapshot-responses.js";
 import type { StoreCalls } from "./store-calls.js";
@@ -43,16 +39,20 @@ export function maintenanceMethods(
   disk: StoreDisk,
   headers: Headers,
   clusterId: string,
-  board: AlarmBoard,
 ): Method[] {
   const status = async (): Promise<StatusResponse> => {
     const { store: size, limit } = await storeSizeOf(replica, disk);
     const known = replica.status();
     const { id, leader, round, chosenUpTo, appliedUpTo } = known;
-    const alarms = known.alarms.map((text) => withNames(replica, text));
+    const limits = replica.limits();
+    const alarms = [...known.alarms.map((text) => withNames(replica, text)), ...quotaAlarms(limits)];
+    const own = [...(limits.isFull ? [AlarmType.NOSPACE] : []), ...activeAlarms(known)].map((alarm) => ({
+      memberID: headers.memberId(id),
+      alarm,
+    }));
     // In etcd's format, including the space at the end.
-    const etcdAlarms = activeAlarms(known).map(
-      (alarm) => `memberID:${headers.memberId(id)} alarm:${alarmName(alarm)} `,
+    const etcdAlarms = distinctAlarms([...limits.state.raised, ...own]).map(
+      ({ memberID, alarm }) => `memberID:${memberID} alarm:${alarmName(alarm)} `,
     );
     const witness = replica.members().find(({ isWitness, isVoter }) => isWitness && isVoter);
     return {
@@ -76,18 +76,6 @@ export function maintenanceMethods(
       prepareQuorum: known.quorums.prepare.size,
       witness: witness && headers.memberId(witness.id),
     };
-  };
-  const alarm = async (request: AlarmRequest): Promise<AlarmResponse> => {
-    const active = (await board.list())
-      .filter(({ alarm }) => request.alarm === AlarmType.NONE || request.alarm === alarm)
-      .map(({ id, alarm }) => ({ memberID: headers.memberId(id), alarm }));
-    if (request.action !== AlarmAction.GET) {
-      const meant = active.filter(({ memberID }) => request.memberID === 0n || request.memberID === memberID);
-      refuseChange(request, [...new Set(meant.map(({ alarm }) => alarm))]);
-    }
-    const alarms = request.action === AlarmAction.GET ? active : [];
-    const { revision } = (await storeStatusOf(replica)) ?? NO_STORE_STATUS;
-    return { header: headers.at(revision), alarms };
   };
   const hash = async (call: Call): Promise<HashResponse> => {
     const answer = await store.read({ kind: "hash" }, call, true);
@@ -130,7 +118,6 @@ export function maintenanceMethods(
   };
   const snapshot = (_: SnapshotRequest, { signal }: Call) => backupOf(replica, clusterId, signal);
   return [
-    unary("/etcdserverpb.Maintenance/Alarm", AlarmRequest, AlarmResponse, alarm),
     unary("/etcdserverpb.Maintenance/Status", StatusRequest, StatusResponse, status),
     // Streams, because they have no time limit: a large store takes a while to read.
     serverStream("/etcdserverpb.Maintenance/Defragment", DefragmentRequest, DefragmentResponse, defragment),
@@ -154,24 +141,6 @@ export function maintenanceMethods(
 function notDefragmented(error: Error): GrpcError {
   const code = isNoSpace(error) ? GrpcCode.resourceExhausted : GrpcCode.failedPrecondition;
   return new GrpcError(code, `etcdserver: cannot defragment the store: ${error.message}`);
-}
-
-/**
- * Alarms end by themselves. Disarming one that has ended succeeds, because scripts for etcd do that after freeing
- * space. Any other change is refused, because it would have no effect.
- */
-function refuseChange({ action, alarm }: AlarmRequest, active: readonly AlarmType[]): void {
-  if (action === AlarmAction.ACTIVATE && alarm !== AlarmType.NONE) {
-    throw new GrpcError(
-      GrpcCode.failedPrecondition,
-      "etcdserver: clients cannot activate alarms; members do so themselves",
-    );
-  }
-  if (action !== AlarmAction.DEACTIVATE || active.length === 0) return;
-  throw new GrpcError(
-    GrpcCode.failedPrecondition,
-    `etcdserver: alarm ${active.map(alarmName).join(", ")} clears automatically once its cause is fixed; endpoint status says what to do`,
-  );
 }
 
 /** Yields the snapshot in encoded responses. Ends early if the call does. */

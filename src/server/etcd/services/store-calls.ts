@@ -68,7 +68,7 @@ export class StoreCalls {
     call: UnaryCall,
     local: boolean,
   ): Promise<AnswerTo<Kind>> {
-    const refusal = checkQuery(query);
+    const refusal = checkQuery(query, this.#replica.limits().maxTxnOps);
     if (refusal !== null) throw refused(refusal);
     await this.#ask({ kind: "revision" }, call, local);
     call.liftTimeLimit();
@@ -97,7 +97,7 @@ export class StoreCalls {
   };
 
   #ask(query: KvQuery, { signal }: Pick<Call, "signal">, local: boolean): Promise<KvAnswer> {
-    const refusal = checkQuery(query);
+    const refusal = checkQuery(query, this.#replica.limits().maxTxnOps);
     if (refusal !== null) throw refused(refusal);
     if (!local && this.#replica.isLearner) throw notForLearners();
     return this.#replica.read(query, { signal, local });
@@ -138,8 +138,13 @@ export class StoreCalls {
     command: ClientCommand & { readonly kind: Kind },
     { signal }: Pick<Call, "signal">,
   ): Promise<ResponseTo<Kind>> {
-    check(command);
+    this.#check(command);
     return this.#propose(command, signal, (result) => this.#responseTo<Kind>(command.kind, result));
+  }
+
+  #check(command: ClientCommand): void {
+    const refusal = checkCommand(command, this.#replica.limits().maxTxnOps);
+    if (refusal !== null) throw refused(refusal);
   }
 
   #readableByAll(command: ClientCommand): ClientCommand {
@@ -150,7 +155,7 @@ export class StoreCalls {
   }
 
   #proposalFor(asked: ClientCommand, call: Call): KvCommand {
-    check(asked);
+    this.#check(asked);
     const command = this.#readableByAll(asked);
     if (call.request.length > this.#maxRequestBytes) throw requestTooLarge();
     const write = sessionWriteOf(call);
@@ -193,11 +198,6 @@ function answerTo<Kind extends KvQuery["kind"]>(kind: Kind, answer: KvAnswer): A
 function levelsOf({ success, failure }: TxnRequest): number {
   const levels = [...success, ...failure].map(({ requestTxn }) => (requestTxn ? levelsOf(requestTxn) : 0));
   return 1 + levels.reduce((a, b) => Math.max(a, b), 0);
-}
-
-function check(command: ClientCommand): void {
-  const refusal = checkCommand(command);
-  if (refusal !== null) throw refused(refusal);
 }
 
 /** Commands that were rejected, before or after they were proposed, do not count as failed. */

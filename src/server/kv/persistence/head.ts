@@ -8,6 +8,7 @@ import {
   UnknownStoreFormat,
 } from "../records/record-store.js";
 import { type DigestLanes, FRESH_DIGEST } from "../records/running-digest.js";
+import { NO_LIMITS } from "../state/limits-codec.js";
 import { FIRST_REVISION, NEVER_COMPACTED } from "../state/mvcc-store.js";
 
 /** A head has the lowest format that can represent it, so that an older release can open the store until then. */
@@ -17,6 +18,7 @@ const FORMAT_WITH_SESSIONS = 4;
 const FORMAT_WITH_LEASE_CHECKPOINTS = 5;
 /** The same fields, but the store may have packs of records. */
 const FORMAT_WITH_PACKS = 6;
+const FORMAT_WITH_LIMITS = 7;
 
 /** A checkpoint of the index: every change up to `base`, in `chunks` chunks. */
 export interface Checkpoint {
@@ -59,6 +61,8 @@ export interface Head {
   readonly isPacked: boolean;
   readonly leases: StoredLeases;
   readonly sessions: StoredSessions;
+  /** From `encodeLimits`. */
+  readonly limits: Uint8Array;
 }
 
 export const FRESH_HEAD: Head = {
@@ -77,9 +81,11 @@ export const FRESH_HEAD: Head = {
     lastCheckpoint: 0,
   },
   sessions: { journal: { generation: FIRST_SESSION_JOURNAL, chunks: 0, bytes: 0 }, uses: 0 },
+  limits: NO_LIMITS,
 };
 
-function formatOf({ leases, sessions, isPacked }: Head): number {
+function formatOf({ leases, sessions, isPacked, limits }: Head): number {
+  if (limits.length > 0) return FORMAT_WITH_LIMITS;
   if (isPacked) return FORMAT_WITH_PACKS;
   if (leases.lastCheckpoint > 0) return FORMAT_WITH_LEASE_CHECKPOINTS;
   if (sessions.uses > 0) return FORMAT_WITH_SESSIONS;
@@ -111,15 +117,16 @@ export function encodeHead(head: Head): Uint8Array {
     writer.varint(head.sessions.uses);
   }
   if (format >= FORMAT_WITH_LEASE_CHECKPOINTS) writer.varint(head.leases.lastCheckpoint);
+  if (format >= FORMAT_WITH_LIMITS) writer.bytes(head.limits);
   return writer.take();
 }
 
 export function decodeHead(bytes: Uint8Array): Head {
   const reader = new ByteReader(bytes);
   const format = reader.u8();
-  if (format < FORMAT || format > FORMAT_WITH_PACKS) {
+  if (format < FORMAT || format > FORMAT_WITH_LIMITS) {
     throw new UnknownStoreFormat(
-      `the head of the store has format ${format}, but this version supports ${FORMAT} to ${FORMAT_WITH_PACKS}: start a version that supports it`,
+      `the head of the store has format ${format}, but this version supports ${FORMAT} to ${FORMAT_WITH_LIMITS}: start a version that supports it`,
     );
   }
   const slot = reader.varint();
@@ -135,10 +142,23 @@ export function decodeHead(bytes: Uint8Array): Head {
   }
   if (format >= FORMAT_WITH_SESSIONS) sessions = { journal: readJournal(reader), uses: reader.varint() };
   if (format >= FORMAT_WITH_LEASE_CHECKPOINTS) leases = { ...leases, lastCheckpoint: reader.varint() };
+  const limits = format >= FORMAT_WITH_LIMITS ? reader.bytes().slice() : NO_LIMITS;
   if (reader.failed || !reader.atEnd)
     throw new StoreCorrupt("the head of the store cannot be decoded, although its checksum is correct");
   const isPacked = format >= FORMAT_WITH_PACKS;
-  return { slot, meta, revision, compactRevision, digest, checkpoint, keys, isPacked, leases, sessions };
+  return {
+    slot,
+    meta,
+    revision,
+    compactRevision,
+    digest,
+    checkpoint,
+    keys,
+    isPacked,
+    leases,
+    sessions,
+    limits,
+  };
 }
 
 function writeJournal(writer: ByteWriter, { generation, chunks, bytes }: JournalPlace): void {

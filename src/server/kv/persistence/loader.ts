@@ -17,6 +17,7 @@ import { KeyIndex, NO_KEY } from "../state/key-index.js";
 import { KeyMap } from "../state/key-map.js";
 import { readLeaseChange } from "../state/lease-codec.js";
 import { Leases } from "../state/leases.js";
+import { NO_LIMITS, restoreLimits } from "../state/limits-codec.js";
 import { MvccStore, NEVER_COMPACTED } from "../state/mvcc-store.js";
 import { outlinesOf } from "../state/record.js";
 import { readSessionChange } from "../state/session-codec.js";
@@ -84,6 +85,8 @@ export async function loadStore(records: RecordStore): Promise<{ head: Head; sto
     throw new StoreCorrupt("a key is attached to a lease that is missing");
   const { revision, compactRevision, digest } = head;
   const store = new MvccStore(records, index, revision, compactRevision, digest, indexed, leases, sessions);
+  if (!restoreLimits(store.limits, head.limits))
+    throw new StoreCorrupt("the limits in the head of the store cannot be decoded");
   return { head, store };
 }
 
@@ -129,6 +132,7 @@ export async function loadSnapshot(
   let revision = 0;
   let compactRevision = NEVER_COMPACTED;
   let digest = FRESH_DIGEST;
+  let limits = NO_LIMITS;
   let count = 0;
   let isComplete = false;
   let sliceTaken = 0;
@@ -141,6 +145,7 @@ export async function loadSnapshot(
       revision = frame.revision;
       compactRevision = frame.compactRevision;
       digest = frame.digest;
+      limits = frame.limits;
       leases = new Leases(frame.lastGrant, frame.begun, frame.lastCheckpoint);
       sessions = new ClientSessions(frame.sessionUses);
     } else if (frame.kind === "leases") {
@@ -170,7 +175,9 @@ export async function loadSnapshot(
   await replacement.load([]);
   if (!leases.restoreKeys(leaseOfKey, index))
     throw new BadSnapshot("a key is attached to a lease that is missing in the snapshot");
-  return new MvccStore(records, index, revision, compactRevision, digest, count, leases, sessions);
+  const store = new MvccStore(records, index, revision, compactRevision, digest, count, leases, sessions);
+  if (!restoreLimits(store.limits, limits)) throw new BadSnapshot("the snapshot contains invalid limits");
+  return store;
 }
 
 function addRecord(

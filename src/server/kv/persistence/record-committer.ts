@@ -4,6 +4,7 @@ import { assert } from "../../../base/assert.js";
 import { JournalCommit } from "../records/journal.js";
 import { type CheckpointChunk, type RecordStore, type RevisionKey, seal } from "../records/record-store.js";
 import { writeLeaseChange } from "../state/lease-codec.js";
+import { encodeLimits } from "../state/limits-codec.js";
 import type { MvccStore } from "../state/mvcc-store.js";
 import { writeSessionChange } from "../state/session-codec.js";
 import { Compactor } from "./compactor.js";
@@ -123,6 +124,7 @@ export class RecordCommitter {
     const { lastGrant, begun, lastCheckpoint } = leases;
     const { uses } = sessions;
     const digest = this.#store.digest.lanes;
+    const limits = encodeLimits(this.#store.limits);
     const keys = { live: index.live, sum: index.sum };
     const append = overlay.beginCommit();
     const { leases: leasesBefore, sessions: sessionsBefore } = this.#head;
@@ -151,6 +153,7 @@ export class RecordCommitter {
         isPacked: this.#head.isPacked || this.#records.mayPack?.(meta) === true,
         leases: { journal: ofLeases.place, lastGrant, begun, lastCheckpoint },
         sessions: { journal: ofSessions.place, uses },
+        limits,
       };
       const keepGenerations = [checkpoint.generation, this.#pending?.generation ?? checkpoint.generation];
       for (const { place } of [ofLeases, ofSessions]) {

@@ -9,6 +9,7 @@ import type { DigestLanes } from "../records/running-digest.js";
 import type { SessionChange } from "../state/client-sessions.js";
 import { readLeaseChange, writeLeaseChange } from "../state/lease-codec.js";
 import type { LeaseChange } from "../state/leases.js";
+import { NO_LIMITS } from "../state/limits-codec.js";
 import { readSessionChange, writeSessionChange } from "../state/session-codec.js";
 
 /** A snapshot has the lowest format that can represent it, so that an older release can read it until then. */
@@ -16,6 +17,7 @@ const FORMAT = 2;
 const FORMAT_WITH_LEASES = 3;
 const FORMAT_WITH_SESSIONS = 4;
 const FORMAT_WITH_LEASE_CHECKPOINTS = 5;
+const FORMAT_WITH_LIMITS = 6;
 const KIND_HEADER = 1;
 const KIND_RECORDS = 2;
 const KIND_END = 3;
@@ -42,6 +44,8 @@ interface SnapshotCounts {
   readonly lastCheckpoint: number;
   /** `ClientSessions.uses`. */
   readonly sessionUses: number;
+  /** From `encodeLimits`. */
+  readonly limits: Uint8Array;
 }
 
 export interface SnapshotHeader extends SnapshotCounts {
@@ -90,7 +94,8 @@ function framed(write: (writer: ByteWriter) => void): Uint8Array {
   return end(writer);
 }
 
-function formatOf({ lastGrant, begun, lastCheckpoint, sessionUses }: SnapshotCounts): number {
+function formatOf({ lastGrant, begun, lastCheckpoint, sessionUses, limits }: SnapshotCounts): number {
+  if (limits.length > 0) return FORMAT_WITH_LIMITS;
   if (lastCheckpoint > 0) return FORMAT_WITH_LEASE_CHECKPOINTS;
   if (sessionUses > 0) return FORMAT_WITH_SESSIONS;
   return lastGrant > 0 || begun > 0 ? FORMAT_WITH_LEASES : FORMAT;
@@ -100,7 +105,7 @@ export function encodeHeaderFrame(
   revision: number,
   compactRevision: number,
   digest: DigestLanes,
-  counts: SnapshotCounts = { lastGrant: 0, begun: 0, lastCheckpoint: 0, sessionUses: 0 },
+  counts: SnapshotCounts = { lastGrant: 0, begun: 0, lastCheckpoint: 0, sessionUses: 0, limits: NO_LIMITS },
 ): Uint8Array {
   const { lastGrant, begun, lastCheckpoint, sessionUses } = counts;
   const format = formatOf(counts);
@@ -117,6 +122,7 @@ export function encodeHeaderFrame(
     }
     if (format >= FORMAT_WITH_SESSIONS) writer.varint(sessionUses);
     if (format >= FORMAT_WITH_LEASE_CHECKPOINTS) writer.varint(lastCheckpoint);
+    if (format >= FORMAT_WITH_LIMITS) writer.bytes(counts.limits);
   });
 }
 
@@ -232,9 +238,9 @@ function readFrame(payload: Uint8Array, reader: ByteReader): SnapshotFrame | nul
 
 function readHeader(reader: ByteReader): SnapshotHeader {
   const format = reader.u8();
-  if (format < FORMAT || format > FORMAT_WITH_LEASE_CHECKPOINTS)
+  if (format < FORMAT || format > FORMAT_WITH_LIMITS)
     throw new BadSnapshot(
-      `the state in the snapshot has format ${format}, but this version supports ${FORMAT} to ${FORMAT_WITH_LEASE_CHECKPOINTS}: start a version that supports it`,
+      `the state in the snapshot has format ${format}, but this version supports ${FORMAT} to ${FORMAT_WITH_LIMITS}: start a version that supports it`,
     );
   const revision = reader.varint();
   const compactRevision = reader.varint() - 1;
@@ -244,7 +250,9 @@ function readHeader(reader: ByteReader): SnapshotHeader {
   const begun = hasLeases ? reader.varint() : 0;
   const sessionUses = format >= FORMAT_WITH_SESSIONS ? reader.varint() : 0;
   const lastCheckpoint = format >= FORMAT_WITH_LEASE_CHECKPOINTS ? reader.varint() : 0;
-  return { kind: "header", revision, compactRevision, digest, lastGrant, begun, lastCheckpoint, sessionUses };
+  const limits = format >= FORMAT_WITH_LIMITS ? reader.bytes() : NO_LIMITS;
+  const counts = { lastGrant, begun, lastCheckpoint, sessionUses, limits };
+  return { kind: "header", revision, compactRevision, digest, ...counts };
 }
 
 function readLeases(reader: ByteReader): SnapshotFrame {

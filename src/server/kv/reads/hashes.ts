@@ -1,6 +1,7 @@
 // Hashes of everything in the store, for comparing replicas. They read the records in slices.
 import { crc32 } from "../../../base/crc32.js";
 import type { KvAnswer } from "../state/commands.js";
+import { encodeLimits } from "../state/limits-codec.js";
 import type { MvccStore } from "../state/mvcc-store.js";
 import { frozenRecords, type SlicedRecords } from "./frozen.js";
 import { StateHash } from "./state-hash.js";
@@ -15,6 +16,7 @@ export async function hashState(store: MvccStore, records: SlicedRecords): Promi
   const hash = new StateHash();
   hash.number(revision);
   hash.number(compactRevision + 1);
+  if (store.limits.areUsed) hash.bytes(encodeLimits(store.limits));
   const leases = store.leases.all();
   const sessions = [...store.sessions.all()];
   for (let i = 0; i < leases.length; i += 1) {

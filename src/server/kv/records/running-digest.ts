@@ -17,6 +17,7 @@ const TAG_LEASE_END = 0x656e6473;
 const TAG_LEASE_TIMES = 0x74696d65;
 const TAG_LEASE_CHECKPOINT = 0x6c656674;
 const TAG_SESSION = 0x73657373;
+const TAG_LIMITS = 0x6c696d69;
 
 export class RunningDigest {
   #a: number;
@@ -76,6 +77,12 @@ export class RunningDigest {
     this.#mix(TAG_SESSION);
     this.#mixNumber(id);
     this.#mixNumber(number);
+  }
+
+  /** The limits of the cluster have changed, and this is their encoding. */
+  limits(encoded: Uint8Array): void {
+    this.#mix(TAG_LIMITS);
+    for (const byte of encoded) this.#mix(byte);
   }
 
   refusal(name: string): void {

@@ -5,7 +5,9 @@ import type { Budget } from "../reads/read-scheduler.js";
 import type { Steps } from "../reads/steps.js";
 import type { SessionWrite } from "../state/client-sessions.js";
 import type { ClientCommand, KvCommand, KvRefusal, KvResult } from "../state/commands.js";
+import { encodeLimits } from "../state/limits-codec.js";
 import type { MvccStore } from "../state/mvcc-store.js";
+import { refusalByLimits } from "./admission.js";
 import { answerToKeep, decodeAnswer } from "./answer-codec.js";
 import { checkCommand } from "./check.js";
 import { endLeases } from "./lease-steps.js";
@@ -29,7 +31,11 @@ export function applyCommand(store: MvccStore, command: KvCommand): KvResult {
 }
 
 export function applyShort(store: MvccStore, command: ShortCommand, budget: Budget): KvResult {
-  return resultOf(store, checkCommand(command) ?? execute(store, command, budget));
+  return resultOf(store, refusalOf(store, command) ?? execute(store, command, budget));
+}
+
+function refusalOf({ limits }: MvccStore, command: KvCommand): KvRefusal | null {
+  return checkCommand(command, limits.maxTxnOps) ?? refusalByLimits(limits, command);
 }
 
 function resultOf(store: MvccStore, outcome: Outcome): KvResult {
@@ -51,7 +57,7 @@ export function isLong(command: KvCommand): command is LongCommand {
 
 /** Where it pauses has no influence on the result or the state. */
 export function* applyLong(store: MvccStore, command: LongCommand, budget: Budget): Steps<KvResult> {
-  const refusal = checkCommand(command);
+  const refusal = refusalOf(store, command);
   if (refusal !== null) return resultOf(store, refusal);
   switch (command.kind) {
     case "deleteRange": {
@@ -121,6 +127,10 @@ function execute(store: MvccStore, command: ShortCommand, budget: Budget): Outco
       const closed = store.sessions.closeUnused(command.sessions);
       return { kind: "sessionExpiry", revision: store.revision, closed };
     }
+    case "limits":
+      if (!store.limits.change(command.change)) return "tooManyAlarms";
+      store.digest.limits(encodeLimits(store.limits));
+      return { kind: "limits", revision: store.revision };
     default:
       return unreachable(command);
   }

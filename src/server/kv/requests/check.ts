@@ -15,29 +15,32 @@ import {
   type TxnRequest,
 } from "../../../transport/proto/gen/rpc.js";
 import { MAX_SESSION_ID } from "../state/client-sessions.js";
+import { DEFAULT_LIMIT_VALUES } from "../state/cluster-limits.js";
 import type { KvCommand, KvQuery, KvRefusal } from "../state/commands.js";
 import { KeyMap } from "../state/key-map.js";
 import { KeyRanges } from "./key-ranges.js";
 
-/**
- * Limit for the comparisons, and for the operations of each branch, of a transaction. A nested one gets what is left.
- */
-export const MAX_TXN_OPS = 128;
+const DEFAULT_TXN_OPS = DEFAULT_LIMIT_VALUES["max-txn-ops"];
+/** How deep transactions may be nested with any limit on operations. The answer to a deeper one may not decode. */
+const MAX_TXN_DEPTH = 128;
 /** In seconds; about 285 years. */
 const MAX_LEASE_TTL = 9_000_000_000;
 
 const SORT_ORDERS: ReadonlySet<number> = new Set(Object.values(SortOrder));
 const SORT_TARGETS: ReadonlySet<number> = new Set(Object.values(SortTarget));
 
-/** Returns null if the command itself is fine; it may still be refused when it is executed. */
-export function checkCommand(command: KvCommand): KvRefusal | null {
+/**
+ * Returns null if the command itself is fine; it may still be refused when it is executed. `maxTxnOps` limits the
+ * comparisons, and the operations of each branch, of a transaction. A nested one gets what is left.
+ */
+export function checkCommand(command: KvCommand, maxTxnOps = DEFAULT_TXN_OPS): KvRefusal | null {
   switch (command.kind) {
     case "put":
       return checkPut(command.request);
     case "deleteRange":
       return checkDeleteRange(command.request);
     case "txn":
-      return checkTxn(command.request);
+      return checkTxn(command.request, maxTxnOps);
     case "leaseGrant":
       return checkGrant(command.request);
     case "sessionOpen":
@@ -47,6 +50,7 @@ export function checkCommand(command: KvCommand): KvRefusal | null {
     case "leaseTimes":
     case "leaseExpiry":
     case "leaseCheckpoint":
+    case "limits":
     // The command in it is checked when it is executed.
     case "sessionWrite":
     case "sessionExpiry":
@@ -56,7 +60,7 @@ export function checkCommand(command: KvCommand): KvRefusal | null {
   }
 }
 
-export function checkQuery(query: KvQuery): KvRefusal | null {
+export function checkQuery(query: KvQuery, maxTxnOps = DEFAULT_TXN_OPS): KvRefusal | null {
   switch (query.kind) {
     case "range":
     case "encodedRange":
@@ -64,12 +68,13 @@ export function checkQuery(query: KvQuery): KvRefusal | null {
     case "list":
       return checkRange(query.list.request);
     case "txn":
-      return isReadOnly(query.request) ? checkTxn(query.request) : "malformed";
+      return isReadOnly(query.request) ? checkTxn(query.request, maxTxnOps) : "malformed";
     case "lease":
     case "leases":
     case "sessions":
     case "revision":
     case "status":
+    case "liveBytes":
     case "hash":
     case "historyHash":
       return null;
@@ -131,8 +136,8 @@ function checkDeleteRange(request: DeleteRangeRequest): KvRefusal | null {
   return request.key.length === 0 ? "emptyKey" : null;
 }
 
-function checkTxn(request: TxnRequest): KvRefusal | null {
-  const refusal = checkOperations(request, MAX_TXN_OPS);
+function checkTxn(request: TxnRequest, maxOps: number): KvRefusal | null {
+  const refusal = checkOperations(request, maxOps, 0);
   if (refusal !== null) return refusal;
   return hasDuplicates(request.success) || hasDuplicates(request.failure) ? "duplicateKey" : null;
 }
@@ -156,22 +161,22 @@ function isPlainlyDistinct(ops: readonly RequestOp[]): boolean {
   return true;
 }
 
-function checkOperations(request: TxnRequest, budget: number): KvRefusal | null {
+function checkOperations(request: TxnRequest, budget: number, depth: number): KvRefusal | null {
   const count = Math.max(request.compare.length, request.success.length, request.failure.length);
-  if (count > budget) return "tooManyOps";
+  if (count > budget || depth > MAX_TXN_DEPTH) return "tooManyOps";
   for (const compare of request.compare) if (compare.key.length === 0) return "emptyKey";
   for (const op of request.success) {
-    const refusal = checkOperation(op, budget - count);
+    const refusal = checkOperation(op, budget - count, depth);
     if (refusal !== null) return refusal;
   }
   for (const op of request.failure) {
-    const refusal = checkOperation(op, budget - count);
+    const refusal = checkOperation(op, budget - count, depth);
     if (refusal !== null) return refusal;
   }
   return null;
 }
 
-function checkOperation(op: RequestOp, budget: number): KvRefusal | null {
+function checkOperation(op: RequestOp, budget: number, depth: number): KvRefusal | null {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = op;
   const kinds =
     Number(requestRange !== undefined) +
@@ -182,7 +187,7 @@ function checkOperation(op: RequestOp, budget: number): KvRefusal | null {
   if (requestRange !== undefined) return checkRange(requestRange);
   if (requestPut !== undefined) return checkPut(requestPut);
   if (requestDeleteRange !== undefined) return checkDeleteRange(requestDeleteRange);
-  if (requestTxn !== undefined) return checkOperations(requestTxn, budget);
+  if (requestTxn !== undefined) return checkOperations(requestTxn, budget, depth + 1);
   return "keyNotFound";
 }
 

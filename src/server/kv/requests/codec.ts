@@ -16,6 +16,7 @@ import type { SessionUse } from "../state/client-sessions.js";
 import type { ClientCommand, KvCommand } from "../state/commands.js";
 import { readLeaseId, writeLeaseId } from "../state/lease-codec.js";
 import type { GrantedLease, LeaseCheckpoint } from "../state/leases.js";
+import { readLimitsChange, writeLimitsChange } from "../state/limits-codec.js";
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -34,6 +35,7 @@ const KIND_SESSION_WRITE = 10;
 const KIND_SESSION_EXPIRY = 11;
 const KIND_LEASE_EXPIRY = 12;
 const KIND_LEASE_CHECKPOINT = 13;
+const KIND_LIMITS = 20;
 
 const KINDS: Readonly<Record<KvCommand["kind"], number>> = {
   put: KIND_PUT,
@@ -48,6 +50,7 @@ const KINDS: Readonly<Record<KvCommand["kind"], number>> = {
   sessionOpen: KIND_SESSION_OPEN,
   sessionWrite: KIND_SESSION_WRITE,
   sessionExpiry: KIND_SESSION_EXPIRY,
+  limits: KIND_LIMITS,
 };
 
 /** A command that cannot be encoded or decoded. */
@@ -97,6 +100,12 @@ export function encodeCommand(command: KvCommand): Uint8Array {
       case "sessionExpiry": {
         const numbers = command.sessions.flatMap(({ id, lastUse }) => [id, lastUse]);
         return encodeNumbers(KIND_SESSION_EXPIRY, numbers);
+      }
+      case "limits": {
+        const writer = ByteWriter.forShort();
+        writer.u8(KIND_LIMITS);
+        writeLimitsChange(writer, command.change);
+        return writer.take();
       }
       default:
         return unreachable(command);
@@ -211,6 +220,8 @@ export function decodeCommand(bytes: Uint8Array): KvCommand {
         return readWith(message, readSessionWrite);
       case KIND_SESSION_EXPIRY:
         return { kind: "sessionExpiry", sessions: readWith(message, readSessionUses) };
+      case KIND_LIMITS:
+        return { kind: "limits", change: readWith(message, readLimitsChange) };
     }
   } catch (error) {
     throw new MalformedCommand(`a command cannot be decoded: ${(error as Error).message}`, { cause: error });

@@ -17,6 +17,7 @@ import type {
   TxnResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import type { SessionRefusal, SessionUse, SessionWrite } from "./client-sessions.js";
+import type { ByteCount, LimitsChange } from "./cluster-limits.js";
 import type { GrantedLease, LeaseCheckpoint } from "./leases.js";
 
 export type KvCommand = (
@@ -50,6 +51,8 @@ export type KvCommand = (
   | { readonly kind: "sessionWrite"; readonly write: SessionWrite; readonly command: ClientCommand }
   /** A leader has seen these sessions unused for a long time. */
   | { readonly kind: "sessionExpiry"; readonly sessions: readonly SessionUse[] }
+  /** Since protocol version 5. */
+  | { readonly kind: "limits"; readonly change: LimitsChange }
 ) & {
   /** The bytes that `request` was decoded from, if any, so that it need not be encoded again. */
   readonly encoded?: Uint8Array;
@@ -73,6 +76,9 @@ export type KvRefusal =
   | "futureRevision"
   | "invalidSortOption"
   | "malformed"
+  | "noSpace"
+  | "corrupt"
+  | "tooManyAlarms"
   | SessionRefusal;
 
 /** `revision` is the store's revision after the command. */
@@ -83,7 +89,7 @@ export type KvResult =
   | { readonly kind: "compact"; readonly revision: number; readonly response: CompactionResponse }
   | { readonly kind: "leaseGrant"; readonly revision: number; readonly response: LeaseGrantResponse }
   | { readonly kind: "leaseRevoke"; readonly revision: number; readonly response: LeaseRevokeResponse }
-  | { readonly kind: "leaseTimes" | "leaseCheckpoint"; readonly revision: number }
+  | { readonly kind: "leaseTimes" | "leaseCheckpoint" | "limits"; readonly revision: number }
   /** `ended`: how many of the leases existed and are gone now. */
   | { readonly kind: "leaseExpiry"; readonly revision: number; readonly ended: number }
   | { readonly kind: "sessionOpen"; readonly revision: number; readonly id: number }
@@ -105,6 +111,7 @@ export type KvQuery =
   | { readonly kind: "sessions" }
   | { readonly kind: "revision" }
   | { readonly kind: "status" }
+  | { readonly kind: "liveBytes" }
   | { readonly kind: "hash" }
   /** A checksum of the keys and their history up to this revision; 0 stands for the newest one. */
   | { readonly kind: "historyHash"; readonly upTo: number };
@@ -135,6 +142,7 @@ export type KvAnswer =
       readonly size: number;
       readonly sizeInUse: number;
     }
+  | { readonly kind: "liveBytes"; readonly revision: number; readonly count: ByteCount }
   /** A hash of the whole logical state, equal on replicas that have executed the same commands. */
   | { readonly kind: "hash"; readonly revision: number; readonly hash: string }
   /** Equal on replicas that have the same keys and history, for the same `compactRevision` and `hashRevision`. */

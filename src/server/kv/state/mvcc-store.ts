@@ -9,6 +9,7 @@ import { Overlay } from "../records/overlay.js";
 import { type RecordStore, recordName, StoreCorrupt } from "../records/record-store.js";
 import { type DigestLanes, RunningDigest } from "../records/running-digest.js";
 import { ClientSessions } from "./client-sessions.js";
+import { ClusterLimits } from "./cluster-limits.js";
 import type { KvRefusal } from "./commands.js";
 import { type KeyIndex, NO_KEY } from "./key-index.js";
 import type { Lease } from "./lease.js";
@@ -24,6 +25,7 @@ export class MvccStore {
   readonly index: KeyIndex;
   readonly leases: Leases;
   readonly sessions: ClientSessions;
+  readonly limits: ClusterLimits = new ClusterLimits(this);
   overlay: Overlay;
   /** Covers every change since the cluster was created. */
   readonly digest: RunningDigest;
@@ -123,6 +125,7 @@ export class MvccStore {
     const id = this.index.put(name, main, sub);
     this.index.setValueLength(id, value.length);
     this.leases.attach(name, id, lease);
+    this.limits.add(key.length + value.length);
     const created = this.index.created(id);
     const version = this.index.version(id);
     this.#append(main, sub, encodePut(this.#blocks, main, sub, key, created, version, lease, value));
@@ -151,6 +154,7 @@ export class MvccStore {
   #appendTombstone(keys: readonly string[]): void {
     const main = this.revision + 1;
     const sub = this.#parts;
+    for (const key of keys) this.limits.add(key.length);
     this.#append(main, sub, encodeTombstone(this.#blocks, main, sub, keys));
   }
 

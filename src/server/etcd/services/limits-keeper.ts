@@ -1,0 +1,154 @@
+// Keeps the limits in the state up to date: each member enters its own flags, and the leader removes those of former
+// members and counts what compactions have freed. Every step may be repeated or arrive late, and is then corrected.
+import { setTimeout as sleep } from "node:timers/promises";
+import { LIMIT_NAMES, type LimitsChange, type LimitValues } from "../../kv/state/cluster-limits.js";
+import { quotaAlarms } from "../calls/alarms.js";
+import { failureOf, notAllUpgraded, refused } from "../calls/errors.js";
+import type { KvReplica } from "../calls/kv-replica.js";
+import type { Call, UnaryCall } from "../calls/service.js";
+
+/** Before this protocol version, members cannot decode a change of the limits (V7). */
+const LIMITS_VERSION = 5;
+const INTERVAL_MS = 200;
+/** While there is room, the leader rests this many times as long as its last count took. */
+const REST_FACTOR = 20;
+/** How long, and in which steps, a starting member waits for its flags to take effect. */
+const START_MS = 1_000;
+const START_STEP_MS = 10;
+
+export interface LimitsPorts {
+  readonly replica: KvReplica;
+  /** The limits that this member was started with. */
+  readonly flags: LimitValues;
+  readonly onBug: (error: unknown) => void;
+  /** Called once for each thing that an operator should know, and when the store has room again. */
+  readonly onNotice: (level: "info" | "warn", text: string) => void;
+}
+
+export class LimitsKeeper {
+  readonly #ports: LimitsPorts;
+  readonly #timer: NodeJS.Timeout;
+  #looking: Promise<void> | null = null;
+  #counting: Promise<void> | null = null;
+  #restsUntil = 0;
+  #warnings: readonly string[] = [];
+  #wasNearlyFull = false;
+
+  constructor(ports: LimitsPorts) {
+    this.#ports = ports;
+    this.#timer = setInterval(() => void this.look(), INTERVAL_MS).unref();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  /** Resolves when this member's flags are in the state, or cannot be soon, as during an upgrade. */
+  async started(): Promise<void> {
+    for (let ms = 0; ms < START_MS && !this.#areFlagsEntered(); ms += START_STEP_MS) {
+      void this.look();
+      await sleep(START_STEP_MS);
+    }
+  }
+
+  look(): Promise<void> {
+    this.#looking ??= this.#attempt(() => this.#update()).finally(() => {
+      this.#looking = null;
+    });
+    return this.#looking;
+  }
+
+  /** Rejects like a call. */
+  async change(change: LimitsChange, call?: Pick<Call, "signal">): Promise<void> {
+    if (!this.#isKnownToAll()) throw notAllUpgraded();
+    const result = await this.#ports.replica.propose(
+      { kind: "limits", change },
+      call && { signal: call.signal },
+    );
+    if (result.kind === "refused") throw refused(result.refusal);
+  }
+
+  /** If space is short, a compaction is answered only when its space can be used, since the next call may need it. */
+  async compacted(call: UnaryCall): Promise<void> {
+    if (!this.#ports.replica.limits().isNearlyFull) return;
+    call.liftTimeLimit();
+    await this.counted();
+  }
+
+  /** Resolves when the compactions so far are counted, or this member has failed to, which leaves it to the leader. */
+  async counted(): Promise<void> {
+    // A count in progress may have begun before the last of them.
+    await this.#counting;
+    if (!this.#ports.replica.limits().isCountDue) return;
+    this.#counting ??= this.#attempt(() => this.#count()).finally(() => {
+      this.#counting = null;
+    });
+    await this.#counting;
+  }
+
+  async #count(): Promise<void> {
+    const start = performance.now();
+    const answer = await this.#ports.replica.read({ kind: "liveBytes" }, { local: true });
+    if (answer.kind !== "liveBytes") throw new TypeError(`the machine answered with ${answer.kind}`);
+    const end = performance.now();
+    this.#restsUntil = end + (end - start) * REST_FACTOR;
+    await this.change({ kind: "count", count: answer.count });
+  }
+
+  async #update(): Promise<void> {
+    const { replica, flags } = this.#ports;
+    if (!replica.limits().areUsed && Object.keys(flags).length === 0) return;
+    const { id, role, leader, isServing } = replica.status();
+    if (!isServing || leader === 0 || !this.#isKnownToAll()) return;
+    if (!this.#areFlagsEntered()) await this.change({ kind: "flags", member: id, values: flags });
+    this.#tell();
+    if (role !== "leader") return;
+    for (const member of replica.limits().state.flags.keys()) {
+      const hasStore = replica.members().some((one) => one.id === member && !one.isWitness);
+      if (!hasStore) await this.change({ kind: "flags", member, values: {} });
+    }
+    const isUrgent = replica.limits().isNearlyFull;
+    if (this.#counting === null && (isUrgent || performance.now() >= this.#restsUntil)) void this.counted();
+  }
+
+  #tell(): void {
+    const { replica, flags, onNotice } = this.#ports;
+    const limits = replica.limits();
+    // Until the count, the store may only seem to be that full.
+    if (limits.isCountDue && !limits.isFull) return;
+    const overruled = LIMIT_NAMES.filter(
+      (name) => (flags[name] ?? limits.values[name]) !== limits.values[name],
+    );
+    const warnings = [
+      ...overruled.map(
+        (name) =>
+          `--${name} is ${flags[name]} here, but the cluster's is ${limits.values[name] || "off"}; to see why, run: synod limits show`,
+      ),
+      ...quotaAlarms(limits),
+    ];
+    for (const text of warnings) if (!this.#warnings.includes(text)) onNotice("warn", text);
+    if (this.#wasNearlyFull && !limits.isNearlyFull)
+      onNotice("info", "the store is well within its quota again");
+    this.#warnings = warnings;
+    this.#wasNearlyFull = limits.isNearlyFull;
+  }
+
+  #areFlagsEntered(): boolean {
+    const { replica, flags } = this.#ports;
+    const entered = replica.limits().state.flags.get(replica.status().id) ?? {};
+    return LIMIT_NAMES.every((name) => entered[name] === flags[name]);
+  }
+
+  #isKnownToAll(): boolean {
+    return (this.#ports.replica.roster?.version ?? 0) >= LIMITS_VERSION;
+  }
+
+  async #attempt(work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      // This member cannot serve now, or no leader can. The next look will find the same work.
+      if (failureOf(error, false) === null) this.#ports.onBug(error);
+    }
+  }
+}
