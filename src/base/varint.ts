@@ -2,7 +2,7 @@
 
 export function varintLength(value: number): number {
   let length = 1;
-  for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) length += 1;
+  for (let limit = 0x80; value >= limit; limit *= 0x80) length += 1;
   return length;
 }
 
@@ -11,9 +11,10 @@ export function writeVarint(bytes: Uint8Array, at: number, value: number): numbe
   let end = at;
   let rest = value;
   while (rest >= 0x80) {
-    bytes[end] = (rest % 0x80) | 0x80;
+    bytes[end] = (rest & 0x7f) | 0x80;
     end += 1;
-    rest = Math.floor(rest / 0x80);
+    // A shift is much faster than a division, but takes only 32 bits.
+    rest = rest < 2 ** 31 ? rest >> 7 : Math.floor(rest / 0x80);
   }
   bytes[end] = rest;
   return end + 1;

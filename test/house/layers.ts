@@ -93,6 +93,7 @@ export const PLATFORM_USES: Readonly<Record<string, string>> = {
   "src/library/machine/state-writer.ts Date": "a state may hold dates; no clock is read",
   "src/base/cancel.ts globalThis": "looks up a type where the platform's types are installed, and no value",
   "src/base/crc32.ts globalThis": "takes Node's zlib where there is one, for speed; works without",
+  "src/base/latin1.ts globalThis": "takes Node's Buffer where there is one, for speed; works without",
   "src/base/utf8.ts TextEncoder":
     "standard in Node.js and browsers, and much faster than our own for long texts",
   "src/base/utf8.ts TextDecoder": "as TextEncoder",

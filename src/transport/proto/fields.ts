@@ -1,6 +1,7 @@
 // Writes fields of a message into bytes that the caller has made room in. It is for the messages that carry most of the
 // data: the generated codecs give the same bytes, but convert every number to a bigint and copy nested messages.
 // Fields that are zero or empty are left out. A tag is the first byte of a field: its number and wire type.
+import { writeLatin1 } from "../../base/latin1.js";
 import { varintLength, writeVarint } from "../../base/varint.js";
 import type { KeyValue } from "./gen/kv.js";
 
@@ -49,7 +50,7 @@ export function writeKeyValue(
 ): number {
   const { key, value, lease } = kv;
   let at = writeNumber(bytes, writeNumber(bytes, from, tag, length), KV.key, key.length);
-  if (typeof key === "string") for (let i = 0; i < key.length; i += 1) bytes[at + i] = key.charCodeAt(i);
+  if (typeof key === "string") writeLatin1(bytes, at, key);
   else bytes.set(key, at);
   at = writeNumber(bytes, at + key.length, KV.created, kv.createRevision);
   at = writeNumber(bytes, at, KV.modified, kv.modRevision);

@@ -3,7 +3,7 @@
 // Records share large blocks of memory.
 import type { ByteBlocks } from "../../../base/byte-blocks.js";
 import { ByteReader } from "../../../base/bytes.js";
-import { bytesOfLatin1, latin1OfBytes } from "../../../base/latin1.js";
+import { bytesOfLatin1, latin1OfBytes, writeLatin1 } from "../../../base/latin1.js";
 import { varintLength, writeVarint } from "../../../base/varint.js";
 import type { KeyValue } from "../../../transport/proto/gen/kv.js";
 import { recordName, SEAL_BYTES, StoreCorrupt, seal } from "../records/record-store.js";
@@ -56,7 +56,7 @@ export function encodeTombstone(
   let at = SEAL_BYTES + 1;
   for (const key of keys) {
     at = writeVarint(bytes, at, key.length);
-    for (let i = 0; i < key.length; i += 1) bytes[at + i] = key.charCodeAt(i);
+    writeLatin1(bytes, at, key);
     at += key.length;
   }
   return seal(bytes, main, sub);
