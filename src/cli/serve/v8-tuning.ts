@@ -46,12 +46,17 @@ function heapBytes(): { young: number; old: number } {
 
 /** The major versions of V8 that are known to have these flags. Others might print an error. */
 const VERSIONS = [13, 14];
-const FLAGS = ["--invocation-count-for-maglev=100", "--minimum-invocations-after-ic-update=50"];
+const FLAGS = [
+  "--invocation-count-for-maglev=100",
+  "--minimum-invocations-after-ic-update=50",
+  "--invocation-count-for-turbofan=30000",
+];
 
 /**
- * Makes V8 optimize a server's functions sooner. By default it waits for hundreds of calls, and starts counting again
+ * Makes V8's quick compiler start sooner. By default it waits for hundreds of calls, and starts counting again
  * whenever a function takes a new path. A put runs through some 700 short functions, so a member that has just started,
- * or has just become the leader, would be slow for its first thousands of requests.
+ * or has just become the leader, would be slow for its first thousands of requests. The second, costly compiler
+ * starts later than by default: it would otherwise take an eighth of the CPU time of the first 20,000.
  */
 export function compileEarly(): void {
   if (!VERSIONS.includes(Number.parseInt(process.versions.v8, 10))) return;
