@@ -17,15 +17,18 @@ import type { StoreFile } from "./store-file.js";
 import type { ValueCopies } from "./values.js";
 import { LmdbWrites } from "./writes.js";
 
-/** Entries written, and entries looked up to remove records, between two pauses: about 2 ms. */
+/** Entries written between two pauses: about 2 ms. */
 const SLICE_PUTS = 500;
-const SLICE_REMOVALS = 250;
+/** Keys that are read after one search, in the hope that the next records to remove are among them. */
+const KEYS_AT_ONCE = 32;
 /** Records that are sorted at once to remove them, so that each of their packs is written only once. */
 const SORTED_REMOVALS = 4_096;
 
 /** Used again and again, since lmdb copies keys at once. */
 const RECORD_KEY = recordKey(0, 0, 0);
 const PACK_KEY = packKey(0, 0, 0);
+
+type Write = () => Promise<unknown>;
 
 export interface UnreadRecord extends RevisionKey {
   /** Throws `StoreCorrupt`. */
@@ -66,7 +69,7 @@ export class RecordEntries {
   }
 
   #inNextPack(area: number, main: number, sub: number): Uint8Array | undefined {
-    const key = this.#nextKey(area, main, sub);
+    const [key] = this.#keysFrom(area, main, sub, 1);
     if (key === undefined || !isPackKey(key)) return undefined;
     const place = { main: mainOf(key), sub: subOf(key) };
     const pack = this.#packAt(area, place.main, place.sub);
@@ -91,15 +94,12 @@ export class RecordEntries {
     }
   }
 
-  /** The key of the first entry from this revision on. */
-  #nextKey(area: number, main: number, sub: number): Uint8Array | undefined {
-    const range = { start: recordKey(area, main, sub, RECORD_KEY), end: areaEnd(area) };
-    const key = reading(() => {
-      const [first] = this.#file.db.getKeys(range);
-      return first;
-    });
-    if (key !== undefined) checkRecordKey(key);
-    return key;
+  /** The keys of the first entries from this revision on. No value is read, so none has to come from the disk. */
+  #keysFrom(area: number, main: number, sub: number, limit: number): Uint8Array[] {
+    const range = { start: recordKey(area, main, sub, RECORD_KEY), end: areaEnd(area), limit };
+    const keys = reading(() => [...this.#file.db.getKeys(range)]);
+    for (const key of keys) checkRecordKey(key);
+    return keys;
   }
 
   /** To be called when the records of another area are used. */
@@ -163,47 +163,60 @@ export class RecordEntries {
 
   #putPack(area: number, place: RevisionKey, records: readonly StoredRecord[]): Promise<unknown> {
     const key = packKey(area, place.main, place.sub, PACK_KEY);
-    if (records.length === 0) return this.#file.remove(key);
     return this.#file.put(key, encodePack(this.#blocks, place, records));
   }
 
   /** A pack is written again with the records that are left, so it gives their space back. */
-  remove(area: number, revisions: readonly RevisionKey[]): Promise<void> {
+  remove(area: number, revisions: readonly RevisionKey[], rest: () => Promise<void>): Promise<void> {
     const removal = this.#removal.then(async () => {
       for (let from = 0; from < revisions.length; from += SORTED_REMOVALS) {
-        await this.#removeSorted(area, revisions.slice(from, from + SORTED_REMOVALS).sort(byRevision));
+        const sorted = revisions.slice(from, from + SORTED_REMOVALS).sort(byRevision);
+        // Written in one turn, because lmdb begins a transaction for each turn, and syncs it.
+        const writes = new LmdbWrites();
+        for (const write of await this.#writesToRemove(area, sorted, rest)) writes.add(write());
+        await this.#file.answered(writes.done());
       }
     });
     this.#removal = Promise.allSettled([removal]);
     return removal;
   }
 
-  async #removeSorted(area: number, revisions: readonly RevisionKey[]): Promise<void> {
-    const writes = new LmdbWrites();
+  async #writesToRemove(
+    area: number,
+    revisions: readonly RevisionKey[],
+    rest: () => Promise<void>,
+  ): Promise<Write[]> {
+    const writes: Write[] = [];
     this.#file.db.resetReadTxn();
-    for (let from = 0, entries = 1; from < revisions.length; entries += 1) {
-      const { main, sub } = revisions[from]!;
-      // A search takes much longer than asking for a record that is stored alone.
-      const own = recordKey(area, main, sub, RECORD_KEY);
-      const key = this.#get(own) === undefined ? this.#nextKey(area, main, sub) : own;
-      if (key === undefined) break;
-      const place = { main: mainOf(key), sub: subOf(key) };
-      const gone: RevisionKey[] = [];
-      // At least one, because a damaged tree may return a lower key.
-      do {
-        gone.push(revisions[from]!);
-        this.#hints.drop(revisions[from]!.main);
-        from += 1;
-      } while (from < revisions.length && byRevision(revisions[from]!, place) <= 0);
-      if (isPackKey(key)) {
-        const left = this.#packAt(area, place.main, place.sub)?.check().without(gone) ?? null;
-        if (left !== null) writes.add(this.#putPack(area, place, left));
-      } else if (byRevision(gone.at(-1)!, place) === 0) {
-        writes.add(this.#file.remove(recordKey(area, place.main, place.sub, RECORD_KEY)));
+    for (let from = 0; from < revisions.length; await rest()) {
+      const keys = this.#keysFrom(area, revisions[from]!.main, revisions[from]!.sub, KEYS_AT_ONCE);
+      if (keys.length === 0) break;
+      // At least one is dealt with, because a damaged tree may return lower keys.
+      let to = from + 1;
+      for (const key of keys) {
+        const place = { main: mainOf(key), sub: subOf(key) };
+        while (to < revisions.length && byRevision(revisions[to]!, place) <= 0) to += 1;
+        const write = to > from ? this.#writeToRemove(area, key, revisions.slice(from, to)) : null;
+        if (write !== null) writes.push(write);
+        from = to;
       }
-      if (entries % SLICE_REMOVALS === 0) await this.#pause();
     }
-    await this.#file.answered(writes.done());
+    return writes;
+  }
+
+  /** Null if the entry has none of these records. */
+  #writeToRemove(area: number, key: Uint8Array, gone: readonly RevisionKey[]): Write | null {
+    const place = { main: mainOf(key), sub: subOf(key) };
+    for (const { main } of gone) this.#hints.drop(main);
+    if (isPackKey(key)) {
+      const left = this.#packAt(area, place.main, place.sub)?.check().without(gone) ?? null;
+      if (left === null) return null;
+      if (left.length > 0) {
+        const pack = encodePack(this.#blocks, place, left);
+        return () => this.#file.put(key as Buffer, pack);
+      }
+    } else if (byRevision(gone.at(-1)!, place) !== 0) return null;
+    return () => this.#file.remove(key as Buffer);
   }
 }
 

@@ -17,6 +17,7 @@ import {
   unseal,
 } from "../kv/records/record-store.js";
 import { spareAddressSpace } from "./address-space.js";
+import { BackgroundPace } from "./background-pace.js";
 import type { LmdbStats } from "./database.js";
 import { damaged, reading } from "./errors.js";
 import type { Change, RoomSource } from "./growth.js";
@@ -48,6 +49,7 @@ export class LmdbRecordStore implements RecordStore {
   readonly #values: ValueCopies;
   readonly #watch: StoreWatch;
   readonly #entries: RecordEntries;
+  readonly #pace = new BackgroundPace();
   /** A replacement's records are in another area, which becomes this one with a commit. */
   #area: number;
   /** Areas that were replaced, until a later commit has removed them. */
@@ -256,7 +258,7 @@ export class LmdbRecordStore implements RecordStore {
 
   /** Removes what the durable head does not need. */
   async #tidy(keepGenerations: readonly number[]): Promise<void> {
-    await this.#entries.remove(this.#area, this.#needless);
+    await this.#entries.remove(this.#area, this.#needless, () => this.rest());
     this.#needless = [];
     await this.#removeOtherGenerations(keepGenerations);
     for (const area of this.#leftAreas) await this.#forget(area);
@@ -269,7 +271,7 @@ export class LmdbRecordStore implements RecordStore {
 
   remove(revisions: readonly RevisionKey[]): Promise<void> {
     const change = { added: [], removed: PAGES_PER_REMOVAL * revisions.length };
-    return this.#writing(change, () => this.#entries.remove(this.#area, revisions));
+    return this.#writing(change, () => this.#entries.remove(this.#area, revisions, () => this.rest()));
   }
 
   async #removeOtherGenerations(kept: readonly number[]): Promise<void> {
@@ -307,6 +309,11 @@ export class LmdbRecordStore implements RecordStore {
   yieldToLoop(): Promise<void> {
     this.#watch.goesOn?.();
     return new Promise((resolve) => setImmediate(resolve));
+  }
+
+  rest(): Promise<void> {
+    this.#watch.goesOn?.();
+    return this.#pace.rest();
   }
 
   size(): { total: number; inUse: number } {

@@ -3,10 +3,15 @@
 import { isNoSpace } from "../../../base/no-space.js";
 import type { RecordStore, RevisionKey } from "../records/record-store.js";
 import { type MvccStore, NEVER_COMPACTED } from "../state/mvcc-store.js";
+import { RevisionQueue } from "./revision-queue.js";
 
-/** Keys visited, and changes dropped, between two pauses: about 2 ms. */
-const SLICE_KEYS = 1_000;
-const SLICE_CHANGES = 10_000;
+/** Keys visited, and changes dropped, between two pauses: about 0.2 ms. */
+const SLICE_KEYS = 100;
+const SLICE_CHANGES = 1_000;
+/** Deferred revisions that are looked at between two pauses. */
+const SLICE_DEFERRED = 10_000;
+/** So many revisions are collected and then removed in order, because neighbours share the pages of the store. */
+const ROUND_REMOVALS = 100_000;
 
 export class Compactor {
   readonly #store: MvccStore;
@@ -29,6 +34,8 @@ export class Compactor {
   readonly #pins: number[] = [];
   #running: Promise<void> | null = null;
   #stopped = false;
+  /** Revisions are missing from the index whose records are still there. A checkpoint would lose track of them. */
+  isRemoving = false;
   /** The error that stopped the compactor, if it failed. The next commit throws it. */
   failure: unknown = null;
 
@@ -81,7 +88,7 @@ export class Compactor {
   defer(revisions: readonly RevisionKey[]): void {
     let last = this.#deferred.at(-1);
     for (const revision of revisions) {
-      if (last === undefined || last.length === SLICE_CHANGES) {
+      if (last === undefined || last.length === SLICE_DEFERRED) {
         last = [];
         this.#deferred.push(last);
       }
@@ -125,14 +132,22 @@ export class Compactor {
   }
 
   async #pruneAll(target: number): Promise<void> {
-    let next: string | null = "";
-    while (next !== null && !this.#stopped) {
-      const removed: RevisionKey[] = [];
-      next = this.#pruneSlice(next, target, removed);
-      if (removed.length > 0) await this.#remove(removed);
-      await this.#records.yieldToLoop();
+    for (let next: string | null = ""; next !== null; ) {
+      const removed = new RevisionQueue();
+      while (next !== null && removed.size < ROUND_REMOVALS) {
+        next = this.#pruneSlice(next, target, removed);
+        this.isRemoving = removed.size > 0;
+        await this.#records.rest();
+        if (this.#stopped) return;
+      }
+      for (const some of removed.inOrder()) {
+        await this.#remove(some);
+        await this.#records.rest();
+        if (this.#stopped) return;
+      }
+      this.isRemoving = false;
     }
-    if (!this.#stopped) this.#prunedTo = target;
+    this.#prunedTo = target;
   }
 
   async #remove(removed: readonly RevisionKey[]): Promise<void> {
@@ -145,7 +160,7 @@ export class Compactor {
   }
 
   /** Returns the key at which the next slice starts, or null at the end. */
-  #pruneSlice(start: string, target: number, removed: RevisionKey[]): string | null {
+  #pruneSlice(start: string, target: number, removed: RevisionQueue): string | null {
     const index = this.#store.index;
     const keys: string[] = [];
     const ids: number[] = [];
@@ -166,7 +181,8 @@ export class Compactor {
       // Keys that were deleted together share a record. It is removed with the first of them, because the others are
       // compacted as well.
       const isNeeded = isTombstone && main > this.#checkpointBase;
-      (isNeeded ? deferred : removed).push({ main, sub });
+      if (isNeeded) deferred.push({ main, sub });
+      else removed.add({ main, sub });
     };
     for (let i = 0; i < keys.length; i += 1) {
       if (left > 0 && index.prune(keys[i]!, ids[i]!, target, left, drop)) continue;

@@ -229,7 +229,7 @@ export class RecordCommitter {
 
   #finishedCheckpoint(): Finished | null {
     const pending = this.#pending;
-    if (pending === null || pending.next !== null) return null;
+    if (pending === null || pending.next !== null || this.compactor.isRemoving) return null;
     this.#pending = null;
     const { generation, chunks, base, indexed } = pending;
     return { checkpoint: { generation, chunks, base }, indexed };

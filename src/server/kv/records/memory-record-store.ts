@@ -250,6 +250,10 @@ export class MemoryRecordStore implements RecordStore {
   }
 
   /** All of its space is in use. */
+  rest(): Promise<void> {
+    return this.yieldToLoop();
+  }
+
   async defragment(): Promise<void> {}
 
   risk<T>(read: () => T): T {

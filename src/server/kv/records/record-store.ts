@@ -124,6 +124,8 @@ export interface RecordStore extends Pick<DurableState, "commitAfter"> {
   adopt(replacement: Replacement): void;
   /** Resolves after all other pending work has had a turn: the pause between slices of long work. */
   yieldToLoop(): Promise<void>;
+  /** The pause between short steps of work that no client waits for. It may be longer, or none at all. */
+  rest(): Promise<void>;
   /** Size of the store in bytes: in total, and in use. */
   size(): { readonly total: number; readonly inUse: number };
   /** Gives the space that is not in use back to the system. Reads and commits go on meanwhile. */
