@@ -54,7 +54,7 @@ const NO_META = new Uint8Array(0);
 async function compacting(records: MemoryRecordStore): Promise<KvMachine> {
   const machine = await KvMachine.open(records, {
     records: 1,
-    keys: KEYS,
+    keys: 2 * KEYS,
     keysPerRecord: 1,
     chunkKeys: KEYS,
   });
