@@ -4,8 +4,13 @@
 import { resolve } from "node:path";
 import { build } from "esbuild";
 
-/** The program starts the last two in processes of their own. */
-const PROGRAMS = ["src/cli/main.js", "src/server/lmdb/check.js", "src/server/inspect/store-child.js"];
+/** The program starts all but the first in processes or threads of their own. */
+const PROGRAMS = [
+  "src/cli/main.js",
+  "src/server/lmdb/check.js",
+  "src/server/inspect/store-child.js",
+  "src/server/etcd/auth/bcrypt-thread.js",
+];
 
 /** Node's own modules, and lmdb, which imports many of them. */
 const REQUIRED = /^(node:.*|lmdb)$/;

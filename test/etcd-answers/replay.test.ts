@@ -13,8 +13,7 @@ import { type Answered, type Plain, plain, withoutTopHeader } from "./answers.js
 import { isPutReportedFirst, withoutLeasesIfKeysOnly } from "./differences.js";
 import type { Operation } from "./operations.js";
 
-const NONE = "(etcd has no such answer)";
-const ERRORS: Record<KvRefusal, string> = {
+const ERRORS: Partial<Record<KvRefusal, string>> = {
   emptyKey: "etcdserver: key is not provided",
   keyNotFound: "etcdserver: key not found",
   valueProvided: "etcdserver: value is provided",
@@ -27,14 +26,8 @@ const ERRORS: Record<KvRefusal, string> = {
   compacted: "etcdserver: mvcc: required revision has been compacted",
   futureRevision: "etcdserver: mvcc: required revision is a future revision",
   invalidSortOption: "etcdserver: invalid sort option",
-  malformed: NONE,
   noSpace: "etcdserver: mvcc: database space exceeded",
   corrupt: "etcdserver: corrupt cluster",
-  tooManyAlarms: NONE,
-  sessionClosed: NONE,
-  sessionFull: NONE,
-  writeNumber: NONE,
-  answerNotKept: NONE,
 };
 
 /** Makes checkpoints of the index take several commits. */
@@ -92,7 +85,7 @@ async function replay(restartEvery: number): Promise<void> {
     const { operation: kind, request } = answered;
     const found =
       result.kind === "refused"
-        ? { operation: kind, request, error: ERRORS[result.refusal] }
+        ? { operation: kind, request, error: ERRORS[result.refusal] ?? "(etcd has no such answer)" }
         : {
             operation: kind,
             request,

@@ -42,7 +42,7 @@ export const LAYOUT: Layout = {
   order: {
     src: words("cli server testing client index.ts library playground transport paxos base"),
     "src/server": words("etcd inspect backup lmdb kv"),
-    "src/server/etcd": words("metrics listener services calls"),
+    "src/server/etcd": words("metrics listener services auth calls"),
     "src/server/kv": words("machine.ts watch expiry requests persistence reads state records"),
     "src/client": words("coordination store calls connection api"),
     "src/library": words("api node replica wal wire machine"),
@@ -64,6 +64,8 @@ export const LAYOUT: Layout = {
     yaml: "src/cli",
     "prom-client": "src/server/etcd",
     lmdb: "src/server",
+    bcryptjs: "src/server/etcd/auth",
+    jose: "src/server/etcd/auth",
     ws: "src/server/etcd",
     preact: "src/playground/page",
     "@preact/signals": "src/playground/page",

@@ -16,7 +16,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     name: "F18 unconfirmed",
     what: "a leader renews leases without asking a quorum whether it still leads",
     file: KEEPER,
-    find: 'await this.#options.replica.read({ kind: "lease", id, keys: false });',
+    find: 'await this.#options.replica.read({ kind: "lease", id, keys: false, caller: MEMBER });',
     replace: "",
   },
   {

@@ -1,6 +1,8 @@
 // Compacts the key history automatically. Every member keeps track of the schedule, but only the leader proposes.
+
 import type { Logger } from "pino";
 import type { KvReplica } from "../../server/etcd/calls/kv-replica.js";
+import type { Access } from "../../server/kv/requests/authorize.js";
 import { type CompactionRule, type CompactionSchedule, scheduleOf } from "./compaction-schedule.js";
 
 type Replica = Pick<KvReplica, "propose" | "read" | "status">;
@@ -10,6 +12,7 @@ export function startAutoCompaction(
   rule: CompactionRule,
   replica: Replica,
   logger: Pick<Logger, "info" | "warn">,
+  access?: Pick<Access, "member">,
 ): () => void {
   const schedule = scheduleOf(rule);
   let isBusy = false;
@@ -18,7 +21,7 @@ export function startAutoCompaction(
     if (isBusy) return;
     isBusy = true;
     try {
-      await compactIfDue(schedule, replica, logger);
+      await compactIfDue(schedule, replica, logger, access?.member);
     } catch (error) {
       // A member that is stopping rejects the requests in flight, and will not try again.
       if (!isStopped) logger.warn({ error }, "could not compact the key history; will retry");
@@ -37,12 +40,13 @@ async function compactIfDue(
   schedule: CompactionSchedule,
   replica: Replica,
   logger: Pick<Logger, "info">,
+  caller: Access["member"],
 ): Promise<void> {
   const { role, isServing } = replica.status();
   const current = isServing ? (await replica.read({ kind: "status" }, { local: true })).revision : 0;
   const revision = schedule.due(current, role === "leader");
   if (revision === null) return;
-  const result = await replica.propose({ kind: "compact", request: { revision, physical: false } });
+  const result = await replica.propose({ kind: "compact", request: { revision, physical: false }, caller });
   // "compacted" means that somebody else has already done it.
   if (result.kind === "refused" && result.refusal !== "compacted") {
     throw new Error(`revision ${revision} was refused: ${result.refusal}`);

@@ -87,11 +87,6 @@ const GROUPS: readonly Group[] = [
   },
   {
     outcome: "missing",
-    reason: "Synod has no authentication yet",
-    settings: { "auth-token": "simple" },
-  },
-  {
-    outcome: "missing",
     reason: "browsers cannot call the server from pages of other origins",
     settings: { cors: "*" },
   },
@@ -210,7 +205,7 @@ const GROUPS: readonly Group[] = [
       "experimental-watch-progress-notify-interval": "",
       // Checkpoints are always stored.
       "experimental-enable-lease-checkpoint-persist": OFF,
-      // These belong to discovery, the proxy, authentication, traces and log files.
+      // These belong to discovery, the proxy, traces and log files.
       "self-signed-cert-validity": "",
       "discovery-fallback": "",
       "discovery-proxy": "",
@@ -232,8 +227,6 @@ const GROUPS: readonly Group[] = [
       "proxy-dial-timeout": "",
       "proxy-write-timeout": "",
       "proxy-read-timeout": "",
-      "bcrypt-cost": "",
-      "auth-token-ttl": "",
       "distributed-tracing-address": "",
       "experimental-distributed-tracing-address": "",
       "distributed-tracing-service-name": "",

@@ -32,6 +32,10 @@ test("without settings, a single member runs on localhost, as with etcd", () => 
       tls: { clients: null, peers: null },
       ...{ listenMetricsUrls: [], maxRequestBytes: 1_572_864, compaction: null },
       limitFlags: {},
+      auth: {
+        ...{ bcryptCost: 10, tokenTtlMs: 300_000, jwt: null, hasCertificateUsers: false },
+        auditLog: { source: "--audit-log", text: "" },
+      },
       pings: { minPingIntervalMs: 5_000, pingIntervalMs: 7_200_000, pingTimeoutMs: 20_000 },
       ...{
         watchProgressMs: 600_000,

@@ -1,11 +1,13 @@
 // Turns settings into a plan: all members with their replica ids and addresses. Only reads the settings, so an error in
 // them changes nothing on disk.
+
 import { type GivenQuorums, quorumsRefusal } from "../../library/node/quorum-options.js";
 import type { GivenSettings } from "../../library/wal/identity.js";
 import { LIMIT_NAMES, type LimitValues } from "../../server/kv/state/cluster-limits.js";
 import { parseInteger } from "../client/go-numbers.js";
 import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
+import { type AuthPlan, planAuth } from "./auth-settings.js";
 import { type CompactionRule, compactionRuleOf } from "./compaction-schedule.js";
 import { type Peer, parseEntry, parsePeers, parsePeerUrls, peerAt, urlsText } from "./peer-urls.js";
 import { durationOf, type PingTimes, pingTimesOf } from "./ping-times.js";
@@ -59,6 +61,7 @@ export interface ServePlan extends Later {
   /** Additional URLs for metrics and health checks. */
   readonly listenMetricsUrls: readonly HostUrl[];
   readonly tls: TlsPlan;
+  readonly auth: AuthPlan;
   readonly maxRequestBytes: number;
   readonly limitFlags: LimitValues;
   readonly pings: PingTimes;
@@ -144,6 +147,7 @@ export function planServe(settings: Settings): ServePlan {
     }),
     maxRequestBytes: requestBytesOf(get("max-request-bytes")),
     limitFlags: limitFlagsOf(settings),
+    auth: planAuth(get),
     pings: pingTimesOf(get),
     watchProgressMs: watchProgressOf(get("watch-progress-notify-interval")),
     hasGateway: isOn(get("enable-grpc-gateway")),

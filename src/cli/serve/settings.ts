@@ -190,6 +190,32 @@ export const SETTINGS = [
     standard: "10m",
   },
   {
+    name: "auth-token",
+    placeholder: "kind",
+    description: "tokens for users: simple, or jwt,sign-method=RS256,priv-key=FILE[,pub-key=FILE][,ttl=5m]",
+    standard: "simple",
+  },
+  {
+    name: "auth-token-ttl",
+    placeholder: "seconds",
+    description: "seconds until a simple token expires, unless it is used",
+    standard: "300",
+    isNumber: true,
+  },
+  {
+    name: "bcrypt-cost",
+    placeholder: "number",
+    description: "cost of hashing new passwords, from 4 to 31; each step doubles the time of a login",
+    standard: "10",
+    isNumber: true,
+  },
+  {
+    name: "audit-log",
+    placeholder: "file",
+    description: "file that gets a line for every denial, and every change of users, roles and members",
+    standard: "",
+  },
+  {
     name: "log-level",
     placeholder: "level",
     description: "minimum level to log: debug, info, warn or error",

@@ -1,4 +1,5 @@
 // Starts a member: the store in its data directory, the replica, and etcd's API on top.
+
 import type { Logger } from "pino";
 import { type HostPort, hostPortText } from "../../base/host-port.js";
 import { startServerReplica } from "../../library/create-replica.js";
@@ -28,6 +29,7 @@ import { dataDirFailure } from "./data-dir-failure.js";
 import { isForeseen } from "./logger.js";
 import { MemberNames, reworded, withReplaceCommand } from "./member-names.js";
 import { placeIn } from "./member-place.js";
+import { openAuth } from "./open-auth.js";
 import { openTls } from "./open-tls.js";
 import type { ServePlan } from "./serve-plan.js";
 import type { HostUrl } from "./urls.js";
@@ -54,6 +56,7 @@ export async function startMember(
   stop: Promise<unknown>,
 ): Promise<RunningMember | null> {
   const tls = await openTls(plan.tls, logger);
+  const auth = await openAuth(plan.auth, logger);
   const allocate = await openAllocate().catch((error) => {
     logger.debug({ error }, "cannot allocate disk space for the store in advance");
     return undefined;
@@ -156,6 +159,8 @@ export async function startMember(
         limits: () => state!.limits,
       }),
       watches: state!.watches,
+      access: state.access,
+      auth: auth.optionsFor(clusterId),
       watchProgressMs: plan.watchProgressMs,
       hasGateway: plan.hasGateway,
       leases,
@@ -182,7 +187,9 @@ export async function startMember(
     const places = `for clients on ${server.addresses.join(", ")} and for members on ${peerPlacesText(plan)}`;
     logger.info(ids, `listening ${places}`);
     const stopCompaction =
-      plan.compaction === null ? () => {} : startAutoCompaction(plan.compaction, replica, logger);
+      plan.compaction === null
+        ? () => {}
+        : startAutoCompaction(plan.compaction, replica, logger, state.access);
     return {
       ready: () => replica.ready().then(() => server.limitsEntered()),
       crashed: replica.crashed,

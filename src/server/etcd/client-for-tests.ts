@@ -25,6 +25,8 @@ export async function run(t: TestContext, options: Partial<EtcdServerOptions> = 
   const server = await startEtcdServer({
     replica,
     watches: replica.watches,
+    access: replica.access,
+    auth: { bcryptCost: 4 },
     leases: replica.leaseTimes,
     name: "a",
     clusterId: CLUSTER_ID,

@@ -13,6 +13,7 @@ import { LeaseTimes } from "../kv/expiry/lease-times.js";
 import { KvMachine } from "../kv/machine.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";
 import type { ClusterLimits } from "../kv/state/cluster-limits.js";
+import type { Access } from "../kv/requests/authorize.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../kv/state/commands.js";
 import type { Watches } from "../kv/watch/watches.js";
 import type { KvReplica, KvReplicaStatus } from "./calls/kv-replica.js";
@@ -127,6 +128,10 @@ export class ReplicaForTests implements KvReplica {
 
   limits(): ClusterLimits {
     return this.#machine.limits;
+  }
+
+  get access(): Access {
+    return this.#machine.access;
   }
 
   get held(): number {

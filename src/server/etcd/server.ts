@@ -1,7 +1,12 @@
 // Serves etcd's API for one replica: the services, and the client port for gRPC and HTTP/1.1.
+
 import type { LeaseTimes } from "../kv/expiry/lease-times.js";
 import type { LimitValues } from "../kv/state/cluster-limits.js";
+import type { Access } from "../kv/requests/authorize.js";
 import type { Watches } from "../kv/watch/watches.js";
+import type { AuditEntry } from "./auth/audit.js";
+import { Gate } from "./auth/gate.js";
+import { simpleTokens, type TokenFormat, Tokens } from "./auth/tokens.js";
 import { Dispatch } from "./calls/dispatch.js";
 import { Headers } from "./calls/header.js";
 import type { KvReplica } from "./calls/kv-replica.js";
@@ -18,6 +23,7 @@ import { NO_ROUTES, Routes } from "./listener/routes.js";
 import { type CertificateExpiry, Metrics } from "./metrics/metrics.js";
 import { AlarmBoard } from "./services/alarm-board.js";
 import { alarmMethods } from "./services/alarm-service.js";
+import { AuthService } from "./services/auth-service.js";
 import { ClusterService, type MemberInfo } from "./services/cluster-service.js";
 import { ElectionService } from "./services/election-service.js";
 import { healthMethods } from "./services/health-service.js";
@@ -38,13 +44,29 @@ export type { KvReplica } from "./calls/kv-replica.js";
 export type { ListenAddress } from "./listener/port.js";
 export type { MemberInfo } from "./services/cluster-service.js";
 
-/** etcd's default. */
+/** etcd's defaults. */
 const WATCH_PROGRESS_MS = 600_000;
+const TOKEN_TTL_MS = 300_000;
+const BCRYPT_COST = 10;
+
+export interface AuthOptions {
+  readonly bcryptCost?: number;
+  /** Of simple tokens. */
+  readonly tokenTtlMs?: number;
+  /** In place of simple tokens. */
+  readonly tokens?: TokenFormat | undefined;
+  /** Whether the common name of a client's certificate names a user. */
+  readonly hasCertificateUsers?: boolean;
+  readonly audit?: ((entry: AuditEntry) => void) | undefined;
+}
 
 export interface EtcdServerOptions {
   readonly replica: KvReplica;
   /** The watches on the replica's state. */
   readonly watches: Watches;
+  /** The users and their rights in that state. */
+  readonly access: Access;
+  readonly auth?: AuthOptions;
   readonly leases: LeaseTimes;
   readonly name: string;
   /** Has 16 hex digits. */
@@ -98,8 +120,14 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
   const headers = new Headers(replica, options.clusterId);
   const store = new StoreCalls(replica, headers, limits.maxRequestBytes);
   const budget = new SharedBudget(limits);
+  const { access, auth = {} } = options;
+  const { bcryptCost = BCRYPT_COST, hasCertificateUsers = false, audit } = auth;
+  const tokens = auth.tokens ?? simpleTokens(access, options.clusterId, auth.tokenTtlMs ?? TOKEN_TTL_MS);
+  const gate = new Gate({ replica, access, tokens: new Tokens(tokens, access), hasCertificateUsers, audit });
   const watch = new WatchService({
     replica,
+    access,
+    gate,
     watches: options.watches,
     headers,
     maxResponseBytes: limits.maxRequestBytes + MESSAGE_OVERHEAD_BYTES,
@@ -118,6 +146,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
   const methods = [
     ...new KvService(store, options.disk, keeper).methods(),
     ...watch.methods(),
+    ...new AuthService({ replica, store, access, tokens, bcryptCost }).methods(),
     ...sessionMethods(replica),
     ...quorumsMethods(replica),
     ...limitsMethods(replica, store, keeper),
@@ -130,10 +159,13 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
   ];
   const services = new Set(methods.map(({ path }) => path.split("/")[1]!));
   const dispatch = new Dispatch([...methods, ...healthMethods(replica, services)], {
+    gate,
     refusalWithoutLeader: (isStream) => leaderLoss.refusal(isStream),
     isLearner: () => replica.isLearner,
     onBug: options.onBug ?? (() => {}),
   });
+  // Not within the command, because ending a call calls the replica.
+  access.onChange(() => queueMicrotask(() => dispatch.rightsChanged()));
   const sessions = new SessionKeeper(replica, (error) => options.onBug?.(error, "closing sessions"));
   const leaderLoss = new LeaderLoss(replica, electionMs, (failure) => dispatch.leaderLost(failure));
   const routes = new Routes({ replica, requestTimeoutMs, metrics: () => metrics.text() });

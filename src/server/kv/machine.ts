@@ -1,6 +1,7 @@
 // The KV store as a replicated state machine that keeps its own state on disk. Commands change only memory: the index
 // and the overlay. A commit writes the records that are in the overlay at that moment to the record store, with the
 // slot.
+
 import { assert, unreachable } from "../../base/assert.js";
 import type { CancelSignal } from "../../base/cancel.js";
 import {
@@ -14,6 +15,7 @@ import { type CheckpointPace, RecordCommitter } from "./persistence/record-commi
 import { Scrub } from "./persistence/scrub.js";
 import {
   BadSnapshot,
+  encodeAccountsFrames,
   encodeEndFrame,
   encodeHeaderFrame,
   encodeLeasesFrame,
@@ -29,11 +31,11 @@ import { type Budget, ReadScheduler } from "./reads/read-scheduler.js";
 import type { Steps } from "./reads/steps.js";
 import type { RecordStore } from "./records/record-store.js";
 import { applyCommand, applyLong, applyShort, isLong } from "./requests/apply.js";
+import { Access, authorize } from "./requests/authorize.js";
 import { checkQuery, growsState } from "./requests/check.js";
 import { decodeCommand, encodeCommand } from "./requests/codec.js";
 import { listKeys } from "./requests/lease-steps.js";
 import { type PresentState, readAtOnce, readInSteps, readTxn } from "./requests/reading.js";
-import type { StoredSession } from "./state/client-sessions.js";
 import type { ClusterLimits } from "./state/cluster-limits.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "./state/commands.js";
 import type { Leases, StoredLease } from "./state/leases.js";
@@ -66,6 +68,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   #scrub: Scrub;
   readonly #readScheduler: ReadScheduler;
   readonly watches: Watches;
+  readonly access = new Access(() => this.#store);
   readonly #now: () => PresentState;
   #isClosed = false;
   readonly #slice: number;
@@ -118,7 +121,9 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   /** Throws `StoreCorrupt` if a record that the command needs is damaged. This replica must then stop. */
   apply(command: KvCommand): KvResult {
     this.watches.wake();
-    return applyCommand(this.#store, command);
+    const result = applyCommand(this.#store, command);
+    if (result.kind === "accounts") this.access.changed();
+    return result;
   }
 
   /**
@@ -139,6 +144,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   }
 
   #finished(value: KvResult): Iterator<undefined, KvResult, undefined> {
+    if (value.kind === "accounts") this.access.changed();
     this.watches.wake();
     return { next: () => ({ done: true, value }) };
   }
@@ -175,22 +181,22 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
 
   query(query: KvQuery, signal?: CancelSignal): KvAnswer | Promise<KvAnswer> {
     if (this.watches.failure !== null) throw this.watches.failure;
-    const refusal = checkQuery(query, this.#store.limits.maxTxnOps);
-    if (refusal !== null) return { kind: "refused", revision: this.#store.revision, refusal };
     if (this.#isInCommand && UNVERSIONED.has(query.kind)) return this.#askLater(query, signal);
+    const refusal = checkQuery(query, this.#store.limits.maxTxnOps) ?? authorize(this.#store, query.caller, query);
+    if (refusal !== null) return { kind: "refused", revision: this.#store.revision, refusal };
     const store = this.#store;
     switch (query.kind) {
       case "range":
       case "encodedRange":
         if (query.request.rangeEnd.length === 0) return readAtOnce(store, query);
-        return this.#readScheduler.run((budget) => readInSteps(this.#now, query, budget), signal);
+        return this.#read(query, (budget) => readInSteps(this.#now, query, budget), signal);
       case "list": {
         const { list } = query;
         assert(list instanceof RangeList, "a list is a RangeList");
-        return this.#readScheduler.run((budget) => list.read(this.#now, budget), signal, list.hasBegun);
+        return this.#read(query, (budget) => list.read(this.#now, budget), signal, list.hasBegun);
       }
       case "txn":
-        return this.#readScheduler.run((budget) => readTxn(this.#now, query.request, budget), signal);
+        return this.#read(query, (budget) => readTxn(this.#now, query.request, budget), signal);
       case "revision":
         return { kind: "revision", revision: store.revision };
       case "status": {
@@ -226,6 +232,22 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
       default:
         return unreachable(query);
     }
+  }
+
+  /** A read that had to wait may see what was written after its right was revoked, so it is judged again at its end. */
+  #read(
+    query: KvQuery,
+    read: (budget: Budget) => Steps<KvAnswer>,
+    signal: CancelSignal | undefined,
+    hasBegun?: boolean,
+  ): Promise<KvAnswer> {
+    return this.#readScheduler.run((budget) => this.#judged(query, read(budget)), signal, hasBegun);
+  }
+
+  *#judged(query: KvQuery, steps: Steps<KvAnswer>): Steps<KvAnswer> {
+    const answer = yield* steps;
+    const refusal = authorize(this.#store, query.caller, query);
+    return refusal === null ? answer : { kind: "refused", revision: answer.revision, refusal };
   }
 
   /** Asks right after the command in progress, before the next one begins. */
@@ -278,16 +300,25 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     const { revision, compactRevision } = store;
     const { compactor } = this.#committer;
     compactor.pin(compactRevision);
-    const header = encodeHeaderFrame(revision, compactRevision, store.digest.lanes, {
-      lastGrant: store.leases.lastGrant,
-      begun: store.leases.begun,
-      lastCheckpoint: store.leases.lastCheckpoint,
-      sessionUses: store.sessions.uses,
-      limits: encodeLimits(store.limits),
-    });
+    const header = encodeHeaderFrame(
+      revision,
+      compactRevision,
+      store.digest.lanes,
+      {
+        lastGrant: store.leases.lastGrant,
+        begun: store.leases.begun,
+        lastCheckpoint: store.leases.lastCheckpoint,
+        sessionUses: store.sessions.uses,
+        limits: encodeLimits(store.limits),
+      },
+      store.accounts.areUsed,
+    );
     const leases = store.leases.all();
-    const sessions = [...store.sessions.all()];
-    const frames = this.#frames(store, revision, compactRevision, header, leases, sessions);
+    const others = [
+      encodeSessionsFrames([...store.sessions.all()]),
+      encodeAccountsFrames(store.accounts.all()),
+    ];
+    const frames = this.#frames(store, revision, compactRevision, header, leases, others);
     return new SnapshotFrames(frames, () => compactor.unpin(compactRevision));
   }
 
@@ -297,7 +328,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     compactRevision: number,
     header: Uint8Array,
     leases: readonly StoredLease[],
-    sessions: readonly StoredSession[],
+    others: readonly Iterable<Uint8Array>[],
   ): AsyncGenerator<Uint8Array> {
     const records = this.#recordsOf(store);
     yield header;
@@ -306,9 +337,11 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
       yield encodeLeasesFrame(leases.slice(at, at + LEASES_AT_ONCE));
       await records.yieldToLoop();
     }
-    for (const frame of encodeSessionsFrames(sessions)) {
-      yield frame;
-      await records.yieldToLoop();
+    for (const part of others) {
+      for (const frame of part) {
+        yield frame;
+        await records.yieldToLoop();
+      }
     }
     const frames = new RecordsFrames();
     const take = (main: number, sub: number, body: Uint8Array) => frames.add(main, sub, body);
@@ -345,6 +378,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     this.#store = store;
     this.#committer = this.#committer.replacedBy(store);
     this.#scrub = new Scrub(this.#records, store);
+    this.access.changed();
     this.watches.replaced();
     this.onLeasesReplaced();
   }

@@ -31,6 +31,13 @@ export interface RequestHead {
   readonly encoding: string;
 }
 
+/** The other end of a connection. */
+export interface Client {
+  readonly address: string;
+  /** Of its certificate; empty if it has shown none that a trusted CA has signed. */
+  readonly commonName: string;
+}
+
 /** Limits what all calls together may hold. */
 export interface CallBudget {
   /** Returns null if one more call may begin, otherwise the error for it. `unsentBytes` wait on its connection. */
@@ -58,6 +65,7 @@ const NO_BYTES = new Uint8Array(0);
 const MAX_ANSWER_BYTES = 2 ** 31 - 1;
 
 export class ServerCall extends Timed implements StreamReceiver<RequestHead> {
+  readonly client: Client;
   readonly #host: CallHost;
   readonly #stream: Stream<RequestHead>;
   readonly #list: HeaderList<RequestHead>;
@@ -86,8 +94,15 @@ export class ServerCall extends Timed implements StreamReceiver<RequestHead> {
   #writers: Waiters | null;
 
   /** `timeoutMs` is the client's own timeout. */
-  constructor(host: CallHost, stream: Stream<RequestHead>, list: HeaderList<RequestHead>, timeoutMs: number) {
+  constructor(
+    host: CallHost,
+    stream: Stream<RequestHead>,
+    list: HeaderList<RequestHead>,
+    timeoutMs: number,
+    client: Client,
+  ) {
     super();
+    this.client = client;
     this.#host = host;
     this.#stream = stream;
     this.#list = list;
@@ -114,6 +129,11 @@ export class ServerCall extends Timed implements StreamReceiver<RequestHead> {
   metadata(key: string): string | undefined {
     const value = this.#list.get(key);
     return value === undefined ? undefined : textOfField(value);
+  }
+
+  /** The same, faster, for values that are ASCII. */
+  field(key: string): string | undefined {
+    return this.#list.get(key);
   }
 
   /** The value of a key that ends in `-bin`; undefined if it is missing or not valid. */

@@ -4,7 +4,7 @@ import type { Stream, StreamReceiver } from "../http2/stream.js";
 import { GrpcCode, GrpcError } from "./codes.js";
 import { parseTimeout } from "./header-text.js";
 import { failureBlock } from "./response-blocks.js";
-import { type CallHost, type GrpcMethod, type RequestHead, ServerCall } from "./server-call.js";
+import { type CallHost, type Client, type GrpcMethod, type RequestHead, ServerCall } from "./server-call.js";
 
 /** The only header field of gRPC whose value differs from call to call. */
 export const TIMEOUT_FIELD = "grpc-timeout";
@@ -15,7 +15,11 @@ export interface GrpcServerOptions extends CallHost {
   /** The compressions that `unpack` supports, in addition to `identity`. */
   readonly encodings: readonly string[];
   /** Answers a request that is not gRPC. */
-  acceptPlain(stream: Stream<RequestHead>, list: HeaderList<RequestHead>): StreamReceiver<RequestHead> | null;
+  acceptPlain(
+    stream: Stream<RequestHead>,
+    list: HeaderList<RequestHead>,
+    client: Client,
+  ): StreamReceiver<RequestHead> | null;
 }
 
 export class GrpcServer {
@@ -30,10 +34,11 @@ export class GrpcServer {
     stream: Stream<RequestHead>,
     list: HeaderList<RequestHead>,
     timeout: string,
+    client: Client,
   ): StreamReceiver<RequestHead> | null {
     const { budget } = this.#options;
     if (list.meaning === undefined) {
-      if (!isGrpc(list)) return this.#options.acceptPlain(stream, list);
+      if (!isGrpc(list)) return this.#options.acceptPlain(stream, list, client);
       const head = this.#readHead(list);
       if (head instanceof GrpcError) return refuse(stream, head);
       list.meaning = head;
@@ -44,7 +49,7 @@ export class GrpcServer {
     }
     const refusal = budget.begin(list.meaning.method.takesStream, stream.unsentOnConnection);
     if (refusal !== null) return refuse(stream, refusal);
-    const call = new ServerCall(this.#options, stream, list, timeoutMs);
+    const call = new ServerCall(this.#options, stream, list, timeoutMs, client);
     call.begin();
     return call;
   }

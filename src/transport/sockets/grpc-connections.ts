@@ -1,7 +1,10 @@
 // The connections of a gRPC server. It takes over sockets that begin with HTTP/2's preface, and closes them gracefully.
+
 import type { Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
+import { plainAddress } from "../../base/host-port.js";
 import { GrpcServer, type GrpcServerOptions, TIMEOUT_FIELD } from "../grpc/server.js";
-import type { RequestHead } from "../grpc/server-call.js";
+import type { Client, RequestHead } from "../grpc/server-call.js";
 import { Http2Connection } from "../http2/connection.js";
 import type { ConnectionLimits } from "../http2/limits.js";
 import { runDeadlines } from "./deadline-timer.js";
@@ -34,13 +37,14 @@ export class GrpcConnections {
   }
 
   accept(socket: Socket): void {
+    const client = clientOf(socket);
     const connection = new Http2Connection<RequestHead>(
       {
         role: "server",
         limits: this.#limits,
         varyingField: TIMEOUT_FIELD,
         onOutput: () => joined.wake(),
-        accept: (stream, list, timeout) => this.#server.accept(stream, list, timeout),
+        accept: (stream, list, timeout) => this.#server.accept(stream, list, timeout, client),
       },
       performance.now(),
     );
@@ -53,4 +57,10 @@ export class GrpcConnections {
   close(): void {
     for (const connection of this.#open) connection.close();
   }
+}
+
+function clientOf(socket: Socket & Partial<Pick<TLSSocket, "authorized" | "getPeerCertificate">>): Client {
+  const names = socket.authorized === true ? socket.getPeerCertificate!().subject?.CN : undefined;
+  // Of several, Go takes the last.
+  return { address: plainAddress(socket.remoteAddress), commonName: [names ?? ""].flat().at(-1)! };
 }

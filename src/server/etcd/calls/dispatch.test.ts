@@ -121,7 +121,7 @@ test("calls with `hasleader` fail if there is no leader for a while", async (t) 
 
 test("unknown methods and malformed messages are rejected", async (t) => {
   const { client, replica } = await run(t);
-  for (const path of ["/etcdserverpb.KV/NoSuchMethod", "/etcdserverpb.Auth/AuthStatus", "/no.Such/Thing"]) {
+  for (const path of ["/etcdserverpb.KV/NoSuchMethod", "/no.Such/Thing"]) {
     assert.equal((await failureOfCall(callBytes(client, path, new Uint8Array()))).code, 12, path);
   }
   for (const bytes of [

@@ -1,23 +1,28 @@
-// What all calls have in common, over any transport: the `hasleader` check, errors as codes and texts, and metrics.
+// What all calls have in common, over any transport: the `hasleader` check, the method's rule, errors, and metrics.
+
 import type { CancelSignal } from "../../../base/cancel.js";
 import { doublingBounds, Histogram } from "../../../base/histogram.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
+import type { Client } from "../../../transport/grpc/server-call.js";
+import type { Caller } from "../../kv/state/accounts.js";
 import { CallSignal } from "./call-signal.js";
-import { failureOf, notForLearners, refused, stopped } from "./errors.js";
-import {
-  BadMessage,
-  type CallContext,
-  type ExchangeMethod,
-  type Method,
-  type RawExchange,
-  type StreamMethod,
-  type UnaryCall,
-  type UnaryMethod,
+import { failureOf, isDenial, notForLearners, refused, stopped } from "./errors.js";
+import { BadMessage } from "./messages.js";
+import { type MethodPath, OPEN, type Rule, ruleOf } from "./rules.js";
+import type {
+  Call,
+  CallContext,
+  ExchangeMethod,
+  Method,
+  RawExchange,
+  StreamMethod,
+  UnaryCall,
+  UnaryMethod,
 } from "./service.js";
 
 /** How the calls of a method ended, by status code. */
 export interface MethodCounts {
-  readonly path: string;
+  readonly path: MethodPath;
   readonly kind: Method["kind"];
   started: number;
   readonly ended: Map<number, number>;
@@ -41,7 +46,25 @@ const FOR_LEARNERS: ReadonlySet<string> = new Set([
 const SECONDS_BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 const REQUEST_BOUNDS = doublingBounds(0.001, 14);
 
+const NO_REQUEST = new Uint8Array(0);
+
+/** Applies the rules of methods. */
+export interface Doorkeeper {
+  /** The caller, if it meets the rule and that is known without waiting; otherwise null. */
+  admitAtOnce(rule: Rule, origin: Origin): Caller | undefined | null;
+  /** The caller, who may not meet the rule. */
+  identify(rule: Rule, origin: Origin, signal: CancelSignal): Promise<Caller | undefined>;
+  denial(rule: Rule, caller: Caller | undefined): GrpcError | null;
+  /** For the audit log. */
+  ended(
+    path: MethodPath,
+    call: Pick<Call, "request" | "caller" | "address">,
+    failure: GrpcError | null,
+  ): void;
+}
+
 export interface DispatchOptions {
+  readonly gate: Doorkeeper;
   /** Why a call whose client needs a leader is refused; null: it is not. */
   refusalWithoutLeader(isStream: boolean): GrpcError | null;
   /** Whether this member has no vote. */
@@ -54,7 +77,10 @@ export interface DispatchOptions {
 export interface Origin {
   /** When the client or the server cancels the call, in the time of `performance.now()`. */
   readonly dueAt: number;
+  readonly client: Client;
   metadata(key: string): string | undefined;
+  /** Like `metadata`, for credentials: the value is not decoded. */
+  field(key: string): string | undefined;
   /** Registers `cancel`, which is called when the client cancels the call (`isGone`) or its time is over. */
   onCancel(cancel: (isGone: boolean) => void): void;
   /** See `UnaryCall`. */
@@ -76,6 +102,11 @@ interface OpenStream {
   readonly since: number;
   readonly signal: CallSignal;
   readonly needsLeader: boolean;
+  readonly request: Uint8Array;
+  readonly address: string;
+  /** Both are set once it has been admitted. */
+  rule: Rule;
+  caller: Caller | undefined;
   isCanceled: boolean;
   /** Why the server has ended it. */
   failure: GrpcError | null;
@@ -90,6 +121,7 @@ class OneCall implements UnaryCall {
   readonly signal: CallSignal;
   readonly #origin: Origin;
   readonly #responder: Responder;
+  caller: Caller | undefined;
   isCanceled: boolean;
   sentBytes: number;
 
@@ -98,12 +130,17 @@ class OneCall implements UnaryCall {
     this.signal = new CallSignal();
     this.#origin = origin;
     this.#responder = responder;
+    this.caller = undefined;
     this.isCanceled = false;
     this.sentBytes = 0;
     origin.onCancel((isGone) => {
       this.isCanceled = isGone && !isPast(origin.dueAt);
       this.signal.abort();
     });
+  }
+
+  get address(): string {
+    return this.#origin.client.address;
   }
 
   metadata(key: string): string | undefined {
@@ -148,6 +185,16 @@ export class Dispatch {
     this.#endStreams(failure, ({ needsLeader }) => needsLeader);
   }
 
+  /** Ends the streams whose callers no longer meet their rules. */
+  rightsChanged(): void {
+    for (const stream of this.#streams) {
+      const denial = this.#options.gate.denial(stream.rule, stream.caller);
+      if (denial === null) continue;
+      stream.failure ??= denial;
+      stream.signal.abort();
+    }
+  }
+
   #endStreams(failure: GrpcError, isMeant: (stream: OpenStream) => boolean): void {
     for (const stream of this.#streams) {
       if (!isMeant(stream)) continue;
@@ -165,38 +212,68 @@ export class Dispatch {
         counts.sentBytes += call.sentBytes + response.length;
         count(counts, GrpcCode.ok);
         counts.succeeded.observe(countDuration(counts, since));
+        this.#options.gate.ended(method.path, call, null);
         responder.reply(response);
       },
       (error: unknown) => {
-        const { code, message } = this.#fail(counts, error, call.isCanceled);
+        const { code, message } = this.#fail(counts, error, call);
         counts.failed.observe(countDuration(counts, since));
         responder.fail(code, message);
       },
     );
   }
 
-  #invoke(method: UnaryMethod, call: UnaryCall, origin: Origin): Promise<Uint8Array> {
+  #invoke(method: UnaryMethod, call: OneCall, origin: Origin): Promise<Uint8Array> {
     try {
       this.#admit(method, origin);
+      const rule = ruleOf(method.path, call.request);
+      const caller = this.#options.gate.admitAtOnce(rule, origin);
+      if (caller === null) return this.#invokeLater(method, rule, call, origin);
+      call.caller = caller;
       return method.invoke(call.request, call);
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
+  async #invokeLater(method: UnaryMethod, rule: Rule, call: OneCall, origin: Origin): Promise<Uint8Array> {
+    const { gate } = this.#options;
+    call.caller = await gate.identify(rule, origin, call.signal);
+    const denial = gate.denial(rule, call.caller);
+    if (denial !== null) throw denial;
+    return method.invoke(call.request, call);
+  }
+
+  async #admitStream(method: Method, stream: OpenStream, origin: Origin): Promise<CallContext> {
+    const { gate } = this.#options;
+    const { signal, address } = stream;
+    this.#admit(method, origin);
+    const rule = ruleOf(method.path, stream.request);
+    const known = gate.admitAtOnce(rule, origin);
+    const caller = known === null ? await gate.identify(rule, origin, signal) : known;
+    stream.rule = rule;
+    stream.caller = caller;
+    const denial = gate.denial(rule, caller);
+    if (denial !== null) throw denial;
+    return { signal, caller, address, metadata: (key) => origin.metadata(key) };
+  }
+
   /** Throws `GrpcError` only. */
   async *stream(method: StreamMethod, request: Uint8Array, origin: Origin): AsyncGenerator<Uint8Array> {
-    const stream = this.#open(method, origin);
+    const stream = this.#open(method, origin, request);
     stream.counts.receivedBytes += request.length;
     try {
-      this.#admit(method, origin);
-      for await (const response of method.invoke(request, { request, ...contextOf(origin, stream.signal) })) {
+      const context = await this.#admitStream(method, stream, origin);
+      if (stream.signal.aborted) throw stream.signal.reason;
+      for await (const response of method.invoke(request, { request, ...context })) {
+        // What a handler has read after a right was revoked must not be sent.
+        if (stream.failure !== null && isDenial(stream.failure)) break;
         stream.counts.sentBytes += response.length;
         yield response;
       }
       this.#complete(stream);
     } catch (error) {
-      throw this.#fail(stream.counts, stream.failure ?? error, stream.isCanceled);
+      throw this.#fail(stream.counts, stream.failure ?? error, stream);
     } finally {
       this.#forget(stream);
     }
@@ -204,7 +281,7 @@ export class Dispatch {
 
   /** Resolves when the handler has ended the call well. Rejects with `GrpcError` only. */
   async exchange(method: ExchangeMethod, raw: RawExchange, origin: Origin): Promise<void> {
-    const stream = this.#open(method, origin);
+    const stream = this.#open(method, origin, NO_REQUEST);
     const { counts, signal } = stream;
     const next = async (): Promise<Uint8Array | null> => {
       const message = await unlessAborted(raw.next(), signal);
@@ -216,17 +293,17 @@ export class Dispatch {
       await unlessAborted(raw.sendAll(messages), signal);
     };
     try {
-      this.#admit(method, origin);
-      await method.invoke({ next, sendAll }, contextOf(origin, signal));
+      const context = await this.#admitStream(method, stream, origin);
+      if (!signal.aborted) await method.invoke({ next, sendAll }, context);
       this.#complete(stream);
     } catch (error) {
-      throw this.#fail(counts, stream.failure ?? error, stream.isCanceled);
+      throw this.#fail(counts, stream.failure ?? error, stream);
     } finally {
       this.#forget(stream);
     }
   }
 
-  #open(method: Method, origin: Origin): OpenStream {
+  #open(method: Method, origin: Origin, request: Uint8Array): OpenStream {
     const counts = this.counts.get(method.path)!;
     counts.started += 1;
     const stream: OpenStream = {
@@ -234,6 +311,10 @@ export class Dispatch {
       since: performance.now(),
       signal: new CallSignal(),
       needsLeader: needsLeader(origin),
+      request,
+      address: origin.client.address,
+      rule: OPEN,
+      caller: undefined,
       isCanceled: false,
       failure: null,
     };
@@ -270,8 +351,9 @@ export class Dispatch {
     if (refusal !== null) throw refusal;
   }
 
-  #fail(counts: MethodCounts, error: unknown, isCanceled: boolean): GrpcError {
-    const failure = this.#failureOf(counts.path, error, isCanceled);
+  #fail(counts: MethodCounts, error: unknown, call: OneCall | OpenStream): GrpcError {
+    const failure = this.#failureOf(counts.path, error, call.isCanceled);
+    this.#options.gate.ended(counts.path, call, failure);
     count(counts, failure.code);
     return failure;
   }
@@ -299,10 +381,6 @@ function isPast(deadline: number): boolean {
 
 function needsLeader(origin: Origin): boolean {
   return origin.metadata("hasleader") === "true";
-}
-
-function contextOf(origin: Origin, signal: CancelSignal): CallContext {
-  return { signal, metadata: (key) => origin.metadata(key) };
 }
 
 /** Resolves with null as soon as the signal comes. */

@@ -43,6 +43,25 @@ export const REFUSALS: Readonly<Record<KvRefusal, Told>> = {
     code: GrpcCode.failedPrecondition,
     text: "synod: too many alarms are raised; disarm some",
   },
+  userEmpty: { code: GrpcCode.invalidArgument, text: "etcdserver: user name is empty" },
+  invalidToken: { code: GrpcCode.unauthenticated, text: "etcdserver: invalid auth token" },
+  permissionDenied: { code: GrpcCode.permissionDenied, text: "etcdserver: permission denied" },
+  rootUserMissing: { code: GrpcCode.failedPrecondition, text: "etcdserver: root user does not exist" },
+  rootRoleMissing: {
+    code: GrpcCode.failedPrecondition,
+    text: "etcdserver: root user does not have root role",
+  },
+  userExists: { code: GrpcCode.failedPrecondition, text: "etcdserver: user name already exists" },
+  userNotFound: { code: GrpcCode.failedPrecondition, text: "etcdserver: user name not found" },
+  roleEmpty: { code: GrpcCode.invalidArgument, text: "etcdserver: role name is empty" },
+  roleExists: { code: GrpcCode.failedPrecondition, text: "etcdserver: role name already exists" },
+  roleNotFound: { code: GrpcCode.failedPrecondition, text: "etcdserver: role name not found" },
+  roleNotGranted: { code: GrpcCode.failedPrecondition, text: "etcdserver: role is not granted to the user" },
+  permissionNotGranted: {
+    code: GrpcCode.failedPrecondition,
+    text: "etcdserver: permission is not granted to the role",
+  },
+  invalidAuthManagement: { code: GrpcCode.invalidArgument, text: "etcdserver: invalid auth management" },
   sessionClosed: { code: GrpcCode.notFound, text: "synod: session not found" },
   sessionFull: { code: GrpcCode.unavailable, text: "synod: session has too many unconfirmed answers" },
   writeNumber: { code: GrpcCode.outOfRange, text: "synod: write is confirmed already or too far ahead" },
@@ -105,6 +124,22 @@ export const tooManyRequests = (): GrpcError =>
 export const noSpace = (): GrpcError => refused("noSpace");
 export const requestTooLarge = (): GrpcError =>
   new GrpcError(GrpcCode.invalidArgument, "etcdserver: request is too large");
+
+const AUTH_FAILED = "etcdserver: authentication failed, invalid user ID or password";
+export const authFailed = (): GrpcError => new GrpcError(GrpcCode.invalidArgument, AUTH_FAILED);
+export const authNotEnabled = (): GrpcError =>
+  new GrpcError(GrpcCode.failedPrecondition, "etcdserver: authentication is not enabled");
+export const permissionNotGiven = (): GrpcError =>
+  new GrpcError(GrpcCode.invalidArgument, "etcdserver: permission not given");
+
+/** Whether the caller was turned away for who they are. */
+export function isDenial({ message }: GrpcError): boolean {
+  const { userEmpty, invalidToken, permissionDenied } = REFUSALS;
+  return (
+    message === AUTH_FAILED ||
+    [userEmpty, invalidToken, permissionDenied].some(({ text }) => text === message)
+  );
+}
 
 export function refused(refusal: KvRefusal): GrpcError {
   return toldAs(REFUSALS[refusal]);

@@ -1,20 +1,28 @@
 // Connects handlers with transports. A handler takes a decoded message and returns one, without knowing about gRPC's
 // frames; a transport has a path and bytes. `invoke` translates.
-import type { CancelSignal } from "../../../base/cancel.js";
-import { encodeMessage, type MessageEncoder } from "../../../transport/proto/encode.js";
 
-/** The parts of a generated codec that are used here. */
-export interface MessageCodec<T> extends MessageEncoder<T> {
-  decode(bytes: Uint8Array): T;
-}
+import type { CancelSignal } from "../../../base/cancel.js";
+import { encodeMessage } from "../../../transport/proto/encode.js";
+import type { Caller } from "../../kv/state/accounts.js";
+import { decode, type MessageCodec } from "./messages.js";
+import type { MethodPath } from "./rules.js";
+
+export type { MessageCodec };
 
 /** What a handler knows about a call besides its messages. */
 export interface CallContext {
   /** Aborted when the client cancels, the deadline or the server's timeout passes, or the server closes. */
   readonly signal: CancelSignal;
+  /** Undefined while authentication is off, and for methods that anyone may call. */
+  readonly caller: Caller | undefined;
+  /** Of the client. */
+  readonly address: string;
   /** Returns the first value of a metadata key, which must be in lower case. */
   metadata(key: string): string | undefined;
 }
+
+/** What is needed to use the store for a call. */
+export type Asker = Pick<CallContext, "signal" | "caller">;
 
 /** A call whose client sends one message. */
 export interface Call extends CallContext {
@@ -52,7 +60,7 @@ export interface Exchange<Request, Response> extends Pick<RawExchange, "sendAll"
 
 interface NamedMethod {
   /** `/package.Service/Method`. */
-  readonly path: string;
+  readonly path: MethodPath;
 }
 
 /**
@@ -80,20 +88,8 @@ export interface ExchangeMethod extends NamedMethod {
 
 export type Method = UnaryMethod | StreamMethod | ExchangeMethod;
 
-export class BadMessage extends Error {
-  override readonly name = "BadMessage";
-}
-
-function decode<T>(codec: MessageCodec<T>, bytes: Uint8Array): T {
-  try {
-    return codec.decode(bytes);
-  } catch (error) {
-    throw new BadMessage(error instanceof Error ? error.message : String(error));
-  }
-}
-
 export function unary<Request, Response>(
-  path: string,
+  path: MethodPath,
   request: MessageCodec<Request>,
   response: MessageCodec<Response>,
   handle: (message: Request, call: UnaryCall) => Promise<Response>,
@@ -109,7 +105,7 @@ export function unary<Request, Response>(
 
 /** For handlers that encode their response themselves. */
 export function unaryEncoded<Request>(
-  path: string,
+  path: MethodPath,
   request: MessageCodec<Request>,
   handle: (message: Request, call: UnaryCall) => Promise<Uint8Array>,
 ): UnaryMethod {
@@ -117,7 +113,7 @@ export function unaryEncoded<Request>(
 }
 
 export function streamEncoded<Request>(
-  path: string,
+  path: MethodPath,
   request: MessageCodec<Request>,
   handle: (message: Request, call: Call) => AsyncIterable<Uint8Array>,
 ): StreamMethod {
@@ -125,7 +121,7 @@ export function streamEncoded<Request>(
 }
 
 export function serverStream<Request, Response>(
-  path: string,
+  path: MethodPath,
   request: MessageCodec<Request>,
   response: MessageCodec<Response>,
   handle: (message: Request, call: Call) => AsyncIterable<Response>,
@@ -142,7 +138,7 @@ export function serverStream<Request, Response>(
 
 /** For methods whose requests are a stream, whether they answer with one message or with many. */
 export function exchange<Request, Response>(
-  path: string,
+  path: MethodPath,
   request: MessageCodec<Request>,
   response: MessageCodec<Response>,
   handle: (exchange: Exchange<Request, Response>, call: CallContext) => Promise<void>,

@@ -16,7 +16,7 @@ import { ReplicaForTests } from "../replica-for-tests.js";
 import { GrpcTransport } from "./grpc-transport.js";
 import { Routes } from "./routes.js";
 
-const PATH = "/t.T/Echo";
+const PATH = "/etcdserverpb.Watch/Watch";
 /** Any message with a number in it. */
 type Messages = Exchange<SnapshotResponse, SnapshotResponse>;
 
@@ -37,6 +37,7 @@ async function serve(
   replica.lead(leader);
   const bugs: unknown[] = [];
   const dispatch = new Dispatch([exchange(PATH, SnapshotResponse, SnapshotResponse, handle)], {
+    gate: { admitAtOnce: () => undefined, identify: async () => undefined, denial: () => null, ended() {} },
     isLearner: () => false,
     refusalWithoutLeader: (isStream) => leaderLoss.refusal(isStream),
     onBug: (error) => bugs.push(error),

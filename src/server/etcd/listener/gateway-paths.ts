@@ -1,4 +1,4 @@
-// The paths of etcd's HTTP gateway, and the gRPC methods behind them. Some of them Synod does not have.
+// The paths of etcd's HTTP gateway, and the gRPC methods behind them.
 import { targetOf } from "./target.js";
 
 const METHODS: Readonly<Record<string, string>> = {

@@ -79,7 +79,7 @@ test("errors have etcd's statuses, codes and texts", async (t) => {
   assert.deepEqual(await failure("/v3/kv/range", "key"), [400, 3, "the request is not a JSON object"]);
   assert.match(String(await failure("/v3/kv/range", { key: 5 })), /^400,3,.*RangeRequest\.key/);
   assert.deepEqual(await failure("/v3/kv/nothing", {}), [404, 5, "Not Found"]);
-  assert.equal((await failure("/v3/auth/enable", {}))[0], 501);
+  assert.equal((await failure("/v3/auth/enable", {}))[0], 400);
   const page = { origin: "http://example.org" };
   assert.equal((await failure("/v3/kv/range", { key: "YQ==" }, page))[0], 403);
   assert.equal((await fetch(`http://${running.address}/v3/kv/range`)).status, 501);

@@ -210,7 +210,12 @@ export class Gateway {
     try {
       message = json.encodeRequest(text);
     } catch (error) {
-      throw new GrpcError(GrpcCode.invalidArgument, (error as Error).message);
+      // The parser's errors quote the request.
+      const hasPassword = json.input.fields.some(({ name }) => name === "password");
+      const text = hasPassword
+        ? `the request is not a valid ${json.input.name} in JSON`
+        : (error as Error).message;
+      throw new GrpcError(GrpcCode.invalidArgument, text);
     }
     const { maxMessageBytes } = this.#options;
     if (message.length > maxMessageBytes) throw messageTooLarge(maxMessageBytes);
@@ -253,6 +258,8 @@ class WebOrigin extends Timed implements Origin {
   readonly #web: WebExchange;
   readonly #deadlines: Deadlines;
   readonly #clientDueAt: number;
+  /** As in etcd, a certificate names no user here: it may be that of a proxy in front of the gateway. */
+  readonly client: Origin["client"];
   #cancel: (isGone: boolean) => void;
   /** The call was canceled because the client's own deadline had passed. */
   isLate: boolean;
@@ -261,6 +268,7 @@ class WebOrigin extends Timed implements Origin {
   constructor(web: WebExchange, deadlines: Deadlines) {
     super();
     this.#web = web;
+    this.client = { address: web.address, commonName: "" };
     this.#deadlines = deadlines;
     this.#clientDueAt = performance.now() + timeoutOf(web.field("grpc-timeout") ?? "");
     this.#cancel = () => {};
@@ -291,6 +299,10 @@ class WebOrigin extends Timed implements Origin {
 
   metadata(key: string): string | undefined {
     return this.#web.field(`grpc-metadata-${key}`);
+  }
+
+  field(key: string): string | undefined {
+    return (key === "authorization" ? this.#web.field(key) : undefined) ?? this.metadata(key);
   }
 
   onCancel(cancel: (isGone: boolean) => void): void {

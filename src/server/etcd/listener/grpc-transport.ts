@@ -47,10 +47,10 @@ export class GrpcTransport {
       arrivalTimeoutMs: limits.arrivalTimeoutMs,
       budget,
       limits: limits.http2,
-      acceptPlain: (stream, list) => {
+      acceptPlain: (stream, list, { address }) => {
         const fail = (error: unknown): void => stream.reset(ErrorCode.internalError, String(error));
         if (gateway !== null && isForGateway(list.get(":method")!, list.get(":path")!)) {
-          const exchange = new Http2Exchange(stream, list);
+          const exchange = new Http2Exchange(stream, list, address);
           gateway.serve(exchange).catch(fail);
           return exchange;
         }

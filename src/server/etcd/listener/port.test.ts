@@ -122,8 +122,8 @@ test("listens on several addresses, and reports a port that is in use", async (t
   const { server, port, replica } = await run(t, { listenClientUrls: [LOOPBACK, LOOPBACK] });
   assert.equal(new Set(server.addresses).size, 2);
   const own = { name: "b", clusterId: "00000000deadbeef", members: () => [], disk: DISK_FOR_TESTS };
-  const { watches, leaseTimes: leases } = replica;
-  const options = { replica, watches, leases, ...own };
+  const { watches, access, leaseTimes: leases } = replica;
+  const options = { replica, watches, access, leases, ...own };
   await assert.rejects(
     startEtcdServer({ ...options, listenClientUrls: [LOOPBACK, { ...LOOPBACK, port }] }),
     ({ name, message }) =>

@@ -1,5 +1,7 @@
 // An HTTP request that is not gRPC, with its response, over either version of HTTP.
+
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { plainAddress } from "../../../base/host-port.js";
 import type { RequestHead } from "../../../transport/grpc/server-call.js";
 import { Waiters } from "../../../transport/grpc/waiters.js";
 import { encodeHeaders } from "../../../transport/http2/header-encoder.js";
@@ -10,6 +12,8 @@ export interface WebExchange {
   readonly method: string;
   /** With the query. */
   readonly path: string;
+  /** Of the client. */
+  readonly address: string;
   /** The body ends only with the connection, as that of a WebSocket does. */
   readonly isEndless: boolean;
   /** The first value of a header field, whose name must be in lower case. */
@@ -37,6 +41,7 @@ export class Http1Exchange implements WebExchange {
   readonly #stallTimeoutMs: number;
   readonly method: string;
   readonly path: string;
+  readonly address: string;
   readonly isEndless = false;
   isGone = false;
   onGone: () => void = () => {};
@@ -49,6 +54,7 @@ export class Http1Exchange implements WebExchange {
     this.#stallTimeoutMs = stallTimeoutMs;
     this.method = request.method ?? "";
     this.path = request.url ?? "";
+    this.address = plainAddress(request.socket.remoteAddress);
     response.once("close", () => {
       if (response.writableFinished) return;
       this.isGone = true;
@@ -108,11 +114,13 @@ export class Http2Exchange implements WebExchange, StreamReceiver<RequestHead> {
   #isClosed: boolean;
   readonly method: string;
   readonly path: string;
+  readonly address: string;
   readonly isEndless = false;
   isGone = false;
   onGone: () => void = () => {};
 
-  constructor(stream: Stream<RequestHead>, list: HeaderList<RequestHead>) {
+  constructor(stream: Stream<RequestHead>, list: HeaderList<RequestHead>, address: string) {
+    this.address = address;
     this.#stream = stream;
     this.#list = list;
     this.#arrived = [];

@@ -1,8 +1,10 @@
 // A call of the gateway over a WebSocket, as in etcd: the client's messages are the body of a POST request, and each
 // line of the response is a message.
+
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { type WebSocket, WebSocketServer } from "ws";
+import { plainAddress } from "../../../base/host-port.js";
 import { Waiters } from "../../../transport/grpc/waiters.js";
 import type { SharedBudget } from "../calls/shared-budget.js";
 import type { WebExchange } from "./web-exchange.js";
@@ -47,6 +49,7 @@ class WebSocketExchange implements WebExchange {
   #hasEnded: boolean;
   readonly method = "POST";
   readonly path: string;
+  readonly address: string;
   readonly isEndless = true;
   isGone = false;
   onGone: () => void = () => {};
@@ -59,6 +62,7 @@ class WebSocketExchange implements WebExchange {
     this.#readers = new Waiters();
     this.#hasEnded = false;
     this.path = request.url ?? "";
+    this.address = plainAddress(request.socket.remoteAddress);
     peer.on("message", (message: Buffer) => {
       if (this.#hasEnded) return;
       this.#arrived.push(message);

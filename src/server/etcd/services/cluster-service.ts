@@ -47,7 +47,7 @@ export class ClusterService {
   }
 
   methods(): Method[] {
-    const path = (name: string): string => `/etcdserverpb.Cluster/${name}`;
+    const path = <Name extends string>(name: Name) => `/etcdserverpb.Cluster/${name}` as const;
     return [
       unary(path("MemberAdd"), MemberAddRequest, MemberAddResponse, (request, call) =>
         this.#add(request, call),

@@ -15,9 +15,10 @@ import {
 import { Event_EventType as EventType } from "../../../transport/proto/gen/kv.js";
 import { boundsOf } from "../../kv/state/bounds.js";
 import type { Watches } from "../../kv/watch/watches.js";
+import { rangeOf } from "../calls/rules.js";
 import { type Call, type Method, serverStream, unary } from "../calls/service.js";
 import { eventsOf } from "./key-events.js";
-import { type KeyQueue, type Place, rangeOf } from "./key-queue.js";
+import type { KeyQueue, Place } from "./key-queue.js";
 import type { StoreCalls } from "./store-calls.js";
 
 export class ElectionService {
@@ -32,7 +33,7 @@ export class ElectionService {
   }
 
   methods(): Method[] {
-    const path = (name: string): string => `/v3electionpb.Election/${name}`;
+    const path = <Name extends string>(name: Name) => `/v3electionpb.Election/${name}` as const;
     const campaign = (request: CampaignRequest, call: Call) => this.#campaign(request, call);
     return [
       serverStream(path("Campaign"), CampaignRequest, CampaignResponse, async function* (request, call) {
@@ -66,7 +67,7 @@ export class ElectionService {
       const { key, revision, lease: held } = place;
       return { header, leader: { name, key, rev: revision, lease: held } };
     } catch (error) {
-      await this.#queue.abandon(place);
+      await this.#queue.abandon(place, call);
       throw error;
     }
   }

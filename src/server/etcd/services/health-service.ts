@@ -31,7 +31,7 @@ export function healthMethods(replica: KvReplica, services: ReadonlySet<string>)
       await pause(HEALTH_WATCH_MS, signal);
     }
   }
-  const path = (name: string): string => `/grpc.health.v1.Health/${name}`;
+  const path = <Name extends string>(name: Name) => `/grpc.health.v1.Health/${name}` as const;
   return [
     unary(path("Check"), HealthCheckRequest, HealthCheckResponse, check),
     serverStream(path("Watch"), HealthCheckRequest, HealthCheckResponse, watch),

@@ -22,6 +22,9 @@ import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
 import { boundsOf } from "../../kv/state/bounds.js";
 import type { Watches } from "../../kv/watch/watches.js";
 import { CallSignal } from "../calls/call-signal.js";
+import { isDenial } from "../calls/errors.js";
+import { rangeOf } from "../calls/rules.js";
+import type { Asker } from "../calls/service.js";
 import { eventsOf } from "./key-events.js";
 import type { LeaseService } from "./lease-service.js";
 import type { StoreCalls } from "./store-calls.js";
@@ -29,7 +32,6 @@ import type { StoreCalls } from "./store-calls.js";
 /** Of a lease that the server grants for a client. */
 const OWN_TTL = 60;
 const SLASH = Uint8Array.of(0x2f);
-const AFTER_SLASH = Uint8Array.of(0x30);
 
 export interface Place {
   readonly name: Uint8Array;
@@ -48,10 +50,6 @@ export interface KeyQueueOptions {
   readonly times: LeaseTimes;
 }
 
-interface Waiting {
-  readonly signal: CancelSignal;
-}
-
 export class KeyQueue {
   readonly #options: KeyQueueOptions;
 
@@ -64,7 +62,7 @@ export class KeyQueue {
     name: Uint8Array,
     lease: bigint,
     value: Uint8Array,
-    call: Waiting,
+    call: Asker,
   ): Promise<{ readonly place: Place; readonly value: Uint8Array }> {
     const id = lease === 0n ? (await this.#options.leases.grant({ ID: 0n, TTL: OWN_TTL }, call)).ID : lease;
     const key = concatBytes([name, SLASH, bytesOfLatin1(id.toString(16))]);
@@ -83,14 +81,14 @@ export class KeyQueue {
    * Resolves when the place is at the front. Returns null if the place has been lost. A client's lease is not renewed
    * meanwhile: a client that hangs must lose what it holds, also while its call is waiting.
    */
-  async reachFront(place: Place, call: Waiting): Promise<ResponseHeader | null> {
+  async reachFront(place: Place, call: Asker): Promise<ResponseHeader | null> {
     const signal = new CallSignal();
     const onAbort = () => signal.abort();
     call.signal.addEventListener("abort", onAbort);
     if (call.signal.aborted) signal.abort();
     if (place.ownsLease) void this.#renew(place.lease, signal);
     try {
-      await this.#waitForOlder(place, signal);
+      await this.#waitForOlder(place, { signal, caller: call.caller });
     } finally {
       signal.abort();
       call.signal.removeEventListener("abort", onAbort);
@@ -100,7 +98,7 @@ export class KeyQueue {
   }
 
   /** Returns the revision of a state that has the place; null: it has been lost. */
-  async #stillThere({ key, revision: created }: Place, call: Waiting): Promise<number | null> {
+  async #stillThere({ key, revision: created }: Place, call: Asker): Promise<number | null> {
     const request = RangeRequest.fromPartial({ key });
     const { response, revision } = await this.#options.store.read({ kind: "range", request }, call);
     return response.kvs[0]?.createRevision === created ? revision : null;
@@ -110,21 +108,21 @@ export class KeyQueue {
    * Also resolves when the place is lost. Each place waits only for the one before it, so that a change does not wake
    * everyone.
    */
-  async #waitForOlder(place: Place, signal: CancelSignal): Promise<void> {
+  async #waitForOlder(place: Place, call: Asker): Promise<void> {
     let lost: Promise<true> | undefined;
     for (;;) {
-      const [last, at] = await this.#find(place.name, SortOrder.DESCEND, { signal }, place.revision - 1);
+      const [last, at] = await this.#find(place.name, SortOrder.DESCEND, call, place.revision - 1);
       if (last === undefined) return;
-      lost ??= this.#waitForLoss(place, signal);
-      if (await Promise.race([lost, this.#waitForDeletion(last.key, at, signal)])) return;
+      lost ??= this.#waitForLoss(place, call);
+      if (await Promise.race([lost, this.#waitForDeletion(last.key, at, call.signal)])) return;
     }
   }
 
-  async #waitForLoss(place: Place, signal: CancelSignal): Promise<true> {
+  async #waitForLoss(place: Place, call: Asker): Promise<true> {
     for (;;) {
-      const at = await this.#stillThere(place, { signal });
+      const at = await this.#stillThere(place, call);
       if (at === null) return true;
-      await this.#waitForDeletion(place.key, at, signal);
+      await this.#waitForDeletion(place.key, at, call.signal);
     }
   }
 
@@ -147,14 +145,14 @@ export class KeyQueue {
   }
 
   /** The place at the front, and the revision of the state that shows it. */
-  first(name: Uint8Array, call: Waiting): Promise<[KeyValue | undefined, number]> {
+  first(name: Uint8Array, call: Asker): Promise<[KeyValue | undefined, number]> {
     return this.#find(name, SortOrder.ASCEND, call);
   }
 
   async #find(
     name: Uint8Array,
     sortOrder: 1 | 2,
-    call: Waiting,
+    call: Asker,
     maxCreateRevision = 0,
   ): Promise<[KeyValue | undefined, number]> {
     const [key, rangeEnd] = rangeOf(name);
@@ -168,7 +166,7 @@ export class KeyQueue {
   async update(
     { key, revision, lease }: Pick<Place, "key" | "revision" | "lease">,
     value: Uint8Array,
-    call: Waiting,
+    call: Asker,
   ): Promise<ResponseHeader | null> {
     // Without a lease, etcd would move the key to a new one that nobody renews.
     const put = { requestPut: PutRequest.fromPartial({ key, value, lease, ignoreLease: lease === 0n }) };
@@ -177,14 +175,14 @@ export class KeyQueue {
   }
 
   /** Does nothing if the place has been lost already. */
-  async leave({ key, revision }: Pick<Place, "key" | "revision">, call: Waiting): Promise<ResponseHeader> {
+  async leave({ key, revision }: Pick<Place, "key" | "revision">, call: Asker): Promise<ResponseHeader> {
     const remove = { requestDeleteRange: DeleteRangeRequest.fromPartial({ key }) };
     return (await this.#ifCreated(key, revision, [remove], [], call)).header!;
   }
 
   /** For a call that has failed, and may have been cancelled. If this fails too, the place ends with its lease. */
-  async abandon(place: Place): Promise<void> {
-    await this.leave(place, { signal: new CallSignal() }).catch(() => {});
+  async abandon(place: Place, { caller }: Asker): Promise<void> {
+    await this.leave(place, { signal: new CallSignal(), caller }).catch(() => {});
   }
 
   /** Does `success` if the key's create revision is this one; 0: if there is no such key. */
@@ -193,7 +191,7 @@ export class KeyQueue {
     createRevision: number,
     success: RequestOp[],
     failure: RequestOp[],
-    call: Waiting,
+    call: Asker,
   ): Promise<TxnResponse> {
     const compare = [Compare.fromPartial({ key, target: CompareTarget.CREATE, createRevision })];
     const request = { compare, success, failure };
@@ -205,13 +203,9 @@ export class KeyQueue {
 export function withoutCode(error: unknown): never {
   const isRefusal =
     error instanceof GrpcError &&
+    !isDenial(error) &&
     (error.code === GrpcCode.invalidArgument || error.code === GrpcCode.notFound);
   throw isRefusal ? new GrpcError(GrpcCode.unknown, error.message) : error;
-}
-
-/** The keys of a name's queue, as the first one and the end. */
-export function rangeOf(name: Uint8Array): [Uint8Array, Uint8Array] {
-  return [concatBytes([name, SLASH]), concatBytes([name, AFTER_SLASH])];
 }
 
 function sleep(ms: number, signal: CancelSignal): Promise<void> {

@@ -35,7 +35,7 @@ export class KvService {
   }
 
   methods(): Method[] {
-    const path = (name: string): string => `/etcdserverpb.KV/${name}`;
+    const path = <Name extends string>(name: Name) => `/etcdserverpb.KV/${name}` as const;
     return [
       unaryEncoded(path("Range"), RangeRequest, (request, call) =>
         request.rangeEnd.length === 0 ? this.#store.get(request, call) : this.#lists.range(request, call),

@@ -14,6 +14,7 @@ import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
 import { encodeLeases, encodeTimeToLive } from "../../kv/requests/response-steps.js";
 import { encodeLong } from "../calls/long-response.js";
 import {
+  type Asker,
   type Call,
   type CallContext,
   type Exchange,
@@ -44,7 +45,7 @@ export class LeaseService {
   }
 
   methods(): Method[] {
-    const path = (name: string): string => `/etcdserverpb.Lease/Lease${name}`;
+    const path = <Name extends string>(name: Name) => `/etcdserverpb.Lease/Lease${name}` as const;
     return [
       unary(path("Grant"), LeaseGrantRequest, LeaseGrantResponse, (request, call) =>
         this.grant(request, call),
@@ -66,7 +67,7 @@ export class LeaseService {
   }
 
   /** Chooses an id if the request has none, and raises a TTL that is too short. */
-  grant({ ID, TTL }: LeaseGrantRequest, call: Pick<Call, "signal">): Promise<LeaseGrantResponse> {
+  grant({ ID, TTL }: LeaseGrantRequest, call: Asker): Promise<LeaseGrantResponse> {
     const request = { ID: ID === 0n ? randomId() : ID, TTL: Math.max(TTL, this.#leastTtl) };
     return this.#store.change({ kind: "leaseGrant", request }, call);
   }
@@ -109,8 +110,9 @@ export class LeaseService {
   }
 
   async #renew(ID: bigint, call: CallContext): Promise<LeaseKeepAliveResponse> {
-    // As in etcd, the revision is one from before the renewal.
-    const { revision } = await this.#store.read({ kind: "lease", id: ID, keys: false }, call, true);
+    // As in etcd, the revision is one from before the renewal. A member that lags must not renew by old rights.
+    const query = { kind: "lease", id: ID, keys: false, toRenew: true } as const;
+    const { revision } = await this.#store.read(query, call, call.caller === undefined);
     const TTL = await this.#times.renew(ID, call.signal);
     return { header: this.#store.header(revision), ID, TTL };
   }

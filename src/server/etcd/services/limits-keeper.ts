@@ -5,7 +5,7 @@ import { LIMIT_NAMES, type LimitsChange, type LimitValues } from "../../kv/state
 import { quotaAlarms } from "../calls/alarms.js";
 import { failureOf, notAllUpgraded, refused } from "../calls/errors.js";
 import type { KvReplica } from "../calls/kv-replica.js";
-import type { Call, UnaryCall } from "../calls/service.js";
+import type { Asker, UnaryCall } from "../calls/service.js";
 
 /** Before this protocol version, members cannot decode a change of the limits (V7). */
 const LIMITS_VERSION = 5;
@@ -59,10 +59,10 @@ export class LimitsKeeper {
   }
 
   /** Rejects like a call. */
-  async change(change: LimitsChange, call?: Pick<Call, "signal">): Promise<void> {
+  async change(change: LimitsChange, call?: Asker): Promise<void> {
     if (!this.#isKnownToAll()) throw notAllUpgraded();
     const result = await this.#ports.replica.propose(
-      { kind: "limits", change },
+      { kind: "limits", change, caller: call?.caller },
       call && { signal: call.signal },
     );
     if (result.kind === "refused") throw refused(result.refusal);

@@ -34,7 +34,7 @@ async function lock(queue: KeyQueue, { name, lease }: LockRequest, call: Call): 
     if (header === null) throw new GrpcError(GrpcCode.unknown, "mutex: session is expired");
     return { header, key: place.key };
   } catch (error) {
-    await queue.abandon(place);
+    await queue.abandon(place, call);
     throw error;
   }
 }

@@ -12,12 +12,17 @@ const WRITE_FORM = /^(\d{1,16})\.(\d{1,16})\.(\d{1,16})$/;
 
 export function sessionMethods(replica: KvReplica): Method[] {
   return [
-    unary("/synod.Session/Open", SessionOpenRequest, SessionOpenResponse, async (_request, { signal }) => {
-      const result = await replica.propose({ kind: "sessionOpen", id: randomId() }, { signal });
-      if (result.kind === "refused") throw refused(result.refusal);
-      if (result.kind !== "sessionOpen") throw new TypeError(`the machine answered with ${result.kind}`);
-      return { id: result.id, window: SESSION_WINDOW };
-    }),
+    unary(
+      "/synod.Session/Open",
+      SessionOpenRequest,
+      SessionOpenResponse,
+      async (_request, { signal, caller }) => {
+        const result = await replica.propose({ kind: "sessionOpen", id: randomId(), caller }, { signal });
+        if (result.kind === "refused") throw refused(result.refusal);
+        if (result.kind !== "sessionOpen") throw new TypeError(`the machine answered with ${result.kind}`);
+        return { id: result.id, window: SESSION_WINDOW };
+      },
+    ),
   ];
 }
 

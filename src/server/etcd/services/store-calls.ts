@@ -13,7 +13,7 @@ import type { ClientCommand, KvAnswer, KvCommand, KvQuery, KvResult } from "../.
 import { nestedTooDeeply, notForLearners, refused, requestTooLarge } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
 import type { KvReplica } from "../calls/kv-replica.js";
-import type { Call, UnaryCall } from "../calls/service.js";
+import type { Asker, Call, UnaryCall } from "../calls/service.js";
 import { sessionWriteOf } from "./session-service.js";
 
 /** Before this protocol version, members cannot decode a transaction in the log that has more levels (V7). */
@@ -72,12 +72,15 @@ export class StoreCalls {
     if (refusal !== null) throw refused(refusal);
     await this.#ask({ kind: "revision" }, call, local);
     call.liftTimeLimit();
-    return answerTo(query.kind, await this.#replica.read(query, { signal: call.signal, local: true }));
+    return answerTo(
+      query.kind,
+      await this.#replica.read(askedBy(call, query), { signal: call.signal, local: true }),
+    );
   }
 
   async read<Kind extends KvQuery["kind"]>(
     query: KvQuery & { readonly kind: Kind },
-    call: Pick<Call, "signal">,
+    call: Asker,
     local = false,
   ): Promise<AnswerTo<Kind>> {
     return answerTo(query.kind, await this.#ask(query, call, local));
@@ -88,7 +91,9 @@ export class StoreCalls {
    * closure or async function for each call: with many calls in progress, those keep the garbage collector busy.
    */
   get(request: RangeRequest, call: Call): Promise<Uint8Array> {
-    return this.#ask({ kind: "range", request }, call, request.serializable).then(this.#encodeGet);
+    return this.#ask({ kind: "range", request, caller: call.caller }, call, request.serializable).then(
+      this.#encodeGet,
+    );
   }
 
   readonly #encodeGet = (answer: KvAnswer): Uint8Array => {
@@ -96,11 +101,11 @@ export class StoreCalls {
     return this.#headers.withKey(revision, response.kvs[0], response.count);
   };
 
-  #ask(query: KvQuery, { signal }: Pick<Call, "signal">, local: boolean): Promise<KvAnswer> {
+  #ask(query: KvQuery, call: Asker, local: boolean): Promise<KvAnswer> {
     const refusal = checkQuery(query, this.#replica.limits().maxTxnOps);
     if (refusal !== null) throw refused(refusal);
     if (!local && this.#replica.isLearner) throw notForLearners();
-    return this.#replica.read(query, { signal, local });
+    return this.#replica.read(askedBy(call, query), { signal: call.signal, local });
   }
 
   /**
@@ -117,7 +122,10 @@ export class StoreCalls {
 
   /** Like `forward`, but returns the encoded response. */
   put(request: PutRequest, call: Call): Promise<Uint8Array> {
-    const proposed = this.#proposalFor({ kind: "put", request, encoded: call.request }, call);
+    const proposed = this.#proposalFor(
+      { kind: "put", request, encoded: call.request, caller: call.caller },
+      call,
+    );
     return this.#propose(proposed, call.signal, this.#encodePut);
   }
 
@@ -136,13 +144,25 @@ export class StoreCalls {
 
   async change<Kind extends ClientCommand["kind"]>(
     command: ClientCommand & { readonly kind: Kind },
-    { signal }: Pick<Call, "signal">,
+    call: Asker,
   ): Promise<ResponseTo<Kind>> {
     this.#check(command);
-    return this.#propose(command, signal, (result) => this.#responseTo<Kind>(command.kind, result));
+    return this.#propose(askedBy(call, command), call.signal, (result) =>
+      this.#responseTo<Kind>(command.kind, result),
+    );
   }
 
-  #check(command: ClientCommand): void {
+  async changeAccounts(command: KvCommand, call: Call): Promise<ResponseHeader> {
+    this.#check(command);
+    if (call.request.length > this.#maxRequestBytes) throw requestTooLarge();
+    return this.#propose(command, call.signal, (result) => {
+      this.proposals.pending -= 1;
+      if (result.kind === "refused") throw refused(result.refusal);
+      return this.header(result.revision);
+    });
+  }
+
+  #check(command: KvCommand): void {
     const refusal = checkCommand(command, this.#replica.limits().maxTxnOps);
     if (refusal !== null) throw refused(refusal);
   }
@@ -159,7 +179,10 @@ export class StoreCalls {
     const command = this.#readableByAll(asked);
     if (call.request.length > this.#maxRequestBytes) throw requestTooLarge();
     const write = sessionWriteOf(call);
-    return write === null ? command : { kind: "sessionWrite", write, command };
+    if (write === null) return askedBy(call, command);
+    // The caller is stored once, in front of everything.
+    const inner = command.caller === undefined ? command : { ...command, caller: undefined };
+    return askedBy(call, { kind: "sessionWrite", write, command: inner });
   }
 
   /** The command counts as pending until it fails, or `respond` passes its result to `#settle`. */
@@ -187,6 +210,11 @@ export class StoreCalls {
     // Copied, because the replica's session table may keep the result.
     return { ...response, header: this.#headers.at(revision) } as ResponseTo<Kind>;
   }
+}
+
+/** The most frequent requests have their caller from the start, which saves the copy. */
+function askedBy<Request extends KvCommand | KvQuery>({ caller }: Asker, request: Request): Request {
+  return request.caller === caller ? request : { ...request, caller };
 }
 
 function answerTo<Kind extends KvQuery["kind"]>(kind: Kind, answer: KvAnswer): AnswerTo<Kind> {

@@ -13,6 +13,9 @@ export class WatchService {
   constructor(host: WatchHost) {
     this.#host = host;
     this.#streams = new Set();
+    host.access.onChange(() => {
+      for (const stream of this.#streams) stream.rightsChanged();
+    });
     host.replica.on("fault", () => {
       if (host.replica.status().isServing) return;
       for (const stream of this.#streams) stream.fail(notServing());

@@ -1,17 +1,21 @@
 // The watches of one client on one stream: what it asks for, and the responses in etcd's form and order. Source: etcd's
 // api/v3rpc/watch.go.
+import { bytesOfLatin1 } from "../../../base/latin1.js";
 import { encodeMessage } from "../../../transport/proto/encode.js";
 import {
   WatchCreateRequest_FilterType as FilterType,
-  type WatchCreateRequest,
+  WatchCreateRequest,
   type WatchRequest,
   WatchResponse,
 } from "../../../transport/proto/gen/rpc.js";
+import type { Access, Need } from "../../kv/requests/authorize.js";
 import { type Bounds, boundsOf } from "../../kv/state/bounds.js";
+import type { Denial } from "../../kv/state/commands.js";
 import { type EventBatch, partsOf } from "../../kv/watch/event-batch.js";
 import type { Watch, Watcher } from "../../kv/watch/watch.js";
 import type { Watches } from "../../kv/watch/watches.js";
-import { notServing, REFUSALS } from "../calls/errors.js";
+import type { Doorkeeper } from "../calls/dispatch.js";
+import { notServing, REFUSALS, refused } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
 import type { KvReplica } from "../calls/kv-replica.js";
 import type { CallContext, Exchange } from "../calls/service.js";
@@ -21,6 +25,8 @@ import { WatchOutbox } from "./watch-outbox.js";
 export interface WatchHost {
   readonly replica: KvReplica;
   readonly watches: Watches;
+  readonly access: Access;
+  readonly gate: Pick<Doorkeeper, "ended">;
   readonly headers: Headers;
   /** Larger responses are split, if the client allows that. */
   readonly maxResponseBytes: number;
@@ -33,6 +39,20 @@ const EMPTY = WatchResponse.create();
 const FRAGMENT = encodeMessage(WatchResponse, { ...EMPTY, fragment: true });
 /** Requests that a client may send before the first of them is answered. */
 const MAX_UNANSWERED = 1000;
+/** Clients compare the reason of a denied watch with what Go prints for the error. */
+const CODE_NAMES: Readonly<Record<Denial, string>> = {
+  userEmpty: "InvalidArgument",
+  invalidToken: "Unauthenticated",
+  permissionDenied: "PermissionDenied",
+};
+
+function boundsOfWatch({ key, rangeEnd }: WatchCreateRequest): Bounds {
+  return boundsOf(key.length === 0 ? KEY_ZERO : key, rangeEnd);
+}
+
+function toWatch(bounds: Bounds): Need[] {
+  return [{ kind: "keys", right: "read", bounds }];
+}
 
 class OpenWatch implements Watcher {
   readonly #stream: WatchStream;
@@ -134,17 +154,46 @@ export class WatchStream {
       const request = await this.#exchange.next();
       if (request === null) return;
       const { createRequest } = request;
-      const ready = createRequest && this.#isReady(createRequest.startRevision);
+      const ready = createRequest && this.#isReady(createRequest);
       answered = Promise.all([answered, ready]).then(() => this.#answer(request));
       answered.catch((error) => this.fail(error));
       if (unanswered % MAX_UNANSWERED === 0) await answered;
     }
   }
 
-  /** A watch from now on must not repeat what happened before the call, so the state has to be up to date. */
-  #isReady(startRevision: number): Promise<unknown> {
-    const { signal } = this.#call;
-    return this.#host.replica.read({ kind: "revision" }, { signal, local: startRevision !== 0 });
+  /**
+   * A watch from now on must not repeat what happened before the call, so the state has to be up to date. It must
+   * also be before a denial, because the right may be new.
+   */
+  #isReady(request: WatchCreateRequest): Promise<unknown> {
+    const { signal, caller } = this.#call;
+    const { access, replica } = this.#host;
+    const local =
+      request.startRevision !== 0 && access.judge(caller, toWatch(boundsOfWatch(request))) === null;
+    return replica.read({ kind: "revision" }, { signal, local });
+  }
+
+  /** Ends the watches that the caller may no longer have, before any later change is delivered. */
+  rightsChanged(): void {
+    const { watches } = this.#host;
+    for (const { id, watch } of this.#watches.values()) {
+      const cancelReason = this.#denialOf(watch.interest.bounds);
+      if (cancelReason === null) continue;
+      watches.close(watch);
+      this.#watches.delete(id);
+      this.#send({ watchId: id, canceled: true, cancelReason }, watches.revision);
+    }
+  }
+
+  #denialOf(bounds: Bounds): string | null {
+    const { caller, address } = this.#call;
+    const denial = this.#host.access.judge(caller, toWatch(bounds));
+    if (denial === null) return null;
+    const key = bytesOfLatin1(bounds.start);
+    const rangeEnd = bytesOfLatin1(bounds.isSingle ? "" : (bounds.end ?? "\0"));
+    const request = encodeMessage(WatchCreateRequest, WatchCreateRequest.fromPartial({ key, rangeEnd }));
+    this.#host.gate.ended("/etcdserverpb.Watch/Watch", { request, caller, address }, refused(denial));
+    return `rpc error: code = ${CODE_NAMES[denial]} desc = ${REFUSALS[denial].text}`;
   }
 
   #answer({ createRequest, cancelRequest, progressRequest }: WatchRequest): void {
@@ -156,9 +205,8 @@ export class WatchStream {
 
   #create(request: WatchCreateRequest): void {
     const { watches } = this.#host;
-    const key = request.key.length === 0 ? KEY_ZERO : request.key;
-    const bounds = boundsOf(key, request.rangeEnd);
-    const refusal = this.#refusalOf(request, bounds);
+    const bounds = boundsOfWatch(request);
+    const refusal = this.#denialOf(bounds) ?? this.#refusalOf(request, bounds);
     if (refusal !== null) {
       const answer = { watchId: NO_WATCH, created: true, canceled: true, cancelReason: refusal };
       this.#send(answer, watches.revision);

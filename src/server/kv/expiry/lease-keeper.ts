@@ -2,6 +2,7 @@
 // nothing is renewed before the command that makes earlier leaders' expiries void has been executed, and every lease
 // then starts with its full TTL (F18), or with what its checkpoint says; a lease is renewed only after a quorum has
 // confirmed who leads.
+import { MEMBER } from "../state/accounts.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../state/commands.js";
 import type { Lease } from "../state/lease.js";
 import type { Leases } from "../state/leases.js";
@@ -211,7 +212,7 @@ class Term {
 
   /** Returns the lease, if there is one, after a quorum has confirmed that this replica led since the call. */
   async #confirmed(id: bigint): Promise<Lease | null> {
-    await this.#options.replica.read({ kind: "lease", id, keys: false });
+    await this.#options.replica.read({ kind: "lease", id, keys: false, caller: MEMBER });
     this.#check();
     if (this.#leases.get(id) === undefined) return null;
     await this.#begin();

@@ -2,6 +2,7 @@
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import type { JournalPlace } from "../records/journal.js";
 import {
+  FIRST_ACCOUNT_JOURNAL,
   FIRST_LEASE_JOURNAL,
   FIRST_SESSION_JOURNAL,
   StoreCorrupt,
@@ -18,6 +19,7 @@ const FORMAT_WITH_SESSIONS = 4;
 const FORMAT_WITH_LEASE_CHECKPOINTS = 5;
 /** The same fields, but the store may have packs of records. */
 const FORMAT_WITH_PACKS = 6;
+/** Also with users and roles. */
 const FORMAT_WITH_LIMITS = 7;
 
 /** A checkpoint of the index: every change up to `base`, in `chunks` chunks. */
@@ -63,6 +65,8 @@ export interface Head {
   readonly sessions: StoredSessions;
   /** From `encodeLimits`. */
   readonly limits: Uint8Array;
+  /** The journal of users and roles. */
+  readonly accounts: JournalPlace;
 }
 
 export const FRESH_HEAD: Head = {
@@ -82,10 +86,11 @@ export const FRESH_HEAD: Head = {
   },
   sessions: { journal: { generation: FIRST_SESSION_JOURNAL, chunks: 0, bytes: 0 }, uses: 0 },
   limits: NO_LIMITS,
+  accounts: { generation: FIRST_ACCOUNT_JOURNAL, chunks: 0, bytes: 0 },
 };
 
-function formatOf({ leases, sessions, isPacked, limits }: Head): number {
-  if (limits.length > 0) return FORMAT_WITH_LIMITS;
+function formatOf({ leases, sessions, accounts, isPacked, limits }: Head): number {
+  if (limits.length > 0 || accounts.chunks > 0) return FORMAT_WITH_LIMITS;
   if (isPacked) return FORMAT_WITH_PACKS;
   if (leases.lastCheckpoint > 0) return FORMAT_WITH_LEASE_CHECKPOINTS;
   if (sessions.uses > 0) return FORMAT_WITH_SESSIONS;
@@ -118,6 +123,7 @@ export function encodeHead(head: Head): Uint8Array {
   }
   if (format >= FORMAT_WITH_LEASE_CHECKPOINTS) writer.varint(head.leases.lastCheckpoint);
   if (format >= FORMAT_WITH_LIMITS) writer.bytes(head.limits);
+  if (format >= FORMAT_WITH_LIMITS) writeJournal(writer, head.accounts);
   return writer.take();
 }
 
@@ -143,6 +149,7 @@ export function decodeHead(bytes: Uint8Array): Head {
   if (format >= FORMAT_WITH_SESSIONS) sessions = { journal: readJournal(reader), uses: reader.varint() };
   if (format >= FORMAT_WITH_LEASE_CHECKPOINTS) leases = { ...leases, lastCheckpoint: reader.varint() };
   const limits = format >= FORMAT_WITH_LIMITS ? reader.bytes().slice() : NO_LIMITS;
+  const accounts = format >= FORMAT_WITH_LIMITS ? readJournal(reader) : FRESH_HEAD.accounts;
   if (reader.failed || !reader.atEnd)
     throw new StoreCorrupt("the head of the store cannot be decoded, although its checksum is correct");
   const isPacked = format >= FORMAT_WITH_PACKS;
@@ -158,6 +165,7 @@ export function decodeHead(bytes: Uint8Array): Head {
     leases,
     sessions,
     limits,
+    accounts,
   };
 }
 

@@ -12,6 +12,8 @@ import {
   seal,
 } from "../records/record-store.js";
 import { FRESH_DIGEST } from "../records/running-digest.js";
+import { readAccountChange } from "../state/account-codec.js";
+import type { AccountChange } from "../state/accounts.js";
 import { ClientSessions } from "../state/client-sessions.js";
 import { KeyIndex, NO_KEY } from "../state/key-index.js";
 import { KeyMap } from "../state/key-map.js";
@@ -87,6 +89,7 @@ export async function loadStore(records: RecordStore): Promise<{ head: Head; sto
   const store = new MvccStore(records, index, revision, compactRevision, digest, indexed, leases, sessions);
   if (!restoreLimits(store.limits, head.limits))
     throw new StoreCorrupt("the limits in the head of the store cannot be decoded");
+  await loadJournal(records, head.accounts, readAccountChange, store.accounts);
   return { head, store };
 }
 
@@ -129,6 +132,7 @@ export async function loadSnapshot(
   const leaseOfKey = new KeyMap<bigint>();
   let leases = new Leases();
   let sessions = new ClientSessions();
+  const accounts: AccountChange[] = [];
   let revision = 0;
   let compactRevision = NEVER_COMPACTED;
   let digest = FRESH_DIGEST;
@@ -152,6 +156,8 @@ export async function loadSnapshot(
       for (const lease of frame.leases) leases.restore(lease);
     } else if (frame.kind === "sessions") {
       for (const session of frame.sessions) sessions.restore(session);
+    } else if (frame.kind === "accounts") {
+      for (const change of frame.accounts) accounts.push(change);
     } else if (frame.kind === "records") {
       for (const { main, sub, sealed } of frame.records) {
         sliceTaken += addRecord(index, leaseOfKey, main, sub, sealed, compactRevision);
@@ -177,6 +183,7 @@ export async function loadSnapshot(
     throw new BadSnapshot("a key is attached to a lease that is missing in the snapshot");
   const store = new MvccStore(records, index, revision, compactRevision, digest, count, leases, sessions);
   if (!restoreLimits(store.limits, limits)) throw new BadSnapshot("the snapshot contains invalid limits");
+  for (const change of accounts) store.accounts.restore(change);
   return store;
 }
 

@@ -1,8 +1,10 @@
 // Commits the state: the records in the overlay at that moment, the slot and, now and then, part of an index
 // checkpoint. A restart finds exactly what the last flushed commit wrote.
+
 import { assert } from "../../../base/assert.js";
 import { JournalCommit } from "../records/journal.js";
 import { type CheckpointChunk, type RecordStore, type RevisionKey, seal } from "../records/record-store.js";
+import { writeAccountChange } from "../state/account-codec.js";
 import { writeLeaseChange } from "../state/lease-codec.js";
 import { encodeLimits } from "../state/limits-codec.js";
 import type { MvccStore } from "../state/mvcc-store.js";
@@ -33,7 +35,7 @@ const PACE: CheckpointPace = { records: 200_000, keys: 4_000, keysPerRecord: 8, 
 const CHECKPOINT_TOMBSTONES = 50_000;
 /** What an uncommitted compaction counts as in `uncommittedBytes`, so that it gets committed. */
 const COMPACTION_BYTES = 64;
-/** The same for a change of a lease or of a client's session. */
+/** The same for a change of a lease, a client's session, a user or a role. */
 const CHANGE_BYTES = 64;
 
 interface PendingCheckpoint {
@@ -104,9 +106,9 @@ export class RecordCommitter {
   }
 
   uncommittedBytes(): number {
-    const { overlay, leases, sessions } = this.#store;
+    const { overlay, leases, sessions, accounts } = this.#store;
     const isCompacted = this.hasUnsavedCompaction || this.#isReplaced;
-    const changes = leases.uncommitted + sessions.uncommitted;
+    const changes = leases.uncommitted + sessions.uncommitted + accounts.uncommitted;
     return overlay.bytes + changes * CHANGE_BYTES + (isCompacted ? COMPACTION_BYTES : 0);
   }
 
@@ -120,7 +122,7 @@ export class RecordCommitter {
     assert(slot >= this.#head.slot, "commits never go back");
     if (this.compactor.failure !== null) throw this.compactor.failure;
     this.#isCommitting = true;
-    const { revision, compactRevision, overlay, index, leases, sessions } = this.#store;
+    const { revision, compactRevision, overlay, index, leases, sessions, accounts } = this.#store;
     const { lastGrant, begun, lastCheckpoint } = leases;
     const { uses } = sessions;
     const digest = this.#store.digest.lanes;
@@ -131,6 +133,7 @@ export class RecordCommitter {
     const isNew = this.#isReplaced;
     const leaseCommit = new JournalCommit(leases, writeLeaseChange, leasesBefore.journal, isNew);
     const sessionCommit = new JournalCommit(sessions, writeSessionChange, sessionsBefore.journal, isNew);
+    const accountCommit = new JournalCommit(accounts, writeAccountChange, this.#head.accounts, isNew);
     let remove: RevisionKey[] = [];
     let head: Head;
     let finished: Finished | null = null;
@@ -142,6 +145,7 @@ export class RecordCommitter {
       const yieldToLoop = (): Promise<void> => this.#records.yieldToLoop();
       const ofLeases = await leaseCommit.encode(yieldToLoop);
       const ofSessions = await sessionCommit.encode(yieldToLoop);
+      const ofAccounts = await accountCommit.encode(yieldToLoop);
       head = {
         slot,
         meta: meta.slice(),
@@ -154,9 +158,10 @@ export class RecordCommitter {
         leases: { journal: ofLeases.place, lastGrant, begun, lastCheckpoint },
         sessions: { journal: ofSessions.place, uses },
         limits,
+        accounts: ofAccounts.place,
       };
       const keepGenerations = [checkpoint.generation, this.#pending?.generation ?? checkpoint.generation];
-      for (const { place } of [ofLeases, ofSessions]) {
+      for (const { place } of [ofLeases, ofSessions, ofAccounts]) {
         if (place.chunks > 0) keepGenerations.push(place.generation);
       }
       await this.#records.commit({
@@ -165,12 +170,13 @@ export class RecordCommitter {
         append,
         mayPack: head.isPacked,
         remove,
-        chunks: [...chunks, ...ofLeases.chunks, ...ofSessions.chunks],
+        chunks: [...chunks, ...ofLeases.chunks, ...ofSessions.chunks, ...ofAccounts.chunks],
         keepGenerations,
       });
     } catch (error) {
       leaseCommit.notCommitted();
       sessionCommit.notCommitted();
+      accountCommit.notCommitted();
       this.#notCommitted(remove);
       throw error;
     }

@@ -126,6 +126,6 @@ export class Scrub {
 }
 
 /** What consists of chunks, in the order in which they are checked. */
-function partsOf({ checkpoint, leases, sessions }: Head): { generation: number; chunks: number }[] {
-  return [checkpoint, leases.journal, sessions.journal];
+function partsOf({ checkpoint, leases, sessions, accounts }: Head): { generation: number; chunks: number }[] {
+  return [checkpoint, leases.journal, sessions.journal, accounts];
 }

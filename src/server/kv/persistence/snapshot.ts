@@ -1,11 +1,15 @@
-// The whole logical state as a stream: a header, the leases, the sessions of clients, the records in order of
-// revision, and an end with their number. The stream consists of frames with checksums, so that a receiver can split
-// it anywhere and still detect missing data.
+// The whole logical state as a stream: a header, the leases, the sessions of clients, the users and roles, the records
+// in order of revision, and an end with their number. The stream consists of frames with checksums, so that a receiver
+// can split it anywhere and still detect missing data.
+
 import { assert } from "../../../base/assert.js";
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { crc32 } from "../../../base/crc32.js";
+import type { ReadChange, WriteChange } from "../records/journal.js";
 import { SEAL_BYTES } from "../records/record-store.js";
 import type { DigestLanes } from "../records/running-digest.js";
+import { readAccountChange, writeAccountChange } from "../state/account-codec.js";
+import type { AccountChange } from "../state/accounts.js";
 import type { SessionChange } from "../state/client-sessions.js";
 import { readLeaseChange, writeLeaseChange } from "../state/lease-codec.js";
 import type { LeaseChange } from "../state/leases.js";
@@ -17,18 +21,20 @@ const FORMAT = 2;
 const FORMAT_WITH_LEASES = 3;
 const FORMAT_WITH_SESSIONS = 4;
 const FORMAT_WITH_LEASE_CHECKPOINTS = 5;
+/** Also with users and roles. */
 const FORMAT_WITH_LIMITS = 6;
 const KIND_HEADER = 1;
 const KIND_RECORDS = 2;
 const KIND_END = 3;
 const KIND_LEASES = 4;
 const KIND_SESSIONS = 5;
+const KIND_ACCOUNTS = 9;
 const FRAME_HEAD = 8;
 const LARGEST_FRAME = 64 << 20;
 
 /** Initial size of the buffer for frames of records. It grows for larger ones. */
 const RECORDS_BYTES = 128 << 10;
-/** A frame of sessions ends when it has this length. */
+/** A frame of sessions or accounts ends when it has this length. */
 const SESSIONS_BYTES = 64 << 10;
 
 /** A snapshot that cannot be installed: truncated, damaged, or in another format. Nothing has been changed. */
@@ -73,6 +79,7 @@ export type SnapshotFrame =
   | { readonly kind: "records"; readonly records: readonly UnsealedRecord[] }
   | { readonly kind: "leases"; readonly leases: readonly LeaseChange[] }
   | { readonly kind: "sessions"; readonly sessions: readonly SessionChange[] }
+  | { readonly kind: "accounts"; readonly accounts: readonly AccountChange[] }
   | { readonly kind: "end"; readonly count: number };
 
 function begin(writer: ByteWriter): void {
@@ -106,9 +113,10 @@ export function encodeHeaderFrame(
   compactRevision: number,
   digest: DigestLanes,
   counts: SnapshotCounts = { lastGrant: 0, begun: 0, lastCheckpoint: 0, sessionUses: 0, limits: NO_LIMITS },
+  hasAccounts = false,
 ): Uint8Array {
   const { lastGrant, begun, lastCheckpoint, sessionUses } = counts;
-  const format = formatOf(counts);
+  const format = hasAccounts ? FORMAT_WITH_LIMITS : formatOf(counts);
   return framed((writer) => {
     writer.u8(KIND_HEADER);
     writer.u8(format);
@@ -126,13 +134,19 @@ export function encodeHeaderFrame(
   });
 }
 
-export function* encodeSessionsFrames(sessions: readonly SessionChange[]): Iterable<Uint8Array> {
-  for (let at = 0; at < sessions.length; ) {
+export function encodeSessionsFrames(sessions: readonly SessionChange[]): Iterable<Uint8Array> {
+  return framesWith(KIND_SESSIONS, sessions, writeSessionChange);
+}
+
+export function encodeAccountsFrames(accounts: readonly AccountChange[]): Iterable<Uint8Array> {
+  return framesWith(KIND_ACCOUNTS, accounts, writeAccountChange);
+}
+
+function* framesWith<T>(kind: number, changes: readonly T[], write: WriteChange<T>): Iterable<Uint8Array> {
+  for (let at = 0; at < changes.length; ) {
     yield framed((writer) => {
-      writer.u8(KIND_SESSIONS);
-      for (; at < sessions.length && writer.length < SESSIONS_BYTES; at += 1) {
-        writeSessionChange(writer, sessions[at]!);
-      }
+      writer.u8(kind);
+      for (; at < changes.length && writer.length < SESSIONS_BYTES; at += 1) write(writer, changes[at]!);
     });
   }
 }
@@ -224,9 +238,11 @@ function readFrame(payload: Uint8Array, reader: ByteReader): SnapshotFrame | nul
     case KIND_HEADER:
       return readHeader(reader);
     case KIND_LEASES:
-      return readLeases(reader);
+      return { kind: "leases", leases: readChanges(reader, readLeaseChange) };
     case KIND_SESSIONS:
-      return readSessions(reader);
+      return { kind: "sessions", sessions: readChanges(reader, readSessionChange) };
+    case KIND_ACCOUNTS:
+      return { kind: "accounts", accounts: readChanges(reader, readAccountChange) };
     case KIND_RECORDS:
       return readRecords(payload, reader);
     case KIND_END:
@@ -255,16 +271,10 @@ function readHeader(reader: ByteReader): SnapshotHeader {
   return { kind: "header", revision, compactRevision, digest, ...counts };
 }
 
-function readLeases(reader: ByteReader): SnapshotFrame {
-  const leases: LeaseChange[] = [];
-  while (!reader.atEnd && !reader.failed) leases.push(readLeaseChange(reader));
-  return { kind: "leases", leases };
-}
-
-function readSessions(reader: ByteReader): SnapshotFrame {
-  const sessions: SessionChange[] = [];
-  while (!reader.atEnd && !reader.failed) sessions.push(readSessionChange(reader));
-  return { kind: "sessions", sessions };
+function readChanges<T>(reader: ByteReader, read: ReadChange<T>): T[] {
+  const changes: T[] = [];
+  while (!reader.atEnd && !reader.failed) changes.push(read(reader));
+  return changes;
 }
 
 /**

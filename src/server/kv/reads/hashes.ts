@@ -1,5 +1,7 @@
 // Hashes of everything in the store, for comparing replicas. They read the records in slices.
+
 import { crc32 } from "../../../base/crc32.js";
+import { encodeAccountChange } from "../state/account-codec.js";
 import type { KvAnswer } from "../state/commands.js";
 import { encodeLimits } from "../state/limits-codec.js";
 import type { MvccStore } from "../state/mvcc-store.js";
@@ -19,12 +21,17 @@ export async function hashState(store: MvccStore, records: SlicedRecords): Promi
   if (store.limits.areUsed) hash.bytes(encodeLimits(store.limits));
   const leases = store.leases.all();
   const sessions = [...store.sessions.all()];
+  const accounts = store.accounts.all();
   for (let i = 0; i < leases.length; i += 1) {
     hash.lease(leases[i]!);
     if (i % LEASES_AT_ONCE === 0) await records.yieldToLoop();
   }
   for (let i = 0; i < sessions.length; i += 1) {
     hash.session(sessions[i]!);
+    if (i % SESSIONS_AT_ONCE === 0) await records.yieldToLoop();
+  }
+  for (let i = 0; i < accounts.length; i += 1) {
+    hash.bytes(encodeAccountChange(accounts[i]!));
     if (i % SESSIONS_AT_ONCE === 0) await records.yieldToLoop();
   }
   const take = (main: number, sub: number, body: Uint8Array): void => {

@@ -29,7 +29,8 @@ export class StateHash {
     this.number(grant);
   }
 
-  session({ id, lastUse, settled, answers }: StoredSession): void {
+  session({ id, owner, lastUse, settled, answers }: StoredSession): void {
+    if (owner !== 0) this.number(owner);
     this.number(id);
     this.number(lastUse);
     this.number(settled);

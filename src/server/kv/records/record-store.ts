@@ -51,6 +51,7 @@ export interface RevisionKey {
 /** Where the generations of the journals begin. Those below belong to index checkpoints. */
 export const FIRST_LEASE_JOURNAL = 2 ** 31;
 export const FIRST_SESSION_JOURNAL = 3 * 2 ** 30;
+export const FIRST_ACCOUNT_JOURNAL = 7 * 2 ** 29;
 
 /**
  * A part of an index checkpoint or of a journal. `generation` identifies it, `number` counts its parts from 0.
@@ -187,6 +188,9 @@ export function headName(): string {
 
 export function chunkName(generation: number, number: number): string {
   if (generation < FIRST_LEASE_JOURNAL) return `chunk ${number} of index checkpoint ${generation}`;
+  if (generation >= FIRST_ACCOUNT_JOURNAL) {
+    return `chunk ${number} of account journal ${generation - FIRST_ACCOUNT_JOURNAL}`;
+  }
   return generation < FIRST_SESSION_JOURNAL
     ? `chunk ${number} of lease journal ${generation - FIRST_LEASE_JOURNAL}`
     : `chunk ${number} of session journal ${generation - FIRST_SESSION_JOURNAL}`;

@@ -16,6 +16,7 @@ const TAG_LEASE_GRANT = 0x6c656173;
 const TAG_LEASE_END = 0x656e6473;
 const TAG_LEASE_TIMES = 0x74696d65;
 const TAG_LEASE_CHECKPOINT = 0x6c656674;
+const TAG_ACCOUNT = 0x75736572;
 const TAG_SESSION = 0x73657373;
 const TAG_LIMITS = 0x6c696d69;
 
@@ -83,6 +84,12 @@ export class RunningDigest {
   limits(encoded: Uint8Array): void {
     this.#mix(TAG_LIMITS);
     for (const byte of encoded) this.#mix(byte);
+  }
+
+  /** An encoded change of users or roles. */
+  account(change: Uint8Array): void {
+    this.#mix(TAG_ACCOUNT);
+    for (const byte of change) this.#mix(byte);
   }
 
   refusal(name: string): void {

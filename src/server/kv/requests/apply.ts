@@ -1,14 +1,18 @@
 // Executes a command. Every request, valid or not, gets a result or a refusal. The answer depends only on the state and
 // the request, so it is the same on every replica.
+
 import { unreachable } from "../../../base/assert.js";
 import type { Budget } from "../reads/read-scheduler.js";
 import type { Steps } from "../reads/steps.js";
+import type { Caller } from "../state/accounts.js";
 import type { SessionWrite } from "../state/client-sessions.js";
 import type { ClientCommand, KvCommand, KvRefusal, KvResult } from "../state/commands.js";
 import { encodeLimits } from "../state/limits-codec.js";
 import type { MvccStore } from "../state/mvcc-store.js";
+import { executeOrder } from "./account-orders.js";
 import { refusalByLimits } from "./admission.js";
 import { answerToKeep, decodeAnswer } from "./answer-codec.js";
+import { authorize, sessionOwnerOf } from "./authorize.js";
 import { checkCommand } from "./check.js";
 import { endLeases } from "./lease-steps.js";
 import { executeDelete, executePut, executeTxn } from "./txn.js";
@@ -34,8 +38,9 @@ export function applyShort(store: MvccStore, command: ShortCommand, budget: Budg
   return resultOf(store, refusalOf(store, command) ?? execute(store, command, budget));
 }
 
-function refusalOf({ limits }: MvccStore, command: KvCommand): KvRefusal | null {
-  return checkCommand(command, limits.maxTxnOps) ?? refusalByLimits(limits, command);
+function refusalOf(store: MvccStore, command: KvCommand): KvRefusal | null {
+  const { limits } = store;
+  return checkCommand(command, limits.maxTxnOps) ?? authorize(store, command.caller, command) ?? refusalByLimits(limits, command);
 }
 
 function resultOf(store: MvccStore, outcome: Outcome): KvResult {
@@ -84,7 +89,10 @@ export function* applyLong(store: MvccStore, command: LongCommand, budget: Budge
       return { kind: "leaseExpiry", revision: store.revision, ended: leases.size };
     }
     case "sessionWrite":
-      return resultOf(store, yield* executeOnce(store, command.write, command.command, budget));
+      return resultOf(
+        store,
+        yield* executeOnce(store, command.write, command.command, command.caller, budget),
+      );
     default:
       return unreachable(command);
   }
@@ -119,7 +127,7 @@ function execute(store: MvccStore, command: ShortCommand, budget: Budget): Outco
       store.checkpointLeases(command.ballot, command.number, command.leases);
       return { kind: "leaseCheckpoint", revision: store.revision };
     case "sessionOpen": {
-      const id = store.sessions.open(command.id);
+      const id = store.sessions.open(command.id, sessionOwnerOf(store, command.caller));
       store.digest.session(id, 0);
       return { kind: "sessionOpen", revision: store.revision, id };
     }
@@ -131,6 +139,8 @@ function execute(store: MvccStore, command: ShortCommand, budget: Budget): Outco
       if (!store.limits.change(command.change)) return "tooManyAlarms";
       store.digest.limits(encodeLimits(store.limits));
       return { kind: "limits", revision: store.revision };
+    case "accounts":
+      return executeOrder(store, command.order) ?? { kind: "accounts", revision: store.revision };
     default:
       return unreachable(command);
   }
@@ -140,13 +150,15 @@ function execute(store: MvccStore, command: ShortCommand, budget: Budget): Outco
 function* executeOnce(
   store: MvccStore,
   write: SessionWrite,
-  command: ClientCommand,
+  asked: ClientCommand,
+  caller: Caller | undefined,
   budget: Budget,
 ): Steps<Outcome> {
-  const known = store.sessions.begin(write);
+  const known = store.sessions.begin(write, sessionOwnerOf(store, caller));
   if (typeof known === "string") return known;
   if (known !== null) return decodeAnswer(known);
   store.digest.session(write.session, write.number);
+  const command = caller === undefined ? asked : { ...asked, caller };
   const result = isLong(command)
     ? yield* applyLong(store, command, budget)
     : applyShort(store, command, budget);

@@ -7,11 +7,11 @@ import { MemoryRecordStore } from "../records/memory-record-store.js";
 import { FRESH_DIGEST } from "../records/running-digest.js";
 import type { KvCommand } from "../state/commands.js";
 import { KeyIndex } from "../state/key-index.js";
+import { KeyRanges } from "../state/key-ranges.js";
 import { MvccStore } from "../state/mvcc-store.js";
 import { applyCommand } from "./apply.js";
 import { checkCommand, checkQuery, growsState } from "./check.js";
 import { decodeCommand, encodeCommand } from "./codec.js";
-import { KeyRanges } from "./key-ranges.js";
 import {
   compact,
   del,

@@ -1,6 +1,7 @@
 // Checks a request without looking at the state. The checks run in etcd's order, so that a request with several
 // mistakes gets the same error as from etcd. Commands are checked before they are proposed, and again when they are
 // applied.
+
 import { unreachable } from "../../../base/assert.js";
 import { EMPTY_DIGEST, mixBytes } from "../../../base/digest.js";
 import { latin1OfBytes } from "../../../base/latin1.js";
@@ -18,7 +19,8 @@ import { MAX_SESSION_ID } from "../state/client-sessions.js";
 import { DEFAULT_LIMIT_VALUES } from "../state/cluster-limits.js";
 import type { KvCommand, KvQuery, KvRefusal } from "../state/commands.js";
 import { KeyMap } from "../state/key-map.js";
-import { KeyRanges } from "./key-ranges.js";
+import { KeyRanges } from "../state/key-ranges.js";
+import { checkOrder } from "./account-orders.js";
 
 const DEFAULT_TXN_OPS = DEFAULT_LIMIT_VALUES["max-txn-ops"];
 /** How deep transactions may be nested with any limit on operations. The answer to a deeper one may not decode. */
@@ -45,6 +47,8 @@ export function checkCommand(command: KvCommand, maxTxnOps = DEFAULT_TXN_OPS): K
       return checkGrant(command.request);
     case "sessionOpen":
       return command.id >= 1 && command.id <= MAX_SESSION_ID ? null : "malformed";
+    case "accounts":
+      return checkOrder(command.order);
     case "compact":
     case "leaseRevoke":
     case "leaseTimes":

@@ -1,8 +1,9 @@
 // Encodes a command as a kind, followed by etcd's message if there is one for it. All replicas agree on which bytes are
 // not a valid command, because the generated decoders depend on nothing but the bytes, and limit the nesting depth.
+
 import { unreachable } from "../../../base/assert.js";
 import { ByteBlocks } from "../../../base/byte-blocks.js";
-import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import { ByteReader, ByteWriter, concatBytes } from "../../../base/bytes.js";
 import { encodeMessage } from "../../../transport/proto/encode.js";
 import {
   CompactionRequest,
@@ -12,11 +13,14 @@ import {
   PutRequest,
   TxnRequest,
 } from "../../../transport/proto/gen/rpc.js";
+import { readText, writeText } from "../state/account-codec.js";
+import type { Caller } from "../state/accounts.js";
 import type { SessionUse } from "../state/client-sessions.js";
 import type { ClientCommand, KvCommand } from "../state/commands.js";
 import { readLeaseId, writeLeaseId } from "../state/lease-codec.js";
 import type { GrantedLease, LeaseCheckpoint } from "../state/leases.js";
 import { readLimitsChange, writeLimitsChange } from "../state/limits-codec.js";
+import { readOrder, writeOrder } from "./account-orders.js";
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -36,6 +40,11 @@ const KIND_SESSION_EXPIRY = 11;
 const KIND_LEASE_EXPIRY = 12;
 const KIND_LEASE_CHECKPOINT = 13;
 const KIND_LIMITS = 20;
+const KIND_ACCOUNTS = 21;
+/** A caller, followed by its command. */
+const KIND_CALLER = 22;
+
+const PROOFS: readonly Caller["by"][] = ["token", "certificate", "member"];
 
 const KINDS: Readonly<Record<KvCommand["kind"], number>> = {
   put: KIND_PUT,
@@ -51,6 +60,7 @@ const KINDS: Readonly<Record<KvCommand["kind"], number>> = {
   sessionWrite: KIND_SESSION_WRITE,
   sessionExpiry: KIND_SESSION_EXPIRY,
   limits: KIND_LIMITS,
+  accounts: KIND_ACCOUNTS,
 };
 
 /** A command that cannot be encoded or decoded. */
@@ -61,13 +71,37 @@ export class MalformedCommand extends Error {
 
 /** Throws `MalformedCommand` if the command holds a value that the format cannot represent. */
 export function encodeCommand(command: KvCommand): Uint8Array {
-  const { kind, encoded } = command;
-  if (encoded !== undefined) {
-    const bytes = requestBlocks.allocate(1 + encoded.length);
-    bytes[0] = KINDS[kind];
-    bytes.set(encoded, 1);
-    return bytes;
+  const { kind, encoded, caller } = command;
+  if (encoded === undefined) {
+    return caller === undefined
+      ? encodeFields(command)
+      : concatBytes([encodedCaller(caller), encodeFields(command)]);
   }
+  const front = caller === undefined ? NO_BYTES : encodedCaller(caller);
+  const bytes = requestBlocks.allocate(front.length + 1 + encoded.length);
+  if (caller !== undefined) bytes.set(front);
+  bytes[front.length] = KINDS[kind];
+  bytes.set(encoded, front.length + 1);
+  return bytes;
+}
+
+/** A client has the same caller for many commands. */
+const encodedCallers = new WeakMap<Caller, Uint8Array>();
+
+function encodedCaller(caller: Caller): Uint8Array {
+  const known = encodedCallers.get(caller);
+  if (known !== undefined) return known;
+  const writer = new ByteWriter(64);
+  writer.u8(KIND_CALLER);
+  writer.u8(PROOFS.indexOf(caller.by));
+  writer.varint(caller.revision);
+  writeText(writer, caller.name);
+  const bytes = writer.finish();
+  encodedCallers.set(caller, bytes);
+  return bytes;
+}
+
+function encodeFields(command: KvCommand): Uint8Array {
   try {
     switch (command.kind) {
       case "put":
@@ -105,6 +139,12 @@ export function encodeCommand(command: KvCommand): Uint8Array {
         const writer = ByteWriter.forShort();
         writer.u8(KIND_LIMITS);
         writeLimitsChange(writer, command.change);
+        return writer.take();
+      }
+      case "accounts": {
+        const writer = ByteWriter.forShort();
+        writer.u8(KIND_ACCOUNTS);
+        writeOrder(writer, command.order);
         return writer.take();
       }
       default:
@@ -189,6 +229,15 @@ function readSessionWrite(reader: ByteReader): KvCommand {
   return { kind: "sessionWrite", write, command: decodeCommand(inner) as ClientCommand };
 }
 
+function readWithCaller(reader: ByteReader): KvCommand {
+  const [by, revision, name] = [PROOFS[reader.u8()], reader.varint(), readText(reader)];
+  const inner = reader.raw(reader.remaining);
+  if (by === undefined || inner[0] === KIND_CALLER) throw new TypeError("its caller is invalid");
+  const command: { caller?: Caller | undefined } & KvCommand = decodeCommand(inner);
+  command.caller = { by, name, revision };
+  return command;
+}
+
 /** The inverse of `encodeCommand`. The result may contain views of `bytes`. Throws `MalformedCommand`. */
 export function decodeCommand(bytes: Uint8Array): KvCommand {
   const message = bytes.subarray(1);
@@ -222,6 +271,10 @@ export function decodeCommand(bytes: Uint8Array): KvCommand {
         return { kind: "sessionExpiry", sessions: readWith(message, readSessionUses) };
       case KIND_LIMITS:
         return { kind: "limits", change: readWith(message, readLimitsChange) };
+      case KIND_ACCOUNTS:
+        return { kind: "accounts", order: readWith(message, readOrder) };
+      case KIND_CALLER:
+        return readWith(message, readWithCaller);
     }
   } catch (error) {
     throw new MalformedCommand(`a command cannot be decoded: ${(error as Error).message}`, { cause: error });

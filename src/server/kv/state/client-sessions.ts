@@ -50,6 +50,8 @@ export interface SessionUse {
 
 /** A session as it is stored. */
 export interface StoredSession extends SessionUse {
+  /** The id of the user who opened it; 0: authentication was off. */
+  readonly owner: number;
   readonly settled: number;
   /** Encoded, with the numbers of their writes. */
   readonly answers: readonly (readonly [number, Uint8Array])[];
@@ -60,6 +62,7 @@ export type SessionChange = StoredSession | number;
 
 interface Session {
   readonly id: number;
+  readonly owner: number;
   lastUse: number;
   settled: number;
   readonly answers: Map<number, Uint8Array>;
@@ -82,10 +85,10 @@ export class ClientSessions implements Journaled<SessionChange> {
   }
 
   /** Returns the id of the new session: `wanted`, or the next one that is free. */
-  open(wanted: number): number {
+  open(wanted: number, owner = 0): number {
     let id = wanted;
     while (this.#sessions.has(id)) id += 1;
-    const session = { id, lastUse: 0, settled: 0, answers: new Map<number, Uint8Array>(), bytes: 0 };
+    const session = { id, owner, lastUse: 0, settled: 0, answers: new Map<number, Uint8Array>(), bytes: 0 };
     this.#use(session);
     this.#limit();
     return id;
@@ -93,11 +96,12 @@ export class ClientSessions implements Journaled<SessionChange> {
 
   /**
    * Returns null if the write must be executed now, and then passed to `keep`. Otherwise returns its answer, or why it
-   * has no effect.
+   * has no effect. For other users than its owner, a session does not exist.
    */
-  begin({ session: id, number, settled }: SessionWrite): Uint8Array | SessionRefusal | null {
+  begin({ session: id, number, settled }: SessionWrite, user = 0): Uint8Array | SessionRefusal | null {
     const session = this.#sessions.get(id);
     if (session === undefined) return "sessionClosed";
+    if (user !== 0 && user !== session.owner) return "sessionClosed";
     this.#use(session);
     if (settled > session.settled) this.#settle(session, settled);
     if (number <= session.settled || number > session.settled + SESSION_WINDOW) return "writeNumber";
@@ -210,13 +214,13 @@ export class ClientSessions implements Journaled<SessionChange> {
     this.#sessions.delete(id);
     this.#bytes -= before?.bytes ?? 0;
     if (typeof change === "number") return;
-    const { lastUse, settled, answers } = change;
-    const session = { id, lastUse, settled, answers: new Map<number, Uint8Array>(), bytes: 0 };
+    const { owner, lastUse, settled, answers } = change;
+    const session = { id, owner, lastUse, settled, answers: new Map<number, Uint8Array>(), bytes: 0 };
     this.#sessions.set(id, session);
     for (const [number, answer] of answers) this.#keep(session, number, answer);
   }
 }
 
-function stored({ id, lastUse, settled, answers }: Session): StoredSession {
-  return { id, lastUse, settled, answers: [...answers] };
+function stored({ id, owner, lastUse, settled, answers }: Session): StoredSession {
+  return { id, owner, lastUse, settled, answers: [...answers] };
 }

@@ -1,5 +1,6 @@
 // Commands, queries and results, as the KV state machine exchanges them with its callers. Requests and responses are
 // etcd's messages without their headers, which `etcd/` adds; the revision is passed beside the response.
+import type { Permission } from "../../../transport/proto/gen/permission.js";
 import type {
   CompactionRequest,
   CompactionResponse,
@@ -16,6 +17,7 @@ import type {
   TxnRequest,
   TxnResponse,
 } from "../../../transport/proto/gen/rpc.js";
+import type { Caller } from "./accounts.js";
 import type { SessionRefusal, SessionUse, SessionWrite } from "./client-sessions.js";
 import type { ByteCount, LimitsChange } from "./cluster-limits.js";
 import type { GrantedLease, LeaseCheckpoint } from "./leases.js";
@@ -53,10 +55,60 @@ export type KvCommand = (
   | { readonly kind: "sessionExpiry"; readonly sessions: readonly SessionUse[] }
   /** Since protocol version 5. */
   | { readonly kind: "limits"; readonly change: LimitsChange }
-) & {
-  /** The bytes that `request` was decoded from, if any, so that it need not be encoded again. */
-  readonly encoded?: Uint8Array;
-};
+  /** Changes users or roles. Since protocol version 5. */
+  | { readonly kind: "accounts"; readonly order: AccountOrder }
+) &
+  Asked & {
+    /** The bytes that `request` was decoded from, if any, so that it need not be encoded again. */
+    readonly encoded?: Uint8Array;
+  };
+
+interface Asked {
+  /** Only while authentication is on. */
+  readonly caller?: Caller | undefined;
+}
+
+/** Their places in this list are their numbers in the log. */
+export const ACCOUNT_ACTIONS = [
+  "enable",
+  "disable",
+  "userAdd",
+  "userDelete",
+  "userChangePassword",
+  "userResetPassword",
+  "userGrantRole",
+  "userRevokeRole",
+  "roleAdd",
+  "roleDelete",
+  "roleGrantPermission",
+  "roleRevokePermission",
+] as const;
+
+/** Each action uses only some of the fields. They are as in `User`, `AuthSettings` and `Role`. */
+export interface AccountOrder {
+  readonly action: (typeof ACCOUNT_ACTIONS)[number];
+  readonly user: string;
+  readonly role: string;
+  readonly hash: string;
+  readonly noPassword: boolean;
+  readonly secret: Uint8Array;
+  readonly permission: Permission;
+}
+
+/** Why a caller may not make a request. */
+export type Denial = "userEmpty" | "invalidToken" | "permissionDenied";
+
+type AccountRefusal =
+  | "rootUserMissing"
+  | "rootRoleMissing"
+  | "userExists"
+  | "userNotFound"
+  | "roleEmpty"
+  | "roleExists"
+  | "roleNotFound"
+  | "roleNotGranted"
+  | "permissionNotGranted"
+  | "invalidAuthManagement";
 
 /** The commands that clients send; the leader proposes the others. */
 export type ClientCommand = Extract<KvCommand, { readonly request: unknown }>;
@@ -79,6 +131,8 @@ export type KvRefusal =
   | "noSpace"
   | "corrupt"
   | "tooManyAlarms"
+  | Denial
+  | AccountRefusal
   | SessionRefusal;
 
 /** `revision` is the store's revision after the command. */
@@ -89,7 +143,7 @@ export type KvResult =
   | { readonly kind: "compact"; readonly revision: number; readonly response: CompactionResponse }
   | { readonly kind: "leaseGrant"; readonly revision: number; readonly response: LeaseGrantResponse }
   | { readonly kind: "leaseRevoke"; readonly revision: number; readonly response: LeaseRevokeResponse }
-  | { readonly kind: "leaseTimes" | "leaseCheckpoint" | "limits"; readonly revision: number }
+  | { readonly kind: "leaseTimes" | "leaseCheckpoint" | "limits" | "accounts"; readonly revision: number }
   /** `ended`: how many of the leases existed and are gone now. */
   | { readonly kind: "leaseExpiry"; readonly revision: number; readonly ended: number }
   | { readonly kind: "sessionOpen"; readonly revision: number; readonly id: number }
@@ -98,15 +152,15 @@ export type KvResult =
   | { readonly kind: "refused"; readonly revision: number; readonly refusal: KvRefusal };
 
 /** A `txn` query contains only ranges and comparisons. */
-export type KvQuery =
+export type KvQuery = (
   | { readonly kind: "range"; readonly request: RangeRequest }
   /** Like `range`, but the answer is already encoded and ready to send. */
   | { readonly kind: "encodedRange"; readonly request: RangeRequest }
   /** The next piece of a `RangeList`. */
   | { readonly kind: "list"; readonly list: { readonly request: RangeRequest } }
   | { readonly kind: "txn"; readonly request: TxnRequest }
-  /** A lease, with its keys if `keys` is set. */
-  | { readonly kind: "lease"; readonly id: bigint; readonly keys: boolean }
+  /** A lease, with its keys if `keys` is set. `toRenew`: the caller must be allowed to renew it. */
+  | { readonly kind: "lease"; readonly id: bigint; readonly keys: boolean; readonly toRenew?: boolean }
   | { readonly kind: "leases" }
   | { readonly kind: "sessions" }
   | { readonly kind: "revision" }
@@ -114,7 +168,9 @@ export type KvQuery =
   | { readonly kind: "liveBytes" }
   | { readonly kind: "hash" }
   /** A checksum of the keys and their history up to this revision; 0 stands for the newest one. */
-  | { readonly kind: "historyHash"; readonly upTo: number };
+  | { readonly kind: "historyHash"; readonly upTo: number }
+) &
+  Asked;
 
 export type KvAnswer =
   | { readonly kind: "range"; readonly revision: number; readonly response: RangeResponse }

@@ -9,6 +9,9 @@ export class Lease {
   /** Counts all grants since the cluster was created, to tell leases apart that had the same id one after the other. */
   readonly grant: number;
   hasEnded = false;
+  /** No key of it is outside of these. Deleted keys may have left them further apart than necessary. */
+  lowest = "";
+  highest = "";
   /** The first key. Most leases have no other, and a map for it would be slow and large. */
   #entry = NO_KEY;
   #key = "";
@@ -26,6 +29,8 @@ export class Lease {
   }
 
   add(key: string, entry: number): void {
+    if (this.lowest === "" || key < this.lowest) this.lowest = key;
+    if (key > this.highest) this.highest = key;
     if (this.#entry === NO_KEY) {
       this.#entry = entry;
       this.#key = key;

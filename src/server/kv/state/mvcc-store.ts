@@ -1,6 +1,7 @@
-// The state: an index, the leases, the sessions of clients, and the records of every revision since the last
+// The state: an index, the leases, the sessions of clients, the users, and the records since the last
 // compaction. Each change takes the next main revision, the sub revision numbers its parts, and nothing is ever
 // overwritten. Revisions are numbered as in etcd. A change may pause, so all other readers stay at or below `revision`.
+
 import { assert } from "../../../base/assert.js";
 import { ByteBlocks } from "../../../base/byte-blocks.js";
 import { latin1OfBytes } from "../../../base/latin1.js";
@@ -8,6 +9,7 @@ import type { KeyValue } from "../../../transport/proto/gen/kv.js";
 import { Overlay } from "../records/overlay.js";
 import { type RecordStore, recordName, StoreCorrupt } from "../records/record-store.js";
 import { type DigestLanes, RunningDigest } from "../records/running-digest.js";
+import { Accounts } from "./accounts.js";
 import { ClientSessions } from "./client-sessions.js";
 import { ClusterLimits } from "./cluster-limits.js";
 import type { KvRefusal } from "./commands.js";
@@ -26,6 +28,8 @@ export class MvccStore {
   readonly leases: Leases;
   readonly sessions: ClientSessions;
   readonly limits: ClusterLimits = new ClusterLimits(this);
+  /** Filled by whoever loads the state. */
+  readonly accounts = new Accounts();
   overlay: Overlay;
   /** Covers every change since the cluster was created. */
   readonly digest: RunningDigest;

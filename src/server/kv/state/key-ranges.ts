@@ -1,5 +1,5 @@
-// A set of key ranges, merged where they overlap. It is used to find puts that overlap a delete in the same
-// transaction.
+// A set of key ranges, merged where they overlap. It holds the keys that a user may read or write, or that a
+// transaction deletes.
 
 export class KeyRanges {
   /**
@@ -36,6 +36,12 @@ export class KeyRanges {
     if (i < 0) return false;
     const end = this.#ends[i]!;
     return end === null || key < end;
+  }
+
+  /** Whether it has `start`, and all keys from there up to `end`. */
+  covers(start: string, end: string | null): boolean {
+    const last = this.#ends[this.#countStartsUpTo(start) - 1];
+    return last === null || (last !== undefined && start < last && end !== null && end <= last);
   }
 
   #countStartsBelow(key: string): number {

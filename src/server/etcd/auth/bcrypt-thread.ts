@@ -1,0 +1,12 @@
+// A thread that hashes passwords and compares them with hashes, one after the other.
+import { parentPort } from "node:worker_threads";
+import { compareSync, hashSync } from "bcryptjs";
+
+/** With a cost, the answer is a new hash. With a hash, it is whether the password matches. */
+export type BcryptTask = readonly [password: string, costOrHash: number | string];
+
+parentPort?.on("message", ([password, other]: BcryptTask) => {
+  parentPort!.postMessage(
+    typeof other === "number" ? hashSync(password, other) : compareSync(password, other),
+  );
+});

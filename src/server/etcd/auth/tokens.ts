@@ -1,0 +1,99 @@
+// Tokens are signed, not stored, so they work on every member and after restarts, and a login adds nothing to the log.
+// Those that are in use here are remembered, because checking a signature takes longer than most calls.
+import { createHmac, timingSafeEqual } from "node:crypto";
+import { bytesEqual } from "../../../base/bytes.js";
+import type { Access } from "../../kv/requests/authorize.js";
+import type { Caller, User } from "../../kv/state/accounts.js";
+
+export interface Claims {
+  readonly name: string;
+  /** Of the accounts, when the user logged in. */
+  readonly revision: number;
+  /** In milliseconds since 1970. */
+  readonly expiresAt: number;
+}
+
+export interface TokenFormat {
+  /** Each use extends a token to this time from now, on the member that sees it. 0: it is never extended. */
+  readonly extensionMs: number;
+  sign(user: User, revision: number): Promise<string>;
+  /** Null if the signature is wrong, or the text is no such token. */
+  verify(token: string): Promise<Claims | null>;
+  /** The revision that it claims, unchecked; 0 if there is none. */
+  revisionOf(token: string): number;
+}
+
+const MAX_REMEMBERED = 50_000;
+
+interface Remembered {
+  readonly caller: Caller;
+  /** What it was when the token was checked. */
+  readonly secret: Uint8Array;
+  expiresAt: number;
+}
+
+export class Tokens {
+  readonly format: TokenFormat;
+  readonly #access: Access;
+  readonly #remembered = new Map<string, Remembered>();
+
+  constructor(format: TokenFormat, access: Access) {
+    this.format = format;
+    this.#access = access;
+  }
+
+  /** Null if it has to be checked. Whether its user and password still exist is judged with every request. */
+  known(token: string): Caller | null {
+    const entry = this.#remembered.get(token);
+    if (entry === undefined) return null;
+    const now = Date.now();
+    if (now >= entry.expiresAt || !bytesEqual(entry.secret, this.#access.accounts.settings.secret)) {
+      this.#remembered.delete(token);
+      return null;
+    }
+    entry.expiresAt = Math.max(entry.expiresAt, now + this.format.extensionMs);
+    return entry.caller;
+  }
+
+  /** Null if it is invalid. */
+  async check(token: string): Promise<Caller | null> {
+    const known = this.known(token);
+    if (known !== null) return known;
+    const { secret } = this.#access.accounts.settings;
+    const claims = await this.format.verify(token);
+    if (claims === null) return null;
+    const { name, revision, expiresAt } = claims;
+    if (this.#remembered.size >= MAX_REMEMBERED)
+      this.#remembered.delete(this.#remembered.keys().next().value!);
+    this.#remembered.set(token, { caller: { by: "token", name, revision }, secret, expiresAt });
+    return this.known(token);
+  }
+}
+
+const SIMPLE_FORM = /^([\w-]+)\.(\d{1,15})\.(\d{1,15})\.([\w-]{43})$/;
+
+/**
+ * `NAME.REVISION.END.SIGNATURE`. The signature also covers the cluster's id and the user's password hash. So tokens do
+ * not work in a restored copy, and the secret in a backup is useless once the passwords have changed.
+ */
+export function simpleTokens(access: Access, clusterId: string, ttlMs: number): TokenFormat {
+  const signed = ({ name, hash }: User, revision: number, expiresAt: number): string => {
+    const text = `${Buffer.from(name).toString("base64url")}.${revision}.${expiresAt}`;
+    const hmac = createHmac("sha256", access.accounts.settings.secret);
+    return `${text}.${hmac.update(`${clusterId} ${hash} ${text}`).digest("base64url")}`;
+  };
+  return {
+    extensionMs: ttlMs,
+    sign: async (user, revision) => signed(user, revision, Date.now() + ttlMs),
+    async verify(token) {
+      const [, name = "", ...numbers] = SIMPLE_FORM.exec(token) ?? [];
+      const user = access.accounts.users.get(Buffer.from(name, "base64url").toString());
+      if (user === undefined || user.hash === "" || !access.accounts.isEnabled) return null;
+      const [revision, expiresAt] = [Number(numbers[0]), Number(numbers[1])];
+      const [given, right] = [Buffer.from(token), Buffer.from(signed(user, revision, expiresAt))];
+      const isRight = given.length === right.length && timingSafeEqual(given, right);
+      return isRight ? { name: user.name, revision, expiresAt } : null;
+    },
+    revisionOf: (token) => Number(SIMPLE_FORM.exec(token)?.[2] ?? 0),
+  };
+}

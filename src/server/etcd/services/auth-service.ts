@@ -1,0 +1,185 @@
+// The Auth service. Changes are proposed with hashes in place of passwords. Reads are answered from the local state,
+// which has caught up because of their rules.
+import { randomBytes } from "node:crypto";
+import { availableParallelism } from "node:os";
+import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
+import {
+  AuthDefinition,
+  type AuthenticateRequest,
+  type AuthenticateResponse,
+  type AuthUserChangePasswordRequest,
+} from "../../../transport/proto/gen/auth.js";
+import { Permission_Type } from "../../../transport/proto/gen/permission.js";
+import type { ResponseHeader } from "../../../transport/proto/gen/rpc.js";
+import { ACCOUNTS_VERSION, accountCommand } from "../../kv/requests/account-orders.js";
+import type { Access } from "../../kv/requests/authorize.js";
+import { ROOT } from "../../kv/state/accounts.js";
+import { LoginQueue } from "../auth/login-queue.js";
+import { BCRYPT_HASH, MAX_PASSWORD_BYTES, Passwords } from "../auth/passwords.js";
+import type { TokenFormat } from "../auth/tokens.js";
+import { authFailed, authNotEnabled, notAllUpgraded, permissionNotGiven, refused } from "../calls/errors.js";
+import type { KvReplica } from "../calls/kv-replica.js";
+import type { MethodPath } from "../calls/rules.js";
+import { type Call, type MessageCodec, type Method, unary } from "../calls/service.js";
+import type { StoreCalls } from "./store-calls.js";
+
+const SECRET_BYTES = 32;
+/** Half of the cores are left for everything else. */
+const HASHES_AT_ONCE = Math.min(4, Math.ceil(availableParallelism() / 2));
+/** What etcd shows for the role `root`. */
+const EVERYTHING = {
+  permType: Permission_Type.READWRITE,
+  key: new Uint8Array(0),
+  rangeEnd: Uint8Array.of(0),
+};
+
+type NameIn<Path> = Path extends `/etcdserverpb.Auth/${infer Name}` ? Name : never;
+
+interface Definition<Request, Response> {
+  readonly name: NameIn<MethodPath>;
+  readonly requestType: MessageCodec<Request>;
+  readonly responseType: MessageCodec<Response>;
+}
+
+function method<Request, Response>(
+  { name, requestType, responseType }: Definition<Request, Response>,
+  handle: (request: Request, call: Call) => Promise<NoInfer<Response>>,
+): Method {
+  return unary(`/etcdserverpb.Auth/${name}`, requestType, responseType, handle);
+}
+
+export interface AuthServiceOptions {
+  readonly replica: Pick<KvReplica, "roster">;
+  readonly store: StoreCalls;
+  readonly access: Access;
+  readonly tokens: TokenFormat;
+  readonly bcryptCost: number;
+}
+
+export class AuthService {
+  readonly #options: AuthServiceOptions;
+  readonly #passwords: Passwords;
+  readonly #queue = new LoginQueue(HASHES_AT_ONCE);
+
+  constructor(options: AuthServiceOptions) {
+    this.#options = options;
+    this.#passwords = new Passwords(options.bcryptCost);
+  }
+
+  methods(): Method[] {
+    return [...this.#questions(), ...this.#changes()];
+  }
+
+  #questions(): Method[] {
+    const { methods } = AuthDefinition;
+    const { access } = this.#options;
+    return [
+      method(methods.authenticate, (request, call) => this.#logIn(request, call)),
+      method(methods.authStatus, async (_, call) => {
+        const header = await this.#header(call, false);
+        return {
+          header,
+          enabled: access.accounts.isEnabled,
+          authRevision: access.accounts.settings.revision,
+        };
+      }),
+      method(methods.userList, async (_, call) => {
+        return { users: [...access.accounts.users.keys()].sort(), header: await this.#header(call) };
+      }),
+      method(methods.roleList, async (_, call) => {
+        return { roles: [...access.accounts.roles.keys()].sort(), header: await this.#header(call) };
+      }),
+      method(methods.userGet, async ({ name }, call) => {
+        const user = access.accounts.users.get(name);
+        if (user === undefined) throw refused("userNotFound");
+        return { roles: [...user.roles], header: await this.#header(call) };
+      }),
+      method(methods.roleGet, async ({ role: name }, call) => {
+        const role = access.accounts.roles.get(name);
+        if (role === undefined) throw refused("roleNotFound");
+        return {
+          perm: name === ROOT ? [EVERYTHING] : [...role.permissions],
+          header: await this.#header(call),
+        };
+      }),
+    ];
+  }
+
+  #changes(): Method[] {
+    const { methods } = AuthDefinition;
+    return [
+      method(methods.authEnable, (_, call) =>
+        this.#change({ action: "enable", secret: randomBytes(SECRET_BYTES) }, call),
+      ),
+      method(methods.authDisable, (_, call) => this.#change({ action: "disable" }, call)),
+      method(methods.userAdd, async (request, call) => {
+        const noPassword = request.options?.noPassword === true;
+        const hash = noPassword ? "" : await this.#hashOf(request, call);
+        return this.#change({ action: "userAdd", user: request.name, hash, noPassword }, call);
+      }),
+      method(methods.userChangePassword, async (request, call) => {
+        // As in etcd, an empty password locks the user out.
+        const hash =
+          request.password === "" && request.hashedPassword === "" ? "" : await this.#hashOf(request, call);
+        return this.#change({ action: "userChangePassword", user: request.name, hash }, call);
+      }),
+      method(methods.userDelete, ({ name }, call) =>
+        this.#change({ action: "userDelete", user: name }, call),
+      ),
+      method(methods.userGrantRole, ({ user, role }, call) =>
+        this.#change({ action: "userGrantRole", user, role }, call),
+      ),
+      method(methods.userRevokeRole, ({ name, role }, call) =>
+        this.#change({ action: "userRevokeRole", user: name, role }, call),
+      ),
+      method(methods.roleAdd, ({ name }, call) => this.#change({ action: "roleAdd", role: name }, call)),
+      method(methods.roleDelete, ({ role }, call) => this.#change({ action: "roleDelete", role }, call)),
+      method(methods.roleGrantPermission, ({ name, perm }, call) => {
+        if (perm === undefined) throw permissionNotGiven();
+        return this.#change({ action: "roleGrantPermission", role: name, permission: perm }, call);
+      }),
+      method(methods.roleRevokePermission, ({ role, key, rangeEnd }, call) => {
+        const permission = { permType: Permission_Type.READ, key, rangeEnd };
+        return this.#change({ action: "roleRevokePermission", role, permission }, call);
+      }),
+    ];
+  }
+
+  async #header(call: Call, local = true): Promise<ResponseHeader> {
+    const { store } = this.#options;
+    return store.header((await store.read({ kind: "revision" }, call, local)).revision);
+  }
+
+  async #change(
+    order: Parameters<typeof accountCommand>[0],
+    call: Call,
+  ): Promise<{ header: ResponseHeader }> {
+    const { replica, store } = this.#options;
+    if ((replica.roster?.version ?? 0) < ACCOUNTS_VERSION) throw notAllUpgraded();
+    return { header: await store.changeAccounts(accountCommand(order, call.caller), call) };
+  }
+
+  async #hashOf({ password, hashedPassword }: AuthUserChangePasswordRequest, call: Call): Promise<string> {
+    if (password === "" && hashedPassword !== "") {
+      const hash = Buffer.from(hashedPassword, "base64").toString("latin1");
+      if (BCRYPT_HASH.test(hash)) return hash;
+      throw new GrpcError(GrpcCode.invalidArgument, "synod: hashedPassword must be a bcrypt hash, in base64");
+    }
+    if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
+      throw new GrpcError(GrpcCode.unknown, `bcrypt: password length exceeds ${MAX_PASSWORD_BYTES} bytes`);
+    }
+    return this.#queue.run("new passwords", call.signal, () => this.#passwords.hash(password));
+  }
+
+  async #logIn({ name, password }: AuthenticateRequest, call: Call): Promise<AuthenticateResponse> {
+    const { access, tokens } = this.#options;
+    const header = await this.#header(call, false);
+    if (!access.accounts.isEnabled) throw authNotEnabled();
+    // Taken together, so that the token is invalid if the password changes while it is being checked.
+    const user = access.accounts.users.get(name);
+    const { revision } = access.accounts.settings;
+    const check = (): Promise<boolean> => this.#passwords.matches(password, user?.hash ?? "");
+    if (!(await this.#queue.logIn(call.address, name, call.signal, check))) throw authFailed();
+    return { header, token: await tokens.sign(user!, revision) };
+  }
+}
