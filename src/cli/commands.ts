@@ -165,4 +165,10 @@ export const COMMANDS: readonly CommandEntry[] = [
     programFlags: ["--write-out"],
     load: async () => (await import("./offline/status-command.js")).statusCommand(),
   },
+  {
+    name: "reset-root-password",
+    description: "Replaces a lost password of root, given a member's data directory",
+    programFlags: [],
+    load: async () => (await import("./offline/reset-password-command.js")).resetPasswordCommand(),
+  },
 ];

@@ -6,6 +6,8 @@ export interface Mutant extends Edit {
   readonly name: string;
   /** The wrong reading, in one sentence. */
   readonly what: string;
+  /** For what the simulator does not run: a file of quick tests, of which the one with the bug's name must fail. */
+  readonly tests?: string;
   /** Further changes, if a second check of the same rule would hide the first one. */
   readonly also?: readonly Edit[];
 }

@@ -1,5 +1,6 @@
 // All planted bugs, which the command reports by name.
 import { ACCEPTOR_MUTANTS } from "./acceptor-mutants.js";
+import { AUTH_MUTANTS } from "./auth-mutants.js";
 import { DIGEST_MUTANTS } from "./digest-mutants.js";
 import { ELECTION_MUTANTS } from "./election-mutants.js";
 import { LEASE_MUTANTS } from "./lease-mutants.js";
@@ -30,4 +31,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...SESSION_MUTANTS,
   ...WATCH_MUTANTS,
   ...STEP_MUTANTS,
+  ...AUTH_MUTANTS,
 ];

@@ -11,7 +11,7 @@ import type { AuthPlan, JwtPlan } from "./auth-settings.js";
 export async function openAuth(
   { jwt, auditLog, ...plain }: AuthPlan,
   logger: Pick<Logger, "warn">,
-): Promise<{ optionsFor(clusterId: string): AuthOptions }> {
+): Promise<Pick<AuthOptions, "audit"> & { optionsFor(clusterId: string): AuthOptions }> {
   const tokensFor = jwt && (await openJwt(jwt).catch(failWith(jwt.source)));
   let audit: AuthOptions["audit"];
   if (auditLog.text !== "") {
@@ -20,7 +20,7 @@ export async function openAuth(
     const log = new AuditLog(append, (text) => logger.warn({}, text));
     audit = (entry) => log.add(entry);
   }
-  return { optionsFor: (clusterId) => ({ ...plain, audit, tokens: tokensFor?.(clusterId) }) };
+  return { audit, optionsFor: (clusterId) => ({ ...plain, audit, tokens: tokensFor?.(clusterId) }) };
 }
 
 async function openJwt(plan: JwtPlan): Promise<(clusterId: string) => TokenFormat> {

@@ -31,6 +31,7 @@ import { MemberNames, reworded, withReplaceCommand } from "./member-names.js";
 import { placeIn } from "./member-place.js";
 import { openAuth } from "./open-auth.js";
 import { openTls } from "./open-tls.js";
+import { takeRootPassword } from "./root-password.js";
 import type { ServePlan } from "./serve-plan.js";
 import type { HostUrl } from "./urls.js";
 import { listenHost } from "./urls.js";
@@ -186,6 +187,7 @@ export async function startMember(
     });
     const places = `for clients on ${server.addresses.join(", ")} and for members on ${peerPlacesText(plan)}`;
     logger.info(ids, `listening ${places}`);
+    void takeRootPassword(plan.dataDir, { replica, access: state.access, audit: auth.audit, logger });
     const stopCompaction =
       plan.compaction === null
         ? () => {}

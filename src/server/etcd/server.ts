@@ -1,8 +1,8 @@
 // Serves etcd's API for one replica: the services, and the client port for gRPC and HTTP/1.1.
 
 import type { LeaseTimes } from "../kv/expiry/lease-times.js";
-import type { LimitValues } from "../kv/state/cluster-limits.js";
 import type { Access } from "../kv/requests/authorize.js";
+import type { LimitValues } from "../kv/state/cluster-limits.js";
 import type { Watches } from "../kv/watch/watches.js";
 import type { AuditEntry } from "./auth/audit.js";
 import { Gate } from "./auth/gate.js";

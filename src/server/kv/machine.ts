@@ -182,7 +182,8 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   query(query: KvQuery, signal?: CancelSignal): KvAnswer | Promise<KvAnswer> {
     if (this.watches.failure !== null) throw this.watches.failure;
     if (this.#isInCommand && UNVERSIONED.has(query.kind)) return this.#askLater(query, signal);
-    const refusal = checkQuery(query, this.#store.limits.maxTxnOps) ?? authorize(this.#store, query.caller, query);
+    const refusal =
+      checkQuery(query, this.#store.limits.maxTxnOps) ?? authorize(this.#store, query.caller, query);
     if (refusal !== null) return { kind: "refused", revision: this.#store.revision, refusal };
     const store = this.#store;
     switch (query.kind) {

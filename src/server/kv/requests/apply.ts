@@ -40,7 +40,11 @@ export function applyShort(store: MvccStore, command: ShortCommand, budget: Budg
 
 function refusalOf(store: MvccStore, command: KvCommand): KvRefusal | null {
   const { limits } = store;
-  return checkCommand(command, limits.maxTxnOps) ?? authorize(store, command.caller, command) ?? refusalByLimits(limits, command);
+  return (
+    checkCommand(command, limits.maxTxnOps) ??
+    authorize(store, command.caller, command) ??
+    refusalByLimits(limits, command)
+  );
 }
 
 function resultOf(store: MvccStore, outcome: Outcome): KvResult {

@@ -1,0 +1,261 @@
+// Tokens, passwords, streams whose rights end, members that lag, and the audit log, through the client port.
+import assert from "node:assert/strict";
+import { generateKeyPairSync, sign } from "node:crypto";
+import { once } from "node:events";
+import { test } from "node:test";
+import { WebSocket } from "ws";
+import { accountCommand } from "../../kv/requests/account-orders.js";
+import { bytes, putRequest, range } from "../../kv/requests/requests-for-tests.js";
+import { MEMBER } from "../../kv/state/accounts.js";
+import { run } from "../client-for-tests.js";
+import type { AuditEntry } from "./audit.js";
+import { AuditLog } from "./audit-log.js";
+import { jwtKeysOf, jwtTokens } from "./jwt.js";
+import {
+  addUser,
+  BAD_TOKEN,
+  DENIED,
+  NO_USER,
+  outcomeOf,
+  permission,
+  type Secured,
+  secured,
+  strangerAt,
+} from "./users-for-tests.js";
+
+const FAILED = "etcdserver: authentication failed, invalid user ID or password";
+const READ = range("app/k");
+
+const sameState = ({ replica }: Secured) => ({ replica, access: replica.access, limits: { drainMs: 0 } });
+
+test("a simple token works on every member of its cluster, and only there", async (t) => {
+  const first = await secured(t);
+  const elsewhere = async (clusterId?: string) => {
+    const { port } = await run(t, { ...sameState(first), ...(clusterId && { clusterId }) });
+    return (await strangerAt(t, port)).with(first.app.metadata).outcome("range", READ);
+  };
+  assert.deepEqual([await elsewhere(), await elsewhere("00000000000000ff")], ["ok", BAD_TOKEN]);
+  const [name, revision, end, signature] = first.app.metadata.token!.split(".");
+  const forged = [
+    [btoa("root").replaceAll("=", ""), revision, end, signature],
+    [name, revision, `${end}0`, signature],
+    [name, `${revision}0`, end, signature],
+  ];
+  for (const parts of forged) {
+    assert.equal(await first.app.with({ token: parts.join(".") }).outcome("status"), BAD_TOKEN);
+  }
+});
+
+test("a simple token ends unless it is used, but its open streams go on", async (t) => {
+  const { app } = await secured(t);
+  t.mock.timers.enable({ apis: ["Date"], now: Date.now() });
+  const watch = app.open("watch", { createRequest: READ });
+  await watch.next();
+  for (const [seconds, outcome] of [
+    [200, "ok"],
+    [200, "ok"],
+    [300, BAD_TOKEN],
+  ] as const) {
+    t.mock.timers.tick(seconds * 1000);
+    assert.equal(await app.outcome("range", READ), outcome);
+  }
+  watch.send({ createRequest: READ });
+  assert.equal((await watch.next()).canceled, false);
+});
+
+test("a token ends with its user, whose name may come again, and when authentication is turned off", async (t) => {
+  const { app, root, stranger } = await secured(t);
+  assert.equal(await app.outcome("status"), "ok");
+  await root.call("userDelete", { name: "app" });
+  await root.call("userAdd", { name: "app", password: "app's password" });
+  assert.equal(await app.outcome("status"), BAD_TOKEN);
+  await root.call("authDisable");
+  assert.equal(await app.outcome("range", range("secret")), "ok");
+  assert.equal(await outcomeOf(stranger.logIn("root")), "etcdserver: authentication is not enabled");
+  await stranger.call("authEnable");
+  assert.equal(await root.outcome("status"), BAD_TOKEN);
+});
+
+test("JWT: only the configured method and key count, until the token's end", async (t) => {
+  const pair = () => generateKeyPairSync("ed25519");
+  const [{ privateKey, publicKey }, other] = [pair(), pair()];
+  const pem = Buffer.from(privateKey.export({ type: "pkcs8", format: "pem" }));
+  const publicPem = (key = publicKey) => Buffer.from(key.export({ type: "spki", format: "pem" }));
+  await assert.rejects(jwtKeysOf("RS256", pem));
+  await assert.rejects(jwtKeysOf("EdDSA", pem, publicPem(other.publicKey)), /does not belong/);
+  const tokens = jwtTokens(await jwtKeysOf("EdDSA", pem, publicPem()), "here", 60_000);
+  const { app, root } = await secured(t, { auth: { bcryptCost: 4, tokens } });
+  const exp = Math.floor(Date.now() / 1000) + 600;
+  const made = (claims: object, alg = "EdDSA", key = privateKey) => {
+    const parts = [{ alg }, { username: "app", revision: 8, exp, ...claims }];
+    const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+    const signature = alg === "none" ? "" : sign(null, Buffer.from(signed), key).toString("base64url");
+    return app.with({ token: `Bearer ${signed}.${signature}` }).outcome("range", READ);
+  };
+  assert.equal(await made({}), "ok");
+  const wrong = [
+    { exp: undefined },
+    { exp: 1 },
+    { revision: 1 },
+    { revision: "8" },
+    { username: "" },
+    { cluster: "" },
+  ];
+  const outcomes = [...wrong.map((claims) => made(claims)), made({}, "none"), made({}, "HS256")];
+  for (const outcome of [...outcomes, made({}, "EdDSA", other.privateKey)])
+    assert.equal(await outcome, BAD_TOKEN);
+  t.mock.timers.enable({ apis: ["Date"], now: Date.now() });
+  for (const outcome of ["ok", BAD_TOKEN]) {
+    t.mock.timers.tick(35_000);
+    assert.equal(await root.outcome("status"), outcome);
+  }
+});
+
+test("passwords: hashes from elsewhere, users without one, and limits", async (t) => {
+  const { root, stranger } = await secured(t);
+  // Made by crypt(3) of libxcrypt.
+  const hashedPassword = btoa("$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW");
+  await root.call("userAdd", { name: "imported", hashedPassword });
+  assert.equal(await outcomeOf(stranger.logIn("imported", "U*U")), "ok");
+  assert.match(
+    await root.outcome("userAdd", { name: "x", hashedPassword: btoa("U*U") }),
+    /must be a bcrypt hash/,
+  );
+  assert.match(await root.outcome("userAdd", { name: "x", password: "é".repeat(37) }), /exceeds 72 bytes/);
+  await root.call("userAdd", { name: "certified", options: { noPassword: true } });
+  await root.call("userChangePassword", { name: "certified", password: "p" });
+  await root.call("userChangePassword", { name: "app" });
+  for (const [name, password] of [
+    ["certified", "p"],
+    ["certified", ""],
+    ["app", ""],
+    ["nobody", ""],
+  ] as const) {
+    assert.equal(await outcomeOf(stranger.logIn(name, password)), FAILED);
+  }
+});
+
+test("users and roles wait until all members know them", async (t) => {
+  const { replica, port } = await run(t, { limits: { drainMs: 0 } });
+  replica.roster = { version: 4 };
+  const stranger = await strangerAt(t, port);
+  assert.match(await stranger.outcome("roleAdd", { name: "r" }), /needs all members to run Synod 0.3.0/);
+  assert.equal(replica.proposed, 0);
+});
+
+test("waiting and observing end with the right, and open streams of strangers when authentication begins", async (t) => {
+  const { root, app, stranger } = await secured(t);
+  const name = bytes("app/e");
+  await root.call("campaign", { name });
+  const observing = app.open("observe", { name });
+  await observing.next();
+  const waiting = [app.outcome("lock", { name }), app.outcome("campaign", { name })];
+  await root.call("userRevokeRole", { name: "app", role: "app" });
+  assert.deepEqual(await Promise.all([...waiting, outcomeOf(observing.next())]), [DENIED, DENIED, DENIED]);
+  await root.call("authDisable");
+  const [watch, renewals] = [
+    stranger.open("watch", { createRequest: READ }),
+    stranger.open("leaseKeepAlive"),
+  ];
+  await Promise.all([watch.next(), renewals.next()]);
+  await stranger.call("authEnable");
+  assert.equal((await watch.next()).cancelReason, `rpc error: code = InvalidArgument desc = ${NO_USER}`);
+  assert.equal(await outcomeOf(renewals.next()), NO_USER);
+});
+
+test("a member that lags judges by the newest rights, except for serializable reads", async (t) => {
+  const { replica, app, root, stranger } = await secured(t);
+  const read = replica.read.bind(replica);
+  let unseen: Parameters<typeof accountCommand>[0] | null = null;
+  const lagging: typeof read = async (query, options) => {
+    if (unseen !== null && options?.local !== true) await replica.propose(accountCommand(unseen, MEMBER));
+    if (options?.local !== true) unseen = null;
+    return read(query, options);
+  };
+  t.mock.method(replica, "read", lagging);
+  const [revoke, grant] = (["userRevokeRole", "userGrantRole"] as const).map(
+    (action) => (role: string) => {
+      unseen = { action, user: "app", role };
+    },
+  );
+  revoke!("app");
+  assert.equal(await app.outcome("range", { ...READ, serializable: true }), "ok");
+  assert.equal(await app.outcome("range", READ), DENIED);
+  grant!("app");
+  assert.equal((await app.call("watch", { createRequest: { ...READ, startRevision: 1 } })).canceled, false);
+  grant!("root");
+  assert.equal(await app.outcome("hash"), "ok");
+  revoke!("root");
+  assert.equal(await app.outcome("memberAdd", { peerURLs: ["http://127.0.0.1:1"] }), DENIED);
+  await root.call("authDisable");
+  unseen = { action: "enable", secret: bytes("s") };
+  assert.equal(await stranger.outcome("memberAdd", { peerURLs: ["http://127.0.0.1:1"] }), NO_USER);
+});
+
+test("a WebSocket takes its token from the handshake", async (t) => {
+  const { address, app } = await secured(t);
+  const reasonWith = async (headers: Record<string, string>, key: string): Promise<unknown> => {
+    const socket = new WebSocket(`ws://${address}/v3/watch`, { headers });
+    await once(socket, "open");
+    socket.send(JSON.stringify({ create_request: { key: btoa(key) } }));
+    const [message] = await once(socket, "message");
+    socket.terminate();
+    return JSON.parse(String(message)).result.cancel_reason?.split("desc = ")[1];
+  };
+  const headers = { authorization: app.metadata.token! };
+  assert.equal(await reasonWith({}, "app/k"), NO_USER);
+  assert.equal(await reasonWith(headers, "secret"), DENIED);
+  assert.equal(await reasonWith(headers, "app/k"), undefined);
+});
+
+test("the audit log has changes and denials, and nothing else", async (t) => {
+  const entries: AuditEntry[] = [];
+  const { root, app, stranger } = await secured(t, {
+    auth: { bcryptCost: 4, audit: (one) => entries.push(one) },
+  });
+  entries.length = 0;
+  await addUser(root, "new", permission("READ", "a", "b"));
+  await root.outcome("roleDelete", { role: "none" });
+  await root.call("memberAdd", { peerURLs: ["http://127.0.0.1:1"] });
+  for (const key of ["app/k", "secret"]) await app.outcome("put", putRequest(key, "value"));
+  await app.call("watch", { createRequest: range("secret") });
+  await stranger.outcome("snapshot");
+  await outcomeOf(stranger.logIn("app", "wrong"));
+  assert.deepEqual(
+    entries.map(
+      ({ outcome, call, user, request }) => `${outcome} ${call} by ${user}: ${JSON.stringify(request)}`,
+    ),
+    [
+      'changed UserAdd by root: {"user":"new"}',
+      'changed RoleAdd by root: {"role":"new"}',
+      'changed UserGrantRole by root: {"user":"new","role":"new"}',
+      'changed RoleGrantPermission by root: {"role":"new","permission":"READ","key":"a","rangeEnd":"b"}',
+      'failed RoleDelete by root: {"role":"none"}',
+      'changed MemberAdd by root: {"peerURLs":"http://127.0.0.1:1"}',
+      'denied Put by app: {"key":"secret"}',
+      'denied Watch by app: {"key":"secret"}',
+      "denied Snapshot by : undefined",
+      'denied Authenticate by : {"user":"app"}',
+    ],
+  );
+  assert.ok(entries.every(({ address }) => address === "127.0.0.1"));
+});
+
+test("an audit log that fails or cannot keep up says how many lines are missing, and keeps the changes", async () => {
+  const [written, warnings]: string[][] = [[], []];
+  let isFull = true;
+  const append = async (text: string): Promise<void> => {
+    if (isFull) throw new Error("no space");
+    written!.push(...text.trimEnd().split("\n"));
+  };
+  const log = new AuditLog(append, (text) => warnings!.push(text));
+  const add = (outcome: AuditEntry["outcome"]) => log.add({ outcome, call: "Put", user: "", address: "" });
+  add("changed");
+  isFull = false;
+  for (let i = 0; i < 10_005; i += 1) add("denied");
+  add("changed");
+  await new Promise(setImmediate);
+  assert.deepEqual(warnings, ["cannot write the audit log: no space"]);
+  const [changed, lost] = written!.slice(10_000).map((line) => JSON.parse(line));
+  assert.deepEqual([changed.outcome, lost.outcome, lost.lines], ["changed", "lost", 6]);
+});

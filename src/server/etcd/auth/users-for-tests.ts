@@ -1,0 +1,137 @@
+// For tests: a server with authentication on, and clients that call it as one user or another.
+import { connect } from "node:net";
+import type { TestContext } from "node:test";
+import type { GrpcClient } from "../../../transport/grpc/client.js";
+import { GrpcError } from "../../../transport/grpc/codes.js";
+import { AuthDefinition } from "../../../transport/proto/gen/auth.js";
+import { ElectionDefinition } from "../../../transport/proto/gen/election.js";
+import { HealthDefinition } from "../../../transport/proto/gen/health.js";
+import { LockDefinition } from "../../../transport/proto/gen/lock.js";
+import { type Permission, Permission_Type } from "../../../transport/proto/gen/permission.js";
+import { QuorumsDefinition } from "../../../transport/proto/gen/quorums.js";
+import * as rpc from "../../../transport/proto/gen/rpc.js";
+import { SessionDefinition } from "../../../transport/proto/gen/session.js";
+import { connectGrpc } from "../../../transport/sockets/grpc-channel.js";
+import { bytes } from "../../kv/requests/requests-for-tests.js";
+import { METHOD_PATHS } from "../calls/rules.js";
+import { type Running, run } from "../client-for-tests.js";
+import type { EtcdServerOptions } from "../server.js";
+
+export const DENIED = "etcdserver: permission denied";
+export const NO_USER = "etcdserver: user name is empty";
+export const BAD_TOKEN = "etcdserver: invalid auth token";
+export const CHANNEL = { authority: "a", userAgent: "test", timeoutMs: 60_000 };
+
+const METHODS = {
+  ...HealthDefinition.methods,
+  ...{ ...rpc.KVDefinition.methods, ...rpc.LeaseDefinition.methods, ...rpc.WatchDefinition.methods },
+  ...{ ...rpc.ClusterDefinition.methods, ...rpc.MaintenanceDefinition.methods, ...AuthDefinition.methods },
+  ...{ ...LockDefinition.methods, ...ElectionDefinition.methods },
+  ...{ ...SessionDefinition.methods, ...QuorumsDefinition.methods },
+};
+
+type Name = keyof typeof METHODS;
+type Loose<T> = T extends Uint8Array | bigint ? T : { readonly [Field in keyof T]?: Loose<T[Field]> };
+type Request<N extends Name> = Loose<ReturnType<(typeof METHODS)[N]["requestType"]["decode"]>>;
+type Response<N extends Name> = ReturnType<(typeof METHODS)[N]["responseType"]["decode"]>;
+
+interface Codec {
+  fromPartial(fields: unknown): never;
+  encode(message: never): { finish(): Uint8Array };
+}
+
+export interface OpenCall<N extends Name> {
+  send(request: Request<N>): void;
+  /** Rejects with `GrpcError`. */
+  next(): Promise<Response<N>>;
+  cancel(): void;
+}
+
+export class TestUser {
+  readonly client: GrpcClient;
+  readonly metadata: Readonly<Record<string, string>>;
+
+  constructor(client: GrpcClient, metadata: Readonly<Record<string, string>> = {}) {
+    this.client = client;
+    this.metadata = metadata;
+  }
+
+  with(metadata: Readonly<Record<string, string>>): TestUser {
+    return new TestUser(this.client, { ...this.metadata, ...metadata });
+  }
+
+  async logIn(name: string, password = `${name}'s password`): Promise<TestUser> {
+    return this.with({ token: (await this.call("authenticate", { name, password })).token });
+  }
+
+  open<N extends Name>(name: N, request: Request<N> = {} as Request<N>): OpenCall<N> {
+    const method = METHODS[name];
+    const codec = method.requestType as unknown as Codec;
+    const path = METHOD_PATHS.find((each) => each.endsWith(`/${method.name}`))!;
+    const call = this.client.open(path, { metadata: this.metadata });
+    const send = (fields: Request<N>): void =>
+      void call.send(codec.encode(codec.fromPartial(fields)).finish());
+    send(request);
+    if (!method.requestStream) call.finish();
+    const next = async () => method.responseType.decode((await call.next())!) as Response<N>;
+    return { send, next, cancel: () => call.cancel() };
+  }
+
+  /** Returns the first response. */
+  async call<N extends Name>(name: N, request?: Request<N>): Promise<Response<N>> {
+    const call = this.open(name, request);
+    const response = await call.next();
+    if (METHODS[name].responseStream) call.cancel();
+    return response;
+  }
+
+  outcome<N extends Name>(name: N, request?: Request<N>): Promise<string> {
+    return outcomeOf(this.call(name, request));
+  }
+}
+
+/** "ok", or the text of the error. */
+export function outcomeOf(call: Promise<unknown>): Promise<string> {
+  return call.then(
+    () => "ok",
+    (error: unknown) => (error instanceof GrpcError ? error.message : Promise.reject(error)),
+  );
+}
+
+export function permission(type: keyof typeof Permission_Type, key: string, rangeEnd = ""): Permission {
+  return { permType: Permission_Type[type], key: bytes(key), rangeEnd: bytes(rangeEnd) };
+}
+
+export async function strangerAt(
+  t: TestContext,
+  port: number,
+  localAddress = "127.0.0.1",
+): Promise<TestUser> {
+  const channel = await connectGrpc(connect({ port, host: "127.0.0.1", localAddress }), CHANNEL);
+  t.after(() => channel.close());
+  return new TestUser(channel.client);
+}
+
+/** Gives the user a role of the same name. */
+export async function addUser(admin: TestUser, name: string, ...permissions: Permission[]): Promise<void> {
+  await admin.call("userAdd", { name, password: `${name}'s password` });
+  await admin.call("roleAdd", { name });
+  await admin.call("userGrantRole", { user: name, role: name });
+  for (const perm of permissions) await admin.call("roleGrantPermission", { name, perm });
+}
+
+export interface Secured extends Running {
+  readonly stranger: TestUser;
+  readonly root: TestUser;
+  /** May read and write the prefix `app/`. */
+  readonly app: TestUser;
+}
+
+export async function secured(t: TestContext, options: Partial<EtcdServerOptions> = {}): Promise<Secured> {
+  const running = await run(t, { limits: { drainMs: 0 }, ...options });
+  const stranger = await strangerAt(t, running.port);
+  await addUser(stranger, "root");
+  await addUser(stranger, "app", permission("READWRITE", "app/", "app0"));
+  await stranger.call("authEnable");
+  return { ...running, stranger, root: await stranger.logIn("root"), app: await stranger.logIn("app") };
+}
