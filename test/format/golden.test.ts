@@ -90,14 +90,18 @@ for (const name of ["store", "store-packed"]) {
   });
 }
 
-test("a backup is written with exactly the same bytes, and read completely", async () => {
-  const scratch = scratchFolder();
-  const store = join(scratch, "store");
-  await load(store, readFileSync(join(GOLDEN, "store.hex"), "utf8"));
-  const now = await writeBackup(store);
-  if (UPDATE) writeFileSync(join(GOLDEN, "backup"), now);
-  assert.ok(readFileSync(join(GOLDEN, "backup")).equals(now));
-  const { path: _, ...backup } = await checkBackup(join(GOLDEN, "backup"));
-  if (UPDATE) writeFileSync(join(GOLDEN, "backup.json"), `${JSON.stringify(backup)}\n`);
-  assert.equal(`${JSON.stringify(backup)}\n`, readFileSync(join(GOLDEN, "backup.json"), "utf8"));
-});
+for (const [name, from, protocolVersion] of [
+  ["backup", "store.hex", 4],
+  ["backup-with-index", "store-packed.hex", 5],
+] as const) {
+  test(`the ${name} is written with exactly the same bytes, and read completely`, async () => {
+    const store = join(scratchFolder(), "store");
+    await load(store, readFileSync(join(GOLDEN, from), "utf8"));
+    const now = await writeBackup(store, protocolVersion);
+    if (UPDATE) writeFileSync(join(GOLDEN, name), now);
+    assert.ok(readFileSync(join(GOLDEN, name)).equals(now));
+    const { path: _, ...backup } = await checkBackup(join(GOLDEN, name));
+    if (UPDATE) writeFileSync(join(GOLDEN, `${name}.json`), `${JSON.stringify(backup)}\n`);
+    assert.equal(`${JSON.stringify(backup)}\n`, readFileSync(join(GOLDEN, `${name}.json`), "utf8"));
+  });
+}

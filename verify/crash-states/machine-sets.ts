@@ -3,6 +3,7 @@ import type { Random } from "../../src/base/random.js";
 import { SnapshotFiles } from "../../src/library/replica/snapshots/files.js";
 import type { SnapshotInfo } from "../../src/library/replica/snapshots/format.js";
 import { encodeMeta } from "../../src/library/replica/state/meta.js";
+import { PROTOCOL_VERSION } from "../../src/library/wire/handshake.js";
 import { Sessions } from "../../src/paxos/cluster/sessions.js";
 import type { Slot } from "../../src/paxos/terms/ballot.js";
 import { commandsOf } from "../../src/paxos/terms/value.js";
@@ -60,7 +61,8 @@ async function machineSet(
       for (let at = 1; at <= slot; at += 1) execute(source, values[at - 1]!, at, sessions);
       const disk = new RecordingDisk(recordingOf(new Map()));
       const files = await SnapshotFiles.open(disk);
-      const info = await files.write(slot, encodeMeta({ sessions, noted: null }), source.machine.snapshot());
+      const chunks = source.machine.snapshot(PROTOCOL_VERSION);
+      const info = await files.write(slot, encodeMeta({ sessions, noted: null }), chunks);
       return { info, bytes: await files.read(info, 0, info.bytes) };
     },
   };

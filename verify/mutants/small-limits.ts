@@ -19,5 +19,7 @@ export const SMALL_LIMITS: readonly Edit[] = [
     replace: "SLICE_BYTES = 1 << 8",
   },
   { file: "src/server/kv/reads/frozen.ts", find: "SLICE_RECORDS = 400", replace: "SLICE_RECORDS = 4" },
+  { file: "src/server/kv/persistence/state-frames.ts", find: "KEYS = 4_000", replace: "KEYS = 4" },
+  { file: "src/server/kv/persistence/state-frames.ts", find: "COST = 4_000", replace: "COST = 16" },
   { file: "src/paxos/cluster/genesis.ts", find: "DEFAULT_ALPHA = 64", replace: "DEFAULT_ALPHA = 8" },
 ];

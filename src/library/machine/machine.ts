@@ -102,9 +102,10 @@ export interface StateMachine<Command, Result, Query, Answer> {
   query(query: Query, signal?: CancelSignal, now?: number): Answer | Promise<Answer>;
   /**
    * The whole state at the time of the call, in chunks. Commands applied while it is read must not show in it. The
-   * memory of a chunk may be reused for the next one.
+   * memory of a chunk may be reused for the next one. `protocolVersion` is only for machines with `durable`: every
+   * replica of the cluster understands that version of Synod's protocol.
    */
-  snapshot(): AsyncIterable<Uint8Array>;
+  snapshot(protocolVersion?: number): AsyncIterable<Uint8Array>;
   /**
    * Used instead of `snapshot` if present; for state that takes long to copy. Returns the whole state in chunks, each
    * made in a few milliseconds, so that the replica can do other work in between. No command is applied until the last

@@ -26,6 +26,8 @@ import {
 import { loadSnapshot } from "../kv/persistence/loader.js";
 import { BadSnapshot } from "../kv/persistence/snapshot.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";
+import { recordsIn } from "../kv/records/pack.js";
+import { recordName, type StoredEntry, unseal } from "../kv/records/record-store.js";
 
 const READ_BYTES = 1 << 20;
 /** etcd's own snapshots have this number here, in their first page. */
@@ -139,14 +141,13 @@ async function checkState(
   file: DiskFile,
   info: SnapshotInfo,
 ): Promise<{ readonly revision: number; readonly keys: number }> {
-  const nowhere = { load: async () => {}, abandon: async () => {} };
+  const load = async (entries: readonly StoredEntry[]): Promise<void> => {
+    for (const { main, sub, sealed } of entries.flatMap(recordsIn)) unseal(sealed, main, sub, recordName);
+  };
+  const nowhere = { load, abandon: async () => {} };
   try {
-    const { revision, index } = await loadSnapshot(
-      framesOf(path, file, info),
-      new MemoryRecordStore(),
-      nowhere,
-    );
-    return { revision, keys: index.live };
+    const { store } = await loadSnapshot(framesOf(path, file, info), new MemoryRecordStore(), nowhere);
+    return { revision: store.revision, keys: store.index.live };
   } catch (error) {
     if (!(error instanceof BadSnapshot)) throw error;
     throw bad(path, error.message);

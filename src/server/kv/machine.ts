@@ -10,20 +10,19 @@ import {
   StateClosed,
   type StateMachine,
 } from "../../library/machine/machine.js";
-import { loadSnapshot, loadStore } from "./persistence/loader.js";
+import { type LoadedSnapshot, loadSnapshot, loadStore } from "./persistence/loader.js";
 import { type CheckpointPace, RecordCommitter } from "./persistence/record-committer.js";
 import { Scrub } from "./persistence/scrub.js";
 import {
   BadSnapshot,
   encodeAccountsFrames,
-  encodeEndFrame,
   encodeHeaderFrame,
   encodeLeasesFrame,
   encodeSessionsFrames,
-  RecordsFrames,
 } from "./persistence/snapshot.js";
 import { SnapshotFrames } from "./persistence/snapshot-frames.js";
-import { frozenRecords, type SlicedRecords } from "./reads/frozen.js";
+import { framesOfRecords, framesOfStore } from "./persistence/state-frames.js";
+import type { SlicedRecords } from "./reads/frozen.js";
 import { hashHistory, hashState } from "./reads/hashes.js";
 import { countLiveBytes } from "./reads/live-bytes.js";
 import { RangeList } from "./reads/range-list.js";
@@ -55,6 +54,9 @@ const UNVERSIONED: ReadonlySet<KvQuery["kind"]> = new Set([
   "liveBytes",
   "hash",
 ]);
+
+/** The protocol version whose releases read snapshots with an index (V7). */
+const VERSION_WITH_INDEX = 5;
 
 /** A snapshot has replaced the state that was being read. */
 class StateReplaced extends BadSnapshot {}
@@ -286,6 +288,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   #recordsOf(store: MvccStore, signal?: CancelSignal): SlicedRecords {
     return {
       visit: (main, sub, take) => this.#records.visit(main, sub, take),
+      visitEntries: (main, sub, take) => this.#records.visitEntries(main, sub, take),
       yieldToLoop: async () => {
         await this.#records.yieldToLoop();
         if (signal?.aborted) throw signal.reason;
@@ -295,12 +298,14 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     };
   }
 
-  snapshot(): AsyncIterableIterator<Uint8Array> {
+  /** Without a `protocolVersion`, every release can read it, and the same state always gives the same bytes. */
+  snapshot(protocolVersion = 0): AsyncIterableIterator<Uint8Array> {
     assert(!this.#isInCommand, "no snapshot is taken within a command");
     const store = this.#store;
     const { revision, compactRevision } = store;
     const { compactor } = this.#committer;
     compactor.pin(compactRevision);
+    const hasIndex = protocolVersion >= VERSION_WITH_INDEX;
     const header = encodeHeaderFrame(
       revision,
       compactRevision,
@@ -312,21 +317,21 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
         sessionUses: store.sessions.uses,
         limits: encodeLimits(store.limits),
       },
-      store.accounts.areUsed,
+      hasIndex || store.accounts.areUsed,
     );
     const leases = store.leases.all();
     const others = [
       encodeSessionsFrames([...store.sessions.all()]),
       encodeAccountsFrames(store.accounts.all()),
     ];
-    const frames = this.#frames(store, revision, compactRevision, header, leases, others);
+    const keys = (hasIndex ? framesOfStore : framesOfRecords)(store, this.#recordsOf(store));
+    const frames = this.#frames(store, keys, header, leases, others);
     return new SnapshotFrames(frames, () => compactor.unpin(compactRevision));
   }
 
   async *#frames(
     store: MvccStore,
-    revision: number,
-    compactRevision: number,
+    keys: AsyncIterable<Uint8Array>,
     header: Uint8Array,
     leases: readonly StoredLease[],
     others: readonly Iterable<Uint8Array>[],
@@ -344,14 +349,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
         await records.yieldToLoop();
       }
     }
-    const frames = new RecordsFrames();
-    const take = (main: number, sub: number, body: Uint8Array) => frames.add(main, sub, body);
-    let count = 0;
-    for await (const taken of frozenRecords(store, records, revision, compactRevision, take)) {
-      count += taken;
-      yield frames.end();
-    }
-    yield encodeEndFrame(count);
+    yield* keys;
   }
 
   /** To be called after `restore` if the state becomes that of a new cluster. */
@@ -367,17 +365,18 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   /** Throws `BadSnapshot`, and then nothing has changed. The restored state is durable after the next `commit`. */
   async restore(chunks: AsyncIterable<Uint8Array>, meta?: Uint8Array): Promise<void> {
     const replacement = await this.#records.replacement(meta && this.#records.mayPack?.(meta));
-    let store: MvccStore;
+    let loaded: LoadedSnapshot;
     try {
-      store = await loadSnapshot(chunks, this.#records, replacement);
+      loaded = await loadSnapshot(chunks, this.#records, replacement);
     } catch (error) {
       await replacement.abandon();
       throw error;
     }
+    const { store } = loaded;
     await this.#committer.stop();
     this.#records.adopt(replacement);
     this.#store = store;
-    this.#committer = this.#committer.replacedBy(store);
+    this.#committer = this.#committer.replacedBy(loaded);
     this.#scrub = new Scrub(this.#records, store);
     this.access.changed();
     this.watches.replaced();

@@ -416,7 +416,8 @@ class Trial {
         const slot = this.log.length;
         this.#medium = new MemoryMedium();
         const next = await KvMachine.open(new MemoryRecordStore(this.#medium), PACE);
-        await next.restore(this.#tossed.snapshot());
+        // Of protocol version 4 or 5.
+        await next.restore(this.#tossed.snapshot(4 + (slot % 2)));
         await next.commit(slot, bytes("meta"));
         await next.close();
         return this.#open();

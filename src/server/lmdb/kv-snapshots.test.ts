@@ -7,15 +7,16 @@ import { SnapshotFiles } from "../../library/replica/snapshots/files.js";
 import type { DiskCallback } from "../../library/wal/disk.js";
 import { MemoryDisk } from "../../library/wal/memory-disk.js";
 import { KvMachine } from "../kv/machine.js";
-import { compact, put } from "../kv/requests/requests-for-tests.js";
+import { compact, del, put, range } from "../kv/requests/requests-for-tests.js";
 import { openDatabase } from "./database.js";
 import { LmdbRecordStore } from "./record-store.js";
 import { ValueCopies } from "./values.js";
 
 /** A machine with thousands of records, the last of which are not committed. */
-async function machineWithRecords(t: TestContext): Promise<KvMachine> {
-  const directory = scratchFolder();
-  const machine = await KvMachine.open(await LmdbRecordStore.open(directory));
+async function machineWithRecords(t: TestContext, isPacked = false): Promise<KvMachine> {
+  const records = await LmdbRecordStore.open(scratchFolder());
+  records.mayPack = () => isPacked;
+  const machine = await KvMachine.open(records);
   t.after(async () => {
     await machine.close();
   });
@@ -92,24 +93,39 @@ test("a snapshot file has the same content on a slow disk as on a fast one", asy
   assert.equal(Buffer.compare(contents[0]!, contents[2]!), 0);
 });
 
-test("a restored store is packed only if the snapshot's `meta` allows it, and is the same either way", async (t) => {
-  const source = await machineWithRecords(t);
-  const hash = await source.query({ kind: "hash" });
-  const entries: number[] = [];
-  for (const meta of [Uint8Array.of(0), Uint8Array.of(1)]) {
-    const directory = scratchFolder();
-    const records = await LmdbRecordStore.open(directory);
-    records.mayPack = (given) => given[0] === 1;
-    const machine = await KvMachine.open(records);
-    await machine.restore(source.snapshot(), meta);
-    await machine.commit(2, meta);
-    await machine.close();
-    const again = await KvMachine.open(await LmdbRecordStore.open(directory));
-    assert.deepEqual(await again.query({ kind: "hash" }), hash);
-    await again.close();
-    const database = openDatabase(directory, new ValueCopies(), 1 << 26);
-    entries.push(database.getKeysCount());
-    await database.close();
-  }
-  assert.ok(entries[0]! > 4_000 && entries[1]! < 400, `${entries} entries`);
-});
+for (const [name, version, isPacked] of [
+  ["records", 4, false],
+  ["single entries", 5, false],
+  ["packs", 5, true],
+] as const) {
+  test(`a store restored from ${name} is packed only if \`meta\` allows it, and is the same either way`, async (t) => {
+    const source = await machineWithRecords(t, isPacked);
+    // Some packs lose their last records, and others have records that are compacted but not removed.
+    await source.settled();
+    source.apply(del("key-2", "key-3"));
+    source.apply(compact(2_000));
+    await source.commit(2, new Uint8Array(0));
+    await source.settled();
+    source.apply(compact(2_500));
+    const hash = await source.query({ kind: "hash" });
+    const entries: number[] = [];
+    for (const meta of [Uint8Array.of(0), Uint8Array.of(1)]) {
+      const directory = scratchFolder();
+      const records = await LmdbRecordStore.open(directory);
+      records.mayPack = (given) => given[0] === 1;
+      const machine = await KvMachine.open(records);
+      await machine.restore(source.snapshot(version), meta);
+      await machine.commit(3, meta);
+      await machine.close();
+      const again = await KvMachine.open(await LmdbRecordStore.open(directory));
+      assert.deepEqual(await again.query({ kind: "hash" }), hash);
+      const all = { kind: "range", request: range("\0", { rangeEnd: "\0", revision: 2_500 }) } as const;
+      assert.deepEqual(await again.query(all), await source.query(all));
+      await again.close();
+      const database = openDatabase(directory, new ValueCopies(), 1 << 26);
+      entries.push(database.getKeysCount());
+      await database.close();
+    }
+    assert.ok(entries[0]! > 3_000 && entries[1]! < 400, `${entries} entries`);
+  });
+}

@@ -8,6 +8,7 @@ import { Random } from "../../base/random.js";
 import { KvMachine } from "../kv/machine.js";
 import { decodeHead } from "../kv/persistence/head.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";
+import { encodePack, Pack } from "../kv/records/pack.js";
 import {
   type RecordBatch,
   recordName,
@@ -16,7 +17,6 @@ import {
   unseal,
 } from "../kv/records/record-store.js";
 import { put } from "../kv/requests/requests-for-tests.js";
-import { encodePack, Pack } from "./pack.js";
 import { LmdbRecordStore } from "./record-store.js";
 
 function record(main: number, sub: number, length: number): StoredRecord {

@@ -2,16 +2,18 @@
 // than its bytes. Rule: entries never overlap, and the key of each is at or above the revisions in it, so the first
 // entry from a revision on is the only one that can have its record.
 import { ByteBlocks } from "../../base/byte-blocks.js";
+import { encodePack, Pack, packEnd } from "../kv/records/pack.js";
 import {
   type RevisionKey,
   recordName,
+  type StoredEntry,
   type StoredRecord,
+  type TakeEntry,
   type TakeRecord,
   unseal,
 } from "../kv/records/record-store.js";
 import { damaged, reading } from "./errors.js";
 import { areaEnd, checkRecordKey, isPackKey, mainOf, packKey, recordKey, subOf } from "./keys.js";
-import { encodePack, Pack, packEnd } from "./pack.js";
 import { PackHints } from "./pack-hints.js";
 import type { StoreFile } from "./store-file.js";
 import type { ValueCopies } from "./values.js";
@@ -108,6 +110,10 @@ export class RecordEntries {
   }
 
   visit(area: number, main: number, sub: number, take: TakeRecord): void {
+    this.visitEntries(area, main, sub, (entry) => visitEntry(entry, main, sub, take));
+  }
+
+  visitEntries(area: number, main: number, sub: number, take: TakeEntry): void {
     this.#values.lend(() => {
       const walk = reading(() => this.#range(area, main, sub)[Symbol.iterator]());
       const next = () => walk.next();
@@ -115,7 +121,7 @@ export class RecordEntries {
         let goesOn = false;
         try {
           // Outside `reading`, because an error thrown by `take` does not mean damage.
-          goesOn = visitEntry(step.value.key, step.value.value, main, sub, take);
+          goesOn = take(entryOf(step.value.key, step.value.value));
         } finally {
           if (!goesOn) walk.return?.();
         }
@@ -224,19 +230,16 @@ function byRevision(a: RevisionKey, b: RevisionKey): number {
   return a.main - b.main || a.sub - b.sub;
 }
 
-/** Passes on the entry's records from revision (`main`, `sub`) on. Returns whether to go on. */
-function visitEntry(
-  key: Uint8Array,
-  value: Uint8Array,
-  main: number,
-  sub: number,
-  take: TakeRecord,
-): boolean {
+function entryOf(key: Uint8Array, sealed: Uint8Array): StoredEntry {
   checkRecordKey(key);
-  const keyMain = mainOf(key);
-  const keySub = subOf(key);
-  if (!isPackKey(key)) return take(keyMain, keySub, unseal(value, keyMain, keySub, recordName));
-  const pack = new Pack(value, keyMain, keySub).check();
+  return { main: mainOf(key), sub: subOf(key), sealed, isPack: isPackKey(key) };
+}
+
+/** Passes on the entry's records from revision (`main`, `sub`) on. Returns whether to go on. */
+function visitEntry(entry: StoredEntry, main: number, sub: number, take: TakeRecord): boolean {
+  const { main: keyMain, sub: keySub, sealed } = entry;
+  if (entry.isPack !== true) return take(keyMain, keySub, unseal(sealed, keyMain, keySub, recordName));
+  const pack = new Pack(sealed, keyMain, keySub).check();
   for (let i = pack.seek(main, sub); i < pack.count; i += 1) {
     if (!take(pack.main(i), pack.sub(i), pack.body(i))) return false;
   }

@@ -13,6 +13,7 @@ import {
   type Replacement,
   type RevisionKey,
   sealedCopy,
+  type TakeEntry,
   type TakeRecord,
   unseal,
 } from "../kv/records/record-store.js";
@@ -177,6 +178,10 @@ export class LmdbRecordStore implements RecordStore {
 
   visit(main: number, sub: number, take: TakeRecord): void {
     this.#entries.visit(this.#area, main, sub, take);
+  }
+
+  visitEntries(main: number, sub: number, take: TakeEntry): void {
+    this.#entries.visitEntries(this.#area, main, sub, take);
   }
 
   /** Whether lmdb returns as many keys as it counts. If not, its pages are damaged. */

@@ -1,9 +1,9 @@
 // A second set of records in an area of its own, for a snapshot that replaces the whole state. They are written in
 // batches, each while the next one is filled. Rule: the memory of a batch is used again only after it was written.
 import { isNoSpace } from "../../base/no-space.js";
-import type { Replacement, StoredRecord } from "../kv/records/record-store.js";
+import { encodePack, packEnd, recordsIn } from "../kv/records/pack.js";
+import type { Replacement, StoredEntry } from "../kv/records/record-store.js";
 import { packKey, recordKey } from "./keys.js";
-import { encodePack, packEnd } from "./pack.js";
 import type { StoreFile } from "./store-file.js";
 import { LmdbWrites } from "./writes.js";
 
@@ -14,14 +14,9 @@ const SPARE_BYTES = 1 << 20;
 /** Entries written between two pauses: about 2 ms. */
 const SLICE_PUTS = 1_000;
 
-/** A pack, or a single record. */
-interface Entry extends StoredRecord {
-  readonly isPack: boolean;
-}
-
 /** Its values share a buffer, because as much garbage as the snapshot is long would take long to collect. */
 class Batch {
-  entries: Entry[] = [];
+  entries: StoredEntry[] = [];
   bytes = 0;
   readonly #memory = Buffer.allocUnsafeSlow(BATCH_BYTES + SPARE_BYTES).buffer;
 
@@ -56,17 +51,23 @@ export class LmdbReplacement implements Replacement {
     this.#ports = ports;
   }
 
-  async load(records: readonly StoredRecord[], hasMore = false): Promise<void> {
+  async load(entries: readonly StoredEntry[], hasMore = false): Promise<void> {
     const batch = this.#filling;
+    const records: readonly StoredEntry[] = this.#mayPack ? entries : entries.flatMap(recordsIn);
     for (let from = 0, to = 0; from < records.length; from = to) {
       to = this.#mayPack ? packEnd(records, from) : from + 1;
       const last = records[to - 1]!;
-      const isPack = to - from > 1;
-      const sealed = isPack
+      const isNewPack = to - from > 1;
+      const sealed = isNewPack
         ? encodePack(batch, last, records.slice(from, to))
         : batch.allocate(last.sealed.length);
-      if (!isPack) sealed.set(last.sealed);
-      batch.entries.push({ main: last.main, sub: last.sub, sealed, isPack });
+      if (!isNewPack) sealed.set(last.sealed);
+      batch.entries.push({
+        main: last.main,
+        sub: last.sub,
+        sealed,
+        isPack: isNewPack || last.isPack === true,
+      });
     }
     if (hasMore && batch.bytes < BATCH_BYTES) return;
     await this.#written;

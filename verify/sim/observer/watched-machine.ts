@@ -314,8 +314,8 @@ export class WatchedMachine implements StateMachine<KvCommand, KvResult, KvQuery
     return this.#machine.digest();
   }
 
-  snapshot(): AsyncIterable<Uint8Array> {
-    return this.#machine.snapshot();
+  snapshot(protocolVersion?: number): AsyncIterable<Uint8Array> {
+    return this.#machine.snapshot(protocolVersion);
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {

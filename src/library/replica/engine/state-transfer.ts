@@ -2,6 +2,7 @@
 // one from a peer when this replica is (A5, L4); and the scrub of both. Rule: only what the durable state covers goes,
 // a tail stays, and so does what somebody needs who is fetching a snapshot; not so what is damaged, and of no use.
 import { isNoSpace } from "../../../base/no-space.js";
+import { versionInForce } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { Message } from "../../../paxos/terms/message.js";
@@ -92,7 +93,8 @@ export class StateTransfer<C, R, Q, A> {
         const { appliedUpTo: slot, isReplacing, isFenced } = executor;
         if (!space.allowsSnapshots || isReplacing || isFenced) return null;
         if (held.isSnapshotted || slot < wal.compactedUpTo) return null;
-        return { slot, meta: executor.meta(), chunks: space.checked(held.machine.snapshot()) };
+        const chunks = held.machine.snapshot(versionInForce(executor.roster));
+        return { slot, meta: executor.meta(), chunks: space.checked(chunks) };
       },
       hasten: () => committer.hasten(ports.clock.now()),
       isLacking: () => space.isFull,

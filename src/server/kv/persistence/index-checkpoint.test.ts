@@ -44,7 +44,7 @@ function encoded(
   assert.equal(encoder.next, null, "every key is in");
   const index = new KeyIndex();
   const decoder = new IndexDecoder(index, new KeyMap());
-  decoder.add(encoder.take().subarray(SEAL_BYTES));
+  for (const _ of decoder.add(encoder.take().subarray(SEAL_BYTES)));
   decoder.end();
   return index;
 }

@@ -43,7 +43,7 @@ function filled(): { index: KeyIndex; chunks: Uint8Array[] } {
 function decoded(chunks: readonly Uint8Array[]): KeyIndex {
   const index = new KeyIndex();
   const decoder = new IndexDecoder(index, new KeyMap());
-  for (const chunk of chunks) decoder.add(chunk);
+  for (const chunk of chunks) for (const _ of decoder.add(chunk));
   decoder.end();
   return index;
 }

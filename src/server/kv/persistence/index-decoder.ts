@@ -3,18 +3,20 @@
 // damaged.
 import { ByteReader } from "../../../base/bytes.js";
 import { latin1OfBytes } from "../../../base/latin1.js";
+import type { Steps } from "../reads/steps.js";
 import { StoreCorrupt } from "../records/record-store.js";
-import type { KeyIndex } from "../state/key-index.js";
+import { type KeyIndex, NO_KEY } from "../state/key-index.js";
 import type { KeyMap } from "../state/key-map.js";
 import { readLeaseId } from "../state/lease-codec.js";
+
+/** Changes decoded between two pauses, about 2 ms. A key counts as `CHANGES_A_KEY`. */
+const SLICE_CHANGES = 32_000;
+const CHANGES_A_KEY = 8;
 
 export class IndexDecoder {
   readonly #index: KeyIndex;
   readonly #keys: string[];
   readonly #ids: number[];
-  /** The changes of the key being decoded. The arrays are reused for every key. */
-  readonly #mains: number[];
-  readonly #marks: number[];
   readonly #leaseOfKey: KeyMap<bigint>;
 
   /** `index` must be empty. The leases of keys are added to `leaseOfKey`. */
@@ -23,25 +25,34 @@ export class IndexDecoder {
     this.#leaseOfKey = leaseOfKey;
     this.#keys = [];
     this.#ids = [];
-    this.#mains = [];
-    this.#marks = [];
   }
 
-  /** Adds the next chunk. Throws `StoreCorrupt`. */
-  add(body: Uint8Array): void {
+  /** Adds the next chunk, in steps, because a key may have any number of changes. Throws `StoreCorrupt`. */
+  *add(body: Uint8Array): Steps<void> {
     const reader = new ByteReader(body);
-    while (!reader.atEnd && !reader.failed) this.#addEntry(body, reader);
+    let left = SLICE_CHANGES;
+    while (!reader.atEnd && !reader.failed) {
+      const id = this.#addKey(body, reader);
+      left -= CHANGES_A_KEY;
+      for (;;) {
+        if (left <= 0) {
+          yield;
+          left = SLICE_CHANGES;
+        }
+        const step = reader.varint();
+        if (step === 0) break;
+        this.#index.restoreChange(id, this.#index.main(id) + step - 1, reader.varint());
+        left -= 1;
+      }
+    }
     if (reader.failed)
       throw new StoreCorrupt(
         "a chunk of the index checkpoint cannot be decoded, although its checksum is correct",
       );
   }
 
-  #addEntry(body: Uint8Array, reader: ByteReader): void {
-    const mains = this.#mains;
-    const marks = this.#marks;
-    mains.length = 0;
-    marks.length = 0;
+  /** Reads a key and its oldest change. Returns the number of its entry. */
+  #addKey(body: Uint8Array, reader: ByteReader): number {
     const length = reader.varint();
     const from = reader.position;
     reader.skip(length);
@@ -50,20 +61,18 @@ export class IndexDecoder {
     const hasLease = created === 0 && version > 0;
     if (hasLease) created = reader.varint();
     const lease = hasLease ? readLeaseId(reader) : 0n;
-    let before = 0;
-    for (let step = reader.varint(); step !== 0; step = reader.varint()) {
-      before += step - 1;
-      mains.push(before);
-      marks.push(reader.varint());
-    }
-    if (reader.failed) return;
+    const main = reader.varint() - 1;
+    const mark = reader.varint();
+    if (reader.failed) return NO_KEY;
     const key = latin1OfBytes(body, from, from + length);
     const keys = this.#keys;
     if (keys.length > 0 && keys[keys.length - 1]! >= key)
       throw new StoreCorrupt("the keys of the index checkpoint are not in order");
     keys.push(key);
     if (hasLease) this.#leaseOfKey.set(key, lease);
-    this.#ids.push(this.#index.restoreEntry(created, version, mains, marks));
+    const id = this.#index.restoreEntry(created, version, main, mark);
+    this.#ids.push(id);
+    return id;
   }
 
   /** Called after the last chunk: adds the decoded keys to the index. */

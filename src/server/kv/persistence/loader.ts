@@ -26,6 +26,7 @@ import { readSessionChange } from "../state/session-codec.js";
 import { decodeHead, FRESH_HEAD, type Head } from "./head.js";
 import { IndexDecoder } from "./index-decoder.js";
 import { BadSnapshot, framesOf } from "./snapshot.js";
+import { StoredStateReader } from "./stored-state-reader.js";
 
 /** Records read between two pauses: about 4 ms. */
 const SLICE_RECORDS = 500;
@@ -51,7 +52,7 @@ export async function loadStore(records: RecordStore): Promise<{ head: Head; sto
   for (let number = 0; number < checkpoint.chunks; number += 1) {
     const chunk = records.chunk(checkpoint.generation, number);
     if (chunk === undefined) throw new StoreCorrupt(`chunk ${number} of the index checkpoint is missing`);
-    decoder.add(chunk);
+    for (const _ of decoder.add(chunk)) await records.yieldToLoop();
     await records.yieldToLoop();
   }
   decoder.end();
@@ -122,14 +123,21 @@ function addToIndex(
   return outlines.length;
 }
 
+export interface LoadedSnapshot {
+  readonly store: MvccStore;
+  /** The chunks of a checkpoint of its index, with space for their seals. None if the snapshot had only records. */
+  readonly checkpoint: Uint8Array[];
+}
+
 /** Reads a whole snapshot into `replacement`. Throws `BadSnapshot`; the caller must then abandon the replacement. */
 export async function loadSnapshot(
   chunks: AsyncIterable<Uint8Array>,
   records: RecordStore,
   replacement: Replacement,
-): Promise<MvccStore> {
+): Promise<LoadedSnapshot> {
   const index = new KeyIndex();
   const leaseOfKey = new KeyMap<bigint>();
+  const stored = new StoredStateReader(index, leaseOfKey, replacement, () => records.yieldToLoop());
   let leases = new Leases();
   let sessions = new ClientSessions();
   const accounts: AccountChange[] = [];
@@ -171,7 +179,10 @@ export async function loadSnapshot(
         sliceTaken = 0;
         sliceBytes = 0;
       }
+    } else if (frame.kind !== "end") {
+      count += await stored.add(frame, revision);
     } else {
+      stored.end();
       if (frame.count !== count)
         throw new BadSnapshot(`the snapshot has ${count} of its ${frame.count} records`);
       isComplete = true;
@@ -184,7 +195,7 @@ export async function loadSnapshot(
   const store = new MvccStore(records, index, revision, compactRevision, digest, count, leases, sessions);
   if (!restoreLimits(store.limits, limits)) throw new BadSnapshot("the snapshot contains invalid limits");
   for (const change of accounts) store.accounts.restore(change);
-  return store;
+  return { store, checkpoint: stored.chunks };
 }
 
 function addRecord(

@@ -12,6 +12,7 @@ import { writeSessionChange } from "../state/session-codec.js";
 import { Compactor } from "./compactor.js";
 import { type Checkpoint, encodeHead, FRESH_HEAD, type Head } from "./head.js";
 import { ChunkEncoder } from "./index-checkpoint.js";
+import type { LoadedSnapshot } from "./loader.js";
 
 /** When index checkpoints are made, and how fast. Results do not depend on it. */
 export interface CheckpointPace {
@@ -66,6 +67,8 @@ export class RecordCommitter {
   #isCommitting = false;
   /** The state came from a snapshot, and no commit has made it durable yet. */
   #isReplaced = false;
+  /** The chunks of the checkpoint that came with that snapshot, which the next commit writes. */
+  #received: Uint8Array[] = [];
 
   constructor(records: RecordStore, store: MvccStore, head: Head, pace = PACE) {
     this.#records = records;
@@ -77,7 +80,7 @@ export class RecordCommitter {
   }
 
   /** Creates the committer for a state that replaces this one. The old head stays until the new state is committed. */
-  replacedBy(store: MvccStore): RecordCommitter {
+  replacedBy({ store, checkpoint }: LoadedSnapshot): RecordCommitter {
     const head = {
       ...this.#head,
       checkpoint: { ...FRESH_HEAD.checkpoint, generation: this.#nextGeneration() },
@@ -85,7 +88,13 @@ export class RecordCommitter {
     const ofRestored = { ...head, compactRevision: FRESH_HEAD.compactRevision };
     const next = new RecordCommitter(this.#records, store, ofRestored, this.#pace);
     next.#isReplaced = true;
+    next.#received = checkpoint;
+    if (checkpoint.length > 0) next.#pending = next.#newCheckpoint(store.revision, null);
     return next;
+  }
+
+  #newCheckpoint(base: number, next: string | null): PendingCheckpoint {
+    return { generation: this.#nextGeneration(), base, indexed: this.#store.indexed, chunks: 0, next };
   }
 
   #nextGeneration(): number {
@@ -202,26 +211,24 @@ export class RecordCommitter {
   /** Returns the checkpoint chunks for this commit. Starts a checkpoint up to `revision` if one is due. */
   async #advanceCheckpoint(recordsInCommit: number, revision: number): Promise<CheckpointChunk[]> {
     if (this.#pending === null && !this.#isDue()) return [];
-    this.#pending ??= {
-      generation: this.#nextGeneration(),
-      base: revision,
-      indexed: this.#store.indexed,
-      chunks: 0,
-      next: "",
-    };
+    this.#pending ??= this.#newCheckpoint(revision, "");
     const pending = this.#pending;
     const chunks: CheckpointChunk[] = [];
+    const add = (bytes: Uint8Array): Promise<void> => {
+      const { generation, chunks: number } = pending;
+      chunks.push({ generation, number, sealed: seal(bytes, generation, number) });
+      pending.chunks += 1;
+      return this.#records.yieldToLoop();
+    };
+    for (const bytes of this.#received.splice(0)) await add(bytes);
     let budget = Math.max(this.#pace.keys, recordsInCommit * this.#pace.keysPerRecord);
     while (budget > 0 && pending.next !== null) {
       const { next, base } = pending;
       const encoder = new ChunkEncoder(this.#store, next, base, revision, this.#pace.chunkKeys);
       while (!encoder.step()) await this.#records.yieldToLoop();
-      const { generation, chunks: number } = pending;
-      chunks.push({ generation, number, sealed: seal(encoder.take(), generation, number) });
-      pending.chunks += 1;
       pending.next = encoder.next;
       budget -= encoder.keys;
-      await this.#records.yieldToLoop();
+      await add(encoder.take());
     }
     return chunks;
   }

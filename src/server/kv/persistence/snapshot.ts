@@ -1,12 +1,13 @@
 // The whole logical state as a stream: a header, the leases, the sessions of clients, the users and roles, the records
-// in order of revision, and an end with their number. The stream consists of frames with checksums, so that a receiver
-// can split it anywhere and still detect missing data.
+// in order of revision, and an end with their number. From protocol version 5 on, the index comes before the records,
+// and they are the store's sealed entries. The stream consists of frames with checksums, so that a receiver can split
+// it anywhere and still detect missing data.
 
 import { assert } from "../../../base/assert.js";
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { crc32 } from "../../../base/crc32.js";
 import type { ReadChange, WriteChange } from "../records/journal.js";
-import { SEAL_BYTES } from "../records/record-store.js";
+import { SEAL_BYTES, type StoredEntry } from "../records/record-store.js";
 import type { DigestLanes } from "../records/running-digest.js";
 import { readAccountChange, writeAccountChange } from "../state/account-codec.js";
 import type { AccountChange } from "../state/accounts.js";
@@ -15,19 +16,23 @@ import { readLeaseChange, writeLeaseChange } from "../state/lease-codec.js";
 import type { LeaseChange } from "../state/leases.js";
 import { NO_LIMITS } from "../state/limits-codec.js";
 import { readSessionChange, writeSessionChange } from "../state/session-codec.js";
+import type { KeyCount } from "./head.js";
 
 /** A snapshot has the lowest format that can represent it, so that an older release can read it until then. */
 const FORMAT = 2;
 const FORMAT_WITH_LEASES = 3;
 const FORMAT_WITH_SESSIONS = 4;
 const FORMAT_WITH_LEASE_CHECKPOINTS = 5;
-/** Also with users and roles. */
+/** Also with users and roles, or with the index. */
 const FORMAT_WITH_LIMITS = 6;
 const KIND_HEADER = 1;
 const KIND_RECORDS = 2;
 const KIND_END = 3;
 const KIND_LEASES = 4;
 const KIND_SESSIONS = 5;
+const KIND_INDEX = 6;
+const KIND_INDEX_END = 7;
+const KIND_ENTRIES = 8;
 const KIND_ACCOUNTS = 9;
 const FRAME_HEAD = 8;
 const LARGEST_FRAME = 64 << 20;
@@ -36,6 +41,8 @@ const LARGEST_FRAME = 64 << 20;
 const RECORDS_BYTES = 128 << 10;
 /** A frame of sessions or accounts ends when it has this length. */
 const SESSIONS_BYTES = 64 << 10;
+/** A longer chunk of the index, which has a key with very many changes, takes several frames. */
+const INDEX_BYTES = 1 << 20;
 
 /** A snapshot that cannot be installed: truncated, damaged, or in another format. Nothing has been changed. */
 export class BadSnapshot extends Error {
@@ -77,6 +84,9 @@ export interface UnsealedRecord {
 export type SnapshotFrame =
   | SnapshotHeader
   | { readonly kind: "records"; readonly records: readonly UnsealedRecord[] }
+  | { readonly kind: "index"; readonly bytes: Uint8Array; readonly endsChunk: boolean }
+  | { readonly kind: "indexEnd"; readonly chunks: number; readonly keys: KeyCount }
+  | { readonly kind: "entries"; readonly entries: readonly StoredEntry[] }
   | { readonly kind: "leases"; readonly leases: readonly LeaseChange[] }
   | { readonly kind: "sessions"; readonly sessions: readonly SessionChange[] }
   | { readonly kind: "accounts"; readonly accounts: readonly AccountChange[] }
@@ -113,10 +123,10 @@ export function encodeHeaderFrame(
   compactRevision: number,
   digest: DigestLanes,
   counts: SnapshotCounts = { lastGrant: 0, begun: 0, lastCheckpoint: 0, sessionUses: 0, limits: NO_LIMITS },
-  hasAccounts = false,
+  hasAccountsOrIndex = false,
 ): Uint8Array {
   const { lastGrant, begun, lastCheckpoint, sessionUses } = counts;
-  const format = hasAccounts ? FORMAT_WITH_LIMITS : formatOf(counts);
+  const format = hasAccountsOrIndex ? FORMAT_WITH_LIMITS : formatOf(counts);
   return framed((writer) => {
     writer.u8(KIND_HEADER);
     writer.u8(format);
@@ -158,9 +168,29 @@ export function encodeLeasesFrame(leases: readonly LeaseChange[]): Uint8Array {
   });
 }
 
+/** `chunk` is one of an index checkpoint, with space for its seal. */
+export function* encodeIndexFrames(chunk: Uint8Array): Iterable<Uint8Array> {
+  for (let at = 0; at < chunk.length; at += INDEX_BYTES) {
+    yield framed((writer) => {
+      writer.u8(KIND_INDEX);
+      writer.u8(Number(at + INDEX_BYTES >= chunk.length));
+      writer.raw(chunk.subarray(at, at + INDEX_BYTES));
+    });
+  }
+}
+
+export function encodeIndexEndFrame(chunks: number, { live, sum }: KeyCount): Uint8Array {
+  return framed((writer) => {
+    writer.u8(KIND_INDEX_END);
+    writer.varint(chunks);
+    writer.varint(live);
+    writer.u32(sum);
+  });
+}
+
 /**
- * Encodes frames of records, all in the same buffer, because a new buffer for each would become garbage that takes long
- * pauses to collect. A frame is valid until the first record of the next one is added.
+ * Encodes frames of records or of entries, all in the same buffer, because a new one for each would become garbage that
+ * takes long pauses to collect. A frame is valid until the first record of the next one is added.
  */
 export class RecordsFrames {
   readonly #writer: ByteWriter;
@@ -171,14 +201,27 @@ export class RecordsFrames {
 
   /** Copies the record into the current frame, or into a new one. */
   add(main: number, sub: number, body: Uint8Array): void {
+    this.#add(KIND_RECORDS, main, sub, body);
+  }
+
+  /** The same for an entry. A frame has either records or entries. */
+  addEntry({ main, sub, sealed, isPack }: StoredEntry): void {
+    this.#add(KIND_ENTRIES, main, 2 * sub + Number(isPack === true), sealed);
+  }
+
+  get length(): number {
+    return this.#writer.length;
+  }
+
+  #add(kind: number, main: number, mark: number, bytes: Uint8Array): void {
     const writer = this.#writer;
     if (writer.length === 0) {
       begin(writer);
-      writer.u8(KIND_RECORDS);
+      writer.u8(kind);
     }
     writer.varint(main);
-    writer.varint(sub);
-    writer.bytes(body);
+    writer.varint(mark);
+    writer.bytes(bytes);
   }
 
   end(): Uint8Array {
@@ -197,8 +240,8 @@ export function encodeEndFrame(count: number): Uint8Array {
 }
 
 /**
- * Decodes the frames of a stream that arrives in chunks of any length. The records of a frame are valid only until the
- * next one is requested. Throws `BadSnapshot`.
+ * Decodes the frames of a stream that arrives in chunks of any length. The records or entries of a frame are valid only
+ * until the next one is requested. Throws `BadSnapshot`.
  */
 export async function* framesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<SnapshotFrame> {
   const waiting = new ByteWriter();
@@ -216,7 +259,8 @@ export async function* framesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerat
       const payload = all.subarray(at + FRAME_HEAD, at + FRAME_HEAD + length);
       if (crc32(payload) !== sum) throw new BadSnapshot("a frame of the snapshot is damaged");
       // What is decoded from other frames is kept, and may refer to their bytes.
-      yield decodeFrame(payload[0] === KIND_RECORDS ? payload : payload.slice());
+      const isLent = payload[0] === KIND_RECORDS || payload[0] === KIND_ENTRIES;
+      yield decodeFrame(isLent ? payload : payload.slice());
       at += FRAME_HEAD + length;
     }
     all.copyWithin(0, at);
@@ -245,6 +289,16 @@ function readFrame(payload: Uint8Array, reader: ByteReader): SnapshotFrame | nul
       return { kind: "accounts", accounts: readChanges(reader, readAccountChange) };
     case KIND_RECORDS:
       return readRecords(payload, reader);
+    case KIND_INDEX:
+      return { kind: "index", endsChunk: reader.u8() === 1, bytes: reader.raw(reader.remaining) };
+    case KIND_INDEX_END:
+      return {
+        kind: "indexEnd",
+        chunks: reader.varint(),
+        keys: { live: reader.varint(), sum: reader.u32() },
+      };
+    case KIND_ENTRIES:
+      return readEntries(reader);
     case KIND_END:
       return { kind: "end", count: reader.varint() };
     default:
@@ -275,6 +329,16 @@ function readChanges<T>(reader: ByteReader, read: ReadChange<T>): T[] {
   const changes: T[] = [];
   while (!reader.atEnd && !reader.failed) changes.push(read(reader));
   return changes;
+}
+
+function readEntries(reader: ByteReader): SnapshotFrame {
+  const entries: StoredEntry[] = [];
+  while (!reader.atEnd && !reader.failed) {
+    const main = reader.varint();
+    const mark = reader.varint();
+    entries.push({ main, sub: Math.floor(mark / 2), sealed: reader.bytes(), isPack: mark % 2 === 1 });
+  }
+  return { kind: "entries", entries };
 }
 
 /**

@@ -6,6 +6,9 @@ import { KvMachine } from "../machine.js";
 import { MemoryRecordStore } from "../records/memory-record-store.js";
 import { StoreCorrupt } from "../records/record-store.js";
 import { compact, del, put } from "../requests/requests-for-tests.js";
+import { KeyIndex } from "../state/key-index.js";
+import { NEVER_COMPACTED } from "../state/mvcc-store.js";
+import { KeptRevisions } from "./kept-revisions.js";
 
 const CHANGES = 150_000;
 
@@ -26,14 +29,30 @@ async function busy() {
 
 test("the index of a few keys with very many changes is read completely, and in slices", async () => {
   const { machine, turns } = await busy();
-  let atLastRecords = 0;
-  let atLast = 0;
-  for await (const _ of machine.snapshot()) {
-    atLastRecords = atLast;
-    atLast = turns.count;
+  const frames = machine.snapshot();
+  await frames.next();
+  await frames.next();
+  // The first records come after the walk over the index. A single slice would add one pause to that of the header.
+  assert.ok(turns.count > 3, `${turns.count} pauses`);
+  for await (const _ of frames);
+});
+
+test("a slice of the index does not end between two changes of a key in one revision", async () => {
+  const index = new KeyIndex();
+  const last = 33_000;
+  const id = index.put("a", 2, 0);
+  index.put("a", 3, 0);
+  for (let main = 4; main <= last; main += 1) {
+    index.delete("a", id, main, 0);
+    index.put("a", main, 1);
   }
-  // The last frame comes after the walk over the index. A single slice would add one pause, like the last records.
-  assert.ok(atLast - atLastRecords > 2, `${atLast - atLastRecords} pauses`);
+  const kept = await KeptRevisions.of(index, last, NEVER_COMPACTED, async () => {});
+  const ofPut = Uint8Array.of(1);
+  index.forEachKept(id, NEVER_COMPACTED, 0, (main, sub) => {
+    kept.found(main, sub, ofPut);
+    return true;
+  });
+  assert.doesNotThrow(() => kept.checkAllFound());
 });
 
 test("a single missing record is detected, wherever it was", async () => {

@@ -2,24 +2,18 @@
 // result depends neither on how many compacted records have been removed, nor on commands executed meanwhile. Rule: the
 // result is complete, or an error is thrown, because reading a damaged store may skip intact records.
 
-import { type RecordStore, SEAL_BYTES, StoreCorrupt } from "../records/record-store.js";
-import { mixOf, NO_KEY } from "../state/key-index.js";
+import { type RecordStore, SEAL_BYTES } from "../records/record-store.js";
 import type { MvccStore } from "../state/mvcc-store.js";
-import { isTombstone, outlinesOf } from "../state/record.js";
+import { KeptRevisions } from "./kept-revisions.js";
 
 /** Records read between two pauses: about 2 ms. A slice also ends once it has this many bytes. */
 const SLICE_RECORDS = 400;
 const SLICE_BYTES = 1 << 20;
 /** Number of small records that may be read before the limits are checked again. */
 const MOST_AT_ONCE = 16;
-/**
- * Work on the index between two pauses, about 2 ms: a key with one change costs `CHANGES_A_KEY`, each further change 1.
- */
-const SLICE_CHANGES = 64_000;
-const CHANGES_A_KEY = 16;
 
 /** What long reads use of the records. `yieldToLoop` rejects if the read must not continue after the pause. */
-export type SlicedRecords = Pick<RecordStore, "visit" | "yieldToLoop">;
+export type SlicedRecords = Pick<RecordStore, "visit" | "visitEntries" | "yieldToLoop">;
 
 /**
  * Passes the state at `revision`, compacted at `compactRevision`, to `take` in slices, and yields the number of records
@@ -33,13 +27,11 @@ export async function* frozenRecords(
   compactRevision: number,
   take: (main: number, sub: number, body: Uint8Array) => void,
 ): AsyncGenerator<number> {
-  let sum = 0;
+  const kept = await KeptRevisions.of(store.index, revision, compactRevision, () => records.yieldToLoop());
   let taken = 0;
   const takeOne = (main: number, sub: number, body: Uint8Array) => {
-    if (main > revision || !counts(store, main, sub, body, compactRevision)) return;
-    // The index has the revision with each key of the record.
-    const keys = isTombstone(body) ? outlinesOf(body, main, sub).length : 1;
-    sum = (sum + Math.imul(mixOf(main, sub), keys)) >>> 0;
+    if (!kept.has(main, sub)) return;
+    kept.found(main, sub, body);
     taken += 1;
     take(main, sub, body);
   };
@@ -50,47 +42,7 @@ export async function* frozenRecords(
     if (taken > 0) yield taken;
     await records.yieldToLoop();
   }
-  if (sum !== (await indexedSum(store, records, revision, compactRevision))) {
-    throw new StoreCorrupt("records are missing from the store");
-  }
-}
-
-/** The same sum over revisions, but calculated from the index. */
-async function indexedSum(
-  store: MvccStore,
-  records: SlicedRecords,
-  revision: number,
-  compactRevision: number,
-): Promise<number> {
-  const { index } = store;
-  let sum = 0;
-  let left = 0;
-  /** The changes of the current key are done up to this revision. */
-  let done = 0;
-  // One function for all keys, instead of one for each.
-  const add = (main: number, sub: number) => {
-    if (main > revision) return false;
-    sum = (sum + mixOf(main, sub)) >>> 0;
-    done = main;
-    left -= 1;
-    return left > 0;
-  };
-  let next: string | null = "";
-  while (next !== null) {
-    const start: string = next;
-    left = SLICE_CHANGES;
-    next = null;
-    index.visit(start, null, (key, id) => {
-      // If the last slice stopped within the changes of `start`, this one continues there.
-      if (key !== start) done = 0;
-      left -= CHANGES_A_KEY - 1;
-      index.forEachKept(id, compactRevision, done + 1, add);
-      if (left <= 0) next = key;
-      return left > 0;
-    });
-    await records.yieldToLoop();
-  }
-  return sum;
+  kept.checkAllFound();
 }
 
 /**
@@ -133,23 +85,4 @@ export function readSlice(
     take(main, sub, sealed.subarray(SEAL_BYTES));
   }
   return count > 0;
-}
-
-/**
- * Of the changes that a compaction covers, only a key's last one counts, and a tombstone only if it is at exactly the
- * compacted revision. If a tombstone has several keys, this holds for all of them or for none.
- */
-function counts(
-  store: MvccStore,
-  main: number,
-  sub: number,
-  body: Uint8Array,
-  compactRevision: number,
-): boolean {
-  if (main > compactRevision) return true;
-  const { key, version } = outlinesOf(body, main, sub)[0]!;
-  const id = store.index.find(key);
-  if (id === NO_KEY || !store.index.lastChangeUpTo(id, compactRevision)) return false;
-  if (store.index.foundMain !== main || store.index.foundSub !== sub) return false;
-  return version > 0 || main === compactRevision;
 }

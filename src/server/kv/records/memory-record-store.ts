@@ -2,6 +2,7 @@
 // a process: after `crash`, a new store on the same medium has exactly what was committed.
 import { assert } from "../../../base/assert.js";
 import { noSpace } from "../../../base/no-space.js";
+import { encodePack, packEnd, recordsIn } from "./pack.js";
 import {
   type CheckpointChunk,
   chunkName,
@@ -13,11 +14,16 @@ import {
   type RevisionKey,
   recordName,
   SEAL_BYTES,
+  type StoredEntry,
   type StoredRecord,
   sealedCopy,
+  type TakeEntry,
   type TakeRecord,
   unseal,
 } from "./record-store.js";
+
+/** Few, so that short tests have many packs. */
+const ROWS_IN_PACK = 4;
 
 interface Row {
   readonly main: number;
@@ -41,8 +47,10 @@ class Records implements Replacement {
   removed = 0;
   bytes = 0;
 
-  async load(records: readonly StoredRecord[]): Promise<void> {
-    for (const { main, sub, sealed } of records) this.append({ main, sub, sealed: new Uint8Array(sealed) });
+  async load(entries: readonly StoredEntry[]): Promise<void> {
+    for (const { main, sub, sealed } of entries.flatMap(recordsIn)) {
+      this.append({ main, sub, sealed: new Uint8Array(sealed) });
+    }
   }
 
   async abandon(): Promise<void> {
@@ -198,6 +206,27 @@ export class MemoryRecordStore implements RecordStore {
       lent.fill(0xff);
       return goesOn;
     });
+  }
+
+  /** Makes packs of neighbouring rows, so that tests see the same kinds of entries as with lmdb. */
+  visitEntries(main: number, sub: number, take: TakeEntry): void {
+    const { rows } = this.#records;
+    const first = this.#records.find(main, sub);
+    const blocks = { allocate: (length: number) => new Uint8Array(length) };
+    for (let at = first - (first % ROWS_IN_PACK); at < rows.length; at += ROWS_IN_PACK) {
+      const some = rows.slice(at, at + ROWS_IN_PACK);
+      const records = some.filter((row): row is Row & StoredRecord => row.sealed !== undefined);
+      for (let from = 0, to = 0; from < records.length; from = to) {
+        to = packEnd(records, from);
+        const last = records[to - 1]!;
+        if (at + some.indexOf(last) < first) continue;
+        const isPack = to - from > 1;
+        const sealed = this.#lend(isPack ? encodePack(blocks, last, records.slice(from, to)) : last.sealed);
+        const goesOn = take({ main: last.main, sub: last.sub, sealed, isPack });
+        sealed.fill(0xff);
+        if (!goesOn) return;
+      }
+    }
   }
 
   chunk(generation: number, number: number): Uint8Array | undefined {

@@ -1,6 +1,8 @@
 // What every record store must do, as a list of test cases. A test file beside each store runs them.
 import { assert } from "../../../base/assert.js";
+import { ByteBlocks } from "../../../base/byte-blocks.js";
 import { bytesEqual } from "../../../base/bytes.js";
+import { encodePack, recordsIn } from "./pack.js";
 import {
   type RecordBatch,
   type RecordStore,
@@ -308,6 +310,25 @@ export const recordStoreContract: readonly RecordStoreCase[] = [
       ]);
       expectBytes(store.read(3, 0), body(77, 10), "a record of the replacement");
       await test.dispose();
+    },
+  },
+  {
+    name: "a replacement takes packs between single records, and the entries have all of them",
+    async run(make) {
+      for (const mayPack of [false, true]) {
+        const test = await make();
+        const replacement = await test.store.replacement(mayPack);
+        // The last record of this pack has been removed.
+        const place = { main: 5, sub: 0 };
+        const sealed = encodePack(new ByteBlocks(), place, [record(3), record(4, 1)]);
+        await replacement.load([record(2), { ...place, sealed, isPack: true }, record(6), record(7)]);
+        test.store.adopt(replacement);
+        const found: number[] = [];
+        test.store.visitEntries(0, 0, (entry) => found.push(...recordsIn(entry).map(({ main }) => main)) > 0);
+        assert(found.join() === "2,3,4,6,7", "the entries have every record once, in order");
+        expectBytes(test.store.read(4, 1), body(4 * 31 + 1, 40), "a record of the pack");
+        await test.dispose();
+      }
     },
   },
   {

@@ -30,6 +30,11 @@ export interface StoredRecord {
   readonly sealed: Uint8Array;
 }
 
+/** What a store keeps in one place: a record, or a pack of records at and below that revision. */
+export interface StoredEntry extends StoredRecord {
+  readonly isPack?: boolean;
+}
+
 /** A record that was read: its bytes without the seal, which stay valid. */
 export interface ReadRecord {
   readonly main: number;
@@ -42,6 +47,9 @@ export interface ReadRecord {
  * on.
  */
 export type TakeRecord = (main: number, sub: number, body: Uint8Array) => boolean;
+
+/** Like `TakeRecord`, but nothing in the entry has been checked. */
+export type TakeEntry = (entry: StoredEntry) => boolean;
 
 export interface RevisionKey {
   readonly main: number;
@@ -87,10 +95,10 @@ export interface RecordBatch {
 /** A second set of records, loaded beside the first one, for a snapshot that replaces the whole state. */
 export interface Replacement {
   /**
-   * Adds copies of records, in ascending order. Resolves when all are written. With `hasMore`, it resolves as soon as
+   * Adds copies of entries, in ascending order. Resolves when all are written. With `hasMore`, it resolves as soon as
    * more may be loaded, and a later call reports a failure.
    */
-  load(records: readonly StoredRecord[], hasMore?: boolean): Promise<void>;
+  load(entries: readonly StoredEntry[], hasMore?: boolean): Promise<void>;
   abandon(): Promise<void>;
 }
 
@@ -108,6 +116,8 @@ export interface RecordStore extends Pick<DurableState, "commitAfter"> {
    * collect.
    */
   visit(main: number, sub: number, take: TakeRecord): void;
+  /** Visits the entries from this revision on as they are stored. The first may also have earlier records. */
+  visitEntries(main: number, sub: number, take: TakeEntry): void;
   /** A chunk of a checkpoint without the seal. Undefined when there is none. Throws `StoreCorrupt`. */
   chunk(generation: number, number: number): Uint8Array | undefined;
   /**

@@ -216,29 +216,38 @@ export class KeyIndex {
   /** Adds a delete from its record. A compaction may have removed the key's earlier records. */
   restoreDelete(key: string, main: number, sub: number): void {
     const id = this.find(key);
-    if (id === NO_KEY) this.#tree.add(key, this.restoreEntry(0, 0, [main], [sub * 2 + 1]));
+    if (id === NO_KEY) this.#tree.add(key, this.restoreEntry(0, 0, main, sub * 2 + 1));
     else this.delete(key, id, main, sub);
   }
 
   /**
-   * Adds an entry from a checkpoint, without its key. The revisions ascend, and the last one is the newest change.
-   * Returns the entry's number, for `restoreKeys`.
+   * Adds an entry from a checkpoint with its oldest change, and without its key. Returns the entry's number, for
+   * `restoreChange` and `restoreKeys`.
    */
-  restoreEntry(created: number, version: number, mains: readonly number[], marks: readonly number[]): number {
+  restoreEntry(created: number, version: number, main: number, mark: number): number {
     const id = this.#newEntry();
     const page = this.#page(id);
     const at = id & PAGE_MASK;
-    for (let i = 0; i < mains.length; i += 1) {
-      if (i > 0) this.#pushNewest(page, at);
-      page.mains[at] = mains[i]!;
-      page.marks[at] = marks[i]!;
-    }
+    page.mains[at] = main;
+    page.marks[at] = mark;
     page.created[at] = created;
     page.versions[at] = version;
     page.valueLengths[at] = UNKNOWN_LENGTH;
     this.#countIn(page, at);
-    this.#keysChangedAt(page.mains[at]!);
+    this.#keysChangedAt(main);
     return id;
+  }
+
+  /** Adds the next change of such an entry. */
+  restoreChange(id: number, main: number, mark: number): void {
+    const page = this.#page(id);
+    const at = id & PAGE_MASK;
+    this.#pushNewest(page, at);
+    this.#countOut(page, at);
+    page.mains[at] = main;
+    page.marks[at] = mark;
+    this.#countIn(page, at);
+    this.#keysChangedAt(main);
   }
 
   /** Adds all keys to an index without any, strictly ascending, with their numbers. Faster than one by one. */

@@ -3,16 +3,17 @@
 //
 // seal (4), number of records (1), then for each record: how far its main revision is below that of the pack (4), its
 // sub revision (4), and where it ends (2). Then the records. Numbers are little-endian.
-import type { ByteBlocks } from "../../base/byte-blocks.js";
-import { setU32, u32At } from "../../base/bytes.js";
+import type { ByteBlocks } from "../../../base/byte-blocks.js";
+import { setU32, u32At } from "../../../base/bytes.js";
 import {
   type RevisionKey,
   recordName,
   SEAL_BYTES,
+  type StoredEntry,
   type StoredRecord,
   seal,
   unseal,
-} from "../kv/records/record-store.js";
+} from "./record-store.js";
 
 /** A page of 4 KB without its header. lmdb copies a whole value to read it, so larger packs would slow down reads. */
 const PACK_BYTES = 4_072;
@@ -22,15 +23,16 @@ const TABLE_AT = SEAL_BYTES + 1;
 const ROW_BYTES = 10;
 const MOST_DISTANCE = 2 ** 32 - 1;
 
-/** Where the pack that begins with `records[from]` ends. It has at least that record, however large. */
-export function packEnd(records: readonly StoredRecord[], from: number): number {
+/** Where the pack that begins with `records[from]` ends. It has at least that one, however large. */
+export function packEnd(records: readonly StoredEntry[], from: number): number {
   const first = records[from]!;
+  if (first.isPack === true) return from + 1;
   let bytes = TABLE_AT + ROW_BYTES + first.sealed.length;
   let to = from + 1;
   for (const end = Math.min(records.length, from + MOST_RECORDS); to < end; to += 1) {
-    const { main, sealed } = records[to]!;
+    const { main, sealed, isPack } = records[to]!;
     bytes += ROW_BYTES + sealed.length;
-    if (bytes > PACK_BYTES || main - first.main > MOST_DISTANCE) break;
+    if (isPack === true || bytes > PACK_BYTES || main - first.main > MOST_DISTANCE) break;
   }
   return to;
 }
@@ -127,15 +129,27 @@ export class Pack {
     return i < this.count && this.main(i) === main && this.sub(i) === sub ? i : -1;
   }
 
-  /** The other records as views, with their seals unchecked. Null if the pack has none of these. */
+  /** The records as views, with their seals unchecked. */
+  records(): StoredRecord[] {
+    const all: StoredRecord[] = [];
+    for (let i = 0; i < this.count; i += 1) {
+      all.push({ main: this.main(i), sub: this.sub(i), sealed: this.#sealed(i) });
+    }
+    return all;
+  }
+
+  /** The other records, like `records`. Null if the pack has none of these. */
   without(revisions: readonly RevisionKey[]): StoredRecord[] | null {
     const gone = revisions.map(({ main, sub }) => this.#indexOf(main, sub));
-    const left: StoredRecord[] = [];
-    for (let i = 0; i < this.count; i += 1) {
-      if (!gone.includes(i)) left.push({ main: this.main(i), sub: this.sub(i), sealed: this.#sealed(i) });
-    }
+    const left = this.records().filter((_, i) => !gone.includes(i));
     return left.length === this.count ? null : left;
   }
+}
+
+/** The records of an entry, as views whose seals are unchecked. Throws `StoreCorrupt`. */
+export function recordsIn(entry: StoredEntry): StoredRecord[] {
+  if (entry.isPack !== true) return [entry];
+  return new Pack(entry.sealed, entry.main, entry.sub).check().records();
 }
 
 function packName(main: number, sub: number): string {
