@@ -6,7 +6,7 @@ import type { Caller } from "../../kv/state/accounts.js";
 import type { Doorkeeper, Origin } from "../calls/dispatch.js";
 import { refused } from "../calls/errors.js";
 import type { KvReplica } from "../calls/kv-replica.js";
-import { type MethodPath, OPEN, type Rule } from "../calls/rules.js";
+import { type MethodPath, OPEN, type Rule, STATUS } from "../calls/rules.js";
 import type { Call } from "../calls/service.js";
 import { type AuditEntry, auditEntryOf } from "./audit.js";
 import type { Tokens } from "./tokens.js";
@@ -16,7 +16,7 @@ const STRANGER: Caller = { by: "token", name: "", revision: 0 };
 const BEARER = "Bearer ";
 
 export interface GateOptions {
-  readonly replica: Pick<KvReplica, "read" | "status">;
+  readonly replica: Pick<KvReplica, "read" | "status" | "isLearner">;
   readonly access: Access;
   readonly tokens: Tokens;
   /** Whether the common name of a client's certificate names a user. */
@@ -27,6 +27,7 @@ export interface GateOptions {
 export class Gate implements Doorkeeper {
   readonly #options: GateOptions;
   readonly #ofClient = new WeakMap<Origin["client"], Caller>();
+  #hasCaughtUp = false;
 
   constructor(options: GateOptions) {
     this.#options = options;
@@ -37,7 +38,7 @@ export class Gate implements Doorkeeper {
     if (rule.catchesUp) return null;
     const { access, tokens } = this.#options;
     const token = tokenOf(origin);
-    if (!access.accounts.isEnabled) return this.#isFromLater(token) ? null : undefined;
+    if (!access.accounts.isEnabled) return this.#isFromLater(token) || this.#isNew(rule) ? null : undefined;
     const caller = token === undefined ? this.#certified(origin) : tokens.known(token);
     return caller !== null && access.judge(caller, rule.needs) === null ? caller : null;
   }
@@ -52,6 +53,7 @@ export class Gate implements Doorkeeper {
       if (isFine || leader === 0 || !isServing) return caller;
     }
     await replica.read({ kind: "revision" }, { signal });
+    this.#hasCaughtUp = true;
     return this.#callerOf(origin);
   }
 
@@ -88,6 +90,11 @@ export class Gate implements Doorkeeper {
   #isFromLater(token: string | undefined): boolean {
     const { access, tokens } = this.#options;
     return token !== undefined && tokens.format.revisionOf(token) >= access.accounts.settings.revision;
+  }
+
+  /** A new member goes through old states, in which authentication may have been off. */
+  #isNew(rule: Rule): boolean {
+    return !this.#hasCaughtUp && rule !== STATUS && this.#options.replica.isLearner;
   }
 
   #certified({ client }: Origin): Caller | undefined {

@@ -173,11 +173,9 @@ test("a member that lags judges by the newest rights, except for serializable re
     return read(query, options);
   };
   t.mock.method(replica, "read", lagging);
-  const [revoke, grant] = (["userRevokeRole", "userGrantRole"] as const).map(
-    (action) => (role: string) => {
-      unseen = { action, user: "app", role };
-    },
-  );
+  const [revoke, grant] = (["userRevokeRole", "userGrantRole"] as const).map((action) => (role: string) => {
+    unseen = { action, user: "app", role };
+  });
   revoke!("app");
   assert.equal(await app.outcome("range", { ...READ, serializable: true }), "ok");
   assert.equal(await app.outcome("range", READ), DENIED);
@@ -190,6 +188,22 @@ test("a member that lags judges by the newest rights, except for serializable re
   await root.call("authDisable");
   unseen = { action: "enable", secret: bytes("s") };
   assert.equal(await stranger.outcome("memberAdd", { peerURLs: ["http://127.0.0.1:1"] }), NO_USER);
+});
+
+test("a new member shows no keys from the time before authentication was turned on", async (t) => {
+  const { replica, port } = await run(t, { limits: { drainMs: 0 } });
+  const [read, stranger] = [replica.read.bind(replica), await strangerAt(t, port)];
+  await replica.propose(accountCommand({ action: "userAdd", user: "root" }));
+  await replica.propose(accountCommand({ action: "userGrantRole", user: "root", role: "root" }));
+  const lagging: typeof read = async (query, options) => {
+    if (options?.local !== true)
+      await replica.propose(accountCommand({ action: "enable", secret: bytes("s") }));
+    return read(query, options);
+  };
+  t.mock.method(replica, "read", lagging);
+  replica.isLearner = true;
+  assert.equal(await stranger.outcome("status"), "ok");
+  assert.equal(await stranger.outcome("range", { ...READ, serializable: true }), NO_USER);
 });
 
 test("a WebSocket takes its token from the handshake", async (t) => {

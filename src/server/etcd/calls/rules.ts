@@ -21,6 +21,8 @@ export const OPEN: Rule = { needs: NOTHING, catchesUp: false };
 /** As in etcd, anyone may open the stream. Each watch in it is judged. */
 const EACH_WATCH: Rule = { needs: NOTHING, catchesUp: false };
 const USER: Rule = { needs: ANY_USER, catchesUp: false };
+/** Shows how far a new member has got, so it never waits for that. */
+export const STATUS: Rule = { ...USER };
 const ROOT_HERE: Rule = { needs: ROOT_ROLE, catchesUp: false };
 const ROOT: Rule = { needs: ROOT_ROLE, catchesUp: true };
 
@@ -66,7 +68,7 @@ const RULES = {
   "/etcdserverpb.Cluster/MemberRemove": ROOT,
   "/etcdserverpb.Cluster/MemberUpdate": ROOT,
   "/etcdserverpb.Cluster/MemberPromote": ROOT,
-  "/etcdserverpb.Maintenance/Status": USER,
+  "/etcdserverpb.Maintenance/Status": STATUS,
   "/etcdserverpb.Maintenance/Alarm": by(AlarmRequest, ({ action }) =>
     action === AlarmAction.GET ? USER : ROOT,
   ),

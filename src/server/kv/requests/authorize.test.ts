@@ -71,6 +71,23 @@ test("a restart and a snapshot keep users, roles and the owners of sessions", as
   await fc.assert(property, { numRuns: 40 });
 });
 
+test("commands keep their callers in the log, and malformed ones are refused", async () => {
+  const machine = await secured();
+  for (const caller of [APP, APP, { ...APP, name: "äp" }, undefined, { ...APP, revision: 1 }, MEMBER]) {
+    assert.deepEqual(machine.decode(machine.encode({ ...put("a", "v"), caller })).caller, caller);
+  }
+  const plain = machine.encode(put("a", "v"));
+  const front = [...machine.encode({ ...put("a", "v"), caller: APP }).slice(0, -plain.length)];
+  for (const wrong of [
+    front,
+    front.slice(0, -1),
+    [...front, ...front, ...plain],
+    [front[0]!, 9, 0, 0, ...plain],
+  ]) {
+    assert.throws(() => machine.decode(Uint8Array.from(wrong)), { name: "MalformedCommand" });
+  }
+});
+
 test("digest and hash tell states apart that differ only in a password", async () => {
   const [a, b] = await Promise.all(
     ["a", "b"].map(async (hash) => {

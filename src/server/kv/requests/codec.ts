@@ -14,7 +14,7 @@ import {
   TxnRequest,
 } from "../../../transport/proto/gen/rpc.js";
 import { readText, writeText } from "../state/account-codec.js";
-import type { Caller } from "../state/accounts.js";
+import { type Caller, MEMBER } from "../state/accounts.js";
 import type { SessionUse } from "../state/client-sessions.js";
 import type { ClientCommand, KvCommand } from "../state/commands.js";
 import { readLeaseId, writeLeaseId } from "../state/lease-codec.js";
@@ -229,20 +229,40 @@ function readSessionWrite(reader: ByteReader): KvCommand {
   return { kind: "sessionWrite", write, command: decodeCommand(inner) as ClientCommand };
 }
 
-function readWithCaller(reader: ByteReader): KvCommand {
-  const [by, revision, name] = [PROOFS[reader.u8()], reader.varint(), readText(reader)];
-  const inner = reader.raw(reader.remaining);
-  if (by === undefined || inner[0] === KIND_CALLER) throw new TypeError("its caller is invalid");
-  const command: { caller?: Caller | undefined } & KvCommand = decodeCommand(inner);
-  command.caller = { by, name, revision };
+/** Commands in a row often have the same caller, and decoding its name takes as long as the rest of a put. */
+let lastDecoded = { caller: MEMBER, bytes: encodedCaller(MEMBER) };
+
+function decodeWithCaller(bytes: Uint8Array): KvCommand {
+  if (!startsWith(bytes, lastDecoded.bytes)) {
+    const reader = new ByteReader(bytes, 1);
+    const [by, revision, name] = [PROOFS[reader.u8()], reader.varint(), readText(reader)];
+    if (by === undefined || reader.failed) throw new TypeError("its caller is invalid");
+    lastDecoded = {
+      caller: { by, name, revision },
+      bytes: new Uint8Array(bytes.subarray(0, reader.position)),
+    };
+  }
+  const at = lastDecoded.bytes.length;
+  if (bytes[at] === KIND_CALLER) throw new TypeError("it has two callers");
+  const command: { caller?: Caller | undefined } & KvCommand = decodeFrom(bytes, at);
+  command.caller = lastDecoded.caller;
   return command;
+}
+
+function startsWith(bytes: Uint8Array, start: Uint8Array): boolean {
+  for (let i = 0; i < start.length; i += 1) if (bytes[i] !== start[i]) return false;
+  return true;
 }
 
 /** The inverse of `encodeCommand`. The result may contain views of `bytes`. Throws `MalformedCommand`. */
 export function decodeCommand(bytes: Uint8Array): KvCommand {
-  const message = bytes.subarray(1);
+  return decodeFrom(bytes, 0);
+}
+
+function decodeFrom(bytes: Uint8Array, at: number): KvCommand {
+  const message = bytes[at] === KIND_CALLER ? NO_BYTES : bytes.subarray(at + 1);
   try {
-    switch (bytes[0]) {
+    switch (bytes[at]) {
       case KIND_PUT:
         return { kind: "put", request: PutRequest.decode(message) };
       case KIND_DELETE_RANGE:
@@ -274,10 +294,10 @@ export function decodeCommand(bytes: Uint8Array): KvCommand {
       case KIND_ACCOUNTS:
         return { kind: "accounts", order: readWith(message, readOrder) };
       case KIND_CALLER:
-        return readWith(message, readWithCaller);
+        return decodeWithCaller(bytes);
     }
   } catch (error) {
     throw new MalformedCommand(`a command cannot be decoded: ${(error as Error).message}`, { cause: error });
   }
-  throw new MalformedCommand(`a command has the unknown kind ${bytes[0] ?? "(none)"}`);
+  throw new MalformedCommand(`a command has the unknown kind ${bytes[at] ?? "(none)"}`);
 }

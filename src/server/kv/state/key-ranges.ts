@@ -12,7 +12,7 @@ export class KeyRanges {
   /** Ignores a range that does not end after its start. */
   add(start: string, end: string | null): void {
     if (end !== null && end <= start) return;
-    let from = this.#countStartsBelow(start);
+    let from = this.#countStartsUpTo(start);
     const before = this.#ends[from - 1];
     if (from > 0 && (before === null || before! >= start)) from -= 1;
     const to = end === null ? this.#starts.length : this.#countStartsUpTo(end);
@@ -44,20 +44,12 @@ export class KeyRanges {
     return last === null || (last !== undefined && start < last && end !== null && end <= last);
   }
 
-  #countStartsBelow(key: string): number {
-    return this.#count((start) => start < key);
-  }
-
   #countStartsUpTo(key: string): number {
-    return this.#count((start) => start <= key);
-  }
-
-  #count(isBefore: (start: string) => boolean): number {
     let low = 0;
     let high = this.#starts.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (isBefore(this.#starts[middle]!)) low = middle + 1;
+      if (this.#starts[middle]! <= key) low = middle + 1;
       else high = middle;
     }
     return low;
