@@ -1,5 +1,5 @@
-// A new password for root, which an operator leaves in a data directory as a hash. The member proposes it like any other
-// change, because a state that was edited on one member would differ from the others'.
+// A new password for root, which an operator leaves in a data directory as a hash. The member proposes it like any
+// other change, because a state that was edited on one member would differ from the others'.
 import { chown, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
