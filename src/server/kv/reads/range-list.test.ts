@@ -120,6 +120,15 @@ test("keys come from the index, and each value is read once, in pieces of bounde
   assert.ok(pieces.length > 3 && pieces.every((piece) => piece.length <= 256 << 10));
 });
 
+test("keys that go beyond the long first piece are measured, and sent in pieces of the usual length", async () => {
+  const store = await storeWith(0, "");
+  for (let i = 0; i < 300; i += 1) applyCommand(store, put(keyOf(i).padEnd(10_000, "x"), "value"));
+  const { list, pieces } = readAll(store, all({ keysOnly: true }));
+  assert.equal(list.length, concatBytes(pieces).length);
+  assert.equal(RangeResponse.decode(concatBytes(pieces)).kvs.length, 300);
+  assert.ok(pieces.length > 3 && pieces.slice(1).every((piece) => piece.length <= 256 << 10));
+});
+
 test("counting does not walk over the keys, nor over the rest of the range for each page of an older revision", async () => {
   const store = await storeWith(2_000, "v");
   const from = (key: number, more = {}) =>

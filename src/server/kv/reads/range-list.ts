@@ -23,6 +23,8 @@ import type { Steps } from "./steps.js";
 /** A piece ends with the key that makes it this long. It then still fits into the buffer, and into one socket write. */
 const PIECE_BYTES = 224 << 10;
 const BUFFER_BYTES = 256 << 10;
+/** What follows the first piece has to be measured, which for keys without values takes as long as encoding them. */
+const FIRST_KEYS_BYTES = 2 << 20;
 /** Room before a piece for the tag and the length that make it a field of a `RangeStreamResponse`. */
 const HEADROOM = 6;
 const TAG = { rangeResponse: 0x0a, kvs: 0x12 } as const;
@@ -123,9 +125,12 @@ export class RangeList {
       this.count = yield* countLive(store.index, this.#rest, budget);
       this.more = !countOnly && limit > 0 && this.count > limit;
       this.#left = countOnly ? 0 : this.more ? limit : this.count;
-      this.length = this.#isStream || this.#left === 0 ? 0 : yield* this.#measure(store, budget);
     }
-    const end = this.#left === 0 ? HEADROOM : yield* this.#fill(store, budget);
+    const announces = !this.hasBegun && !this.#isStream;
+    const bytes = announces && this.request.keysOnly ? FIRST_KEYS_BYTES : PIECE_BYTES;
+    const end = this.#left === 0 ? HEADROOM : yield* this.#fill(store, budget, bytes);
+    if (announces)
+      this.length = end - HEADROOM + (this.#left === 0 ? 0 : yield* this.#measure(store, budget));
     this.hasBegun = true;
     if (end === HEADROOM) return NO_BYTES;
     this.#end = end;
@@ -149,7 +154,10 @@ export class RangeList {
     return this.#buffer!.subarray(start, end);
   }
 
-  /** A gRPC message begins with its length. The index knows it, except for values from before a change or a restart. */
+  /**
+   * The length of the keys that are left, because a gRPC message begins with its length. The index knows it, except for
+   * values from before a change or a restart.
+   */
   *#measure(store: MvccStore, budget: Budget): Steps<number> {
     const { index } = store;
     const { keysOnly } = this.request;
@@ -170,7 +178,7 @@ export class RangeList {
   }
 
   /** Returns where the piece ends in the buffer. */
-  *#fill(store: MvccStore, budget: Budget): Steps<number> {
+  *#fill(store: MvccStore, budget: Budget, bytes: number): Steps<number> {
     const { index } = store;
     const { keysOnly } = this.request;
     this.#buffer ??= spareBuffers.pop() ?? new Uint8Array(BUFFER_BYTES);
@@ -184,9 +192,9 @@ export class RangeList {
       budget.left -= KEY_COST;
       last = key;
       this.#left -= 1;
-      return this.#left > 0 && at < PIECE_BYTES;
+      return this.#left > 0 && at < bytes;
     });
-    assert(this.#left === 0 || at >= PIECE_BYTES, "a list has as many keys as were counted");
+    assert(this.#left === 0 || at >= bytes, "a list has as many keys as were counted");
     this.#rest = { ...this.#rest, start: `${last}\0` };
     return at;
   }
@@ -194,7 +202,7 @@ export class RangeList {
   #roomFor(at: number, bytes: number): Uint8Array {
     const buffer = this.#buffer!;
     if (at + bytes <= buffer.length) return buffer;
-    this.#buffer = new Uint8Array(BUFFER_BYTES + bytes);
+    this.#buffer = new Uint8Array(Math.max(BUFFER_BYTES, 2 * at) + bytes);
     this.#buffer.set(buffer.subarray(0, at));
     return this.#buffer;
   }
