@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PassingTime } from "../../testing/passing-time.js";
 import { identityOf } from "./network-contract.js";
-import { Presence } from "./reception.js";
+import { FaultLog, Presence } from "./reception.js";
 
 function interrupted(clock: PassingTime, down: number[]): Presence {
   const presence = new Presence(2, { onLinkUp: () => true, onLinkDown: (id) => down.push(id) }, clock);
@@ -27,4 +27,14 @@ test("a peer that is removed during an interruption is reported as down", () => 
   const down: number[] = [];
   interrupted(new PassingTime(), down).remove();
   assert.deepEqual(down, [2]);
+});
+
+test("a fault is reported once, but strangers with many ids cannot make the member remember more and more", () => {
+  const told: number[] = [];
+  const faults = new FaultLog(new PassingTime(), ({ peer }) => told.push(peer));
+  for (const peer of [1, 2, 1]) faults.tell(peer, "refused");
+  assert.deepEqual(told, [1, 2]);
+  for (let peer = 3; peer < 5_000; peer += 1) faults.tell(peer, "refused");
+  faults.tell(1, "refused");
+  assert.equal(told.at(-1), 1);
 });

@@ -14,7 +14,7 @@ export const RECONNECT_MS = 30;
 /** How often that time starts again because this process was suspended. */
 const MAX_EXTENSIONS = 10;
 const REPEAT_FAULT_MS = 60_000;
-const MAX_FAULT_TEXTS = 256;
+const MAX_FAULT_TEXTS = 1024;
 
 export interface Connection {
   /** The replica that should be at the other end; 0 if anyone may have connected. */
@@ -198,8 +198,8 @@ export class Presence {
 export class FaultLog {
   readonly #clock: Clock;
   readonly #tell: (fault: LinkFault) => void;
-  /** For each replica, when each text was reported. 0 stands for those that have not completed the handshake. */
-  readonly #told = new Map<ReplicaId, Map<string, number>>();
+  /** When each text was reported about each replica. One limit for all, because a stranger can claim any id. */
+  readonly #told = new Map<string, number>();
 
   constructor(clock: Clock, tell: (fault: LinkFault) => void) {
     this.#clock = clock;
@@ -208,11 +208,11 @@ export class FaultLog {
 
   tell(peer: ReplicaId, text: string): void {
     const now = this.#clock.now();
-    const texts = this.#told.get(peer) ?? new Map<string, number>();
-    const before = texts.get(text);
+    const key = `${peer} ${text}`;
+    const before = this.#told.get(key);
     if (before !== undefined && now - before < REPEAT_FAULT_MS) return;
-    if (texts.size >= MAX_FAULT_TEXTS) texts.clear();
-    this.#told.set(peer, texts.set(text, now));
+    if (this.#told.size >= MAX_FAULT_TEXTS) this.#told.clear();
+    this.#told.set(key, now);
     this.#tell({ peer, text });
   }
 }

@@ -18,11 +18,8 @@ export interface Running {
   readonly bugs: unknown[];
 }
 
-/** Runs until the test ends. */
-export async function run(t: TestContext, options: Partial<EtcdServerOptions> = {}): Promise<Running> {
-  const replica = await ReplicaForTests.open();
-  const bugs: unknown[] = [];
-  const server = await startEtcdServer({
+export function serverOptionsOf(replica: ReplicaForTests): EtcdServerOptions {
+  return {
     replica,
     watches: replica.watches,
     access: replica.access,
@@ -36,6 +33,15 @@ export async function run(t: TestContext, options: Partial<EtcdServerOptions> = 
     ],
     listenClientUrls: [LOOPBACK],
     disk: DISK_FOR_TESTS,
+  };
+}
+
+/** Runs until the test ends. */
+export async function run(t: TestContext, options: Partial<EtcdServerOptions> = {}): Promise<Running> {
+  const replica = await ReplicaForTests.open();
+  const bugs: unknown[] = [];
+  const server = await startEtcdServer({
+    ...serverOptionsOf(replica),
     onBug: (error) => bugs.push(error),
     ...options,
   });

@@ -1,6 +1,7 @@
 // For tests of the etcd API: a single replica with the real store, which applies commands at once and can imitate the
 // problems of a cluster.
 
+import { Readable } from "node:stream";
 import type { CancelSignal } from "../../base/cancel.js";
 import { Histogram } from "../../base/histogram.js";
 import { OutcomeUnknown, Unavailable } from "../../library/replica/calls/errors.js";
@@ -134,6 +135,19 @@ export class ReplicaForTests implements KvReplica {
     return this.#machine.access;
   }
 
+  /** Returns a function that brings back the state and the members as they are now. */
+  async mark(): Promise<() => Promise<void>> {
+    const { list, quorums, leader } = this;
+    const frames: Uint8Array[] = [];
+    for await (const frame of this.#machine.snapshot()) frames.push(frame.slice());
+    return async () => {
+      await this.#machine.restore(Readable.from(frames));
+      await this.#machine.commit(this.#slot, new Uint8Array(0));
+      Object.assign(this, { list, quorums });
+      this.lead(leader);
+    };
+  }
+
   get held(): number {
     return this.#held.length;
   }
@@ -254,6 +268,7 @@ export class ReplicaForTests implements KvReplica {
   }
 
   async changeQuorums({ accept = 2, prepare = 2 }): Promise<void> {
+    if (Math.max(accept, prepare) > this.list.length) throw new MemberError("BAD_QUORUMS", "too large");
     await this.#change(this.list);
     const quorum = (size: number) => ({ size, survives: this.list.length - size });
     this.quorums = { accept: quorum(accept), prepare: quorum(prepare) };

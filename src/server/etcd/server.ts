@@ -1,5 +1,6 @@
 // Serves etcd's API for one replica: the services, and the client port for gRPC and HTTP/1.1.
 
+import type { Socket } from "node:net";
 import type { LeaseTimes } from "../kv/expiry/lease-times.js";
 import type { Access } from "../kv/requests/authorize.js";
 import type { LimitValues } from "../kv/state/cluster-limits.js";
@@ -106,6 +107,8 @@ export interface EtcdServerOptions {
 export interface EtcdServer {
   /** `HOST:PORT` for each URL. */
   readonly addresses: readonly string[];
+  /** Serves a connection as if it had come to a client URL without TLS. */
+  accept(socket: Socket): void;
   /** Resolves when `limitFlags` have taken effect, or cannot do so soon. */
   limitsEntered(): Promise<void>;
   /** Refuses new calls, lets the others finish within the drain time, and closes every connection. */
@@ -239,6 +242,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
   let closing: Promise<void> | undefined;
   return {
     addresses,
+    accept: (socket) => port.accept(socket, null),
     limitsEntered: () => keeper.started(),
     close: () => {
       closing ??= close();

@@ -191,7 +191,7 @@ export class TcpNetwork implements Network {
     for (const place of this.#options.several?.listen ?? [this.#options.listen]) {
       // Until the start is complete, nobody would take the connection.
       const server = createServer(SOCKET_OPTIONS, (socket) =>
-        this.#lookTimer === undefined ? socket.destroy() : this.#onConnection(socket),
+        this.#lookTimer === undefined ? socket.destroy() : this.accept(socket),
       );
       await listenAt(server, place, "replicas");
       this.#servers.push(server);
@@ -247,7 +247,8 @@ export class TcpNetwork implements Network {
     return link;
   }
 
-  #onConnection(socket: Socket): void {
+  /** Takes a connection to the peer port. Only after `start`. */
+  accept(socket: Socket): void {
     let strangers = 0;
     for (const link of this.#links) if (link.hello === null) strangers += 1;
     if (this.#closing !== null || strangers >= MAX_STRANGERS) socket.destroy();

@@ -1,7 +1,7 @@
 // The paths of etcd's HTTP gateway, and the gRPC methods behind them.
 import { targetOf } from "./target.js";
 
-const METHODS: Readonly<Record<string, string>> = {
+export const GATEWAY_METHODS: Readonly<Record<string, string>> = {
   "/v3/watch": "/etcdserverpb.Watch/Watch",
   "/v3/kv/range": "/etcdserverpb.KV/Range",
   "/v3/kv/put": "/etcdserverpb.KV/Put",
@@ -64,5 +64,5 @@ export function isForGateway(method: string, url: string): boolean {
 /** Null if the gateway has nothing at this URL. */
 export function methodPathOf(url: string): string | null {
   const path = targetOf(url)?.path ?? "";
-  return Object.hasOwn(METHODS, path) ? METHODS[path]! : null;
+  return Object.hasOwn(GATEWAY_METHODS, path) ? GATEWAY_METHODS[path]! : null;
 }

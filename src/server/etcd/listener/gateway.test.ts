@@ -304,3 +304,14 @@ test("a downgrade is validated as in etcd, and cannot be enabled", async (t) => 
   assert.match(await ask("ENABLE", "3.6"), /^9 etcdserver: Synod has no downgrade/);
   assert.equal(await ask("CANCEL"), "3.7");
 });
+
+test("a call whose response waits for an earlier one ends with its connection", async (t) => {
+  const { address, port } = await run(t);
+  const hasStreams = async (count: number): Promise<boolean> =>
+    (await (await fetch(`http://${address}/metrics`)).text()).includes(`\nsynod_streams ${count}\n`);
+  const socket = connect({ host: "127.0.0.1", port });
+  socket.write("POST /v3/watch HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\n{}".repeat(2));
+  await until(() => hasStreams(2));
+  socket.destroy();
+  await until(() => hasStreams(0));
+});

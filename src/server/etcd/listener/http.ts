@@ -13,6 +13,8 @@ const KEEP_ALIVE_MS = 30_000;
 interface Connection {
   /** Requests that are being answered. A client may send the next one without waiting. */
   inFlight: number;
+  /** Node.js does not tell a response that waits for an earlier one when the connection closes. */
+  readonly responses: Set<ServerResponse>;
   /** Whether it has been used for the gateway. */
   hasCalls: boolean;
   /** Closes it if no request comes. Node.js only detects silence, not a header that arrives byte by byte. */
@@ -74,6 +76,7 @@ export class HttpFace {
   accept(socket: Socket): void {
     const connection = {
       inFlight: 0,
+      responses: new Set<ServerResponse>(),
       hasCalls: false,
       timer: setTimeout(() => socket.destroy(), this.#limits.headerTimeoutMs),
     };
@@ -81,6 +84,7 @@ export class HttpFace {
     socket.once("close", () => {
       clearTimeout(connection.timer);
       this.#connections.delete(socket);
+      for (const response of connection.responses) if (response.socket === null) response.destroy().emit("close");
     });
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     socket.allowHalfOpen = true;
@@ -114,7 +118,9 @@ export class HttpFace {
     response.once("close", this.#use(socket));
     if (this.#gateway !== null && isForGateway(method, url)) {
       if (this.#isClosing) response.setHeader("connection", "close");
-      this.#connections.get(socket)!.hasCalls = true;
+      const connection = this.#connections.get(socket)!;
+      connection.hasCalls = true;
+      connection.responses.add(response.once("close", () => connection.responses.delete(response)));
       const exchange = new Http1Exchange(request, response, this.#limits.http2.stallTimeoutMs);
       this.#gateway.serve(exchange).catch((error) => response.destroy(error));
       return;

@@ -36,3 +36,10 @@ test("anything else is refused", async () => {
   }
   await assert.rejects(jsonTexts(async () => Buffer.from('{"a":"\xff"}', "latin1"), 100).next(), /UTF-8/);
 });
+
+test("the buffers that the parts of an object came in are not kept", async () => {
+  const buffer = new Uint8Array(65_536);
+  const rest = [...Buffer.from('{"a":1}')];
+  const read = async (): Promise<Uint8Array> => buffer.fill(rest.shift()!, 0, 1).subarray(0, 1);
+  assert.equal((await jsonTexts(read, 100).next()).value, '{"a":1}');
+});

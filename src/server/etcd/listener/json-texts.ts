@@ -1,4 +1,5 @@
 // Cuts a stream of bytes into the JSON objects that follow one another in it.
+import { ByteWriter } from "../../../base/bytes.js";
 import { decodeUtf8 } from "../../../base/utf8.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 
@@ -25,8 +26,8 @@ export async function* jsonTexts(
   let depth = 0;
   let isQuoted = false;
   let isEscaped = false;
-  let pieces: Uint8Array[] = [];
-  let length = 0;
+  // The parts are copied, because each may be a single byte of a large buffer.
+  let object = new ByteWriter();
   let isFirst = true;
   for (let bytes = await read(); bytes !== null; bytes = await read()) {
     let start = 0;
@@ -44,23 +45,21 @@ export async function* jsonTexts(
       } else if (CLOSE.includes(byte) && depth > 0) {
         depth -= 1;
         if (depth > 0) continue;
-        pieces.push(bytes.subarray(start, i + 1));
-        if (length + i + 1 - start > maxBytes) throw messageTooLarge(maxBytes);
-        const text = decodeUtf8(Buffer.concat(pieces));
+        if (object.length + i + 1 - start > maxBytes) throw messageTooLarge(maxBytes);
+        object.raw(bytes.subarray(start, i + 1));
+        const text = decodeUtf8(object.finish());
+        object = new ByteWriter();
         if (text === null) throw new GrpcError(GrpcCode.invalidArgument, "the request is not valid UTF-8");
         yield text;
         isFirst = false;
-        pieces = [];
-        length = 0;
         start = i + 1;
       } else if (depth === 0 && !SPACE.includes(byte) && (isFirst || byte !== COMMA)) {
         throw new GrpcError(GrpcCode.invalidArgument, "the request is not a JSON object");
       }
     }
     if (depth === 0) continue;
-    length += bytes.length - start;
-    if (length > maxBytes) throw messageTooLarge(maxBytes);
-    pieces.push(bytes.subarray(start));
+    if (object.length + bytes.length - start > maxBytes) throw messageTooLarge(maxBytes);
+    object.raw(bytes.subarray(start));
   }
   if (depth > 0) throw new GrpcError(GrpcCode.invalidArgument, "the JSON object in the request has no end");
 }

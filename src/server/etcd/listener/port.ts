@@ -68,13 +68,14 @@ export class ClientPort {
   async listen({ isSecure, ...place }: ListenAddress): Promise<string> {
     const secure = isSecure ? this.#secure : null;
     assert(!isSecure || secure !== null, "a port with TLS needs a certificate");
-    const server = createServer({ noDelay: true }, (socket) => this.#accept(socket, secure));
+    const server = createServer({ noDelay: true }, (socket) => this.accept(socket, secure));
     await listenAt(server, place, "clients");
     this.#listeners.push(server);
     return place.path ?? hostPortText({ host: place.host, port: (server.address() as AddressInfo).port });
   }
 
-  #accept(socket: Socket, secure: TlsListener | null): void {
+  /** `secure` takes the connection if it must begin with TLS. */
+  accept(socket: Socket, secure: TlsListener | null): void {
     const { counts } = this;
     if (this.#sockets.size >= this.#limits.maxConnections) {
       counts.turnedAway += 1;
@@ -93,7 +94,6 @@ export class ClientPort {
     this.#decide(socket, secure);
   }
 
-  /** `secure` takes the connection if it must begin with TLS. */
   #decide(socket: Socket, secure: TlsListener | null): void {
     this.#undecided.add(socket);
     const timer = setTimeout(() => {

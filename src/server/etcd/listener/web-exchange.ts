@@ -2,6 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { plainAddress } from "../../../base/host-port.js";
+import { ByteWriter } from "../../../base/bytes.js";
 import type { RequestHead } from "../../../transport/grpc/server-call.js";
 import { Waiters } from "../../../transport/grpc/waiters.js";
 import { encodeHeaders } from "../../../transport/http2/header-encoder.js";
@@ -107,7 +108,8 @@ export class Http1Exchange implements WebExchange {
 export class Http2Exchange implements WebExchange, StreamReceiver<RequestHead> {
   readonly #stream: Stream<RequestHead>;
   readonly #list: HeaderList<RequestHead>;
-  readonly #arrived: Uint8Array[];
+  /** A copy, because a frame of one byte would keep all that was read from the socket with it. */
+  #arrived: ByteWriter;
   readonly #readers: Waiters;
   readonly #writers: Waiters;
   #isWhole: boolean;
@@ -123,7 +125,7 @@ export class Http2Exchange implements WebExchange, StreamReceiver<RequestHead> {
     this.address = address;
     this.#stream = stream;
     this.#list = list;
-    this.#arrived = [];
+    this.#arrived = new ByteWriter(0);
     this.#readers = new Waiters();
     this.#writers = new Waiters();
     this.#isWhole = stream.isRemoteDone;
@@ -138,8 +140,9 @@ export class Http2Exchange implements WebExchange, StreamReceiver<RequestHead> {
 
   async read(): Promise<Uint8Array | null> {
     while (this.#arrived.length === 0 && !this.#isWhole && !this.#isClosed) await this.#readers.wait();
-    const bytes = this.#arrived.shift();
-    if (bytes === undefined || this.#isClosed) return null;
+    const bytes = this.#arrived.finish();
+    if (bytes.length === 0 || this.#isClosed) return null;
+    this.#arrived = new ByteWriter(0);
     this.#stream.consumed(bytes.length);
     return bytes;
   }
@@ -164,7 +167,7 @@ export class Http2Exchange implements WebExchange, StreamReceiver<RequestHead> {
   }
 
   onData(bytes: Uint8Array, from: number, to: number): void {
-    this.#arrived.push(bytes.subarray(from, to));
+    this.#arrived.raw(bytes.subarray(from, to));
     this.#readers.wake();
   }
 

@@ -1,6 +1,7 @@
 // The watches of one client on one stream: what it asks for, and the responses in etcd's form and order. Source: etcd's
 // api/v3rpc/watch.go.
 import { bytesOfLatin1 } from "../../../base/latin1.js";
+import { Waiters } from "../../../transport/grpc/waiters.js";
 import { encodeMessage } from "../../../transport/proto/encode.js";
 import {
   WatchCreateRequest_FilterType as FilterType,
@@ -107,6 +108,7 @@ export class WatchStream {
   readonly #outbox: WatchOutbox;
   /** They get events again once there is room in the outbox. */
   #blocked: OpenWatch[];
+  readonly #sent = new Waiters();
   #nextId: bigint;
   #progressTimer: NodeJS.Timeout | undefined;
   /** Ends the search for a moment at which all watches are up to date. */
@@ -157,7 +159,10 @@ export class WatchStream {
       const ready = createRequest && this.#isReady(createRequest);
       answered = Promise.all([answered, ready]).then(() => this.#answer(request));
       answered.catch((error) => this.fail(error));
-      if (unanswered % MAX_UNANSWERED === 0) await answered;
+      if (unanswered % MAX_UNANSWERED !== 0) continue;
+      await answered;
+      // The answers to a client that does not read would pile up.
+      if (!this.#outbox.hasRoom(this.#watches.size)) await this.#sent.wait();
     }
   }
 
@@ -281,6 +286,7 @@ export class WatchStream {
   }
 
   #resume(): void {
+    this.#sent.wake();
     const blocked = this.#blocked;
     this.#blocked = [];
     for (const { watch } of blocked) this.#host.watches.resume(watch);

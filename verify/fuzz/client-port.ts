@@ -1,0 +1,106 @@
+// The client port of a member with the real store, from the first bytes of a connection to the services.
+import assert from "node:assert/strict";
+import { serverOptionsOf } from "../../src/server/etcd/client-for-tests.js";
+import { ReplicaForTests } from "../../src/server/etcd/replica-for-tests.js";
+import { startEtcdServer } from "../../src/server/etcd/server.js";
+import { accountCommand } from "../../src/server/kv/requests/account-orders.js";
+import { ROOT } from "../../src/server/kv/state/accounts.js";
+import { ErrorCode, Flag, FrameKind } from "../../src/transport/http2/codes.js";
+import { FrameReader, uint31At } from "../../src/transport/http2/frame-reader.js";
+import { HeaderDecoder } from "../../src/transport/http2/header-decoder.js";
+import { until } from "../../test/support/until.js";
+import { type Dice, latin1 } from "./dice.js";
+import { http1Input } from "./http1-input.js";
+import { http2Input } from "./http2-input.js";
+import { MemorySocket, type Target } from "./target.js";
+
+/** What the server holds for its clients. Only the connection that asks for them may be left. */
+const GAUGES =
+  /^(synod_(calls|streams|call_bytes|client_connections)|etcd_debugging_mvcc_watcher_total) .*/gm;
+const SETTLE = { timeoutMs: 20_000 };
+
+export const http1Target = (): Promise<Target> => clientPort(http1Input, http1Outcome);
+export const http2Target = (): Promise<Target> => clientPort(http2Input, http2Outcome);
+
+async function clientPort(
+  inputOf: (dice: Dice) => Buffer[],
+  outcomeOf: (output: Buffer) => string,
+): Promise<Target> {
+  const replica = await ReplicaForTests.open();
+  const reset = await replica.mark();
+  const server = await startEtcdServer({
+    ...serverOptionsOf(replica),
+    listenClientUrls: [],
+    onBug: (error) => {
+      throw error;
+    },
+  });
+  const open = (): MemorySocket => new MemorySocket((socket) => server.accept(socket));
+  const gauges = async (): Promise<string> => {
+    const socket = open();
+    socket.push(latin1("GET /metrics HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n"));
+    await until(() => socket.writableEnded, undefined, { ...SETTLE, everyMs: 1 });
+    socket.destroy();
+    return socket.output.toString().match(GAUGES)!.join(", ");
+  };
+  const idle = await gauges();
+  assert.equal(idle.split(",").length, 5, idle);
+  return {
+    /** With authentication on, the input is that of a stranger; with it off, it reaches every service. */
+    async begin(dice) {
+      if (!dice.oneIn(3)) return;
+      for (const action of ["userAdd", "userGrantRole", "enable"] as const) {
+        await replica.propose(accountCommand({ action, user: ROOT, role: ROOT, secret: new Uint8Array(32) }));
+      }
+      assert.ok(replica.access.accounts.isEnabled);
+    },
+    async connect(dice) {
+      const socket = open();
+      await socket.play(inputOf(dice), dice);
+      // That is how the server gets rid of a connection after a bug. Errors of the parsers have a code.
+      const error: NodeJS.ErrnoException | null = socket.errored;
+      if (error !== null && !/^(HPE_|WS_ERR_)/.test(error.code ?? "")) throw error;
+      return outcomeOf(socket.output);
+    },
+    async settle() {
+      let held = "";
+      const isIdle = async (): Promise<boolean> => {
+        held = await gauges();
+        return held === idle;
+      };
+      await until(isIdle, () => `all connections are closed, but the server has: ${held}`, SETTLE);
+      await reset();
+    },
+  };
+}
+
+function http1Outcome(output: Buffer): string {
+  const status = /^HTTP\/1\.1 (\d)\d\d /.exec(output.toString("latin1", 0, 20))?.[1];
+  assert.ok(output.length === 0 || status !== undefined, "the answer is not HTTP");
+  return status === undefined ? "no answer" : `status ${status}xx`;
+}
+
+/** Also checks that the server's own frames and header blocks can be decoded. */
+function http2Outcome(output: Buffer): string {
+  if (output.toString("latin1", 0, 4) === "HTTP") return http1Outcome(output);
+  const [frames, headers] = [new FrameReader(), new HeaderDecoder(Number.POSITIVE_INFINITY)];
+  const outcomes = new Set<string>();
+  let block = Buffer.alloc(0);
+  frames.feed(output, 0);
+  while (frames.next()) {
+    const { kind, flags, bytes, from, to } = frames;
+    if (kind === FrameKind.resetStream) {
+      assert.notEqual(uint31At(bytes, from), ErrorCode.internalError, "a stream was reset because of a bug");
+      outcomes.add("reset");
+    }
+    if (kind === FrameKind.goaway) outcomes.add("goaway");
+    if (kind !== FrameKind.headers && kind !== FrameKind.continuation) continue;
+    block = Buffer.concat([block, bytes.subarray(from, to)]);
+    if ((flags & Flag.endHeaders) === 0) continue;
+    headers.decode(block, 0, block.length);
+    block = Buffer.alloc(0);
+    const at = headers.fields.indexOf("grpc-status");
+    outcomes.add(at >= 0 && headers.fields[at + 1] === "0" ? "call succeeded" : "answered");
+  }
+  return ["call succeeded", "goaway", "reset", "answered"].find((one) => outcomes.has(one)) ?? "no answer";
+}
