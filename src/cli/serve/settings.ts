@@ -166,6 +166,27 @@ export const SETTINGS = [
     isNumber: true,
   },
   {
+    name: "max-watches-per-user",
+    placeholder: "number",
+    description: "for the whole cluster: most watches of a user on each member; 0 sets no limit",
+    standard: "0",
+    isNumber: true,
+  },
+  {
+    name: "max-leases-per-user",
+    placeholder: "number",
+    description: "for the whole cluster: most leases of a user; 0 sets no limit",
+    standard: "0",
+    isNumber: true,
+  },
+  {
+    name: "max-requests-per-user",
+    placeholder: "number",
+    description: "for the whole cluster: most calls in progress of a user on each member; 0 sets no limit",
+    standard: "0",
+    isNumber: true,
+  },
+  {
     name: "grpc-keepalive-min-time",
     placeholder: "duration",
     description: "minimum time between pings from a client; clients that ping more often are disconnected",

@@ -3,7 +3,7 @@
 import type { Socket } from "node:net";
 import type { LeaseTimes } from "../kv/expiry/lease-times.js";
 import type { Access } from "../kv/requests/authorize.js";
-import type { LimitValues } from "../kv/state/cluster-limits.js";
+import type { LimitName, LimitValues } from "../kv/state/cluster-limits.js";
 import type { Watches } from "../kv/watch/watches.js";
 import type { AuditEntry } from "./auth/audit.js";
 import { Gate } from "./auth/gate.js";
@@ -15,6 +15,7 @@ import { LeaderLoss } from "./calls/leader-loss.js";
 import { DEFAULT_LIMITS, type Limits, MESSAGE_OVERHEAD_BYTES } from "./calls/limits.js";
 import { SharedBudget } from "./calls/shared-budget.js";
 import type { StoreDisk } from "./calls/store-status.js";
+import { UserCounts } from "./calls/user-counts.js";
 import type { ClientTls } from "./listener/client-tls.js";
 import { Gateway } from "./listener/gateway.js";
 import { GrpcTransport } from "./listener/grpc-transport.js";
@@ -127,7 +128,9 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
   const { bcryptCost = BCRYPT_COST, hasCertificateUsers = false, audit } = auth;
   const tokens = auth.tokens ?? simpleTokens(access, options.clusterId, auth.tokenTtlMs ?? TOKEN_TTL_MS);
   const gate = new Gate({ replica, access, tokens: new Tokens(tokens, access), hasCertificateUsers, audit });
+  const countsFor = (name: LimitName) => new UserCounts(options.access, () => replica.limits().values[name]);
   const watch = new WatchService({
+    ofUsers: countsFor("max-watches-per-user"),
     replica,
     access,
     gate,
@@ -163,6 +166,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
   const services = new Set(methods.map(({ path }) => path.split("/")[1]!));
   const dispatch = new Dispatch([...methods, ...healthMethods(replica, services)], {
     gate,
+    ofUsers: countsFor("max-requests-per-user"),
     refusalWithoutLeader: (isStream) => leaderLoss.refusal(isStream),
     isLearner: () => replica.isLearner,
     onBug: options.onBug ?? (() => {}),

@@ -6,7 +6,7 @@ import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import type { Client } from "../../../transport/grpc/server-call.js";
 import type { Caller } from "../../kv/state/accounts.js";
 import { CallSignal } from "./call-signal.js";
-import { failureOf, isDenial, notForLearners, refused, stopped } from "./errors.js";
+import { failureOf, isDenial, notForLearners, refused, stopped, tooManyRequests } from "./errors.js";
 import { BadMessage } from "./messages.js";
 import { type MethodPath, OPEN, type Rule, ruleOf } from "./rules.js";
 import type {
@@ -19,6 +19,7 @@ import type {
   UnaryCall,
   UnaryMethod,
 } from "./service.js";
+import type { UserCounts } from "./user-counts.js";
 
 /** How the calls of a method ended, by status code. */
 export interface MethodCounts {
@@ -65,6 +66,8 @@ export interface Doorkeeper {
 
 export interface DispatchOptions {
   readonly gate: Doorkeeper;
+  /** Limits the calls of each user. */
+  readonly ofUsers?: UserCounts;
   /** Why a call whose client needs a leader is refused; null: it is not. */
   refusalWithoutLeader(isStream: boolean): GrpcError | null;
   /** Whether this member has no vote. */
@@ -107,6 +110,8 @@ interface OpenStream {
   /** Both are set once it has been admitted. */
   rule: Rule;
   caller: Caller | undefined;
+  /** It counts against the limit of its caller. */
+  isCounted: boolean;
   isCanceled: boolean;
   /** Why the server has ended it. */
   failure: GrpcError | null;
@@ -122,6 +127,7 @@ class OneCall implements UnaryCall {
   readonly #origin: Origin;
   readonly #responder: Responder;
   caller: Caller | undefined;
+  isCounted: boolean;
   isCanceled: boolean;
   sentBytes: number;
 
@@ -131,6 +137,7 @@ class OneCall implements UnaryCall {
     this.#origin = origin;
     this.#responder = responder;
     this.caller = undefined;
+    this.isCounted = false;
     this.isCanceled = false;
     this.sentBytes = 0;
     origin.onCancel((isGone) => {
@@ -209,6 +216,7 @@ export class Dispatch {
     const call = new OneCall(request, origin, responder);
     this.#invoke(method, call, origin).then(
       (response) => {
+        this.#countOut(call);
         counts.sentBytes += call.sentBytes + response.length;
         count(counts, GrpcCode.ok);
         counts.succeeded.observe(countDuration(counts, since));
@@ -216,6 +224,7 @@ export class Dispatch {
         responder.reply(response);
       },
       (error: unknown) => {
+        this.#countOut(call);
         const { code, message } = this.#fail(counts, error, call);
         counts.failed.observe(countDuration(counts, since));
         responder.fail(code, message);
@@ -230,6 +239,7 @@ export class Dispatch {
       const caller = this.#options.gate.admitAtOnce(rule, origin);
       if (caller === null) return this.#invokeLater(method, rule, call, origin);
       call.caller = caller;
+      this.#countIn(call);
       return method.invoke(call.request, call);
     } catch (error) {
       return Promise.reject(error);
@@ -241,6 +251,7 @@ export class Dispatch {
     call.caller = await gate.identify(rule, origin, call.signal);
     const denial = gate.denial(rule, call.caller);
     if (denial !== null) throw denial;
+    this.#countIn(call);
     return method.invoke(call.request, call);
   }
 
@@ -255,6 +266,7 @@ export class Dispatch {
     stream.caller = caller;
     const denial = gate.denial(rule, caller);
     if (denial !== null) throw denial;
+    this.#countIn(stream);
     return { signal, caller, address, metadata: (key) => origin.metadata(key) };
   }
 
@@ -315,6 +327,7 @@ export class Dispatch {
       address: origin.client.address,
       rule: OPEN,
       caller: undefined,
+      isCounted: false,
       isCanceled: false,
       failure: null,
     };
@@ -334,7 +347,17 @@ export class Dispatch {
 
   #forget(stream: OpenStream): void {
     this.#streams.delete(stream);
+    this.#countOut(stream);
     countDuration(stream.counts, stream.since);
+  }
+
+  #countIn(call: OneCall | OpenStream): void {
+    if (this.#options.ofUsers?.take(call.caller) === false) throw tooManyRequests();
+    call.isCounted = true;
+  }
+
+  #countOut({ isCounted, caller }: OneCall | OpenStream): void {
+    if (isCounted) this.#options.ofUsers?.release(caller);
   }
 
   #begin(method: Method, request: Uint8Array): MethodCounts {

@@ -29,6 +29,7 @@ const refusals: Readonly<Record<KvRefusal, readonly [number, string]>> = {
   malformed: [3, "etcdserver: malformed request"],
   noSpace: [8, "etcdserver: mvcc: database space exceeded"],
   corrupt: [15, "etcdserver: corrupt cluster"],
+  tooManyLeases: [8, "etcdserver: user has too many leases; see --max-leases-per-user"],
   tooManyAlarms: [9, "synod: too many alarms are raised; disarm some"],
   userEmpty: [3, "etcdserver: user name is empty"],
   invalidToken: [16, "etcdserver: invalid auth token"],

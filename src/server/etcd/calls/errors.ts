@@ -39,6 +39,10 @@ export const REFUSALS: Readonly<Record<KvRefusal, Told>> = {
   malformed: { code: GrpcCode.invalidArgument, text: "etcdserver: malformed request" },
   noSpace: { code: GrpcCode.resourceExhausted, text: "etcdserver: mvcc: database space exceeded" },
   corrupt: { code: GrpcCode.dataLoss, text: "etcdserver: corrupt cluster" },
+  tooManyLeases: {
+    code: GrpcCode.resourceExhausted,
+    text: "etcdserver: user has too many leases; see --max-leases-per-user",
+  },
   tooManyAlarms: {
     code: GrpcCode.failedPrecondition,
     text: "synod: too many alarms are raised; disarm some",

@@ -84,7 +84,8 @@ export class HttpFace {
     socket.once("close", () => {
       clearTimeout(connection.timer);
       this.#connections.delete(socket);
-      for (const response of connection.responses) if (response.socket === null) response.destroy().emit("close");
+      for (const response of connection.responses)
+        if (response.socket === null) response.destroy().emit("close");
     });
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     socket.allowHalfOpen = true;

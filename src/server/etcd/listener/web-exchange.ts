@@ -1,8 +1,8 @@
 // An HTTP request that is not gRPC, with its response, over either version of HTTP.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { plainAddress } from "../../../base/host-port.js";
 import { ByteWriter } from "../../../base/bytes.js";
+import { plainAddress } from "../../../base/host-port.js";
 import type { RequestHead } from "../../../transport/grpc/server-call.js";
 import { Waiters } from "../../../transport/grpc/waiters.js";
 import { encodeHeaders } from "../../../transport/http2/header-encoder.js";

@@ -20,6 +20,7 @@ import { notServing, REFUSALS, refused } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
 import type { KvReplica } from "../calls/kv-replica.js";
 import type { CallContext, Exchange } from "../calls/service.js";
+import type { UserCounts } from "../calls/user-counts.js";
 import { WatchOutbox } from "./watch-outbox.js";
 
 /** What the streams of a server share. */
@@ -28,6 +29,7 @@ export interface WatchHost {
   readonly watches: Watches;
   readonly access: Access;
   readonly gate: Pick<Doorkeeper, "ended">;
+  readonly ofUsers: UserCounts;
   readonly headers: Headers;
   /** Larger responses are split, if the client allows that. */
   readonly maxResponseBytes: number;
@@ -40,6 +42,8 @@ const EMPTY = WatchResponse.create();
 const FRAGMENT = encodeMessage(WatchResponse, { ...EMPTY, fragment: true });
 /** Requests that a client may send before the first of them is answered. */
 const MAX_UNANSWERED = 1000;
+const TOO_MANY =
+  "rpc error: code = ResourceExhausted desc = etcdserver: user has too many watches; see --max-watches-per-user";
 /** Clients compare the reason of a denied watch with what Go prints for the error. */
 const CODE_NAMES: Readonly<Record<Denial, string>> = {
   userEmpty: "InvalidArgument",
@@ -109,6 +113,8 @@ export class WatchStream {
   /** They get events again once there is room in the outbox. */
   #blocked: OpenWatch[];
   readonly #sent = new Waiters();
+  /** Requests that were still waiting then must not open a watch, which nobody would close. */
+  #isOver = false;
   #nextId: bigint;
   #progressTimer: NodeJS.Timeout | undefined;
   /** Ends the search for a moment at which all watches are up to date. */
@@ -142,9 +148,11 @@ export class WatchStream {
         this.#receive().catch(reject);
       });
     } finally {
+      this.#isOver = true;
       clearTimeout(this.#progressTimer);
       this.#stopWaiting?.();
       for (const { watch } of this.#watches.values()) this.#host.watches.close(watch);
+      this.#host.ofUsers.release(this.#call.caller, this.#watches.size);
       this.#watches.clear();
     }
   }
@@ -185,7 +193,7 @@ export class WatchStream {
       const cancelReason = this.#denialOf(watch.interest.bounds);
       if (cancelReason === null) continue;
       watches.close(watch);
-      this.#watches.delete(id);
+      this.#forget(id);
       this.#send({ watchId: id, canceled: true, cancelReason }, watches.revision);
     }
   }
@@ -202,16 +210,19 @@ export class WatchStream {
   }
 
   #answer({ createRequest, cancelRequest, progressRequest }: WatchRequest): void {
-    if (this.#call.signal.aborted) return;
+    if (this.#isOver || this.#call.signal.aborted) return;
     if (createRequest !== undefined) this.#create(createRequest);
     else if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
     else if (progressRequest !== undefined) this.#reportProgress();
   }
 
   #create(request: WatchCreateRequest): void {
-    const { watches } = this.#host;
+    const { watches, ofUsers } = this.#host;
     const bounds = boundsOfWatch(request);
-    const refusal = this.#denialOf(bounds) ?? this.#refusalOf(request, bounds);
+    const refusal =
+      this.#denialOf(bounds) ??
+      this.#refusalOf(request, bounds) ??
+      (ofUsers.take(this.#call.caller) ? null : TOO_MANY);
     if (refusal !== null) {
       const answer = { watchId: NO_WATCH, created: true, canceled: true, cancelReason: refusal };
       this.#send(answer, watches.revision);
@@ -242,11 +253,15 @@ export class WatchStream {
     return this.#watches.has(id) || this.#compacted.has(id);
   }
 
+  #forget(id: bigint): void {
+    if (this.#watches.delete(id)) this.#host.ofUsers.release(this.#call.caller);
+  }
+
   #cancel(id: bigint): void {
     const open = this.#watches.get(id);
     if (open !== undefined) {
       this.#host.watches.close(open.watch);
-      this.#watches.delete(id);
+      this.#forget(id);
     } else if (!this.#compacted.delete(id)) return;
     this.#send({ watchId: id, canceled: true }, this.#host.watches.revision);
   }
@@ -323,7 +338,7 @@ export class WatchStream {
   }
 
   compacted({ id }: OpenWatch, compactRevision: number): void {
-    this.#watches.delete(id);
+    this.#forget(id);
     this.#compacted.add(id);
     this.#send({ watchId: id, canceled: true, compactRevision }, 0);
   }

@@ -27,6 +27,7 @@ export class StateHash {
     this.#mix(Number(BigInt.asIntN(32, id >> 32n)));
     this.number("ttl" in lease ? lease.ttl : lease.remainingMs);
     this.number(grant);
+    if ("ttl" in lease && lease.owner) this.number(lease.owner);
   }
 
   session({ id, owner, lastUse, settled, answers }: StoredSession): void {

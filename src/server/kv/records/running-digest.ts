@@ -50,10 +50,11 @@ export class RunningDigest {
     this.#mixNumber(revision);
   }
 
-  leaseGrant(id: bigint, ttl: number): void {
+  leaseGrant(id: bigint, ttl: number, owner = 0): void {
     this.#mix(TAG_LEASE_GRANT);
     this.#mixId(id);
     this.#mixNumber(ttl);
+    if (owner !== 0) this.#mixNumber(owner);
   }
 
   leaseEnd(grant: number): void {

@@ -12,7 +12,7 @@ import type { MvccStore } from "../state/mvcc-store.js";
 import { executeOrder } from "./account-orders.js";
 import { refusalByLimits } from "./admission.js";
 import { answerToKeep, decodeAnswer } from "./answer-codec.js";
-import { authorize, sessionOwnerOf } from "./authorize.js";
+import { authorize, ownerOf } from "./authorize.js";
 import { checkCommand } from "./check.js";
 import { endLeases } from "./lease-steps.js";
 import { executeDelete, executePut, executeTxn } from "./txn.js";
@@ -120,7 +120,11 @@ function execute(store: MvccStore, command: ShortCommand, budget: Budget): Outco
     case "leaseGrant": {
       const { ID, TTL } = command.request;
       if (store.leases.get(ID) !== undefined) return "leaseExists";
-      store.grantLease(ID, TTL);
+      const owner = ownerOf(store, command.caller);
+      const most = store.limits.values["max-leases-per-user"];
+      if (most > 0 && store.leases.countOf(owner) >= most && store.accounts.isLimited(command.caller!.name))
+        return "tooManyLeases";
+      store.grantLease(ID, TTL, owner);
       const response = { header: undefined, ID, TTL, error: "" };
       return { kind: "leaseGrant", revision: store.revision, response };
     }
@@ -131,7 +135,7 @@ function execute(store: MvccStore, command: ShortCommand, budget: Budget): Outco
       store.checkpointLeases(command.ballot, command.number, command.leases);
       return { kind: "leaseCheckpoint", revision: store.revision };
     case "sessionOpen": {
-      const id = store.sessions.open(command.id, sessionOwnerOf(store, command.caller));
+      const id = store.sessions.open(command.id, ownerOf(store, command.caller));
       store.digest.session(id, 0);
       return { kind: "sessionOpen", revision: store.revision, id };
     }
@@ -158,7 +162,7 @@ function* executeOnce(
   caller: Caller | undefined,
   budget: Budget,
 ): Steps<Outcome> {
-  const known = store.sessions.begin(write, sessionOwnerOf(store, caller));
+  const known = store.sessions.begin(write, ownerOf(store, caller));
   if (typeof known === "string") return known;
   if (known !== null) return decodeAnswer(known);
   store.digest.session(write.session, write.number);

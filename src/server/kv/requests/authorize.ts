@@ -163,8 +163,8 @@ function hasAll(ranges: KeyRanges, lease: Lease): boolean {
   return ranges.covers(lease.lowest, `${lease.highest}\0`) || lease.keys().every((key) => ranges.has(key));
 }
 
-/** The owner of the sessions that the caller opens, and may use; 0 while authentication is off. */
-export function sessionOwnerOf({ accounts }: MvccStore, caller: Caller | undefined): number {
+/** The owner of the sessions and leases that the caller gets; 0 while authentication is off. */
+export function ownerOf({ accounts }: MvccStore, caller: Caller | undefined): number {
   return accounts.isEnabled ? (accounts.users.get(caller?.name ?? "")?.id ?? 0) : 0;
 }
 

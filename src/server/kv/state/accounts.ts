@@ -100,6 +100,11 @@ export class Accounts implements Journaled<AccountChange> {
     return this.#rights.get(name) ?? this.#mergeRoles(name);
   }
 
+  /** Whether the limits for each user apply to this one. */
+  isLimited(name: string): boolean {
+    return this.isEnabled && this.rightsOf(name)?.isRoot === false;
+  }
+
   #mergeRoles(name: string): Rights | undefined {
     const user = this.#users.get(name);
     if (user === undefined) return undefined;

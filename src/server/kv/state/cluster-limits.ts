@@ -5,12 +5,24 @@ import { unreachable } from "../../../base/assert.js";
 import { AlarmType } from "../../../transport/proto/gen/rpc.js";
 
 /** Named as the flags of `synod serve`. A limit is stored by its position here. */
-export const LIMIT_NAMES = ["quota-backend-bytes", "max-txn-ops"] as const;
+export const LIMIT_NAMES = [
+  "quota-backend-bytes",
+  "max-txn-ops",
+  "max-watches-per-user",
+  "max-leases-per-user",
+  "max-requests-per-user",
+] as const;
 export type LimitName = (typeof LIMIT_NAMES)[number];
 /** 0 stands for no limit. */
 export type LimitValues = Readonly<Partial<Record<LimitName, number>>>;
 
-export const DEFAULT_LIMIT_VALUES: Required<LimitValues> = { "quota-backend-bytes": 0, "max-txn-ops": 128 };
+export const DEFAULT_LIMIT_VALUES: Required<LimitValues> = {
+  "quota-backend-bytes": 0,
+  "max-txn-ops": 128,
+  "max-watches-per-user": 0,
+  "max-leases-per-user": 0,
+  "max-requests-per-user": 0,
+};
 
 /** What a put or a delete counts besides its key and value, and what a lease counts. */
 export const CHANGE_BYTES = 32;

@@ -131,6 +131,7 @@ export type KvRefusal =
   | "noSpace"
   | "corrupt"
   | "tooManyAlarms"
+  | "tooManyLeases"
   | Denial
   | AccountRefusal
   | SessionRefusal;

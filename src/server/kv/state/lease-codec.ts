@@ -1,7 +1,11 @@
 // Encodes changes of leases, for the store and for snapshots: a grant as its number, id and TTL, an end as 0 and the
-// id, a checkpoint as a grant with a TTL of 0, followed by the remaining time.
+// id, a checkpoint as a grant with a TTL of 0, followed by the remaining time. A grant to a user has `OWNED` added to
+// its TTL, and ends with the owner.
 import type { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import type { LeaseChange } from "./leases.js";
+
+/** More than any TTL. */
+const OWNED = 2 ** 34;
 
 /** Arithmetic with bigints would take ten times as long. */
 const halves = new DataView(new ArrayBuffer(8));
@@ -33,8 +37,14 @@ export function writeLeaseChange(writer: ByteWriter, change: LeaseChange): void 
   }
   writer.varint(change.grant);
   writeLeaseId(writer, change.id);
-  writer.varint("ttl" in change ? change.ttl : 0);
-  if ("remainingMs" in change) writer.varint(change.remainingMs);
+  if ("remainingMs" in change) {
+    writer.varint(0);
+    writer.varint(change.remainingMs);
+  } else if (change.owner === undefined || change.owner === 0) writer.varint(change.ttl);
+  else {
+    writer.varint(OWNED + change.ttl);
+    writer.varint(change.owner);
+  }
 }
 
 /** What it returns means nothing if the reader has failed. */
@@ -43,5 +53,6 @@ export function readLeaseChange(reader: ByteReader): LeaseChange {
   const id = readLeaseId(reader);
   if (grant === 0) return id;
   const ttl = reader.varint();
+  if (ttl > OWNED) return { id, ttl: ttl - OWNED, grant, owner: reader.varint() };
   return ttl === 0 ? { id, grant, remainingMs: reader.varint() } : { id, ttl, grant };
 }

@@ -8,6 +8,8 @@ export class Lease {
   readonly ttl: number;
   /** Counts all grants since the cluster was created, to tell leases apart that had the same id one after the other. */
   readonly grant: number;
+  /** The id of the user that it was granted to; 0 if authentication was off. */
+  readonly owner: number;
   hasEnded = false;
   /** No key of it is outside of these. Deleted keys may have left them further apart than necessary. */
   lowest = "";
@@ -17,10 +19,11 @@ export class Lease {
   #key = "";
   #others: Map<number, string> | null = null;
 
-  constructor(id: bigint, ttl: number, grant: number) {
+  constructor(id: bigint, ttl: number, grant: number, owner = 0) {
     this.id = id;
     this.ttl = ttl;
     this.grant = grant;
+    this.owner = owner;
   }
 
   /** Number of its keys. */

@@ -8,7 +8,9 @@ import type { KeyMap } from "./key-map.js";
 import { Lease } from "./lease.js";
 
 /** What the journal and a snapshot have of a lease that exists: its grant, and perhaps a checkpoint. */
-export type StoredLease = Pick<Lease, "id" | "ttl" | "grant"> | LeaseCheckpoint;
+export type StoredLease =
+  | (Pick<Lease, "id" | "ttl" | "grant"> & { readonly owner?: number })
+  | LeaseCheckpoint;
 
 /** A bigint is the id of a lease that has ended. */
 export type LeaseChange = StoredLease | bigint;
@@ -33,6 +35,8 @@ export class Leases implements Journaled<LeaseChange> {
   readonly #checkpoints = new Map<bigint, LeaseCheckpoint>();
   /** By the number of a key's entry in the index. */
   readonly #ofEntry = new Map<number, Lease>();
+  /** The number of leases by the id of their owner. */
+  readonly #ofOwner = new Map<number, number>();
   /** Changes that no commit contains yet. */
   #uncommitted: LeaseChange[] = [];
   /** Number of the last grant. */
@@ -108,11 +112,27 @@ export class Leases implements Journaled<LeaseChange> {
     return this.#ofEntry.get(entry)?.id ?? 0n;
   }
 
-  grant(id: bigint, ttl: number): void {
+  countOf(owner: number): number {
+    return this.#ofOwner.get(owner) ?? 0;
+  }
+
+  #add(lease: Lease): void {
+    this.#leases.set(lease.id, lease);
+    if (lease.owner !== 0) this.#ofOwner.set(lease.owner, this.countOf(lease.owner) + 1);
+  }
+
+  #remove(id: bigint): void {
+    const owner = this.#ofOwner.size === 0 ? 0 : (this.#leases.get(id)?.owner ?? 0);
+    if (this.countOf(owner) > 1) this.#ofOwner.set(owner, this.countOf(owner) - 1);
+    else this.#ofOwner.delete(owner);
+    this.#leases.delete(id);
+  }
+
+  grant(id: bigint, ttl: number, owner = 0): void {
     assert(!this.#leases.has(id), "a lease that is granted does not exist yet");
     this.lastGrant += 1;
-    const lease = new Lease(id, ttl, this.lastGrant);
-    this.#leases.set(id, lease);
+    const lease = new Lease(id, ttl, this.lastGrant, owner);
+    this.#add(lease);
     this.#uncommitted.push(lease);
     this.ttls.observe(ttl);
     this.onGrant(lease);
@@ -165,9 +185,9 @@ export class Leases implements Journaled<LeaseChange> {
   /** Repeats a change that was read from the store or a snapshot. */
   restore(change: LeaseChange): void {
     if (typeof change === "bigint") {
-      this.#leases.delete(change);
+      this.#remove(change);
       this.#checkpoints.delete(change);
-    } else if ("ttl" in change) this.#leases.set(change.id, new Lease(change.id, change.ttl, change.grant));
+    } else if ("ttl" in change) this.#add(new Lease(change.id, change.ttl, change.grant, change.owner));
     else if (change.remainingMs === 0) this.#checkpoints.delete(change.id);
     else this.#checkpoints.set(change.id, change);
   }

@@ -170,9 +170,9 @@ export class MvccStore {
   }
 
   /** No lease with this id may exist. */
-  grantLease(id: bigint, ttl: number): void {
-    this.leases.grant(id, ttl);
-    this.digest.leaseGrant(id, ttl);
+  grantLease(id: bigint, ttl: number, owner = 0): void {
+    this.leases.grant(id, ttl, owner);
+    this.digest.leaseGrant(id, ttl, owner);
   }
 
   /** The change in progress must also delete its keys. */
