@@ -17,6 +17,7 @@ import {
 } from "./requests.js";
 import { type ClientFlags, print, withConnection } from "./session.js";
 import { readAll } from "./standard-input.js";
+import { loginOf } from "./user-flags.js";
 
 const { methods } = KVDefinition;
 
@@ -26,6 +27,8 @@ export function put(): Command {
     const flags = command.optsWithGlobals<ClientFlags & PutFlags>();
     const printer = await kvPrinter(flags.writeOut, flags.hex === true);
     const needsInput = command.args.length === 1 && !flags.ignoreValue;
+    // A password comes before the value, which ends the input.
+    await loginOf(flags);
     const input = needsInput ? await readAll(process.stdin) : new Uint8Array(0);
     const request = putRequest(command.args, flags, () => input);
     const response = await withConnection(flags, (to) => to.write(KVDefinition, methods.put, request));
