@@ -209,7 +209,8 @@ export class Calls {
     // Loaded only here, because most clusters have no users.
     const { AuthDefinition } = await import("../../transport/proto/gen/auth.js");
     const request = { name: username, password };
-    const handling = { isQuick: true, needsLogin: false, needsLeader };
+    // It is not quick: checking a password takes long on purpose, and another server would begin again.
+    const handling = { needsLogin: false, needsLeader };
     try {
       const { authenticate } = AuthDefinition.methods;
       return (await this.repeatable(AuthDefinition, authenticate, request, handling)).token;

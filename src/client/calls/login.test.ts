@@ -74,6 +74,22 @@ test("a call waits for a login no longer than its own time and signal allow", as
   await assert.rejects(canceled, /enough/);
 });
 
+test("a slow login is not repeated while its server answers other calls", async (t) => {
+  const logins: ServerCall[] = [];
+  const answer = (call: ServerCall, name: string): void => {
+    if (name === "Authenticate") logins.push(call);
+    else answerKv(call, name);
+  };
+  const servers = [await serveScript(t, answer), await serveScript(t, answer)];
+  const client = connect({ endpoints: servers.map(({ endpoint }) => endpoint), auth, timeoutMs: 60_000 });
+  t.after(() => client.close());
+  const read = client.get("a");
+  await until(() => logins.length > 1 || servers.some(({ called }) => called.length > 3));
+  assert.equal(logins.length, 1);
+  succeed(logins[0]!, servers[0]!);
+  await read;
+});
+
 test("a write that was cut off has an unknown outcome if the next login fails", async (t) => {
   const wrong: Answer = (call) =>
     call.fail(GrpcCode.invalidArgument, "etcdserver: authentication failed, invalid user ID or password");
