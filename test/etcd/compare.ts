@@ -12,13 +12,17 @@ import { Tally } from "./tally.js";
 const etcd = (): ClusterOptions => ({ command: [etcdProgram("etcd")] });
 
 async function runAll(servers: ClusterOptions, client: CommandLine): Promise<Ran[]> {
-  const cluster = await RealCluster.start(3, servers);
+  const cluster = await RealCluster.start(3, { ...servers, flags: ["--bcrypt-cost=4"] });
   try {
     const { endpoints } = cluster;
     const results: Ran[] = [];
     let lease = "";
     let added = "";
-    for (const [number, { args, input, of }] of COMPARISONS.entries()) {
+    for (const [number, { args, input, of, isOfServer }] of COMPARISONS.entries()) {
+      if (isOfServer && client === runSynod) {
+        results.push({ status: "not run", output: "" });
+        continue;
+      }
       const member = of === "leader" ? await cluster.leader() : number % endpoints.length;
       const asked = of === "all" ? endpoints.join(",") : endpoints[member];
       const words = args.map((word) => word.replace("LEASE", lease).replace("MEMBER", added));

@@ -5,7 +5,7 @@ import { type Etcd3, EtcdLockFailedError, type IKeyValue, type Namespace } from 
 
 export interface Etcd3Case {
   readonly name: string;
-  /** The namespace is the case's own. */
+  /** The namespace is the case's own. `whole` is root's client. */
   readonly run: (client: Namespace, whole: Etcd3) => Promise<void>;
 }
 

@@ -40,7 +40,7 @@ const PATHS = Object.entries({
 
 /** Follows each request for a watch, because some get no response. */
 const LAST_WATCH = '{"create_request":{"key":"eg==","watch_id":77}}';
-const EVERYTHING = '{"key":"AA==","range_end":"AA=="}';
+export const EVERYTHING = '{"key":"AA==","range_end":"AA=="}';
 /** A shorter lease could expire during the comparison. */
 const LASTING_TTL = 3_600;
 const ANSWER_WITHIN_MS = 60_000;
@@ -52,10 +52,11 @@ interface Answer {
 }
 
 /** Of a watch, it returns only the first line. */
-async function post(cluster: RealCluster, path: string, body: string): Promise<Answer> {
+async function post(cluster: RealCluster, path: string, body: string, token = ""): Promise<Answer> {
   const isWatch = path === "/v3/watch";
   const response = await fetch(`http://${cluster.endpoint(0)}${path}`, {
     method: "POST",
+    headers: token === "" ? {} : { authorization: token },
     body: Buffer.from(isWatch ? body + LAST_WATCH : body, "latin1"),
     signal: AbortSignal.timeout(ANSWER_WITHIN_MS),
   });
@@ -70,7 +71,7 @@ async function post(cluster: RealCluster, path: string, body: string): Promise<A
 /** Without what may differ between two clusters, and without the differences that docs/etcd.md names. */
 function comparable(path: string, { status, text }: Answer): string {
   const body = JSON.parse(text, (name, value) => {
-    if (["cluster_id", "member_id", "raft_term"].includes(name)) return "any";
+    if (["cluster_id", "member_id", "raft_term", "token"].includes(name)) return "any";
     if (name === "TTL" && path.endsWith("timetolive") && Number(value) > 0) return "some";
     if (name === "keys") return value.sort();
     if (name === "leases") {
@@ -90,12 +91,12 @@ function comparable(path: string, { status, text }: Answer): string {
 }
 
 /** Revokes a new lease if the server chose its id or it ends soon. Returns the answer without such an id. */
-async function grant(cluster: RealCluster, path: string, body: string): Promise<Answer> {
-  const answer = await post(cluster, path, body);
+async function grant(cluster: RealCluster, path: string, body: string, token = ""): Promise<Answer> {
+  const answer = await post(cluster, path, body, token);
   if (answer.status !== 200) return answer;
   const { ID, TTL } = JSON.parse(answer.text) as { ID: string; TTL: string };
   const isChosen = !isGenerated(BigInt(ID));
-  if (isChosen || Number(TTL) < LASTING_TTL) await post(cluster, "/v3/lease/revoke", `{"ID":"${ID}"}`);
+  if (isChosen || Number(TTL) < LASTING_TTL) await post(cluster, "/v3/lease/revoke", `{"ID":"${ID}"}`, token);
   return isChosen ? { ...answer, text: answer.text.replace(ID, "any") } : answer;
 }
 
@@ -113,33 +114,43 @@ function bodyFor(path: string, requests: GatewayRequests): string {
 const shown = (text: string): string =>
   text.replace(/(.{1,4}?)\1{40,}/g, (all, part) => `${part}...(${all.length})`).slice(0, SHOWN_LENGTH);
 
-export async function compareGateways(count: number): Promise<Tally> {
+/** Sends a request to etcd and to Synod, each with its own token, and fails if they differ. Returns both answers. */
+export type Compare = (path: string, body: string, tokens?: readonly string[]) => Promise<Answer[]>;
+
+/** Runs `work` as one test, with a new member of each system. */
+export async function withGateways(name: string, work: (compare: Compare) => Promise<void>): Promise<Tally> {
   const tally = new Tally();
+  const flags = ["--bcrypt-cost=4"];
   const clusters = await Promise.all([
-    RealCluster.start(1, { command: [etcdProgram("etcd")] }),
-    RealCluster.start(1),
+    RealCluster.start(1, { command: [etcdProgram("etcd")], flags }),
+    RealCluster.start(1, { flags }),
   ]);
-  const compare = async (path: string, body: string): Promise<void> => {
+  const compare: Compare = async (path, body, tokens = []) => {
     const send = path === "/v3/lease/grant" ? grant : post;
-    const answers = await Promise.all(clusters.map((cluster) => send(cluster, path, body)));
+    const answers = await Promise.all(clusters.map((cluster, i) => send(cluster, path, body, tokens[i])));
     const [expected, actual] = answers.map((answer) =>
       withoutLeasesIfKeysOnly(body, comparable(path, answer)),
     );
-    if (expected === actual || (path === "/v3/kv/txn" && isPutReportedFirst(expected!, actual!))) return;
+    if (expected === actual || (path === "/v3/kv/txn" && isPutReportedFirst(expected!, actual!)))
+      return answers;
     const [ofEtcd, ofSynod] = answers.map(({ status, text }) => `${status} ${shown(text)}`);
     assert.fail(`${path} ${shown(body)}\netcd:  ${ofEtcd}\nSynod: ${ofSynod}`);
   };
   try {
-    await tally.run(`${count} requests to the gateway from seed ${SEED}`, async () => {
-      const requests = new GatewayRequests(new Random(SEED));
-      for (let i = 1; i <= count; i += 1) {
-        const path = requests.pick(PATHS);
-        await compare(path, bodyFor(path, requests));
-        if (i % 50 === 0) await compare("/v3/kv/range", EVERYTHING);
-      }
-    });
+    await tally.run(name, () => work(compare));
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.close()));
   }
   return tally;
+}
+
+export function compareGateways(count: number): Promise<Tally> {
+  return withGateways(`${count} requests to the gateway from seed ${SEED}`, async (compare) => {
+    const requests = new GatewayRequests(new Random(SEED));
+    for (let i = 1; i <= count; i += 1) {
+      const path = requests.pick(PATHS);
+      await compare(path, bodyFor(path, requests));
+      if (i % 50 === 0) await compare("/v3/kv/range", EVERYTHING);
+    }
+  });
 }

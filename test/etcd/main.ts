@@ -11,6 +11,7 @@ import { runEtcd3Cases } from "./etcd3.js";
 import { compareGateways } from "./gateway.js";
 import { Tally } from "./tally.js";
 import { testTools } from "./tools.js";
+import { compareUsers } from "./users.js";
 import { testWatches } from "./watches.js";
 
 interface Part {
@@ -50,6 +51,11 @@ const PARTS: readonly Part[] = [
     name: "gateway",
     what: "random requests to the JSON gateway, compared with etcd; SEED chooses others",
     run: (isQuick) => compareGateways(isQuick ? 3_000 : 30_000),
+  },
+  {
+    name: "users",
+    what: "random users, roles and requests of these users, compared with etcd; SEED chooses others",
+    run: (isQuick) => compareUsers(isQuick ? 1_500 : 15_000),
   },
   { name: "etcd3", what: "the npm package etcd3", run: runEtcd3Cases },
   {

@@ -6,10 +6,12 @@ import { withAsciiBorders } from "./earlier-output.js";
 const MASKS: readonly (readonly [RegExp, string])[] = [
   // etcd's client also writes log messages.
   [/^\{"level".*\n/gm, ""],
+  // etcdctl runs this program before it asks for a password.
+  [/^\S*stty: .*\n/gm, ""],
   [/(?:http:\/\/)?127\.0\.0\.1:\d+/g, "ADDRESS"],
   [/\breplica-\d\b/g, "NAME"],
   // JSON; nested headers contain none of these.
-  [/"(cluster_id|member_id|raft_term|leader|ID)":[1-9]\d*/g, '"$1":N'],
+  [/"(cluster_id|member_id|memberID|raft_term|leader|ID)":[1-9]\d*/g, '"$1":N'],
   [/"(cluster_id|member_id|ID)":"[\da-f]+"/g, '"$1":N'],
   [/"(dbSize|dbSizeInUse|dbSizeQuota|raftIndex|raftTerm|raftAppliedIndex)":[1-9]\d*/g, '"$1":N'],
   [/"(version|storageVersion)":"[\d.]+"/g, '"$1":"V"'],

@@ -4,11 +4,12 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { freePorts } from "../support/free-port.js";
+import { callGateway } from "../support/gateway-calls.js";
 import { start } from "../support/process.js";
 import { get, type RealCluster } from "../support/real-cluster.js";
 import { until } from "../support/until.js";
 import { findProgram } from "./find-program.js";
-import { callGateway, FAULTS, type Program, type Trial, whileMemberIs } from "./trial.js";
+import { FAULTS, type Program, type Trial, whileMemberIs } from "./trial.js";
 
 const configuration = ({ endpoints }: RealCluster, port: number): string => `
 defaults

@@ -1,5 +1,5 @@
 // What a program under test is given: three real members of Synod or of etcd, faults for them, and a way to run steps.
-import assert from "node:assert/strict";
+import { callGateway, postToGateway } from "../support/gateway-calls.js";
 import { type ClusterOptions, get, RealCluster } from "../support/real-cluster.js";
 import { until } from "../support/until.js";
 
@@ -98,33 +98,22 @@ export async function othersServe(cluster: RealCluster, gone: number): Promise<v
   }
 }
 
-/** So that a fault of member `i` also causes an election. */
-export async function makeLeader(cluster: RealCluster, i: number): Promise<void> {
-  const targetID = (await callGateway(cluster.endpoint(i), "maintenance/status", {})).header.member_id;
+/** So that a fault of member `i` also causes an election. `token`: of root, if the cluster has users. */
+export async function makeLeader(cluster: RealCluster, i: number, token = ""): Promise<void> {
+  const targetID = (await callGateway(cluster.endpoint(i), "maintenance/status", {}, token)).header.member_id;
   let answer = "";
   // On a busy machine, an election can come between finding the leader and asking it.
   const leads = async (): Promise<boolean> => {
     const leader = await cluster.leader();
     if (leader === i) return true;
-    const response = await post(cluster.endpoint(leader), "maintenance/transfer-leadership", { targetID });
+    const response = await postToGateway(
+      cluster.endpoint(leader),
+      "maintenance/transfer-leadership",
+      { targetID },
+      token,
+    );
     answer = await response.text();
     return false;
   };
   await until(leads, () => answer, { everyMs: 100 });
-}
-
-function post(endpoint: string, method: string, request: object): Promise<Response> {
-  return fetch(`http://${endpoint}/v3/${method}`, { method: "POST", body: JSON.stringify(request) });
-}
-
-/** Calls a method, such as `kv/put`, with JSON. Rejects if it fails. */
-export async function callGateway(
-  endpoint: string,
-  method: string,
-  request: object,
-): Promise<{ header: { member_id: string; revision: string } }> {
-  const response = await post(endpoint, method, request);
-  const text = await response.text();
-  assert.equal(response.status, 200, text);
-  return JSON.parse(text);
 }

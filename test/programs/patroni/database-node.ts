@@ -10,6 +10,9 @@ import type { Site } from "./site.js";
 
 /** How long the primary's lease lasts, in seconds. Patroni allows no less. */
 export const TTL = 20;
+/** As whom the nodes log in to the store, and the only keys that they may use. */
+export const USER = "patroni";
+export const PREFIX = "/service/";
 
 function configuration(site: Site, name: string, port: number, endpoint: string): object {
   const at = (offset: number) => ({
@@ -20,7 +23,7 @@ function configuration(site: Site, name: string, port: number, endpoint: string)
   return {
     scope: "test",
     name,
-    etcd3: { host: endpoint },
+    etcd3: { host: endpoint, username: USER, password },
     restapi: at(1),
     watchdog: { mode: "off" },
     bootstrap: {

@@ -1,10 +1,12 @@
-// Patroni with three PostgreSQL nodes. It uses the JSON gateway, and demotes the primary if it cannot renew its lease.
+// Patroni with three PostgreSQL nodes. It uses the JSON gateway as a user with its own keys, and demotes the primary if
+// it cannot renew its lease.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
+import { addUser, enableAuth, logIn, ROOT } from "../../support/gateway-calls.js";
 import type { RealCluster } from "../../support/real-cluster.js";
 import { until } from "../../support/until.js";
 import { FAULTS, type Fault, makeLeader, type Program, type Trial, whileMemberIs } from "../trial.js";
-import { DatabaseNode, TTL } from "./database-node.js";
+import { DatabaseNode, PREFIX, TTL, USER } from "./database-node.js";
 import { prepareSite } from "./site.js";
 
 type Nodes = readonly DatabaseNode[];
@@ -48,7 +50,7 @@ async function primaryStays(cluster: RealCluster, nodes: Nodes, fault: Fault): P
   const primary = await primaryOf(nodes);
   const member = cluster.endpoints.indexOf(primary.selectedEndpoint ?? cluster.endpoint(FIRST_MEMBER));
   assert.notEqual(member, -1, logsOf([primary]));
-  await makeLeader(cluster, member);
+  await makeLeader(cluster, member, await logIn(cluster.endpoint(member), ROOT));
   await whileMemberIs(fault, cluster, member, async () => {
     for (const end = performance.now() + (TTL + 2) * 1000; performance.now() < end; await sleep(1000)) {
       assert.equal(await primary.sql("update latest set word = word"), "UPDATE 1", logsOf([primary]));
@@ -61,7 +63,9 @@ async function primaryStays(cluster: RealCluster, nodes: Nodes, fault: Fault): P
 
 async function run(trial: Trial): Promise<void> {
   const site = await prepareSite();
-  const cluster = await trial.startCluster();
+  const cluster = await trial.startCluster({ flags: ["--bcrypt-cost=4"] });
+  await addUser(cluster.endpoint(0), { name: USER, password: site.password }, PREFIX);
+  await enableAuth(cluster.endpoint(0));
   const nodes: DatabaseNode[] = [];
   for (const name of ["a", "b", "c"])
     nodes.push(await DatabaseNode.create(site, `node-${name}`, cluster.endpoint(FIRST_MEMBER)));

@@ -16,7 +16,7 @@ export interface Site {
   readonly python: string;
   /** The folder with PostgreSQL's programs. */
   readonly postgres: string;
-  /** Of all users of the database. */
+  /** Of all users of the database, and of Patroni's user in the store. */
   readonly password: string;
   readonly startOptions: StartOptions;
 }

@@ -1,6 +1,7 @@
 // Python's grpcio with many streams. Its C core, which C++ and Ruby share, answers each message with a small
 // WINDOW_UPDATE, which must not be taken for a flood. The watches themselves are in many_watches.py.
-import { callGateway, makeLeader, othersServe, type Program, type Trial, whileMemberIs } from "../trial.js";
+import { callGateway } from "../../support/gateway-calls.js";
+import { makeLeader, othersServe, type Program, type Trial, whileMemberIs } from "../trial.js";
 import { startScript } from "./script.js";
 
 const WATCHES = 1_500;
