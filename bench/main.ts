@@ -9,6 +9,7 @@ import { RealCluster } from "../test/support/real-cluster.js";
 import { connect, put } from "../test/system/cluster/unary.js";
 import { benchAgainst } from "./against/against.js";
 import { isComparison } from "./against/plan.js";
+import { benchAuth } from "./auth.js";
 import { benchEmbedded } from "./embedded/embedded.js";
 import { benchKubernetes } from "./kubernetes/kubernetes.js";
 import { benchLeases } from "./leases.js";
@@ -42,6 +43,14 @@ npm run bench -- leases [options]
   --leases N      how many leases, with one key each; default 100000
   --seconds N     length of each measurement of puts alone; default 5
   --limit N       seconds after which to stop waiting; default 30
+  --etcd          measure etcd too
+
+npm run bench -- auth [options]
+  what authentication costs puts and reads, and what wrong logins cost puts
+  --roles N       how many roles, all granted to the user that is measured; default 1000
+  --logins N      wrong logins per second; default 200
+  --rounds N      default 5
+  --seconds N     length of each measurement; default 3
   --etcd          measure etcd too
 
 npm run bench -- replace [options]
@@ -95,6 +104,7 @@ helpIfAsked(USAGE);
 if (args[0] === "store") process.exit(await benchStore(args.slice(1)));
 if (args[0] === "watches") process.exit(await benchWatches(args.slice(1)));
 if (args[0] === "leases") process.exit(await benchLeases(args.slice(1)));
+if (args[0] === "auth") process.exit(await benchAuth(args.slice(1)));
 if (args[0] === "replace") process.exit(await benchReplace(args.slice(1)));
 if (args[0] === "kubernetes") process.exit(await benchKubernetes(args.slice(1)));
 if (isComparison(args)) process.exit(await benchAgainst(args));

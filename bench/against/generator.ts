@@ -23,6 +23,7 @@ export interface DifferingRequests {
   readonly connections: number;
   readonly streams: number;
   readonly seconds: number;
+  readonly metadata?: Readonly<Record<string, string>>;
   /** Ends the work sooner when it returns true. */
   readonly isOver?: (() => boolean) | undefined;
   /** Each call has its own deadline, within this range of milliseconds. */
@@ -90,12 +91,12 @@ export async function runGenerator(requests: DifferingRequests): Promise<Load> {
 async function callUntil(
   end: number,
   { client }: GrpcChannel,
-  { path, next, isOver = () => false, timeoutMs: [least, most] }: DifferingRequests,
+  { path, next, metadata = {}, isOver = () => false, timeoutMs: [least, most] }: DifferingRequests,
   times: number[],
 ): Promise<void> {
   for (let since = performance.now(); since < end && !isOver(); ) {
     const timeoutMs = least + Math.random() * (most - least);
-    await client.unary(path, next(), { timeoutMs });
+    await client.unary(path, next(), { timeoutMs, metadata });
     const now = performance.now();
     times.push(now - since);
     since = now;
