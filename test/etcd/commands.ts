@@ -170,6 +170,7 @@ const USERS: readonly Comparison[] = [
   asApp("get b"),
   asApp("watch app/a --rev=8 -- false"),
   asApp("watch b"),
+  asApp("watch b --rev=8"),
   asApp("lock app/lock true"),
   asApp("endpoint health"),
   asApp("user get app -w json"),

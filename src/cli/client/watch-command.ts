@@ -34,6 +34,7 @@ interface WatchPlan {
 /** The exit status of a program that SIGTERM has ended, as shells report it. */
 const TERMINATED = 143;
 const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
+const DENIED = "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
 
 const WATCH_HELP = `
 The command runs once for each change. It finds the change in the variables ETCD_WATCH_EVENT_TYPE ("PUT" or
@@ -162,11 +163,17 @@ async function printWatch(
       }
     }
   } catch (error) {
-    // Other codes are those of calls, such as the login.
-    const isCanceled = error instanceof Refused && error.grpcCode === GrpcCode.unknown;
-    if (!isCanceled && !(error instanceof Compacted)) fail(error);
-    const reason = isCanceled ? (error.cause as Error).message : COMPACTED;
+    const reason = cancelReasonOf(error) ?? fail(error);
     console.error(`watch was canceled (${reason})`);
     throw new CommandFailed("watch is canceled by the server", 5);
   }
+}
+
+/** The reason as a server gives it for canceling a watch. Null for other errors, such as that of a login. */
+function cancelReasonOf(error: unknown): string | null {
+  if (error instanceof Compacted) return COMPACTED;
+  if (!(error instanceof Refused)) return null;
+  // Without --rev, the server has already denied the read that finds the first revision.
+  if (error.grpcCode === GrpcCode.permissionDenied) return DENIED;
+  return error.grpcCode === GrpcCode.unknown ? (error.cause as Error).message : null;
 }
