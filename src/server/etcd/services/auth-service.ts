@@ -20,7 +20,7 @@ import type { TokenFormat } from "../auth/tokens.js";
 import { authFailed, authNotEnabled, notAllUpgraded, permissionNotGiven, refused } from "../calls/errors.js";
 import type { KvReplica } from "../calls/kv-replica.js";
 import type { MethodPath } from "../calls/rules.js";
-import { type Call, type MessageCodec, type Method, unary } from "../calls/service.js";
+import { type MessageCodec, type Method, type UnaryCall, unary } from "../calls/service.js";
 import type { StoreCalls } from "./store-calls.js";
 
 const SECRET_BYTES = 32;
@@ -43,7 +43,7 @@ interface Definition<Request, Response> {
 
 function method<Request, Response>(
   { name, requestType, responseType }: Definition<Request, Response>,
-  handle: (request: Request, call: Call) => Promise<NoInfer<Response>>,
+  handle: (request: Request, call: UnaryCall) => Promise<NoInfer<Response>>,
 ): Method {
   return unary(`/etcdserverpb.Auth/${name}`, requestType, responseType, handle);
 }
@@ -145,21 +145,24 @@ export class AuthService {
     ];
   }
 
-  async #header(call: Call, local = true): Promise<ResponseHeader> {
+  async #header(call: UnaryCall, local = true): Promise<ResponseHeader> {
     const { store } = this.#options;
     return store.header((await store.read({ kind: "revision" }, call, local)).revision);
   }
 
   async #change(
     order: Parameters<typeof accountCommand>[0],
-    call: Call,
+    call: UnaryCall,
   ): Promise<{ header: ResponseHeader }> {
     const { replica, store } = this.#options;
     if ((replica.roster?.version ?? 0) < ACCOUNTS_VERSION) throw notAllUpgraded();
     return { header: await store.changeAccounts(accountCommand(order, call.caller), call) };
   }
 
-  async #hashOf({ password, hashedPassword }: AuthUserChangePasswordRequest, call: Call): Promise<string> {
+  async #hashOf(
+    { password, hashedPassword }: AuthUserChangePasswordRequest,
+    call: UnaryCall,
+  ): Promise<string> {
     if (password === "" && hashedPassword !== "") {
       const hash = Buffer.from(hashedPassword, "base64").toString("latin1");
       if (BCRYPT_HASH.test(hash)) return hash;
@@ -168,17 +171,24 @@ export class AuthService {
     if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
       throw new GrpcError(GrpcCode.unknown, `bcrypt: password length exceeds ${MAX_PASSWORD_BYTES} bytes`);
     }
-    return this.#queue.run("new passwords", call.signal, () => this.#passwords.hash(password));
+    return this.#queue.run("new passwords", call.signal, () => {
+      call.liftTimeLimit();
+      return this.#passwords.hash(password);
+    });
   }
 
-  async #logIn({ name, password }: AuthenticateRequest, call: Call): Promise<AuthenticateResponse> {
+  async #logIn({ name, password }: AuthenticateRequest, call: UnaryCall): Promise<AuthenticateResponse> {
     const { access, tokens } = this.#options;
     const header = await this.#header(call, false);
     if (!access.accounts.isEnabled) throw authNotEnabled();
     // Taken together, so that the token is invalid if the password changes while it is being checked.
     const user = access.accounts.users.get(name);
     const { revision } = access.accounts.settings;
-    const check = (): Promise<boolean> => this.#passwords.matches(password, user?.hash ?? "");
+    const check = (): Promise<boolean> => {
+      // The limit is for waiting. bcrypt itself may take longer, with a high cost or on a busy machine.
+      call.liftTimeLimit();
+      return this.#passwords.matches(password, user?.hash ?? "");
+    };
     if (!(await this.#queue.logIn(call.address, name, call.signal, check))) throw authFailed();
     return { header, token: await tokens.sign(user!, revision) };
   }
