@@ -30,6 +30,7 @@ npm run bench -- store --folder DIR [options]
   --etcd          measure etcd too, for ratios
   --seconds N     length of each phase of puts; default 20
   --rate N        puts per second in phases with a fixed rate; default 1000
+  --rounds N      snapshots at that rate; default 3
   --minutes N     time limit for each system and size; default 30
 
 npm run bench -- watches [options]

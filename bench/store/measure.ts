@@ -14,11 +14,6 @@ import type { StoreRun } from "./plan.js";
 import { diskBytes, type Memory, MemoryWatch, readDiskWritten, readMemory } from "./process-figures.js";
 
 const IN_FLIGHT = 100;
-/**
- * A snapshot takes only a few seconds, so whether garbage is collected meanwhile would decide the result of a single
- * round.
- */
-const ROUNDS = 3;
 
 export interface Phase extends PutFigures {
   /**
@@ -190,10 +185,10 @@ export class StoreMeasurement {
   }
 
   async #measurePaced(at: number, snapshot: () => Promise<void>): Promise<StoreFigures["paced"]> {
-    const { rate } = this.#plan;
+    const { rate, rounds } = this.#plan;
     const without: Phase[] = [];
     const during: Phase[] = [];
-    for (let round = 1; round <= ROUNDS; round += 1) {
+    for (let round = 1; round <= rounds; round += 1) {
       const phase = await this.#phase(`${rate} a second, during a snapshot`, { rate }, at, snapshot());
       await sleep(SETTLE_MS);
       during.push(phase);

@@ -7,13 +7,16 @@ import { SnapshotRequest, SnapshotResponse } from "../../src/transport/proto/gen
 import { connect, put, range } from "../../test/system/cluster/unary.js";
 import { untilDone } from "./load.js";
 
-/** No limit, because parts of a backup, and other answers, can have any length. */
-const ANY_LENGTH = { "grpc.max_receive_message_length": -1 };
+/**
+ * Answers can have any length. With the default window of 64 KB, a backup would arrive only as fast as this process
+ * answers the server, which under load is less than 1 MB a second.
+ */
+const CHANNEL = { "grpc.max_receive_message_length": -1, "grpc-node.flow_control_window": 16 << 20 };
 const POLL_MS = 5;
 const MARKER = "marker";
 
 export function clientOf(endpoint: string): Client {
-  return connect(endpoint, ANY_LENGTH);
+  return connect(endpoint, CHANNEL);
 }
 
 /** Changes a key that no load touches; `servesNewest` looks for this change. */

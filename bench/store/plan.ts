@@ -10,6 +10,7 @@ const OPTIONS = {
   folder: { type: "string" },
   seconds: { type: "string", default: "20" },
   rate: { type: "string", default: "1000" },
+  rounds: { type: "string", default: "3" },
   minutes: { type: "string", default: "30" },
   etcd: { type: "boolean", default: false },
 } as const;
@@ -26,6 +27,8 @@ export interface StoreRun {
   readonly seconds: number;
   /** Puts per second in the phases with a fixed rate. */
   readonly rate: number;
+  /** Snapshots at that rate. If they are short, one garbage collection can decide the result of a single round. */
+  readonly rounds: number;
   /** It is aborted after this time. */
   readonly minutes: number;
 }
@@ -59,6 +62,7 @@ export function readStorePlan(args: string[]): StorePlan {
     folder,
     seconds: number("seconds", 1),
     rate: number("rate", 1),
+    rounds: wholeNumber("rounds", values.rounds, 1),
     minutes: number("minutes", 1),
     withEtcd: values.etcd,
   };

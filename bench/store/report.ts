@@ -29,7 +29,7 @@ export const SIZE_ROWS: readonly Row[] = [
   ["bring back one that missed all", "s", ({ catchUpSeconds }) => catchUpSeconds],
   ["list all in pages of 500", "s", ({ listSeconds }) => listSeconds],
   [
-    "snapshot under load, median of 3",
+    "snapshot under load, median",
     "s",
     ({ paced }) => median(paced.during.map(({ seconds }) => seconds)),
   ],
@@ -53,8 +53,8 @@ const ROWS: readonly Row[] = [
   ...phaseRows("100 in flight, before", ({ full }) => [full.before]),
   ...phaseRows("100 in flight, during a snapshot", ({ full }) => [full.during]),
   ...phaseRows("100 in flight, after", ({ full }) => [full.after]),
-  ...phaseRows("paced, without a snapshot, median of 3", ({ paced }) => paced.without),
-  ...phaseRows("paced, during a snapshot, median of 3", ({ paced }) => paced.during),
+  ...phaseRows("paced, without a snapshot, median", ({ paced }) => paced.without),
+  ...phaseRows("paced, during a snapshot, median", ({ paced }) => paced.during),
 ];
 
 /** `etcd` is null if it was not measured. */
