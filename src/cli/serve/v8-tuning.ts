@@ -2,22 +2,30 @@
 // grows beyond 100 MB, and the old one is collected only when it has several times as much garbage as live data. If the
 // operator has set the size of the young generation, the whole heap is left to V8.
 import { PerformanceObserver } from "node:perf_hooks";
-import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 
 /** Approximate: two collections in quick succession may let it grow to twice as much. */
 const MOST_YOUNG_BYTES = 16 << 20;
-/** The old generation is collected when it has grown by this much, or a multiple of it that reaches the next limit. */
-const OLD_GROWTH_PERCENT = 50;
+/** The old generation is collected when it has doubled, or has grown by as many steps as reach the next limit. */
+const OLD_GROWTH_PERCENT = 100;
+const STEP_PERCENT = 50;
 /**
  * V8 counts new buffers as growth of the old generation, even those that the next small collection frees. With less
  * room, a few hundred requests of some kilobytes each would cause a full collection.
  */
 const LEAST_GROWTH_BYTES = 64 << 20;
+const V8_VERSION = Number.parseInt(process.versions.v8, 10);
+/**
+ * V8 otherwise collects the whole heap after every 64 MB of new buffers, however many keys it has to visit. Filling a
+ * store then takes quadratic time. Only this version is known to have the flag.
+ */
+const COUNTS_BUFFERS = V8_VERSION === 13;
 
 /** Applies to the whole process from now on. */
 export function keepHeapSmall(): void {
   const options = [...process.execArgv, process.env.NODE_OPTIONS ?? ""];
   if (options.some((option) => /semi[-_]space/.test(option))) return;
+  if (COUNTS_BUFFERS) setFlagsFromString("--external-memory-accounted-in-global-limit");
   const flags = new Map<string, number>();
   const set = (flag: string, value: number): void => {
     if (flags.get(flag) !== value) setFlagsFromString(`--${flag}=${value}`);
@@ -27,8 +35,9 @@ export function keepHeapSmall(): void {
     const { young, old } = heapBytes();
     // V8 reads the maximum size only when the process starts, but the growth factor every time.
     set("semi-space-growth-factor", 2 * young <= MOST_YOUNG_BYTES ? 2 : 1);
-    const steps = Math.ceil(LEAST_GROWTH_BYTES / ((old * OLD_GROWTH_PERCENT) / 100));
-    set("heap-growing-percent", steps * OLD_GROWTH_PERCENT);
+    const counted = old + (COUNTS_BUFFERS ? getHeapStatistics().external_memory : 0);
+    const steps = Math.ceil(LEAST_GROWTH_BYTES / ((counted * STEP_PERCENT) / 100));
+    set("heap-growing-percent", Math.max(OLD_GROWTH_PERCENT, steps * STEP_PERCENT));
   };
   adjust();
   new PerformanceObserver(adjust).observe({ entryTypes: ["gc"] });
@@ -59,6 +68,6 @@ const FLAGS = [
  * starts later than by default: it would otherwise take an eighth of the CPU time of the first 20,000.
  */
 export function compileEarly(): void {
-  if (!VERSIONS.includes(Number.parseInt(process.versions.v8, 10))) return;
+  if (!VERSIONS.includes(V8_VERSION)) return;
   for (const flag of FLAGS) setFlagsFromString(flag);
 }
