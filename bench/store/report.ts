@@ -28,11 +28,7 @@ export const SIZE_ROWS: readonly Row[] = [
   ["fill", "s", ({ fillSeconds }) => fillSeconds],
   ["bring back one that missed all", "s", ({ catchUpSeconds }) => catchUpSeconds],
   ["list all in pages of 500", "s", ({ listSeconds }) => listSeconds],
-  [
-    "snapshot under load, median",
-    "s",
-    ({ paced }) => median(paced.during.map(({ seconds }) => seconds)),
-  ],
+  ["snapshot under load, median", "s", ({ paced }) => median(paced.during.map(({ seconds }) => seconds))],
   ["restart after kill -9, median of 3", "s", ({ restartSeconds }) => median(restartSeconds)],
   ["restart after kill -9, longest", "s", ({ restartSeconds }) => most(restartSeconds)],
   ["memory steady, anonymous", "MB", ({ steady }) => most(steady.map((one) => one.anonymous)) / MB],
