@@ -2,7 +2,7 @@
 // decided by `replica/reception.ts`. Invalid bytes are counted and reported, and close the connection.
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { assert } from "../../../base/assert.js";
-import { type HostPort, hostPortText, type ListenPlace, parseHostPort } from "../../../base/host-port.js";
+import { type HostPort, hostPortText, parseHostPort } from "../../../base/host-port.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
@@ -20,6 +20,7 @@ import { listenAt } from "./listen.js";
 import { Peer } from "./peer.js";
 import { lookUpPeer } from "./peer-names.js";
 import { SecureLinks } from "./secure-links.js";
+import type { SeveralAddresses } from "./several-addresses.js";
 import { Traffic } from "./traffic.js";
 
 /** Maximum number of connections that have not said hello. */
@@ -55,14 +56,6 @@ export interface NetworkCounters {
 
 export function networkCounters(): NetworkCounters {
   return { badFrames: 0, droppedMessages: 0, refusedHellos: 0 };
-}
-
-/** For replicas that have more than one address. */
-export interface SeveralAddresses {
-  /** In place of the single address. */
-  readonly listen: readonly ListenPlace[];
-  /** Where else the replica with this address can be reached. */
-  readonly othersOf: (address: HostPort) => readonly HostPort[];
 }
 
 export interface TcpNetworkOptions {
