@@ -175,8 +175,8 @@ export const PLANTED_BUGS: readonly Mutant[] = [
     name: "checkpoint early",
     what: "a checkpoint of the index counts as whole before its last chunk",
     file: "src/server/kv/persistence/record-committer.ts",
-    find: "if (pending === null || pending.next !== null)",
-    replace: "if (pending === null)",
+    find: "pending === null || pending.next !== null ||",
+    replace: "pending === null ||",
   },
   {
     name: "old first",
