@@ -1,11 +1,10 @@
 // Inspects the store of the key-value server. It works on a copy, because lmdb writes even when it only reads.
-import { execFile } from "node:child_process";
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { SET_ASIDE } from "../../library/node/directory/whole-directory.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import { isOutOfMemory, isSignalOfDamage, memoryFlags, reasonOfEnd } from "../lmdb/reader-process.js";
+import { askReader } from "../lmdb/reader-process.js";
 import { withStoreCopy } from "../lmdb/store-copy.js";
 import { StoreMark } from "../lmdb/store-mark.js";
 import { type Inspection, KEEP_DAMAGED } from "./inspection.js";
@@ -13,7 +12,6 @@ import type { StoreReport } from "./store-child.js";
 
 const CHILD = fileURLToPath(new URL("store-child.js", import.meta.url));
 const FILE = join("store", "data.mdb");
-const MOST_OUTPUT = 1 << 20;
 /** In a damaged tree lmdb may loop forever, so reading is limited to this time, plus some for each byte of the file. */
 const LONGEST_MS = 60_000;
 const MS_PER_BYTE = 1 / 2000;
@@ -121,40 +119,15 @@ async function inspectMark(path: string, found: Inspection): Promise<void> {
 }
 
 /** Lets another process read the store in `directory`, and ends it after `longestMs`. */
-export function ask(
+export async function ask(
   directory: string,
   isDeep: boolean,
   longestMs: number,
   child = CHILD,
 ): Promise<StoreReport> {
-  const args = [...memoryFlags(), child, directory, isDeep ? "deep" : "head"];
-  const limits = { maxBuffer: MOST_OUTPUT, timeout: longestMs, killSignal: "SIGKILL" } as const;
-  return new Promise((resolve, reject) => {
-    execFile(process.execPath, args, limits, (error, stdout, stderr) => {
-      if (error === null) {
-        resolve(JSON.parse(stdout) as StoreReport);
-        return;
-      }
-      const signal = error.signal ?? null;
-      const wasOutOfMemory = isOutOfMemory(stderr);
-      if (error.killed && signal === "SIGKILL") resolve(broken("reading them never finishes"));
-      else if (isSignalOfDamage(signal, wasOutOfMemory) || isAbort(stderr))
-        resolve(broken("reading them crashed the process"));
-      else {
-        const reason = reasonOfEnd(signal, error.code, wasOutOfMemory, stderr);
-        reject(new DataDirectoryError(`cannot check the store: ${reason}`));
-      }
-    });
-  });
-}
-
-/** For pages that lmdb cannot make sense of. */
-function broken(how: string): StoreReport {
-  const faults = [`the pages of lmdb are damaged: ${how}`];
+  const outcome = await askReader<StoreReport>([child, directory, isDeep ? "deep" : "head"], longestMs);
+  if ("answer" in outcome) return outcome.answer;
+  if ("failure" in outcome) throw new DataDirectoryError(`cannot check the store: ${outcome.failure}`);
+  const faults = [`the pages of lmdb are damaged: reading them ${outcome.damage}`];
   return { head: null, keys: 0, bytes: 0, faults, isUnknown: false };
-}
-
-/** lmdb's own errors contain its error code. */
-function isAbort(stderr: string): boolean {
-  return /MDB_(CORRUPTED|PAGE_NOTFOUND|PANIC|INVALID|BAD_TXN)|Assertion/.test(stderr);
 }

@@ -1,14 +1,13 @@
 // Inspects a copy of a store in a separate process, because lmdb may crash the process that reads damaged pages.
-// Arguments: the directory, and `deep` to read every record. Prints one line of JSON.
+// Arguments: the directory, and `deep` to read every record.
 
 import { decodeMeta, type NotedDigest } from "../../library/replica/state/meta.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { decodeHead, FRESH_HEAD, type Head } from "../kv/persistence/head.js";
 import { loadStore } from "../kv/persistence/loader.js";
 import { recordName, StoreCorrupt, UnknownStoreFormat } from "../kv/records/record-store.js";
 import type { MvccStore } from "../kv/state/mvcc-store.js";
 import { outlinesOf } from "../kv/state/record.js";
-import { giveUp } from "../lmdb/reader-process.js";
+import { answerWith } from "../lmdb/reader-process.js";
 import { LmdbRecordStore } from "../lmdb/record-store.js";
 
 export interface StoreReport {
@@ -38,7 +37,6 @@ async function report(directory: string, isDeep: boolean): Promise<StoreReport> 
   try {
     records = await LmdbRecordStore.open(directory);
   } catch (error) {
-    if (error instanceof DataDirectoryError) giveUp(error);
     return { ...NOTHING, faults: [sentence(error)], isUnknown: error instanceof UnknownStoreFormat };
   }
   try {
@@ -130,5 +128,4 @@ function faultOf(records: LmdbRecordStore, key: string, main: number, sub: numbe
 }
 
 const [directory, depth] = process.argv.slice(2);
-const found = await report(directory!, depth === "deep");
-process.stdout.write(`${JSON.stringify(found)}\n`);
+await answerWith(() => report(directory!, depth === "deep"));

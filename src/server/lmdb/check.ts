@@ -1,13 +1,18 @@
 // Reads a whole store in a separate process, because lmdb may crash: `node check.js DIRECTORY`. Prints a line per
-// slice to show progress. Exit status: 3 if the store is damaged (with the reason in the last line), 4 if it has
-// another version.
+// slice to show progress, and then its verdict.
 
 import { StateCorrupt } from "../../library/machine/machine.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { UnknownStoreFormat } from "../kv/records/record-store.js";
-import { DAMAGED_STATUS, giveUp, UNKNOWN_STATUS } from "./reader-process.js";
+import { answerWith } from "./reader-process.js";
 import { LmdbRecordStore } from "./record-store.js";
 import { UNWATCHED } from "./store-watch.js";
+
+export interface Verdict {
+  /** What is wrong with the store, or null. */
+  readonly fault: string | null;
+  /** The store is intact, but belongs to another version. */
+  readonly isUnknown: boolean;
+}
 
 /** Maximum duration of a slice. */
 const SLICE_MS = 100;
@@ -29,12 +34,13 @@ async function check(directory: string): Promise<void> {
   await machine.close();
 }
 
-try {
-  await check(process.argv[2]!);
-} catch (error) {
-  if (error instanceof DataDirectoryError) giveUp(error);
-  const isUnknown = error instanceof UnknownStoreFormat;
-  if (!(error instanceof StateCorrupt || isUnknown)) throw error;
-  process.stdout.write(`${error.message}\n`);
-  process.exit(isUnknown ? UNKNOWN_STATUS : DAMAGED_STATUS);
-}
+await answerWith(async (): Promise<Verdict> => {
+  try {
+    await check(process.argv[2]!);
+    return { fault: null, isUnknown: false };
+  } catch (error) {
+    const isUnknown = error instanceof UnknownStoreFormat;
+    if (!(error instanceof StateCorrupt || isUnknown)) throw error;
+    return { fault: error.message, isUnknown };
+  }
+});

@@ -273,10 +273,15 @@ describe("a store that crashes the process that opens it", () => {
       await assertReplaced(lab, /revision 14\.0 is damaged/);
     }));
 
+  const answering = `
+    import { answerWith } from ${JSON.stringify(new URL("./reader-process.js", import.meta.url).href)};
+    const answer = (fault) => answerWith(async () => ({ fault, isUnknown: false }));`;
   const endless = "while (true) {}";
   const programs: readonly (readonly [string, string | RegExp | null])[] = [
-    ["process.exit(0)", null],
-    ['console.log("opened"); console.log("it is so"); process.exit(3)', "it is so"],
+    ["await answer(null)", null],
+    ['console.log("opened"); await answer("it is so")', "it is so"],
+    ['await answer(null); process.on("exit", () => { for (;;); })', null],
+    ["await answer(null); process.abort()", null],
     ['process.kill(process.pid, "SIGBUS"); setInterval(() => {}, 1000)', /crashed the process with SIGBUS/],
     ["process.abort()", /crashed the process with SIGABRT/],
     [endless, /reading it never finishes/],
@@ -285,7 +290,7 @@ describe("a store that crashes the process that opens it", () => {
     test(`the result of the checking process is understood: ${program}`, async () => {
       const folder = scratchFolder();
       const path = join(folder, "check.mjs");
-      await writeFile(path, program);
+      await writeFile(path, answering + program);
       const found = await checkInChild(folder, path, program === endless ? 1_000 : 60_000);
       if (expected instanceof RegExp) assert.match(found ?? "", expected);
       else assert.equal(found, expected);
@@ -297,6 +302,7 @@ describe("a store that crashes the process that opens it", () => {
     const path = join(folder, "check.mjs");
     for (const program of [
       'throw new Error("no memory")',
+      "process.exit(0)",
       'process.kill(process.pid, "SIGTERM"); setInterval(() => {}, 9)',
       'process.kill(process.pid, "SIGKILL"); setInterval(() => {}, 9)',
       // V8's message for this, followed by a long stack trace.
@@ -312,7 +318,7 @@ describe("a store that crashes the process that opens it", () => {
     const path = join(folder, "check.mjs");
     await writeFile(
       path,
-      'setInterval(() => console.log("opening"), 10); setTimeout(() => process.exit(0), 900)',
+      `${answering} setInterval(() => console.log("opening"), 10); setTimeout(answer, 900, null)`,
     );
     const checked = checkInChild(folder, path, 600);
     await new Promise(setImmediate);
@@ -325,7 +331,7 @@ describe("a store that crashes the process that opens it", () => {
     const path = join(folder, "check.mjs");
     await writeFile(
       path,
-      'import v8 from "node:v8"; console.log(v8.getHeapStatistics().heap_size_limit); process.exit(3)',
+      `${answering} import v8 from "node:v8"; await answer(v8.getHeapStatistics().heap_size_limit)`,
     );
     const script = `
       import { checkInChild } from ${JSON.stringify(new URL("./store-check.js", import.meta.url).href)};

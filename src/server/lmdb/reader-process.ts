@@ -1,56 +1,89 @@
-// Runs another process that reads a store, because lmdb may crash. Rule: a crash only counts as damage if there is no
-// other explanation, because a damaged store is set aside.
+// Runs another process that reads a store, because lmdb may crash or loop forever. Rule: an end without an answer only
+// counts as damage if there is no other explanation, because a damaged store is set aside.
+import { spawn } from "node:child_process";
+import { createInterface } from "node:readline";
 import { getHeapStatistics } from "node:v8";
+import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 
-/** What `check.ts` ends with if the store is damaged. */
-export const DAMAGED_STATUS = 3;
-/** What `check.ts` ends with if the store has another version. */
-export const UNKNOWN_STATUS = 4;
-/** What a reader ends with if it cannot open the store, for a reason that says nothing about it. */
-const GIVEN_UP_STATUS = 5;
-
+/** Begins the reader's last line. Any other line only shows progress. */
+const LAST_LINE = "answer ";
+/** The limit of silence is counted in this many parts. However long this process is suspended, that is one part. */
+const PARTS = 60;
 /** Signals that end a process if a mapped file is damaged. */
-const SIGNALS_OF_DAMAGE: readonly (string | null)[] = [
-  "SIGBUS",
-  "SIGSEGV",
-  "SIGABRT",
-  "SIGILL",
-  "SIGTRAP",
-  "SIGFPE",
-];
-
-/** Ends the reading process, so that `reasonOfEnd` returns the message. */
-export function giveUp({ message }: Error): never {
-  process.stderr.write(`${message}\n`);
-  process.exit(GIVEN_UP_STATUS);
-}
-
-/** Gives the process as much memory as this one, because it needs as much for the same store. */
-export function memoryFlags(): string[] {
-  return [`--max-old-space-size=${Math.ceil(getHeapStatistics().heap_size_limit / 2 ** 20)}`];
-}
-
+const SIGNALS_OF_DAMAGE = ["SIGBUS", "SIGSEGV", "SIGABRT", "SIGILL", "SIGTRAP", "SIGFPE"];
+const ERROR_OF_LMDB = /MDB_(CORRUPTED|PAGE_NOTFOUND|PANIC|INVALID|BAD_TXN)/;
 /** V8 ends a process that is out of memory with the same signals as damage. */
-export function isOutOfMemory(stderr: string): boolean {
-  return /JavaScript heap out of memory|Array buffer allocation failed|Cannot allocate memory/.test(stderr);
+const OUT_OF_MEMORY = /JavaScript heap out of memory|Array buffer allocation failed|Cannot allocate memory/;
+
+/** `damage` completes "reading it". `failure` says nothing about the store. */
+export type Outcome<Answer> =
+  | { readonly answer: Answer }
+  | { readonly damage: string }
+  | { readonly failure: string };
+
+/** The main function of a reader. The process is killed as soon as `read` has settled. */
+export async function answerWith<Answer>(read: () => Promise<Answer>): Promise<void> {
+  const outcome = await read().then<Outcome<Answer>, Outcome<Answer>>(
+    (answer) => ({ answer }),
+    (error: unknown) => {
+      if (!(error instanceof DataDirectoryError)) throw error;
+      return { failure: error.message };
+    },
+  );
+  process.stdout.write(`${LAST_LINE}${JSON.stringify(outcome)}\n`);
 }
 
-export function isSignalOfDamage(signal: string | null, wasOutOfMemory: boolean): boolean {
-  return !wasOutOfMemory && SIGNALS_OF_DAMAGE.includes(signal);
+/** Runs a program that calls `answerWith`, and ends it if it prints nothing for `silentMs`. */
+export function askReader<Answer>(args: readonly string[], silentMs: number): Promise<Outcome<Answer>> {
+  // It needs as much memory as this process for the same store.
+  const memory = `--max-old-space-size=${Math.ceil(getHeapStatistics().heap_size_limit / 2 ** 20)}`;
+  const child = spawn(process.execPath, [memory, ...args], { stdio: ["ignore", "pipe", "pipe"] });
+  let outcome: Outcome<Answer> | undefined;
+  let stderr = "";
+  let wasOutOfMemory = false;
+  let silentParts = 0;
+  const end = (found: Outcome<Answer>): void => {
+    outcome = found;
+    child.kill("SIGKILL");
+  };
+  const timer = setInterval(() => {
+    silentParts += 1;
+    if (silentParts === PARTS) end(outcome ?? { damage: "never finishes" });
+  }, silentMs / PARTS);
+  createInterface({ input: child.stdout }).on("line", (line) => {
+    silentParts = 0;
+    // Its exit is not waited for: Node.js can deadlock there (https://github.com/nodejs/node/issues/54918).
+    if (line.startsWith(LAST_LINE) && line.endsWith("}")) end(JSON.parse(line.slice(LAST_LINE.length)));
+  });
+  child.stderr.on("data", (chunk: Buffer) => {
+    stderr += chunk.toString();
+    wasOutOfMemory ||= OUT_OF_MEMORY.test(stderr);
+    stderr = stderr.slice(-2_000);
+  });
+  return new Promise<Outcome<Answer>>((resolve, reject) => {
+    child.on("error", reject);
+    child.on("close", (status, signal) =>
+      resolve(outcome ?? explain(status, signal, wasOutOfMemory, stderr)),
+    );
+  }).finally(() => clearInterval(timer));
 }
 
-/** Explains why the process has ended, in cases that say nothing about the store. */
-export function reasonOfEnd(
+function explain(
+  status: number | null,
   signal: string | null,
-  status: unknown,
   wasOutOfMemory: boolean,
   stderr: string,
-): string {
-  if (status === GIVEN_UP_STATUS) return stderr.trim();
+): Outcome<never> {
   if (wasOutOfMemory) {
-    return "the checking process ran out of memory; give Node.js more, for example with NODE_OPTIONS=--max-old-space-size=8192";
+    const advice = "give Node.js more, for example with NODE_OPTIONS=--max-old-space-size=8192";
+    return { failure: `the checking process ran out of memory; ${advice}` };
   }
-  if (signal === "SIGKILL")
-    return "the checking process was ended by SIGKILL, perhaps because the machine ran out of memory";
-  return `the checking process ended with ${signal ?? `status ${status}`}: ${stderr.trim().slice(-2_000)}`;
+  if (signal === "SIGKILL") {
+    return {
+      failure: "the checking process was ended by SIGKILL, perhaps because the machine ran out of memory",
+    };
+  }
+  const cause = SIGNALS_OF_DAMAGE.find((each) => each === signal) ?? ERROR_OF_LMDB.exec(stderr)?.[0];
+  if (cause !== undefined) return { damage: `crashed the process with ${cause}` };
+  return { failure: `the checking process ended with ${signal ?? `status ${status}`}: ${stderr.trim()}` };
 }
