@@ -13,6 +13,7 @@ export { type ContractCase, type ContractSubject, machineContract } from "./libr
 export { type JsonMachineOptions, jsonMachine } from "./library/machine/json-machine.js";
 export {
   type DurableState,
+  type FirstStateControl,
   type MachineControl,
   MachineMismatch,
   NotLeading,
@@ -21,6 +22,12 @@ export {
   type StateMachine,
   StateNotWritable,
 } from "./library/machine/machine.js";
+export {
+  type NamedCommands,
+  type NamedCommandsOptions,
+  type NamedPart,
+  namedCommands,
+} from "./library/machine/named-commands.js";
 export type {
   AnyFunctions,
   ArgumentOf,
@@ -34,6 +41,7 @@ export type {
   ResultOf,
 } from "./library/machine/named-functions.js";
 export type { NamedMachineOptions } from "./library/machine/named-machine.js";
+export type { Migrations, NamedState } from "./library/machine/named-state.js";
 export type { JsonMachine } from "./library/machine/saving.js";
 export type { MachineSource } from "./library/node/embedded-storage.js";
 export { ListenError } from "./library/node/network/listen-error.js";

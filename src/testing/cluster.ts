@@ -123,6 +123,35 @@ export class Cluster {
     await this.until(running, running.replica.started(), { replica, name: "started" });
   }
 
+  /** The replica runs `program` from its next start on. */
+  install(replica: number, program: MakeMachine): void {
+    this.#note(`install another program on replica ${replica}`);
+    this.host(replica).program = program;
+  }
+
+  /** The version that all running replicas have, but that is not in force on all of them; otherwise null. */
+  get #awaitedVersion(): number | null {
+    if (this.running.length < this.ids.length) return null;
+    const controls = this.running.map(({ running }) => running!.machine?.control);
+    const version = Math.min(...controls.map((control) => control?.version ?? 0));
+    return controls.some((control) => (control?.inForce() ?? version) < version) ? version : null;
+  }
+
+  /** Fails if a migration does, or if a first state does not fit the cluster's. Only for a cluster at rest. */
+  #checkVersions(): void {
+    const version = this.#awaitedVersion;
+    for (const { running } of this.running) {
+      const control = running!.machine?.control;
+      try {
+        if (version !== null) control!.raise(version);
+      } catch (error) {
+        this.fail(error as Error);
+      }
+      const complaint = control?.first?.complaint() ?? null;
+      if (complaint !== null) this.fail(new Error(complaint));
+    }
+  }
+
   crash(id: number): void {
     this.host(id).crash();
     this.#note(`crash replica ${id}`);
@@ -170,14 +199,20 @@ export class Cluster {
     this.#network.changed();
   }
 
-  /** Waits until all running replicas have executed the same commands, and compares their states. */
+  /**
+   * Waits until all running replicas have executed the same commands, and a version that all have is in force. Compares
+   * their states.
+   */
   async settle(): Promise<void> {
     const { queue } = this.time;
     const until = queue.now + SETTLING_MS;
     for (let before = -1; ; ) {
       const slot = this.#commonSlot();
       // What is on its way may still add to it.
-      if (slot !== null && slot === before) break;
+      if (slot !== null && slot === before) {
+        this.#checkVersions();
+        if (this.#awaitedVersion === null) break;
+      }
       before = slot ?? -1;
       if (queue.now >= until) throw this.#withHistory(new Error(this.#unsettled()));
       await this.time.pass(LOOK_MS);

@@ -120,7 +120,8 @@ export class Executions {
       return null;
     }
     const { digest, steps } = digestOf(machine);
-    this.#toSkip = steps - 1;
+    // Even the smallest state takes two.
+    this.#toSkip = Math.max(0, steps - 2);
     return digest;
   }
 }

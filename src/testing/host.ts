@@ -59,10 +59,13 @@ export class Host {
   #starts = 0;
   /** Null while it is down. */
   running: Running | null = null;
+  /** The program that it starts with the next time. */
+  program: MakeMachine;
 
   constructor(options: HostOptions) {
     this.id = options.id;
     this.#options = options;
+    this.program = options.machine;
     this.#host = new VirtualHost(options.id, options.network, options.random);
     this.#disk = new VirtualDisk(options.queue, options.random);
   }
@@ -90,8 +93,8 @@ export class Host {
   }
 
   async #openMachine(queue: EventQueue): Promise<SomeMachine> {
-    const { id, machine: make, random, executions } = this.#options;
-    const machine = await make();
+    const { id, random, executions } = this.#options;
+    const machine = await this.program();
     checkMachine(machine);
     if (used.has(machine)) {
       throw new TypeError(

@@ -19,11 +19,12 @@ import { Refusals } from "./refusals.js";
 import { saveRun } from "./save-run.js";
 import { shrinkSteps } from "./shrink-steps.js";
 import type { CommandOf, QueryOf, SomeMachine, StateOf } from "./some-machine.js";
-import { drawSteps, perform, type Step } from "./steps.js";
+import { commandIn, drawSteps, perform, type Step } from "./steps.js";
 
 export interface SimulateOptions<
   Machine extends SomeMachine,
   Command extends CommandOf<Machine> = CommandOf<Machine>,
+  Next extends SomeMachine = SomeMachine,
 > {
   /** Makes a new state machine. It is called whenever a replica starts. */
   readonly machine: () => Machine;
@@ -35,6 +36,11 @@ export interface SimulateOptions<
    */
   readonly invariant?: ((state: StateOf<Machine>) => boolean) | undefined;
   readonly query?: QueryOf<Machine> | undefined;
+  /**
+   * The next release of the program. In each run, the replicas are upgraded to its `machine` one by one, during the
+   * commands and faults. Its `commands`, `invariant` and `query` are used once its version is in force.
+   */
+  readonly upgrade?: Pick<SimulateOptions<Next>, "machine" | "commands" | "invariant" | "query"> | undefined;
   /** How many runs to make, each with another seed. Default: 100. */
   readonly seeds?: number | undefined;
   /** The seed of the first run. Default: 1. */
@@ -56,7 +62,8 @@ export async function simulate<
   Machine extends SomeMachine,
   // `const`, so that a function that returns a text returns the name of a command.
   const Command extends CommandOf<Machine> = CommandOf<Machine>,
->(options: SimulateOptions<Machine, Command>): Promise<void> {
+  Next extends SomeMachine = SomeMachine,
+>(options: SimulateOptions<Machine, Command, Next>): Promise<void> {
   const simulation = checked(options as unknown as Given);
   const { given, seeds, seed: first, steps } = simulation;
   // A mistake in the options shows here, before anything is simulated.
@@ -91,6 +98,7 @@ const OPTIONS = [
   "commands",
   "invariant",
   "query",
+  "upgrade",
   "seeds",
   "seed",
   "commandsPerSeed",
@@ -102,6 +110,12 @@ function checked(options: Given): Simulation {
   checkKnown("simulate", options, OPTIONS);
   const { machine, commands, invariant, steps, seeds = 100, commandsPerSeed = 100 } = options;
   checkMake(machine);
+  if (options.upgrade !== undefined) {
+    if (typeof options.upgrade !== "object")
+      throw new TypeError("upgrade must be an object, such as { machine: nextVersion }");
+    checkKnown("upgrade", options.upgrade, ["machine", "commands", "invariant", "query"]);
+    checkMake(options.upgrade.machine);
+  }
   if (steps === undefined && typeof commands !== "function") {
     throw new TypeError(
       "simulate needs the option commands, a function that returns a random command, such as (random) => " +
@@ -124,9 +138,15 @@ function checked(options: Given): Simulation {
 function draw({ given, replicas, commandsPerSeed }: Simulation, seed: number): Step<unknown>[] {
   const random = new Random(seed + 2 ** 40);
   const next = () => random.next();
-  const commands = Array.from({ length: commandsPerSeed }, () => given.commands!(next));
+  const drawn = (make: Given["commands"]) => Array.from({ length: commandsPerSeed }, () => make!(next));
+  const { commands, upgrade } = given;
   const ids = Array.from({ length: replicas }, (_, i) => i + 1);
-  return drawSteps(random, ids, commands);
+  return drawSteps(
+    random,
+    ids,
+    drawn(commands),
+    upgrade === undefined ? null : drawn(upgrade.commands ?? commands),
+  );
 }
 
 /** What may happen to a call in a faulty cluster. */
@@ -141,25 +161,30 @@ async function run(
   recorder?: Recorder,
 ): Promise<Error | null> {
   const fail = (error: Error) => cluster.fail(error);
+  const { upgrade } = given;
+  const oldVersion = upgrade === undefined ? undefined : given.machine().control?.version;
+  const isNew = ({ control }: SomeMachine) =>
+    (control?.inForce() ?? 0) > (oldVersion ?? Number.POSITIVE_INFINITY);
   const cluster: Cluster = new Cluster({
     machine: given.machine,
     replicas,
     seed,
     recorder,
     onExecuted: (execution) => {
-      checkInvariant(given, execution.machine, () => `after ${commandOf(execution)}`).catch(fail);
+      const rules = isNew(execution.machine) ? upgrade! : given;
+      checkInvariant(rules, execution.machine, () => `after ${commandOf(execution)}`).catch(fail);
     },
   });
   await cluster.form();
   const answers: Promise<void>[] = [];
   const begin = (step: Step<unknown>) => {
-    const answer = perform(cluster, step).then(
+    const answer = perform(cluster, step, upgrade?.machine).then(
       (isExecuted) => {
-        if (isExecuted && "propose" in step) refusals?.executed(step.propose);
+        if (isExecuted) refusals?.executed(commandIn(step));
       },
       (error: Error) => {
         if (!EXPECTED.some((kind) => error instanceof kind)) fail(error);
-        if (error instanceof CommandRefused && "propose" in step) refusals?.refused(step.propose, error);
+        if (error instanceof CommandRefused) refusals?.refused(commandIn(step), error);
       },
     );
     answers.push(answer);
@@ -205,16 +230,23 @@ async function withFilm(
 
 /** The call that repeats a run. */
 function callOf(given: Given, seed: number, steps: readonly Step<unknown>[]): string {
-  const { machine, invariant, query, replicas } = given;
+  const { upgrade, replicas } = given;
   const options = [
-    `machine${sourceOf("machine", machine)}`,
-    ...(invariant === undefined ? [] : [`invariant${sourceOf("invariant", invariant)}`]),
-    ...(query === undefined ? [] : [`query: ${literalOf(query)}`]),
+    ...programOf(given),
+    ...(upgrade === undefined ? [] : [`upgrade: { ${programOf(upgrade).join(", ")} }`]),
     ...(replicas === undefined ? [] : [`replicas: ${replicas}`]),
     `seed: ${seed}`,
     `steps: [${steps.map((step) => `\n    ${literalOf(step)},`).join("")}\n  ]`,
   ];
   return `await simulate({\n${options.map((option) => `  ${option},\n`).join("")}});`;
+}
+
+function programOf({ machine, invariant, query }: Pick<Given, "machine" | "invariant" | "query">): string[] {
+  return [
+    `machine${sourceOf("machine", machine)}`,
+    ...(invariant === undefined ? [] : [`invariant${sourceOf("invariant", invariant)}`]),
+    ...(query === undefined ? [] : [`query: ${literalOf(query)}`]),
+  ];
 }
 
 /** A longer function is not repeated. */

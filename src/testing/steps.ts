@@ -2,6 +2,8 @@
 // pasted into a test to repeat a run.
 import type { Random } from "../base/random.js";
 import type { Cluster } from "./cluster.js";
+import type { MakeMachine } from "./host.js";
+import type { SomeMachine } from "./some-machine.js";
 
 /** Something that happens `after` so many milliseconds of virtual time since the step before. */
 export type Step<Command> = { readonly after?: number | undefined } & (
@@ -10,6 +12,10 @@ export type Step<Command> = { readonly after?: number | undefined } & (
   | { readonly heal: true }
   | { readonly crash: number }
   | { readonly restart: number }
+  /** The replica is killed, and starts with the machine of `upgrade`. */
+  | { readonly upgrade: number }
+  /** Left out if the new version is not in force yet. */
+  | { readonly proposeNew: unknown; readonly on: number }
 );
 
 interface Timed<Command> {
@@ -23,13 +29,34 @@ const PAUSES = 0.125;
 const PAUSE_MS = 60;
 /** The longest crash or cut: long enough for an election. */
 const FAULT_MS = 1500;
+/** From the last upgrade until the new version is usually in force. */
+const RAISING_MS = 3000;
 
-/** Commands at random times, and during them one crash with its restart, and one cut that heals. */
+/**
+ * Commands at random times, and during them one crash with its restart, and one cut that heals. With `newCommands`, all
+ * replicas are upgraded meanwhile, and those follow with faults of their own.
+ */
 export function drawSteps<Command>(
   random: Random,
   ids: readonly number[],
   commands: readonly Command[],
+  newCommands: readonly Command[] | null = null,
 ): Step<Command>[] {
+  const all = drawTimed(random, ids, commands);
+  if (newCommands === null) return inOrder(all);
+  const end = all.reduce((latest, { at }) => Math.max(latest, at), 0);
+  for (const upgrade of ids) all.push({ at: random.next() * end, step: { upgrade } });
+  const begin = end + random.next() * RAISING_MS;
+  for (const { at, step } of drawTimed(random, ids, newCommands))
+    all.push({ at: begin + at, step: "propose" in step ? { proposeNew: step.propose, on: step.on } : step });
+  return inOrder(all);
+}
+
+function drawTimed<Command>(
+  random: Random,
+  ids: readonly number[],
+  commands: readonly Command[],
+): Timed<Command>[] {
   const id = () => ids[random.below(ids.length)]!;
   const all: Timed<Command>[] = [];
   let end = 0;
@@ -48,7 +75,7 @@ export function drawSteps<Command>(
   const alone = id();
   const others = ids.filter((other) => other !== alone);
   if (others.length > 0) fault({ cut: [[alone], others] }, { heal: true });
-  return inOrder(all);
+  return all;
 }
 
 function inOrder<Command>(all: Timed<Command>[]): Step<Command>[] {
@@ -66,20 +93,42 @@ function inOrder<Command>(all: Timed<Command>[]): Step<Command>[] {
  * Makes the step happen, and waits for the answer. Steps that no longer make sense, because others were left out, do
  * nothing. Returns whether a command was executed.
  */
-export async function perform(cluster: Cluster, step: Step<unknown>): Promise<boolean> {
+export async function perform(
+  cluster: Cluster,
+  step: Step<unknown>,
+  next: MakeMachine | undefined,
+): Promise<boolean> {
   if ("cut" in step) cluster.cut(step.cut);
   else if ("heal" in step) cluster.heal();
   else if ("crash" in step) {
     if (cluster.host(step.crash).running !== null) cluster.crash(step.crash);
   } else if ("restart" in step) {
     if (cluster.host(step.restart).running === null) await cluster.start(step.restart);
+  } else if ("upgrade" in step) {
+    if (next === undefined)
+      throw new TypeError("a step upgrades a replica, but simulate has no option upgrade");
+    if (cluster.host(step.upgrade).running !== null) cluster.crash(step.upgrade);
+    cluster.install(step.upgrade, next);
+    await cluster.start(step.upgrade);
   } else {
     const host = cluster.running.find(({ id }) => id >= step.on) ?? cluster.running[0];
     if (host === undefined) return false;
     const running = host.running!;
-    const answer = running.replica.propose(step.propose);
+    if ("proposeNew" in step && !isUpgraded(cluster, running.machine, next)) return false;
+    const answer = running.replica.propose(commandIn(step));
     await cluster.until(running, answer, { replica: host.id, name: "propose" });
     return true;
   }
   return false;
+}
+
+/** Undefined if the step proposes none. */
+export function commandIn(step: Step<unknown>): unknown {
+  return "propose" in step ? step.propose : "proposeNew" in step ? step.proposeNew : undefined;
+}
+
+/** Whether all replicas have the program `next`, and `machine` has its version in force. */
+function isUpgraded(cluster: Cluster, machine: SomeMachine | null, next: MakeMachine | undefined): boolean {
+  if (machine === null || cluster.ids.some((id) => cluster.host(id).program !== next)) return false;
+  return machine.control === undefined || machine.control.inForce() === machine.control.version;
 }

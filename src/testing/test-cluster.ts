@@ -36,8 +36,16 @@ export interface TestCluster<Machine extends SomeMachine> {
   /** Starts a replica again, and resolves when it has read its disk. One that is running is closed before. */
   restart(id: number): Promise<ReplicaOf<Machine>>;
   /**
-   * Waits until all running replicas have executed the same commands. Rejects with the history if their states differ,
-   * or if they do not get that far.
+   * Restarts a replica with another program, which it keeps from then on. Returns this cluster, with the types of the
+   * new machine.
+   */
+  upgrade<Next extends SomeMachine>(
+    id: number,
+    machine: () => Next | Promise<Next>,
+  ): Promise<TestCluster<Next>>;
+  /**
+   * Waits until all running replicas have executed the same commands, and a version that all have is in force. Rejects
+   * with the history if their states differ, if a migration fails or is missing, or if they do not get that far.
    */
   settled(): Promise<void>;
   /** Lets this many milliseconds of virtual time pass. */
@@ -103,6 +111,16 @@ class World<Machine extends SomeMachine> implements TestCluster<Machine> {
     if (host.running !== null) await this.#cluster.close(id);
     await this.#cluster.start(id);
     return this.replica(id);
+  }
+
+  async upgrade<Next extends SomeMachine>(
+    id: number,
+    machine: () => Next | Promise<Next>,
+  ): Promise<TestCluster<Next>> {
+    checkMake(machine);
+    this.#cluster.install(this.#host(id).id, machine);
+    await this.restart(id);
+    return new World(this.#cluster);
   }
 
   async settled(): Promise<void> {

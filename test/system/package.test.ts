@@ -268,7 +268,7 @@ describe("npm pack", () => {
     assert.equal(run(project, process.execPath, "out/worker.js"), "working on: say hello\n");
     assert.ok(commands.includes("node --test"));
     const tests = [...programs.keys()].filter((name) => name.endsWith(".test.ts"));
-    assert.deepEqual(tests, ["counter.test.ts", "contract.test.ts"]);
+    assert.deepEqual(tests, ["counter.test.ts", "upgrade.test.ts", "contract.test.ts"]);
     const compiled = tests.map((name) => `out/${name.replace(".ts", ".js")}`);
     const tested = run(project, process.execPath, "--test", "--test-reporter=tap", ...compiled);
     assert.match(tested, /# fail 0\n/);

@@ -7,6 +7,7 @@ import type { NewAddress, NewMember } from "../replica/members/requests.js";
 import type { ProposeOptions, ReadOptions, ReadyOptions, Replica } from "../replica/replica.js";
 import type { ReplicaEvents, ReplicaMeasurements, ReplicaStatus, StateSnapshot } from "../replica/status.js";
 import { type AppliedCommand, type AppliedOptions, applied, History } from "./applied.js";
+import { ClusterStart } from "./cluster-start.js";
 import { type LeaderWork, lead } from "./lead.js";
 import { methodsFor } from "./methods.js";
 import { proposeAll } from "./propose-all.js";
@@ -18,8 +19,9 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
   /** Resolves when the replica has read its data and listens. Rejects with the reason if it cannot start. */
   started(): Promise<void>;
   /**
-   * Resolves when there is also a leader, so that commands and reads are served. Rejects like `started`. It waits as
-   * long as it takes, unless `signal` is aborted: then it rejects with `Unavailable` and the members that are missing.
+   * Resolves when there is also a leader and this replica has caught up with it, so that commands and reads are served.
+   * Rejects like `started`. It waits as long as it takes, unless `signal` is aborted: then it rejects with
+   * `Unavailable` and the members that are missing.
    */
   ready(options?: ReadyOptions): Promise<void>;
   /** Resolves with the reason if the replica had to stop, for example after a failed write. Exit the process then. */
@@ -58,8 +60,8 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
   /**
    * The answers to a query from this replica's state: one now, then one whenever commands have been executed, and
    * every `everyMs` if given. The query runs only while you wait for the next answer: you may miss states in between,
-   * but never the latest one. The same answer can come twice. Ends when the replica is closed. Throws what the query
-   * throws, or the reason if the replica had to stop.
+   * but never the latest one. Without `distinct`, the same answer can come twice. Ends when the replica is closed.
+   * Throws what the query throws, or the reason if the replica had to stop.
    */
   watch(query: Query, options?: WatchOptions): AsyncIterableIterator<Answer>;
   /**
@@ -133,14 +135,16 @@ export function embed<Command, Result, Query, Answer>(
   { measurements }: EmbeddedParts,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
   let history: History<Result> | null = null;
+  const start = new ClusterStart(replica);
   void keepVersion(replica);
+  void start.keepFirstState();
   const embedded: EmbeddedReplica<Command, Result, Query, Answer> = {
     started: () => replica.started(),
-    ready: (options) => replica.ready(options),
+    ready: (options) => start.ready(options),
     crashed: replica.crashed,
-    propose: (command, options) => replica.propose(command, options),
-    proposeAll: (commands, options) => proposeAll(replica, commands, options),
-    read: (query, options) => replica.read(query, options),
+    propose: (command, options) => start.propose(command, options),
+    proposeAll: (commands, options) => proposeAll(start, commands, options),
+    read: (query, options) => start.read(query, options),
     snapshot: () => replica.snapshot(),
     watch: (query, options) => watch(replica, query, options),
     applied: (options) => {

@@ -1,14 +1,8 @@
 // The types of a replica whose machine has named commands and queries: `replica.commands.add("x")` is the same as
 // `replica.propose({ add: "x" })`.
 import type { StateMachine } from "../machine/machine.js";
-import type {
-  AnyFunctions,
-  ArgumentOf,
-  CallOf,
-  NamedMachine,
-  NameOf,
-  ResultOf,
-} from "../machine/named-functions.js";
+import type { NamedPart } from "../machine/named-commands.js";
+import type { AnyFunctions, ArgumentOf, CallOf, NameOf, ResultOf } from "../machine/named-functions.js";
 import type { ProposeOptions, ReadOptions } from "../replica/replica.js";
 import type { EmbeddedReplica } from "./embed.js";
 import type { WatchOptions } from "./watch.js";
@@ -46,7 +40,7 @@ export interface NamedReplica<Commands extends AnyFunctions, Queries extends Any
 /** The type of a replica with this machine. */
 export type ReplicaOf<Machine> = [Machine] extends [never]
   ? EmbeddedReplica<unknown, unknown, unknown, unknown>
-  : Machine extends NamedMachine<infer _State, infer Commands, infer Queries>
+  : Machine extends NamedPart<infer Commands, infer Queries>
     ? NamedReplica<Commands, Queries>
     : Machine extends StateMachine<infer Command, infer Result, infer Query, infer Answer>
       ? EmbeddedReplica<Command, Result, Query, Answer>

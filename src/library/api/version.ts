@@ -2,15 +2,17 @@
 // with a newer one tell the leader again and again, and the leader proposes the highest version that all of them have.
 // Rule: only recent reports count, because a member may have gone back to an older program.
 import { ByteReader, ByteWriter } from "../../base/bytes.js";
-import { messageOf } from "../../base/thrown.js";
 import type { MachineControl } from "../machine/machine.js";
-import { Closed, OutcomeUnknown, Overloaded, Unavailable } from "../replica/calls/errors.js";
 import { Topic } from "../replica/calls/questions.js";
 import type { Replica } from "../replica/replica.js";
+import { failsUnlessBusy } from "./busy.js";
 import { waitUntil } from "./waiting.js";
 
 const REPORT_MS = 1000;
 const RECENT_MS = 3 * REPORT_MS;
+/** To try a migration may take long. */
+const AFTER_FAILURE_MS = 30_000;
+const RAISING = "put the new version of the state machine in force";
 const NOTHING = new Uint8Array(0);
 
 /** Resolves when the version of this program is in force, or the replica is closed. */
@@ -27,7 +29,7 @@ export async function keepVersion<C, R, Q, A>(replica: Replica<C, R, Q, A>): Pro
   const isInForce = () => control.inForce() >= control.version;
   while (replica.isOpen && !isInForce()) {
     await waitUntil(replica, () => isInForce() || replica.leader !== 0);
-    await unlessBusy(replica, () => replica.askLeader(report, { topic: Topic.version }));
+    await failsUnlessBusy(replica, RAISING, () => replica.askLeader(report, { topic: Topic.version }));
     const next = clock.now() + REPORT_MS;
     await waitUntil(replica, () => isInForce() || clock.now() >= next, { at: next });
   }
@@ -39,13 +41,13 @@ class Reports<C, R, Q, A> {
   readonly #control: MachineControl;
   /** By member. */
   readonly #reports: Map<number, { readonly version: number; readonly at: number }>;
-  #isRaising: boolean;
+  #nextRaise: number;
 
   constructor(replica: Replica<C, R, Q, A>, control: MachineControl) {
     this.#replica = replica;
     this.#control = control;
     this.#reports = new Map();
-    this.#isRaising = false;
+    this.#nextRaise = Number.NEGATIVE_INFINITY;
   }
 
   add(report: Uint8Array): Uint8Array {
@@ -60,29 +62,23 @@ class Reports<C, R, Q, A> {
 
   async #raise(): Promise<void> {
     // A new member that has not started yet will get a state of the new version, or refuse to work.
-    const members = this.#replica.members().filter(({ hasStarted, goal }) => hasStarted && goal !== "gone");
+    const members = this.#replica
+      .members()
+      .filter(({ hasStarted, goal, isWitness }) => hasStarted && goal !== "gone" && !isWitness);
     const since = this.#replica.clock.now() - RECENT_MS;
     const versions = members.map(({ id }) => {
       const report = this.#reports.get(id);
       return report === undefined || report.at < since ? 0 : report.version;
     });
     const version = Math.min(...versions);
-    if (version <= this.#control.inForce() || this.#isRaising) return;
-    this.#isRaising = true;
-    await unlessBusy(this.#replica, () => this.#replica.proposeEncoded(this.#control.raise(version)));
-    this.#isRaising = false;
-  }
-}
-
-/** Whatever keeps a replica from serving is told elsewhere, and the next report tries again. */
-async function unlessBusy<C, R, Q, A>(
-  replica: Replica<C, R, Q, A>,
-  call: () => Promise<unknown>,
-): Promise<void> {
-  try {
-    await call();
-  } catch (error) {
-    if ([Unavailable, OutcomeUnknown, Overloaded, Closed].some((kind) => error instanceof kind)) return;
-    replica.report(`cannot put the new version of the state machine in force: ${messageOf(error)}`, error);
+    const { clock } = this.#replica;
+    if (version <= this.#control.inForce() || clock.now() < this.#nextRaise) return;
+    // A new cluster starts at its newest version, without migrations.
+    if (this.#control.first?.isRequired === true && this.#control.first.isUndecided()) return;
+    this.#nextRaise = Number.POSITIVE_INFINITY;
+    const hasFailed = await failsUnlessBusy(this.#replica, RAISING, () =>
+      this.#replica.proposeEncoded(this.#control.raise(version)),
+    );
+    this.#nextRaise = clock.now() + (hasFailed ? AFTER_FAILURE_MS : 0);
   }
 }

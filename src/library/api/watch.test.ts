@@ -139,3 +139,14 @@ test("wrong options are refused by the call itself", async () => {
   assert.throws(() => replica.watch("last", { signal }), { name: "TypeError", message: /^signal must be/ });
   await c.closeAll();
 });
+
+test("with distinct, an answer that is equal to the one before is left out", async () => {
+  const c = await started(1);
+  await c.propose(1, "a");
+  const answers = c.embedded(1).watch("last", { distinct: true, everyMs: 10 });
+  assert.equal((await c.clock.settle(answers.next())).value, "a");
+  const next = answers.next();
+  for (const word of "aab") await c.propose(1, word);
+  assert.equal((await c.clock.settle(next)).value, "b");
+  await c.closeAll();
+});

@@ -3,12 +3,15 @@
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import { copyOf } from "../machine/copy.js";
+import { differingPaths } from "../machine/differing-paths.js";
 import type { Replica } from "../replica/replica.js";
 import { waitUntil } from "./waiting.js";
 
 export interface WatchOptions {
   /** Also answers after this many milliseconds without a change, for answers that depend on the time. */
   readonly everyMs?: number | undefined;
+  /** Leaves out answers that are equal to the one before, compared by content. */
+  readonly distinct?: boolean | undefined;
   /** Ends the watch: the reader gets the signal's reason as an error. */
   readonly signal?: CancelSignal | undefined;
 }
@@ -19,12 +22,14 @@ export function watch<C, R, Q, A>(
   query: Q,
   options: WatchOptions = {},
 ): AsyncGenerator<A, void, void> {
-  checkKnown("watch", options, ["everyMs", "signal"]);
-  const { everyMs, signal } = options;
+  checkKnown("watch", options, ["everyMs", "distinct", "signal"]);
+  const { everyMs, distinct, signal } = options;
   checkSignal(signal);
   if (everyMs !== undefined && !(typeof everyMs === "number" && everyMs >= 1)) {
     throw new TypeError(`everyMs is ${String(everyMs)}, but must be a number of milliseconds, at least 1`);
   }
+  if (distinct !== undefined && typeof distinct !== "boolean")
+    throw new TypeError("distinct must be true or false");
   // The caller may change it.
   return answers(replica, copyOf(query), options);
 }
@@ -32,10 +37,11 @@ export function watch<C, R, Q, A>(
 async function* answers<C, R, Q, A>(
   replica: Replica<C, R, Q, A>,
   query: Q,
-  { everyMs = Number.POSITIVE_INFINITY, signal }: WatchOptions,
+  { everyMs = Number.POSITIVE_INFINITY, distinct = false, signal }: WatchOptions,
 ): AsyncGenerator<A, void, void> {
   const { clock } = replica;
   let seen = -1;
+  let last: { readonly answer: A } | null = null;
   let nextAt = Number.POSITIVE_INFINITY;
   const isDue = () => replica.isReadable && (replica.revision !== seen || clock.now() >= nextAt);
   for (;;) {
@@ -55,6 +61,9 @@ async function* answers<C, R, Q, A>(
       if (replica.isOpen) throw error;
       break;
     }
+    if (last !== null && differingPaths(last.answer, answer, 1).length === 0) continue;
+    // The reader may change its answer.
+    if (distinct) last = { answer: copyOf(answer) };
     yield answer;
   }
   if (replica.failure !== null) throw replica.failure;

@@ -1,5 +1,6 @@
 // How a machine with named commands encodes them: a byte for the kind, what the replica has added, and the command as
 // JSON. JSON text, which machines with `apply` write, never starts with such a byte.
+import { concatBytes } from "../../base/bytes.js";
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import type { Stamp } from "./machine.js";
 
@@ -11,6 +12,12 @@ const TIED_COMMAND = 2;
 const BEGIN = 3;
 /** Followed by a version. */
 const RAISE = 4;
+/** Followed by a version, and the numbers of the migrations that lead to it, as JSON. */
+const MIGRATE = 5;
+/** Followed by a version and its first state, which becomes the state if no command has been executed. */
+const START = 6;
+/** Followed by a version and its first state, which is only recorded. */
+const RECORD = 7;
 
 const SEED_AT = 9;
 const BALLOT_AT = 13;
@@ -22,9 +29,13 @@ const SHORT_BYTES = 64;
 const head = new Uint8Array(LONGEST_HEAD);
 const view = new DataView(head.buffer);
 
-export type Encoded =
-  | { readonly kind: "command"; readonly stamp: Stamp; readonly json: string }
-  | { readonly kind: "begin" | "raise"; readonly number: number };
+export type Encoded = { readonly kind: "command"; readonly stamp: Stamp; readonly json: string } | Control;
+
+/** A command of the library itself. `number` is a ballot for `begin`, otherwise a version. */
+export type Control =
+  | { readonly kind: "begin"; readonly number: number }
+  | { readonly kind: "raise"; readonly number: number; readonly migrations: readonly number[] }
+  | { readonly kind: "start" | "record"; readonly number: number; readonly first: Uint8Array };
 
 export function encodeStamped(json: string, { now, seed, ballot }: Stamp): Uint8Array {
   head[0] = ballot === undefined ? COMMAND : TIED_COMMAND;
@@ -34,10 +45,15 @@ export function encodeStamped(json: string, { now, seed, ballot }: Stamp): Uint8
   return withHead(ballot === undefined ? BALLOT_AT : LONGEST_HEAD, json);
 }
 
-export function encodeControl(kind: "begin" | "raise", number: number): Uint8Array {
-  head[0] = kind === "begin" ? BEGIN : RAISE;
-  view.setFloat64(1, number);
-  return withHead(SEED_AT, "");
+export function encodeControl(control: Control): Uint8Array {
+  view.setFloat64(1, control.number);
+  if ("first" in control) {
+    head[0] = control.kind === "start" ? START : RECORD;
+    return concatBytes([head.subarray(0, SEED_AT), control.first]);
+  }
+  const migrates = control.kind === "raise" && control.migrations.length > 0;
+  head[0] = control.kind === "begin" ? BEGIN : migrates ? MIGRATE : RAISE;
+  return withHead(SEED_AT, migrates ? JSON.stringify(control.migrations) : "");
 }
 
 function withHead(headBytes: number, json: string): Uint8Array {
@@ -73,7 +89,7 @@ export function isJsonText(bytes: Uint8Array): boolean {
 
 /** Whether a machine with named commands has written the command. */
 export function isStamped(bytes: Uint8Array): boolean {
-  return bytes.length >= SEED_AT && bytes[0]! >= COMMAND && bytes[0]! <= RAISE;
+  return bytes.length >= SEED_AT && bytes[0]! >= COMMAND && bytes[0]! <= RECORD;
 }
 
 /** Throws a `TypeError` if the bytes are not a command. */
@@ -83,9 +99,13 @@ export function decodeStamped(bytes: Uint8Array): Encoded {
   if (!isStamped(bytes) || bytes.length < headBytes) throw new TypeError("not a command");
   for (let i = 0; i < headBytes; i += 1) head[i] = bytes[i]!;
   const number = view.getFloat64(1);
-  if (kind === BEGIN || kind === RAISE) return { kind: kind === BEGIN ? "begin" : "raise", number };
+  if (kind === BEGIN) return { kind: "begin", number };
+  if (kind === RAISE) return { kind: "raise", number, migrations: [] };
+  if (kind === START || kind === RECORD)
+    return { kind: kind === START ? "start" : "record", number, first: bytes.slice(headBytes) };
   const json = decodeUtf8(bytes.subarray(headBytes));
   if (json === null) throw new TypeError("not a command: it is not valid UTF-8");
+  if (kind === MIGRATE) return { kind: "raise", number, migrations: JSON.parse(json) as number[] };
   const ballot = kind === TIED_COMMAND ? view.getFloat64(BALLOT_AT) : undefined;
   return { kind: "command", stamp: { now: number, seed: view.getUint32(SEED_AT), ballot }, json };
 }

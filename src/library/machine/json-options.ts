@@ -7,13 +7,11 @@ interface Given {
   readonly query?: unknown;
   readonly commands?: unknown;
   readonly queries?: unknown;
-  readonly version?: unknown;
-  readonly grows?: unknown;
 }
 
 const FORMS =
   "jsonMachine needs an object with the options initial, commands and queries (or apply and query)";
-const NAMED_OPTIONS = ["initial", "commands", "queries", "version", "grows"];
+const NAMED_OPTIONS = ["initial", "commands", "queries", "version", "migrations", "grows"];
 
 /** Whether the options have functions by name. */
 export function hasNames(options: unknown): boolean {
@@ -41,7 +39,7 @@ export function checkNamedOptions(options: Given): void {
     );
   }
   checkInitial(options);
-  const { initial, commands, queries, version = 1, grows } = options;
+  const { initial, commands, queries } = options;
   if (typeof initial !== "object" || initial === null) {
     throw new TypeError("initial must be an object, since commands change it in place: such as { total: 0 }");
   }
@@ -57,12 +55,6 @@ export function checkNamedOptions(options: Given): void {
   }
   if (!isObject(queries)) {
     throw new TypeError("queries must be an object of functions by name: { total: (state) => state.total }");
-  }
-  if (!Number.isSafeInteger(version) || (version as number) < 1) {
-    throw new TypeError("version must be a positive integer");
-  }
-  if (grows !== undefined && typeof grows !== "function") {
-    throw new TypeError("grows must be a function: (command) => whether it may make the state larger");
   }
 }
 

@@ -22,6 +22,18 @@ export function* writeState(state: unknown): Generator<Uint8Array, void> {
   for (let chunk = writer.next(); chunk !== null; chunk = writer.next()) yield chunk;
 }
 
+/** The whole state at once, which blocks the event loop as long as it takes. */
+export function stateBytes(state: unknown): Uint8Array {
+  return concatBytes(Array.from(writeState(state), (chunk) => chunk.slice()));
+}
+
+/** The inverse of `stateBytes`. */
+export function stateIn(bytes: Uint8Array): unknown {
+  const reader = new StateReader();
+  reader.add(bytes);
+  return reader.finish();
+}
+
 /** Also reads the format of earlier versions: JSON. */
 export async function readState(chunks: AsyncIterable<Uint8Array>): Promise<unknown> {
   let reader: StateReader | null = null;

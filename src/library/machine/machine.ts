@@ -66,8 +66,28 @@ export interface MachineControl {
   readonly version: number;
   /** The version that the replicas execute commands with: part of the state. */
   inForce(): number;
-  /** An encoded command that puts `version` in force. Propose it when every replica's program has this version. */
+  /**
+   * An encoded command that puts `version` in force. Propose it when every replica's program has this version. Throws
+   * if the state cannot be brought to that version now.
+   */
   raise(version: number): Uint8Array;
+  /** Without it, each replica starts from the first state of its own program. */
+  readonly first?: FirstStateControl | undefined;
+}
+
+/** Records in the log with which state and version a cluster starts, so that later programs start from the same. */
+export interface FirstStateControl {
+  /** Whether nothing is recorded and no command has been executed. Commands and reads wait meanwhile. */
+  isUndecided(): boolean;
+  /** If false, they wait only briefly, because members with Synod 0.2.0 would never decide it. */
+  readonly isRequired: boolean;
+  /** Whether the cluster has recorded the first state of this program's version, or of a later one. */
+  isRecorded(): boolean;
+  /** Whether `command` would record it now. */
+  isDue(): boolean;
+  command(): Uint8Array;
+  /** A sentence for the operator if this program's first state does not fit the recorded one. */
+  complaint(): string | null;
 }
 
 /**

@@ -1,27 +1,15 @@
-// The state machine that `jsonMachine` makes from functions with names. Commands get the time and random numbers from
-// their stamp, and a command that throws leaves no trace.
-import { Random } from "../../base/random.js";
-import { decodeStamped, encodeControl, encodeStamped, isJsonText } from "./command-format.js";
+// The state machine that `jsonMachine` makes from functions with names: its state is an object in memory.
+import { bytesEqual } from "../../base/bytes.js";
 import { copyOf } from "./copy.js";
+import { differingPaths } from "./differing-paths.js";
 import { checkNamedOptions } from "./json-options.js";
-import { digestState, initialCopyOf, readState, writeState } from "./json-state.js";
-import { checkJson } from "./json-value.js";
-import { MachineMismatch, NotLeading, type Stamp } from "./machine.js";
-import { NamedMethods } from "./named-calls.js";
-import type {
-  CallOf,
-  CommandContext,
-  CommandFunctions,
-  NamedMachine,
-  QueryContext,
-  QueryFunctions,
-  ResultOf,
-} from "./named-functions.js";
-import { encodeProgress, NO_PROGRESS, type Progress, takeProgress } from "./progress.js";
+import { digestState, initialCopyOf, readState, stateBytes, stateIn, writeState } from "./json-state.js";
+import { namedCommands } from "./named-commands.js";
+import type { CallOf, CommandFunctions, NamedMachine, QueryFunctions } from "./named-functions.js";
+import type { Migrations, NamedState } from "./named-state.js";
+import { takeProgress } from "./progress.js";
 import { Recording } from "./recording/recording.js";
 import { addSaving } from "./saving.js";
-import { makeSlot } from "./slot.js";
-import { APPLY_IS_ASYNC, isPromise } from "./synchronous.js";
 
 export interface NamedMachineOptions<
   State,
@@ -41,28 +29,19 @@ export interface NamedMachineOptions<
   readonly queries: Queries;
   /**
    * The version of these functions. Raise it when the same command shall do something else than before, and let the
-   * command check `version` in its third parameter. Default: 1.
+   * command check `version` in its third parameter. Default: that of the last migration, or 1.
    */
   readonly version?: number | undefined;
+  /**
+   * Functions that change the state of a running cluster to the shape of a version: `{ 2: (state) => { ... } }`. Each
+   * runs once, like a command, when its version comes into force. A new cluster starts from `initial`, and runs none.
+   */
+  readonly migrations?: Migrations<State> | undefined;
   /**
    * Whether a command may make the state larger: such commands are rejected while the disk is full. Default: all may.
    */
   readonly grows?: ((command: CallOf<Commands>) => boolean) | undefined;
 }
-
-/** What `decode` returns for a command of `control`. */
-class ControlCommand {
-  readonly kind: "begin" | "raise";
-  readonly number: number;
-
-  constructor(kind: "begin" | "raise", number: number) {
-    this.kind = kind;
-    this.number = number;
-  }
-}
-
-/** For commands that come from no replica, as in tests of the machine alone. */
-const NO_STAMP: Stamp = { now: 0, seed: 0 };
 
 /**
  * So many calls of each query see the state in a way that refuses changes, which finds a `sort` in a query at once. It
@@ -70,146 +49,55 @@ const NO_STAMP: Stamp = { now: 0, seed: 0 };
  */
 const CHECKED_CALLS = 100;
 
-/** The stamps of decoded commands. */
-const stamps = makeSlot<Stamp>();
-
 export function namedMachine<
   State extends object,
   Commands extends CommandFunctions<State>,
   Queries extends QueryFunctions<State>,
 >(options: NamedMachineOptions<State, Commands, Queries>): NamedMachine<State, Commands, Queries> {
-  type Command = CallOf<Commands>;
-  type Result = ResultOf<Commands>;
   checkNamedOptions(options);
-  const commands = new NamedMethods("command", options.commands);
-  const queries = new NamedMethods("query", options.queries);
-  const { version = 1 } = options;
   const recording = new Recording();
-  let state: object = initialCopyOf(options.initial);
-  let progress: Progress = NO_PROGRESS;
-
   const queryCalls = new Map<string, number>();
-
-  let seed = 0;
-  let generator: Random | null = null;
-  const random = () => {
-    generator ??= new Random(seed);
-    return generator.next();
-  };
-
-  const control = ({ kind, number }: ControlCommand): void => {
-    if (kind === "begin") progress = { ...progress, ballot: Math.max(progress.ballot, number) };
-    else {
-      checkVersion(number, version);
-      progress = { ...progress, version: Math.max(progress.version, number) };
-    }
-  };
-  const execute = (command: object): unknown => {
-    const stamp = stamps.get(command) ?? NO_STAMP;
-    if (stamp.ballot !== undefined && stamp.ballot < progress.ballot) {
-      throw new NotLeading(
-        `a later leader has begun, with ballot ${progress.ballot}: the command had no effect`,
+  let state: object = initialCopyOf(options.initial);
+  const first = stateBytes(state);
+  const inMemory: NamedState<State> = {
+    first,
+    isFirst: () => bytesEqual(stateBytes(state), first),
+    start(bytes) {
+      state = stateIn(bytes) as object;
+    },
+    complaint(recorded, isMigrated) {
+      const paths = isMigrated ? [] : differingPaths(stateIn(recorded), stateIn(first));
+      if (paths.length === 0) return null;
+      return (
+        `initial differs from the cluster's at ${paths.join(", ")}, which has no effect on a running cluster: ` +
+        "to change the state, add a migration for a new version"
       );
-    }
-    const name = nameOf(command);
-    const method = commands.get(name);
-    if (method === undefined) {
-      throw new MachineMismatch(
-        `the cluster has the command ${JSON.stringify(name)}, which this program does not know (${commands.names}): start a program that has it`,
-      );
-    }
-    const now = Math.max(progress.now, stamp.now);
-    const context: CommandContext = { now, random, version: progress.version };
-    seed = stamp.seed;
-    generator = null;
-    const argument = (command as Record<string, unknown>)[name];
-    const result = recording.run(state, (shown) => {
-      const given = method(shown as never, argument as never, context as never);
-      if (isPromise(given)) throw new TypeError(APPLY_IS_ASYNC);
-      return given;
-    });
-    progress = { now, ballot: progress.ballot, version: progress.version };
-    return result;
-  };
-
-  const machine: Omit<NamedMachine<State, Commands, Queries>, "snapshot" | "state"> = {
-    commands: options.commands,
-    queries: options.queries,
-    encode(command, stamp) {
-      if (command instanceof ControlCommand) return encodeControl(command.kind, command.number);
-      const [name, argument] = commands.parse(command);
-      const json = JSON.stringify(name);
-      const own = stamp ?? (typeof command === "object" ? stamps.get(command) : undefined) ?? NO_STAMP;
-      if (argument === undefined) return encodeStamped(json, own);
-      checkJson(argument, `the argument of ${name}`, "commands");
-      return encodeStamped(`{${json}:${JSON.stringify(argument)}}`, own);
     },
-    decode(bytes) {
-      if (isJsonText(bytes)) {
-        throw new MachineMismatch(
-          "the log has commands of a jsonMachine with the option apply, and this program has named commands: take a snapshot with the old program, and start a new cluster from it",
-        );
-      }
-      const decoded = decodeStamped(bytes);
-      if (decoded.kind !== "command") return new ControlCommand(decoded.kind, decoded.number) as never;
-      const call = JSON.parse(decoded.json) as unknown;
-      const command = typeof call === "string" ? { [call]: undefined } : call;
-      if (typeof command !== "object" || command === null) throw new TypeError("not a command");
-      stamps.set(command, decoded.stamp);
-      return command as Command;
-    },
-    proposed(bytes) {
-      const command: unknown = machine.decode(bytes);
-      return command instanceof ControlCommand ? null : (command as Command);
-    },
-    apply(command) {
-      const call = typeof command === "string" ? { [command]: undefined } : (command as object);
-      return (call instanceof ControlCommand ? control(call) : execute(call)) as Result;
-    },
-    query(query, _signal, now = 0) {
-      const [name, argument] = queries.parse(query);
-      const context: QueryContext = { now: Math.max(progress.now, now), version: progress.version };
-      const answer = (from: object) =>
-        queries.get(name)!(from as never, argument as never, context as never) as ResultOf<Queries>;
+    change: (run) => recording.run(state, run as (state: object) => unknown),
+    rehearse: (run) => void new Recording().run(copyOf(state), run as (state: object) => unknown),
+    read(run, _context, name) {
       const calls = queryCalls.get(name) ?? 0;
-      if (calls === CHECKED_CALLS) return answer(state);
+      if (calls === CHECKED_CALLS) return run(state as State);
       queryCalls.set(name, calls + 1);
-      return copyOf(answer(recording.shown(state) as object));
-    },
-    grows: (command) =>
-      !((command as unknown) instanceof ControlCommand) && (options.grows?.(command) ?? true),
-    async restore(chunks) {
-      const snapshot = await takeProgress(chunks);
-      checkVersion(snapshot.progress.version, version);
-      state = (await readState(snapshot.rest)) as object;
-      progress = snapshot.progress;
-    },
-    control: {
-      begin: (ballot) => encodeControl("begin", ballot),
-      version,
-      inForce: () => progress.version,
-      raise: (to) => encodeControl("raise", to),
+      return copyOf(run(recording.shown(state) as State));
     },
   };
-  return addSaving(machine, {
-    state: () => state as State,
-    *write() {
-      yield encodeProgress(progress);
-      yield* writeState(state);
+  const named = namedCommands(options, inMemory);
+  const restore = async (chunks: AsyncIterable<Uint8Array>): Promise<void> => {
+    const { progress, rest } = await takeProgress(chunks);
+    named.checkProgress(progress);
+    state = (await readState(rest)) as object;
+    named.resume(progress);
+  };
+  return addSaving(
+    { ...named.machine, restore },
+    {
+      state: () => state as State,
+      *write() {
+        yield named.progress();
+        yield* writeState(state);
+      },
+      digest: () => digestState(state, named.progress()),
     },
-    digest: () => digestState(state, encodeProgress(progress)),
-  });
-}
-
-/** Faster than `Object.keys`. */
-function nameOf(command: object): string {
-  for (const name in command) return name;
-  throw new TypeError("a command must have a name");
-}
-
-function checkVersion(inForce: number, own: number): void {
-  if (inForce <= own) return;
-  throw new MachineMismatch(
-    `the cluster runs version ${inForce} of its state machine, but this program has version ${own}: start the newer program here`,
   );
 }

@@ -9,40 +9,69 @@ export interface Progress {
   readonly ballot: number;
   /** The version in force. */
   readonly version: number;
+  /**
+   * The first state of the latest version that has recorded one; no bytes if it was too large, or after a migration.
+   * Null as long as members may run Synod 0.2.0, so whatever that would execute or read differently waits for this.
+   */
+  readonly first: { readonly version: number; readonly bytes: Uint8Array } | null;
 }
 
-export const NO_PROGRESS: Progress = { now: 0, ballot: 0, version: 1 };
+export const NO_PROGRESS: Progress = { now: 0, ballot: 0, version: 1, first: null };
 
 /** Neither JSON text nor the state of a machine with `apply` starts with it. */
 const PROGRESS = 2;
 const PROGRESS_BYTES = 25;
+/** The same, followed by the version and the length of the first state, and its bytes. */
+const WITH_FIRST = 3;
+const WITH_FIRST_BYTES = 41;
 
-export function encodeProgress({ now, ballot, version }: Progress): Uint8Array {
-  const bytes = new Uint8Array(PROGRESS_BYTES);
+export function encodeProgress({ now, ballot, version, first }: Progress): Uint8Array {
+  const numbers = [now, ballot, version, ...(first === null ? [] : [first.version, first.bytes.length])];
+  const bytes = new Uint8Array(first === null ? PROGRESS_BYTES : WITH_FIRST_BYTES + first.bytes.length);
   const view = new DataView(bytes.buffer);
-  bytes[0] = PROGRESS;
-  for (const [i, number] of [now, ballot, version].entries()) view.setFloat64(1 + 8 * i, number);
+  bytes[0] = first === null ? PROGRESS : WITH_FIRST;
+  for (const [i, number] of numbers.entries()) view.setFloat64(1 + 8 * i, number);
+  if (first !== null) bytes.set(first.bytes, WITH_FIRST_BYTES);
   return bytes;
 }
 
-/** Takes it from the start of a snapshot. Without it, the snapshot is that of a machine with `apply`. */
+/** The inverse of `encodeProgress`. No bytes are no progress. */
+export function decodeProgress(bytes: Uint8Array): Progress {
+  if (bytes.length === 0) return NO_PROGRESS;
+  if (bytes.length !== lengthOf(bytes))
+    throw new TypeError("not the progress of a machine with named commands");
+  const first =
+    bytes[0] === PROGRESS ? null : { version: numberIn(bytes, 3), bytes: bytes.slice(WITH_FIRST_BYTES) };
+  return { now: numberIn(bytes, 0), ballot: numberIn(bytes, 1), version: numberIn(bytes, 2), first };
+}
+
+function numberIn({ buffer, byteOffset, length }: Uint8Array, index: number): number {
+  return new DataView(buffer, byteOffset, length).getFloat64(1 + 8 * index);
+}
+
+/** Of the progress that `start` begins with; 0 if it does not. */
+function lengthOf(start: Uint8Array): number {
+  if (start[0] === PROGRESS) return PROGRESS_BYTES;
+  return start[0] === WITH_FIRST && start.length >= WITH_FIRST_BYTES
+    ? WITH_FIRST_BYTES + numberIn(start, 4)
+    : 0;
+}
+
+/** Takes its bytes from the start of a snapshot. Without any, the snapshot is that of a machine with `apply`. */
 export async function takeProgress(
   chunks: AsyncIterable<Uint8Array>,
-): Promise<{ readonly progress: Progress; readonly rest: AsyncIterable<Uint8Array> }> {
+): Promise<{ readonly progress: Uint8Array; readonly rest: AsyncIterable<Uint8Array> }> {
   const source = chunks[Symbol.asyncIterator]();
   let start: Uint8Array = new Uint8Array(0);
-  while (start.length < PROGRESS_BYTES) {
+  while (start.length < Math.max(WITH_FIRST_BYTES, lengthOf(start))) {
     const { done, value } = await source.next();
     if (done === true) break;
     start = concatBytes([start, value]);
   }
-  const hasProgress = start[0] === PROGRESS && start.length >= PROGRESS_BYTES;
+  const length = start.length < lengthOf(start) ? 0 : lengthOf(start);
   async function* rest(): AsyncGenerator<Uint8Array> {
-    yield hasProgress ? start.subarray(PROGRESS_BYTES) : start;
+    yield start.subarray(length);
     for (let next = await source.next(); next.done !== true; next = await source.next()) yield next.value;
   }
-  if (!hasProgress) return { progress: NO_PROGRESS, rest: rest() };
-  const view = new DataView(start.buffer, start.byteOffset, PROGRESS_BYTES);
-  const [now, ballot, version] = [1, 9, 17].map((at) => view.getFloat64(at)) as [number, number, number];
-  return { progress: { now, ballot, version }, rest: rest() };
+  return { progress: start.subarray(0, length), rest: rest() };
 }

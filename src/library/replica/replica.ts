@@ -87,6 +87,7 @@ export interface AskOptions {
 
 /** How long an orderly stop waits for another leader, and then again for the own commands. */
 const CLOSE_MS = 1000;
+const NO_QUERY = Symbol("a read that only waits");
 
 type Stage = "starting" | "running" | "closing" | "closed" | "crashed";
 
@@ -249,14 +250,15 @@ export class Replica<C, R, Q, A> {
         else if (this.#stage === "closing" || this.#stage === "closed") reject(this.#closed());
         else if (phase instanceof Joining && phase.newDiskReason !== null)
           reject(new Unavailable(phase.newDiskReason));
-        else if (signal?.aborted === true) reject(this.#notReady(signal.reason));
+        else if (signal?.aborted === true) reject(this.notReady(signal.reason));
         else return false;
         return true;
       });
     });
   }
 
-  #notReady(cause: unknown): Unavailable {
+  /** Says what the replica is waiting for. */
+  notReady(cause?: unknown): Unavailable {
     const { unsoundReason } = this.#phase;
     const why = unsoundReason === null ? this.#phase.explain() : `: ${unsoundReason}`;
     return new Unavailable(`replica ${this.options.id} is not ready yet${why}`, { cause });
@@ -321,6 +323,13 @@ export class Replica<C, R, Q, A> {
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  /** Resolves when every command that was answered before the call is executed here. Rejects like `read`. */
+  async catchUp(signal?: CancelSignal): Promise<void> {
+    this.#checkOpen();
+    if (this.#phase.machine instanceof WitnessMachine) return;
+    await this.#reads.read(NO_QUERY as Q, this.options.clock.now(), signal);
   }
 
   async #readHere(query: Q, signal: CancelSignal | undefined): Promise<A> {
@@ -524,6 +533,10 @@ export class Replica<C, R, Q, A> {
     return this.#phase.machine?.control;
   }
 
+  get hasMachine(): boolean {
+    return this.#phase.machine !== null;
+  }
+
   /** Whether the machine is open and has no commands and queries with names. */
   get isNameless(): boolean {
     const { machine } = this.#phase;
@@ -564,6 +577,7 @@ export class Replica<C, R, Q, A> {
 
   /** Returns a promise only if the machine does: most reads are answered at once, and there are many. */
   #query(query: Q, signal: CancelSignal | undefined): A | Promise<A> {
+    if (query === NO_QUERY) return undefined as A;
     try {
       const answer = answerOf(this.#machine, query, signal, this.options.clock.wallNow());
       return answer instanceof Promise ? answer.catch((error) => this.#failRead(error)) : answer;

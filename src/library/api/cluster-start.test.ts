@@ -1,0 +1,199 @@
+// The first state belongs to the cluster, migrations run once and everywhere, and `ready` means that a replica has
+// caught up.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemoryCluster, type MemoryClusterOptions } from "../../../test/support/memory-cluster.js";
+import { jsonMachine } from "../machine/json-machine.js";
+import type { StateMachine } from "../machine/machine.js";
+
+type Machine = StateMachine<unknown, unknown, unknown, unknown>;
+type Shop = { orders?: number; sold?: number[]; coupons?: string[] };
+
+function shop(initial: Shop, more: object = {}): () => Machine {
+  const order = (state: Shop) => (state.sold ? state.sold.push(1) : ++state.orders!);
+  const all = (state: Shop, _: unknown, { version }: { version: number }) => ({ ...state, version });
+  return () => jsonMachine({ initial, commands: { order }, queries: { all }, ...more }) as Machine;
+}
+
+function toList(state: Shop): void {
+  state.sold = Array(state.orders!).fill(1);
+  delete state.orders;
+}
+
+const ONE = shop({ orders: 0 });
+const TWO = shop({ sold: [] }, { migrations: { 2: toList } });
+
+class Shops extends MemoryCluster<unknown, unknown, unknown, unknown> {
+  readonly programs: (() => Machine)[];
+
+  constructor(
+    program: () => Machine,
+    options: Partial<MemoryClusterOptions<never, never, never, never>> = {},
+  ) {
+    const programs = Array(5).fill(program);
+    super({ replicas: 3, ...options, machine: (id) => programs[id]() });
+    this.programs = programs;
+  }
+
+  override async start(id: number) {
+    const replica = await super.start(id);
+    this.embedded(id);
+    return replica;
+  }
+
+  async roll(program: () => Machine): Promise<void> {
+    for (const id of this.ids) {
+      this.programs[id] = program;
+      await this.clock.settle(this.replica(id).close());
+      await this.start(id);
+      await this.clock.settle(this.embedded(id).ready());
+    }
+    await this.clock.pass(3000);
+  }
+
+  order(id = 1) {
+    return this.clock.settle(this.embedded(id).propose("order"));
+  }
+
+  async assertState(expected: object, ids = this.ids): Promise<void> {
+    for (const id of ids) assert.deepEqual(await this.clock.settle(this.embedded(id).read("all")), expected);
+  }
+
+  faultsWith(pattern: RegExp): string[] {
+    return this.ids.flatMap((id) => this.faults(id)).filter((text) => pattern.test(text));
+  }
+}
+
+test("a migration runs once everywhere: from a snapshot, in a replay, and on a new member", async () => {
+  const c = new Shops(ONE, { later: 1 });
+  await c.startAll();
+  await c.order();
+  await c.clock.settle(c.replica(1).snapshot());
+  await c.order();
+  await c.roll(TWO);
+  await c.order();
+  await c.roll(TWO);
+  await c.clock.settle(c.replica(1).addMember({ address: "memory:4" }));
+  c.programs[4] = TWO;
+  await c.start(4);
+  await c.clock.settle(c.embedded(4).ready());
+  await c.assertState({ sold: [1, 1, 1], version: 2 }, [1, 2, 3, 4]);
+  assert.deepEqual(c.faultsWith(/initial|migration/), []);
+  await c.closeAll();
+});
+
+test("a witness does not hold a new version back", async () => {
+  const c = new Shops(ONE, { witness: 3 });
+  await c.startAll();
+  await c.order();
+  await c.roll(TWO);
+  await c.assertState({ sold: [1], version: 2 }, [1, 2]);
+  await c.closeAll();
+});
+
+test("a new cluster starts at the newest version, also for commands that come before it has formed", async () => {
+  const c = new Shops(TWO);
+  await c.start(1);
+  const early = [1, 2, 3].map(() => c.embedded(1).propose("order"));
+  for (const id of [2, 3]) await c.start(id);
+  assert.deepEqual(await c.clock.settle(Promise.all(early)), [1, 2, 3]);
+  await c.clock.pass(3000);
+  await c.assertState({ sold: [1, 1, 1], version: 2 });
+  await c.closeAll();
+});
+
+test("a changed initial has no effect, and is reported at every start until there is a migration", async () => {
+  const c = new Shops(ONE);
+  await c.startAll();
+  await c.order();
+  await c.clock.settle(c.replica(1).snapshot());
+  const initial = { orders: 7, coupons: [] };
+  const add = (state: Shop) => void Object.assign(state, { coupons: [] });
+  // The second program has the migration too late: its version is in force already.
+  for (const more of [{ version: 2 }, { migrations: { 2: add } }]) {
+    await c.roll(shop(initial, more));
+    await c.assertState({ orders: 1, version: 2 });
+    assert.equal(c.faultsWith(/^initial differs from the cluster's at \.orders, \.coupons, /).length, 3);
+  }
+  await c.roll(shop(initial, { migrations: { 3: add } }));
+  await c.assertState({ orders: 1, coupons: [], version: 3 });
+  assert.deepEqual(c.faultsWith(/initial/), []);
+  await c.roll(shop({ orders: 7, coupons: ["new"] }, { migrations: { 3: add } }));
+  assert.equal(c.faultsWith(/^initial differs from the cluster's at \.coupons, /).length, 3);
+  await c.closeAll();
+});
+
+test("a migration that throws leaves the old version in force, until a corrected program runs", async () => {
+  const c = new Shops(ONE);
+  await c.startAll();
+  await c.order();
+  const half = (state: Shop) => {
+    toList(state);
+    throw new Error("a typo");
+  };
+  await c.roll(shop({ sold: [] }, { migrations: { 2: half } }));
+  await c.assertState({ orders: 1, version: 1 });
+  assert.equal(c.faultsWith(/migration 2 has failed \(a typo\)/).length, 1);
+  await c.roll(TWO);
+  await c.assertState({ sold: [1], version: 2 });
+  await c.closeAll();
+});
+
+test("a program without a migration that its log names stops", async () => {
+  const c = new Shops(ONE);
+  await c.startAll();
+  await c.order();
+  await c.roll(TWO);
+  await assert.rejects(c.roll(shop({ sold: [] }, { version: 2 })), {
+    name: "MachineMismatch",
+    message: /the log needs migration 2: put it back/,
+  });
+  await c.closeAll();
+});
+
+test("a cluster of 0.2.0 records its first state with the upgrade, and later replays its old log from that", async () => {
+  const known = new Map([1, 2, 3].map((id) => [id, 4]));
+  const c = new Shops(shop({ orders: 10 }), { knownVersions: known });
+  await c.startAll();
+  assert.equal(await c.order(), 11);
+  await c.clock.pass(3000);
+  assert.equal(c.replica(1).control!.first!.isRecorded(), false);
+  known.clear();
+  await c.roll(shop({ orders: 10 }));
+  await c.clock.settle(c.replica(1).snapshot());
+  await c.roll(TWO);
+  await c.assertState({ sold: Array(11).fill(1), version: 2 });
+  await c.closeAll();
+});
+
+test("beside a member with 0.2.0, a new cluster with migrations says what it waits for", async () => {
+  const c = new Shops(TWO, { knownVersions: new Map([[3, 4]]) });
+  await c.startAll();
+  await assert.rejects(c.order(), {
+    name: "Unavailable",
+    message: /all members must be running, with Synod 0\.3\.0/,
+  });
+  await c.closeAll();
+});
+
+test("after ready, a local read has what was acknowledged before the start", async () => {
+  const c = new Shops(ONE);
+  await c.startAll();
+  await c.order();
+  c.crash(3);
+  for (let i = 0; i < 200; i += 1) await c.order();
+  await c.start(3);
+  const read = c
+    .embedded(3)
+    .ready()
+    .then(() => c.embedded(3).read("all", { local: true }));
+  assert.deepEqual(await c.clock.settle(read), { orders: 201, version: 1 });
+  await c.closeAll();
+});
+
+test("migrations of another form are refused", () => {
+  for (const migrations of [[toList], { 1: toList }, { two: toList }, { 2: "SQL" }, null])
+    assert.throws(shop({}, { migrations }), /migrations must be functions by the version/);
+  assert.throws(shop({}, { version: 2, migrations: { 3: toList } }), /there is a migration to 3/);
+  assert.throws(shop({}, { migrations: { 2: async () => {} } }), /migrations\[2\]/);
+});

@@ -1,0 +1,135 @@
+// What a program's calls wait for at a start: that the replica has caught up, and that a new cluster has recorded its
+// first state. Rule: that is proposed only when no member runs Synod 0.2.0, which would ignore it (V7).
+import { type CancelSignal, checkSignal } from "../../base/cancel.js";
+import { copyOf } from "../machine/copy.js";
+import { Overloaded, Unavailable } from "../replica/calls/errors.js";
+import type { Clock } from "../replica/ports.js";
+import type { ProposeOptions, ReadOptions, ReadyOptions, Replica } from "../replica/replica.js";
+import { failsUnlessBusy } from "./busy.js";
+import { waitUntil } from "./waiting.js";
+
+const FIRST_STATE_VERSION = 5;
+/** A new cluster has recorded its first state a few round trips after it has a leader, unless a member is older. */
+const PATIENCE_MS = 1000;
+const RETRY_MS = 100;
+const UNDECIDED =
+  "the cluster has not recorded its first state yet: for that, all members must be running, with Synod 0.3.0 or later";
+
+export class ClusterStart<C, R, Q, A> {
+  readonly #replica: Replica<C, R, Q, A>;
+  /** Nothing waits any more. */
+  #isOver = false;
+  #hasCaughtUp = false;
+  #patientUntil = Number.POSITIVE_INFINITY;
+  /** While there are any, later calls line up behind them. */
+  #waitingCalls = 0;
+
+  constructor(replica: Replica<C, R, Q, A>) {
+    this.#replica = replica;
+  }
+
+  get clock(): Clock {
+    return this.#replica.clock;
+  }
+
+  /** As `EmbeddedReplica` says, like the following ones. */
+  async ready(options: ReadyOptions = {}): Promise<void> {
+    const replica = this.#replica;
+    for (;;) {
+      await replica.ready(options);
+      if (this.#hasCaughtUp) return;
+      const { signal } = options;
+      await this.#decided(signal);
+      try {
+        if (!this.#mustWait()) {
+          await replica.catchUp(signal);
+          this.#hasCaughtUp = true;
+          return;
+        }
+      } catch (error) {
+        const isBusy = error instanceof Unavailable || error instanceof Overloaded;
+        if (!isBusy && replica.isOpen && signal?.aborted !== true) throw error;
+      }
+      await this.#pause(signal);
+      if (replica.isOpen && signal?.aborted === true) {
+        const why = this.#mustWait() ? UNDECIDED : "it has not caught up with the leader";
+        throw new Unavailable(`replica ${replica.options.id} is not ready yet: ${why}`, {
+          cause: signal.reason,
+        });
+      }
+    }
+  }
+
+  propose(command: C, options: ProposeOptions = {}): Promise<R> {
+    if (this.#isFree()) return this.#replica.propose(command, options);
+    // The caller may change it while it waits.
+    const copy = copyOf(command);
+    return this.#later(options, () => this.#replica.propose(copy, options));
+  }
+
+  read(query: Q, options: ReadOptions = {}): Promise<A> {
+    if (this.#isFree() || options.local === true) return this.#replica.read(query, options);
+    const copy = copyOf(query);
+    return this.#later(options, () => this.#replica.read(copy, options));
+  }
+
+  #isFree(): boolean {
+    return this.#waitingCalls === 0 && !this.#mustWait();
+  }
+
+  async #later<T>({ signal }: ReadyOptions, call: () => Promise<T>): Promise<T> {
+    checkSignal(signal);
+    this.#waitingCalls += 1;
+    await this.#decided(signal, this.clock.now() + this.#replica.options.requestTimeoutMs);
+    this.#waitingCalls -= 1;
+    if (!this.#replica.isOpen || signal?.aborted === true || !this.#mustWait()) return call();
+    throw this.#replica.leader === 0 ? this.#replica.notReady() : new Unavailable(UNDECIDED);
+  }
+
+  async #decided(signal: CancelSignal | undefined, deadline = Number.POSITIVE_INFINITY): Promise<void> {
+    const isOver = () => !this.#mustWait() || this.clock.now() >= deadline;
+    while (!isOver() && this.#replica.isOpen && signal?.aborted !== true) {
+      const until = this.#patientUntil;
+      const at = Math.min(deadline, until);
+      await waitUntil(this.#replica, () => isOver() || this.#patientUntil !== until, { at, signal });
+    }
+  }
+
+  #mustWait(): boolean {
+    if (this.#isOver) return false;
+    const replica = this.#replica;
+    if (!replica.hasMachine) return true;
+    const first = replica.control?.first;
+    if (first?.isRequired === false && replica.leader !== 0)
+      this.#patientUntil = Math.min(this.#patientUntil, this.clock.now() + PATIENCE_MS);
+    this.#isOver = first?.isUndecided() !== true || this.clock.now() >= this.#patientUntil;
+    return !this.#isOver;
+  }
+
+  #pause(signal?: CancelSignal): Promise<void> {
+    const at = this.clock.now() + RETRY_MS;
+    return waitUntil(this.#replica, () => this.clock.now() >= at, { at, signal });
+  }
+
+  /** Resolves when the cluster has the first state of this program's version, or the replica is closed. */
+  async keepFirstState(): Promise<void> {
+    const replica = this.#replica;
+    await waitUntil(replica, () => replica.isReadable);
+    const first = replica.control?.first;
+    if (first === undefined) return;
+    void failsUnlessBusy(replica, "compare the first state with the cluster's", async () => {
+      await this.ready();
+      const complaint = first.complaint();
+      if (complaint !== null) replica.report(complaint);
+    });
+    const mayPropose = () =>
+      replica.leadingBallot !== 0 && (replica.roster?.version ?? 0) >= FIRST_STATE_VERSION && first.isDue();
+    for (;;) {
+      await waitUntil(replica, () => first.isRecorded() || mayPropose());
+      if (!replica.isOpen || first.isRecorded()) return;
+      const propose = () => replica.proposeEncoded(first.command());
+      if (await failsUnlessBusy(replica, "record the first state", propose)) return;
+      if (!first.isRecorded()) await this.#pause();
+    }
+  }
+}

@@ -1,0 +1,26 @@
+// What `namedCommands` needs from the place where a machine keeps its state. Commands see that as a `View`: an object,
+// or a database.
+import type { CommandContext, QueryContext } from "./named-functions.js";
+
+/** Functions by the version that they bring the state to. They follow the rules of commands. */
+export type Migrations<View> = Readonly<Record<number, (view: View, context: CommandContext) => void>>;
+
+export interface NamedState<View> {
+  /** Describes the state that this program starts with. The cluster records it, up to 4 MiB. */
+  readonly first: Uint8Array;
+  /** Whether the state is still the one that `first` describes. */
+  isFirst(): boolean;
+  /** Replaces the state by the one that some program's `first` describes. */
+  start(first: Uint8Array): void;
+  /**
+   * A sentence for the operator if this program's `first` does not fit the one that the cluster has recorded.
+   * `isMigrated`: the program has a migration that has yet to run.
+   */
+  complaint(recorded: Uint8Array, isMigrated: boolean): string | null;
+  /** Runs a command or migrations, and returns the result. If `run` throws, so does this, and nothing has changed. */
+  change(run: (view: View) => unknown, context: CommandContext): unknown;
+  /** Throws if `change` would, but changes nothing. */
+  rehearse(run: (view: View) => unknown, context: CommandContext): void;
+  /** Runs the query of this name, which must not change the state, and returns the answer. */
+  read(run: (view: View) => unknown, context: QueryContext, name: string): unknown;
+}

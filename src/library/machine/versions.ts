@@ -1,0 +1,256 @@
+// Executes the library's own commands in a machine with named commands: ballots, versions with their migrations, and
+// the first state. Rule: the log says what happens, not the program. It names the migrations that run and contains the
+// first state, so a later program replays it to the same state.
+import { bytesEqual } from "../../base/bytes.js";
+import { Random } from "../../base/random.js";
+import { messageOf } from "../../base/thrown.js";
+import { type Control, encodeControl } from "./command-format.js";
+import { type FirstStateControl, type MachineControl, MachineMismatch, StateCorrupt } from "./machine.js";
+import type { CommandContext } from "./named-functions.js";
+import type { Migrations, NamedState } from "./named-state.js";
+import { decodeProgress, encodeProgress, NO_PROGRESS, type Progress } from "./progress.js";
+import { checkSynchronous, isPromise } from "./synchronous.js";
+
+/** A larger first state would delay the start of the cluster, and each digest. */
+const MOST_FIRST_BYTES = 4 << 20;
+/** More than a log has before its beginning is removed. */
+const MOST_KEPT_BYTES = 128 << 20;
+/** What a kept command takes beside its bytes. */
+const KEPT_OVERHEAD = 128;
+
+interface VersionsOptions<View> {
+  readonly version?: number | undefined;
+  readonly migrations?: Migrations<View> | undefined;
+}
+
+export class Versions<View> {
+  readonly control: MachineControl;
+  progress: { -readonly [Name in keyof Progress]: Progress[Name] } = { ...NO_PROGRESS };
+  readonly #version: number;
+  readonly #migrations: Migrations<View>;
+  /** Of the migrations, in order. */
+  readonly #numbers: readonly number[];
+  readonly #state: NamedState<View>;
+  readonly #apply: (command: Uint8Array) => unknown;
+  /**
+   * A log of Synod 0.2.0 gets its first state only with the upgrade. The commands before that are executed again then,
+   * if this program has started from another. Null if the state does not come from this program's first one.
+   */
+  #kept: Uint8Array[] | null = [];
+  #keptBytes = 0;
+  /** Comparing may take long, and the recorded state seldom changes. */
+  #compared: { readonly first: Progress["first"]; readonly complaint: string | null } = {
+    first: null,
+    complaint: null,
+  };
+
+  /** Throws a `TypeError` that names an invalid option. */
+  constructor(
+    options: VersionsOptions<View>,
+    state: NamedState<View>,
+    apply: (command: Uint8Array) => unknown,
+  ) {
+    const { migrations = {} } = options;
+    this.#numbers = numbersOf(migrations);
+    const last = this.#numbers.at(-1) ?? 1;
+    const { version = last } = options;
+    if (!Number.isSafeInteger(version) || version < 1)
+      throw new TypeError("version must be a positive integer");
+    if (version < last)
+      throw new TypeError(`version is ${version}, but there is a migration to ${last}: raise it`);
+    this.#version = version;
+    this.#migrations = { ...migrations };
+    this.#state = state;
+    this.#apply = apply;
+    this.control = {
+      begin: (number) => encodeControl({ kind: "begin", number }),
+      version,
+      inForce: () => this.progress.version,
+      raise: (to) => this.#raiseCommand(to),
+      first: this.#firstControl(),
+    };
+  }
+
+  get keepsCommands(): boolean {
+    return this.#kept !== null && this.#keptBytes <= MOST_KEPT_BYTES;
+  }
+
+  /** Call this before a command is executed. */
+  keep(command: Uint8Array): void {
+    this.#keptBytes += command.length + KEPT_OVERHEAD;
+    if (this.keepsCommands) this.#kept!.push(command);
+    else this.#kept = [];
+  }
+
+  saved(): Uint8Array {
+    return encodeProgress(this.progress);
+  }
+
+  checked(saved: Uint8Array): Progress {
+    const progress = decodeProgress(saved);
+    this.#checkVersion(progress.version);
+    return progress;
+  }
+
+  resume(saved: Uint8Array): void {
+    this.progress = { ...this.checked(saved) };
+    this.#kept = null;
+  }
+
+  execute(control: Control): void {
+    if (control.kind === "begin") this.progress.ballot = Math.max(this.progress.ballot, control.number);
+    else if (control.kind === "raise") this.#raise(control.number, control.migrations);
+    else this.#record(control.number, control.first, control.kind === "start");
+  }
+
+  #raiseCommand(number: number): Uint8Array {
+    const migrations = this.#numbers.filter((each) => each > this.progress.version && each <= number);
+    if (migrations.length > 0) {
+      if (this.progress.first === null)
+        throw new Error("migrations wait until all members run Synod 0.3.0 or later");
+      // One that fails in the log would stop every replica.
+      const context = this.#contextOf(number);
+      this.#state.rehearse((view) => this.#migrate(view, migrations, context), context);
+    }
+    return encodeControl({ kind: "raise", number, migrations });
+  }
+
+  #raise(version: number, migrations: readonly number[]): void {
+    this.#checkVersion(version);
+    const due = migrations.filter((number) => number > this.progress.version);
+    const context = this.#contextOf(version);
+    try {
+      if (due.length > 0) this.#state.change((view) => this.#migrate(view, due, context), context);
+    } catch (error) {
+      if (error instanceof StateCorrupt) throw error;
+      // To skip it would make this replica differ from one that replays the log with a corrected program.
+      throw new MachineMismatch(`cannot continue with version ${version}: ${messageOf(error)}`, {
+        cause: error,
+      });
+    }
+    const { first } = this.progress;
+    // It no longer says what the state should look like.
+    if (first !== null && due.length > 0) this.progress.first = { ...first, bytes: new Uint8Array(0) };
+    this.progress.version = Math.max(this.progress.version, version);
+  }
+
+  #contextOf(version: number): CommandContext {
+    const generator = new Random(Math.floor(this.progress.now));
+    return { now: this.progress.now, random: () => generator.next(), version };
+  }
+
+  #migrate(view: View, numbers: readonly number[], context: CommandContext): void {
+    for (const version of numbers) {
+      const migration = this.#migrations[version];
+      if (migration === undefined)
+        throw new Error(`the log needs migration ${version}: put it back into the program`);
+      try {
+        if (isPromise(migration(view, { ...context, version }))) throw new TypeError("it must not be async");
+      } catch (error) {
+        if (error instanceof StateCorrupt) throw error;
+        throw new Error(
+          `migration ${version} has failed (${messageOf(error)}): correct it, and start again`,
+          {
+            cause: error,
+          },
+        );
+      }
+    }
+  }
+
+  #record(version: number, bytes: Uint8Array, isNew: boolean): void {
+    const { first, now } = this.progress;
+    if (first !== null && (version <= first.version || version > this.progress.version)) return;
+    if (first === null && isNew && now === 0) {
+      this.#checkVersion(version);
+      if (bytes.length > 0) this.#state.start(bytes);
+      this.progress.version = Math.max(this.progress.version, version);
+    } else if (this.#kept !== null && bytes.length > 0 && !bytesEqual(bytes, this.#state.first)) {
+      this.#executeAgain(bytes);
+    }
+    this.#kept = null;
+    this.progress.first = { version, bytes };
+  }
+
+  #executeAgain(first: Uint8Array): void {
+    if (!this.keepsCommands) {
+      throw new MachineMismatch(
+        "this replica has executed the log from another first state than the cluster's: replace it by a new member",
+      );
+    }
+    // The last one is being executed.
+    const commands = this.#kept!.slice(0, -1);
+    this.#kept = null;
+    this.#state.start(first);
+    this.progress = { ...NO_PROGRESS };
+    for (const command of commands) {
+      try {
+        this.#apply(command);
+      } catch (error) {
+        // Any other error is a refusal, which the caller got long ago.
+        if (error instanceof StateCorrupt || error instanceof MachineMismatch) throw error;
+      }
+    }
+  }
+
+  #firstControl(): FirstStateControl {
+    const isUndecided = (): boolean => this.progress.first === null && this.progress.now === 0;
+    const isRecorded = (): boolean => (this.progress.first?.version ?? 0) >= this.#version;
+    return {
+      isUndecided,
+      isRequired: this.#numbers.length > 0,
+      isRecorded,
+      // A first state that does not fit is not recorded, so that every start reports it.
+      isDue: () =>
+        this.progress.first === null ||
+        (!isRecorded() && this.progress.version === this.#version && this.#complaint() === null),
+      command: () => {
+        const { first } = this.#state;
+        return encodeControl({
+          // The backup of a machine with `apply` has a state, but no time.
+          kind: isUndecided() && this.#state.isFirst() ? "start" : "record",
+          number: this.#version,
+          first: first.length > MOST_FIRST_BYTES ? new Uint8Array(0) : first,
+        });
+      },
+      complaint: () => this.#complaint(),
+    };
+  }
+
+  #complaint(): string | null {
+    const { first } = this.progress;
+    if (first === null || first.bytes.length === 0 || first.version > this.#version) return null;
+    if (this.#compared.first !== first) {
+      const isMigrated = this.#numbers.some((number) => number > this.progress.version);
+      this.#compared = { first, complaint: this.#state.complaint(first.bytes, isMigrated) };
+    }
+    return this.#compared.complaint;
+  }
+
+  #checkVersion(inForce: number): void {
+    if (inForce <= this.#version) return;
+    throw new MachineMismatch(
+      `the cluster runs version ${inForce} of its state machine, but this program has version ${this.#version}: start the newer program here`,
+    );
+  }
+}
+
+function numbersOf(migrations: unknown): number[] {
+  const form =
+    "migrations must be functions by the version that they lead to, from 2 on: { 2: (state) => { ... } }";
+  if (typeof migrations !== "object" || migrations === null || Array.isArray(migrations))
+    throw new TypeError(form);
+  const numbers = Object.entries(migrations).map(([key, migration]) => {
+    const number = Number(key);
+    if (
+      !Number.isSafeInteger(number) ||
+      number < 2 ||
+      String(number) !== key ||
+      typeof migration !== "function"
+    )
+      throw new TypeError(form);
+    checkSynchronous(`migrations[${key}]`, migration);
+    return number;
+  });
+  return numbers.sort((a, b) => a - b);
+}
