@@ -35,6 +35,8 @@ export class GrpcClient {
   readonly #options: GrpcClientOptions;
   /** Encoded header blocks of calls without metadata, by path. */
   readonly #blocks: Map<string, Uint8Array>;
+  /** The last text of each metadata key, and its encoding: a token is the same for many calls. */
+  readonly #lastFields = new Map<string, { readonly value: string; readonly bytes: Uint8Array }>();
 
   constructor(connection: Http2Connection<null>, options: GrpcClientOptions) {
     this.#connection = connection;
@@ -78,22 +80,26 @@ export class GrpcClient {
    */
   open(path: string, { timeoutMs = Number.POSITIVE_INFINITY, metadata = {} }: CallOptions = {}): ClientCall {
     const { deadlines, now } = this.#options;
-    const fields = Object.entries(metadata).flatMap(([name, value]) => [
-      name,
-      typeof value === "string" ? fieldOfText(value) : encodeBinary(value),
-    ]);
-    if (timeoutMs !== Number.POSITIVE_INFINITY) fields.push("grpc-timeout", formatTimeout(timeoutMs));
-    const block = this.#blockOf(path);
+    const parts = [this.#blockOf(path)];
+    for (const name of Object.keys(metadata)) parts.push(this.#fieldOf(name, metadata[name]!));
+    if (timeoutMs !== Number.POSITIVE_INFINITY)
+      parts.push(encodeHeaders(["grpc-timeout", formatTimeout(timeoutMs)]));
     const call = new ClientCall(this.#options, deadlines);
-    const stream = this.#connection.request(
-      fields.length === 0 ? block : concatBytes([block, encodeHeaders(fields)]),
-      call,
-    );
+    const stream = this.#connection.request(parts.length === 1 ? parts[0]! : concatBytes(parts), call);
     if (stream === null) {
       throw new GrpcError(GrpcCode.unavailable, "the connection takes no more calls", true);
     }
     call.begin(stream, now() + timeoutMs);
     return call;
+  }
+
+  #fieldOf(name: string, value: string | Uint8Array): Uint8Array {
+    if (typeof value !== "string") return encodeHeaders([name, encodeBinary(value)]);
+    const last = this.#lastFields.get(name);
+    if (last?.value === value) return last.bytes;
+    const bytes = encodeHeaders([name, fieldOfText(value)]);
+    this.#lastFields.set(name, { value, bytes });
+    return bytes;
   }
 
   #blockOf(path: string): Uint8Array {

@@ -123,3 +123,19 @@ test("a list over the limit is truncated, and later blocks are decoded correctly
   assert.deepEqual(decode(decoder, Uint8Array.of(0xbe)), ["x", value]);
   assert.equal(decoder.isTooLarge, false);
 });
+
+test("a long value is not taken for the one before, wherever they differ", () => {
+  const decoder = new HeaderDecoder(LIST_BYTES);
+  const same = "t".repeat(60);
+  for (const token of [
+    same,
+    same,
+    `u${same.slice(1)}`,
+    same,
+    `${same.slice(1)}u`,
+    same,
+    `${same}t`,
+    same.slice(1),
+  ])
+    assert.deepEqual(decode(decoder, encodeHeaders(["token", token])), ["token", token]);
+});

@@ -13,6 +13,8 @@ const ENTRY_BYTES = 32;
 const RING = TABLE_BYTES / ENTRY_BYTES;
 /** Longer numbers are rejected, because no valid length or index needs them. */
 const MAX_SHIFT = 21;
+/** Longer than methods' paths and user agents. */
+const LONG_TEXT = 48;
 
 const malformed = (what: string): ConnectionFault => new ConnectionFault(ErrorCode.compressionError, what);
 
@@ -26,6 +28,8 @@ export class HeaderDecoder {
   #maxSize: number;
   /** The decoder's position in the block. */
   #at: number;
+  /** Usually a token, which clients that do not use the table send with every call. */
+  #lastLong = "";
   /** Name, value, name, value, ... of the last decoded block. The array is reused for the next one. */
   readonly fields: string[];
   /** The list was larger than allowed, so `fields` is incomplete. */
@@ -114,7 +118,11 @@ export class HeaderDecoder {
     const from = this.#at;
     this.#at += length;
     if (this.#at > to) throw malformed("a header block is cut off");
-    return isHuffman ? decodeHuffman(bytes, from, this.#at) : latin1OfBytes(bytes, from, this.#at);
+    if (isHuffman) return decodeHuffman(bytes, from, this.#at);
+    if (length < LONG_TEXT) return latin1OfBytes(bytes, from, this.#at);
+    if (length !== this.#lastLong.length || !isAt(this.#lastLong, bytes, from))
+      this.#lastLong = latin1OfBytes(bytes, from, this.#at);
+    return this.#lastLong;
   }
 
   #add(name: string, value: string): void {
@@ -145,4 +153,9 @@ export class HeaderDecoder {
       this.#count -= 1;
     }
   }
+}
+
+function isAt(text: string, bytes: Uint8Array, from: number): boolean {
+  for (let i = 0; i < text.length; i += 1) if (text.charCodeAt(i) !== bytes[from + i]) return false;
+  return true;
 }
