@@ -90,6 +90,7 @@ export const PLATFORM_USES: Readonly<Record<string, string>> = {
   "src/library/machine/another-time.ts Date": "shows machines under test another time, and reads none itself",
   "src/library/machine/another-time.ts globalThis": "as Date",
   "src/library/machine/copy.ts Date": "a state or a result may hold dates; no clock is read",
+  "src/library/machine/differing-paths.ts Date": "a state or an answer may hold dates; no clock is read",
   "src/library/machine/recording/recording.ts Date": "a state may hold dates; no clock is read",
   "src/library/machine/state-reader.ts Date": "a state may hold dates; no clock is read",
   "src/library/machine/state-writer.ts Date": "a state may hold dates; no clock is read",
