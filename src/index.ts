@@ -21,6 +21,7 @@ export {
   StateCorrupt,
   type StateMachine,
   StateNotWritable,
+  type StatePlace,
 } from "./library/machine/machine.js";
 export {
   type NamedCommands,

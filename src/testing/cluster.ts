@@ -4,9 +4,10 @@ import { Random } from "../base/random.js";
 import { Closed, OutcomeUnknown } from "../library/replica/calls/errors.js";
 import { defaultConfig } from "../paxos/cluster/genesis.js";
 import { commandOf, digestOf, type Execution, Executions } from "./executions.js";
-import { Host, type MakeMachine, type Running } from "./host.js";
+import { Host, type Running } from "./host.js";
 import { type Call, PassingTime } from "./passing-time.js";
 import type { Recorder } from "./recorder.js";
+import type { MakeMachine } from "./some-machine.js";
 import { GOOD_WIRE, SimNetwork, UNWATCHED } from "./virtual/network.js";
 
 export interface ClusterOptions {
@@ -54,7 +55,7 @@ export class Cluster {
     const shared = {
       cluster,
       machine,
-      queue,
+      time: this.time,
       network: this.#network,
       executions,
       recorder: recorder ?? null,
@@ -104,6 +105,7 @@ export class Cluster {
       await Promise.all(ready);
     } catch (error) {
       this.fail(error as Error);
+      await this.halt();
       throw error;
     }
   }
@@ -170,7 +172,13 @@ export class Cluster {
   /** Closes all replicas. */
   async end(): Promise<void> {
     if (this.failure === null) await Promise.all(this.running.map(({ id }) => this.close(id)));
+    await this.halt();
+  }
+
+  /** Ends all processes, and removes the files of their machines. */
+  async halt(): Promise<void> {
     for (const host of this.running) host.end();
+    await this.time.workDone();
   }
 
   #note(what: string): void {

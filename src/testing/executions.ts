@@ -79,9 +79,9 @@ export class Executions {
         onUse();
         return query.apply(machine, args);
       },
-      restore: (chunks) => {
+      restore: (chunks, meta) => {
         isRestored = true;
-        return restore.call(machine, chunks);
+        return restore.call(machine, chunks, meta);
       },
     };
     for (const [name, value] of Object.entries(watched)) {

@@ -5,26 +5,24 @@ import { Random } from "../base/random.js";
 import { embed } from "../library/api/embed.js";
 import type { ReplicaOf } from "../library/api/named.js";
 import { elsewhere } from "../library/machine/another-time.js";
-import { checkMachine } from "../library/node/replica-options.js";
 import type { ClusterConfig } from "../paxos/cluster/genesis.js";
 import { Paxos } from "../paxos/paxos.js";
+import { DurableLife } from "./durable-life.js";
 import type { Executions } from "./executions.js";
+import { type Files, MachineFolder, NO_FILES } from "./machine-folder.js";
+import type { PassingTime } from "./passing-time.js";
 import type { Recorder } from "./recorder.js";
-import type { SomeMachine } from "./some-machine.js";
+import type { MakeMachine, SomeMachine } from "./some-machine.js";
 import { VirtualDisk } from "./virtual/disk.js";
-import type { EventQueue } from "./virtual/event-queue.js";
 import { VirtualHost } from "./virtual/host.js";
 import type { SimNetwork } from "./virtual/network.js";
 import { EPOCH, ProcessLife } from "./virtual/process-life.js";
-
-/** Makes a new machine for each start of a replica. */
-export type MakeMachine = () => SomeMachine | Promise<SomeMachine>;
 
 export interface HostOptions {
   readonly id: number;
   readonly cluster: ClusterConfig;
   readonly machine: MakeMachine;
-  readonly queue: EventQueue;
+  readonly time: PassingTime;
   readonly network: SimNetwork;
   readonly random: Random;
   readonly executions: Executions;
@@ -56,6 +54,9 @@ export class Host {
   readonly #options: HostOptions;
   readonly #host: VirtualHost;
   readonly #disk: VirtualDisk;
+  /** Those of a durable machine that survive a crash. */
+  #files: Files = NO_FILES;
+  #life: DurableLife | null = null;
   #starts = 0;
   /** Null while it is down. */
   running: Running | null = null;
@@ -67,20 +68,22 @@ export class Host {
     this.#options = options;
     this.program = options.machine;
     this.#host = new VirtualHost(options.id, options.network, options.random);
-    this.#disk = new VirtualDisk(options.queue, options.random);
+    this.#disk = new VirtualDisk(options.time.queue, options.random);
   }
 
   start(): Running {
-    const { cluster, queue, random, recorder } = this.#options;
+    const { cluster, time, random, recorder } = this.#options;
+    const { queue } = time;
     this.#starts += 1;
     const reading = queue.now + random.below(SKEW_MS);
     const process = new ProcessLife(queue, new Random(random.below(2 ** 32)), 1, reading);
     const engine = this.#host.boot(process, {
       cluster,
       openStorage: async () => {
-        const machine = await this.#openMachine(queue);
+        const faults: string[] = [];
+        const machine = await this.#openMachine(process, (fault) => faults.push(fault));
         running.machine = machine;
-        return { disk: this.#disk.view(process), machine, release: async () => {} };
+        return { disk: this.#disk.view(process), machine, faults, release: async () => {} };
       },
       makeCore: (options) => recorder?.makeCore(options) ?? new Paxos(options),
       ...SIZES,
@@ -92,10 +95,16 @@ export class Host {
     return running;
   }
 
-  async #openMachine(queue: EventQueue): Promise<SomeMachine> {
-    const { id, random, executions } = this.#options;
-    const machine = await this.program();
-    checkMachine(machine);
+  async #openMachine(process: ProcessLife, tell: (fault: string) => void): Promise<SomeMachine> {
+    const { id, time, random, executions } = this.#options;
+    const { queue } = time;
+    const folder = new MachineFolder(this.#files);
+    const onSynced = (files: Files) => {
+      this.#files = files;
+    };
+    const life = new DurableLife({ time, process, folder, onSynced });
+    this.#life = life;
+    const machine = await folder.open(this.program, tell, life);
     if (used.has(machine)) {
       throw new TypeError(
         "machine has returned the same state machine twice: it must make a new one each time, because a machine " +
@@ -103,11 +112,6 @@ export class Host {
       );
     }
     used.add(machine);
-    if (machine.durable !== undefined) {
-      throw new TypeError(
-        "a machine with a durable state cannot run in virtual time, because its disk is real: test it without `durable`",
-      );
-    }
     const apart = (this.#starts % 2 === 0 ? -1 : 1) * (id + 3 * this.#starts) * APART_MS;
     const chance = new Random(random.below(2 ** 32));
     const other = elsewhere(
@@ -123,6 +127,7 @@ export class Host {
 
   /** The power fails. */
   crash(): void {
+    this.#life?.losePower(this.#options.random);
     this.#end();
     this.#disk.losePower();
   }
@@ -135,6 +140,8 @@ export class Host {
 
   #end(): void {
     this.#host.halt();
+    this.#life?.end();
+    this.#life = null;
     this.running = null;
   }
 }

@@ -38,6 +38,8 @@ export class PassingTime extends ProcessLife {
   readonly #waits = new Set<Wait>();
   /** Called whenever promises have run. */
   readonly #conditions = new Set<() => void>();
+  /** Real work, for which time stands still. */
+  readonly #work = new Set<Promise<unknown>>();
   #isPassing = false;
   #nextLook = 0;
 
@@ -102,6 +104,19 @@ export class PassingTime extends ProcessLife {
     return promise;
   }
 
+  /** No time passes until `work` has settled. If it fails, so does whatever is waited for. */
+  standStill(work: Promise<unknown>): void {
+    const done = work
+      .catch((error: Error) => this.endWaits(() => error))
+      .finally(() => this.#work.delete(done));
+    this.#work.add(done);
+  }
+
+  /** Resolves when there is no such work. */
+  async workDone(): Promise<void> {
+    while (this.#work.size > 0) await Promise.all(this.#work);
+  }
+
   /** Ends the waits for which `decide` returns an error. */
   endWaits(decide: (call: Call) => Error | null): void {
     for (const wait of this.#waits) {
@@ -120,7 +135,10 @@ export class PassingTime extends ProcessLife {
     let yieldBy = 0;
     while (this.#waits.size > 0) {
       try {
-        if (queue.isStirred || events >= EVENTS_PER_YIELD || queue.next > yieldBy) {
+        if (this.#work.size > 0) {
+          await this.workDone();
+          queue.isStirred = true;
+        } else if (queue.isStirred || events >= EVENTS_PER_YIELD || queue.next > yieldBy) {
           events = 0;
           queue.isStirred = false;
           await yieldToLoop();

@@ -14,33 +14,41 @@ import { Cluster } from "./cluster.js";
 import { commandOf } from "./executions.js";
 import { checkInvariant } from "./invariant.js";
 import { literalOf } from "./literal.js";
+import { withMachine } from "./machine-folder.js";
 import { Recorder } from "./recorder.js";
 import { Refusals } from "./refusals.js";
 import { saveRun } from "./save-run.js";
 import { shrinkSteps } from "./shrink-steps.js";
-import type { CommandOf, QueryOf, SomeMachine, StateOf } from "./some-machine.js";
+import type { CommandOf, MakeMachine, QueryOf, SomeMachine, StateOf } from "./some-machine.js";
 import { commandIn, drawSteps, perform, type Step } from "./steps.js";
 
 export interface SimulateOptions<
   Machine extends SomeMachine,
   Command extends CommandOf<Machine> = CommandOf<Machine>,
   Next extends SomeMachine = SomeMachine,
+  Query extends QueryOf<Machine> = QueryOf<Machine>,
+  NextQuery extends QueryOf<Next> = QueryOf<Next>,
 > {
   /** Makes a new state machine. It is called whenever a replica starts. */
-  readonly machine: () => Machine;
+  readonly machine: MakeMachine<Machine>;
   /** Returns a random command. `random` returns numbers from 0 to 1, like `Math.random`, but the same for each seed. */
   readonly commands?: ((random: () => number) => Command) | undefined;
   /**
    * Whether a state is valid: called after every command, with a copy of the state of a `jsonMachine`, or with the
    * answer of another machine to `query`.
    */
-  readonly invariant?: ((state: StateOf<Machine>) => boolean) | undefined;
-  readonly query?: QueryOf<Machine> | undefined;
+  readonly invariant?: ((state: StateOf<Machine, Query>) => boolean) | undefined;
+  readonly query?: Query | undefined;
   /**
    * The next release of the program. In each run, the replicas are upgraded to its `machine` one by one, during the
    * commands and faults. Its `commands`, `invariant` and `query` are used once its version is in force.
    */
-  readonly upgrade?: Pick<SimulateOptions<Next>, "machine" | "commands" | "invariant" | "query"> | undefined;
+  readonly upgrade?:
+    | Pick<
+        SimulateOptions<Next, CommandOf<Next>, SomeMachine, NextQuery>,
+        "machine" | "commands" | "invariant" | "query"
+      >
+    | undefined;
   /** How many runs to make, each with another seed. Default: 100. */
   readonly seeds?: number | undefined;
   /** The seed of the first run. Default: 1. */
@@ -63,11 +71,16 @@ export async function simulate<
   // `const`, so that a function that returns a text returns the name of a command.
   const Command extends CommandOf<Machine> = CommandOf<Machine>,
   Next extends SomeMachine = SomeMachine,
->(options: SimulateOptions<Machine, Command, Next>): Promise<void> {
-  const simulation = checked(options as unknown as Given);
-  const { given, seeds, seed: first, steps } = simulation;
-  // A mistake in the options shows here, before anything is simulated.
-  await checkInvariant(given, given.machine(), () => "for the initial state");
+  Query extends QueryOf<Machine> = QueryOf<Machine>,
+  NextQuery extends QueryOf<Next> = QueryOf<Next>,
+>(options: SimulateOptions<Machine, Command, Next, Query, NextQuery>): Promise<void> {
+  const plan = checked(options as unknown as Given);
+  const { given, seeds, seed: first, steps } = plan;
+  const simulation = await withMachine(given.machine, async (machine) => {
+    // A mistake in the options shows here, before anything is simulated.
+    await checkInvariant(given, machine, () => "for the initial state");
+    return { ...plan, oldVersion: given.upgrade && machine.control?.version };
+  });
   const refusals = new Refusals();
   for (let seed = first; seed < first + seeds; seed += 1) {
     const drawn = steps ?? draw(simulation, seed);
@@ -91,6 +104,8 @@ interface Simulation {
   readonly seeds: number;
   readonly commandsPerSeed: number;
   readonly steps: readonly Step<unknown>[] | undefined;
+  /** Of the machine before an upgrade. */
+  readonly oldVersion?: number | undefined;
 }
 
 const OPTIONS = [
@@ -154,7 +169,7 @@ const EXPECTED = [Closed, CommandRefused, OutcomeUnknown, Overloaded, Unavailabl
 
 /** Returns what went wrong, or null. */
 async function run(
-  { given, replicas }: Simulation,
+  { given, replicas, oldVersion }: Simulation,
   seed: number,
   steps: readonly Step<unknown>[],
   refusals?: Refusals,
@@ -162,7 +177,6 @@ async function run(
 ): Promise<Error | null> {
   const fail = (error: Error) => cluster.fail(error);
   const { upgrade } = given;
-  const oldVersion = upgrade === undefined ? undefined : given.machine().control?.version;
   const isNew = ({ control }: SomeMachine) =>
     (control?.inForce() ?? 0) > (oldVersion ?? Number.POSITIVE_INFINITY);
   const cluster: Cluster = new Cluster({
@@ -206,6 +220,8 @@ async function run(
     const { cause } = error as Error;
     if (cause instanceof Error) return cause;
     throw error;
+  } finally {
+    await cluster.halt();
   }
 }
 
@@ -221,10 +237,12 @@ async function withFilm(
   text: string,
 ): Promise<Error> {
   if (steps.length > MOST_RECORDED_STEPS) return new Error(text, { cause });
-  const recorder = new Recorder(simulation.given.machine(), simulation.given.query);
-  const failure = await run(simulation, seed, steps, undefined, recorder);
-  // A machine that depends on variables of its program can do better the next time. Then there is nothing to watch.
-  const hint = failure === null ? "" : `\n\n${saveRun(recorder.finish(failure))}`;
+  const hint = await withMachine(simulation.given.machine, async (machine) => {
+    const recorder = new Recorder(machine, simulation.given.query);
+    const failure = await run(simulation, seed, steps, undefined, recorder);
+    // A machine that depends on variables of its program can do better the next time. Then there is nothing to watch.
+    return failure === null ? "" : `\n\n${saveRun(recorder.finish(failure))}`;
+  });
   return new Error(`${text}${hint}`, { cause });
 }
 

@@ -2,8 +2,7 @@
 // pasted into a test to repeat a run.
 import type { Random } from "../base/random.js";
 import type { Cluster } from "./cluster.js";
-import type { MakeMachine } from "./host.js";
-import type { SomeMachine } from "./some-machine.js";
+import type { MakeMachine, SomeMachine } from "./some-machine.js";
 
 /** Something that happens `after` so many milliseconds of virtual time since the step before. */
 export type Step<Command> = { readonly after?: number | undefined } & (

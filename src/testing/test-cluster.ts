@@ -8,12 +8,12 @@ import { checkGroups, checkId, checkMake, checkReplicas, checkSeed } from "./che
 import { Cluster } from "./cluster.js";
 import { handleOf, type Until } from "./handle.js";
 import type { Host } from "./host.js";
-import type { SomeMachine } from "./some-machine.js";
+import type { MakeMachine, SomeMachine } from "./some-machine.js";
 import { EPOCH } from "./virtual/process-life.js";
 
 export interface TestClusterOptions<Machine extends SomeMachine> {
   /** Makes a new state machine. It is called whenever a replica starts. */
-  readonly machine: () => Machine | Promise<Machine>;
+  readonly machine: MakeMachine<Machine>;
   /** How many replicas there are; their ids are 1, 2 and so on. Default: 3. */
   readonly replicas?: number | undefined;
   /** The same seed gives the same delays, elections and losses. Default: 1. */
@@ -31,7 +31,7 @@ export interface TestCluster<Machine extends SomeMachine> {
   cut(...groups: readonly (readonly number[])[]): void;
   /** Undoes all cuts. */
   heal(): void;
-  /** A power failure: the replica stops at once, and loses what was not synced to its disk. */
+  /** A power failure: the replica stops at once, and loses what it has not synced or committed. */
   crash(id: number): void;
   /** Starts a replica again, and resolves when it has read its disk. One that is running is closed before. */
   restart(id: number): Promise<ReplicaOf<Machine>>;
@@ -39,10 +39,7 @@ export interface TestCluster<Machine extends SomeMachine> {
    * Restarts a replica with another program, which it keeps from then on. Returns this cluster, with the types of the
    * new machine.
    */
-  upgrade<Next extends SomeMachine>(
-    id: number,
-    machine: () => Next | Promise<Next>,
-  ): Promise<TestCluster<Next>>;
+  upgrade<Next extends SomeMachine>(id: number, machine: MakeMachine<Next>): Promise<TestCluster<Next>>;
   /**
    * Waits until all running replicas have executed the same commands, and a version that all have is in force. Rejects
    * with the history if their states differ, if a migration fails or is missing, or if they do not get that far.
@@ -115,7 +112,7 @@ class World<Machine extends SomeMachine> implements TestCluster<Machine> {
 
   async upgrade<Next extends SomeMachine>(
     id: number,
-    machine: () => Next | Promise<Next>,
+    machine: MakeMachine<Next>,
   ): Promise<TestCluster<Next>> {
     checkMake(machine);
     this.#cluster.install(this.#host(id).id, machine);

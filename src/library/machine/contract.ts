@@ -7,7 +7,7 @@ import { isPromise } from "./synchronous.js";
 
 /** The machine to test, and commands for it. */
 export interface ContractSubject<Command, Result, Query, Answer> {
-  /** Creates a new, empty machine. */
+  /** Creates a new, empty machine. If it has `durable.openIn`, call that too. */
   make(): Promise<StateMachine<Command, Result, Query, Answer>>;
   /** For durable machines: opens the state that `machine` has committed. `machine` is not used afterwards. */
   readonly reopen?: (
@@ -74,13 +74,20 @@ async function* copiesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   for await (const chunk of chunks) yield chunk.slice();
 }
 
+/** Commits first, if the machine's snapshots need that. */
+async function snapshotOf<C, R, Q, A>(machine: StateMachine<C, R, Q, A>): Promise<AsyncIterable<Uint8Array>> {
+  const { durable } = machine;
+  if (durable?.snapshotsLastCommit === true) await durable.commit(durable.held().slot + 1, new Uint8Array(0));
+  return machine.snapshot();
+}
+
 async function restores<C, R, Q, A>(subject: ContractSubject<C, R, Q, A>): Promise<void> {
   const half = Math.floor(subject.commands.length / 2);
   const from = await subject.make();
   apply(from, subject.commands, 1);
   const into = await subject.make();
   apply(into, subject.commands.slice(0, half), 1);
-  await into.restore(copiesOf(from.snapshot()));
+  await into.restore(copiesOf(await snapshotOf(from)));
   assert((await subject.describe(into)) === (await subject.describe(from)), RESTORED);
   const at = subject.commands.length + 1;
   assert(
@@ -96,8 +103,10 @@ async function isFrozen<C, R, Q, A>(subject: ContractSubject<C, R, Q, A>): Promi
   const from = await subject.make();
   apply(from, subject.commands.slice(0, half), 1);
   const before = await subject.describe(from);
-  const chunks = from.snapshot();
+  const chunks = await snapshotOf(from);
   apply(from, subject.commands.slice(half), half + 1);
+  if (from.durable?.snapshotsLastCommit === true)
+    await from.durable.commit(subject.commands.length, new Uint8Array(0));
   const into = await subject.make();
   await into.restore(copiesOf(chunks));
   assert(
@@ -131,7 +140,7 @@ async function isDigested<C, R, Q, A>(subject: ContractSubject<C, R, Q, A>): Pro
     "commands must change the state, and so the digest: apply must modify the state in place, because its return " +
       "value is only the result",
   );
-  await other.restore(copiesOf(one.snapshot()));
+  await other.restore(copiesOf(await snapshotOf(one)));
   assert(
     other.digest?.() === one.digest?.(),
     "a restored snapshot must have the same digest as the original state",

@@ -176,6 +176,13 @@ export interface StateMachine<Command, Result, Query, Answer> {
  * last snapshot and replays the log.
  */
 export interface DurableState {
+  /** Called once, before the state is used. For a machine that is made without knowing the replica's directory. */
+  openIn?(place: StatePlace): Promise<void>;
+  /**
+   * Set this to `true` if `snapshot` gives the state of the last `commit` instead of the current one, for example
+   * because it copies a file. The replica commits first if it needs a later state.
+   */
+  readonly snapshotsLastCommit?: boolean | undefined;
   /** The `slot` and `meta` of the last successful `commit`; slot 0 for an empty machine. */
   held(): { readonly slot: number; readonly meta: Uint8Array };
   /**
@@ -205,6 +212,16 @@ export interface DurableState {
    */
   scrub?(isOver: () => boolean): ScrubStep;
   close(): Promise<void>;
+}
+
+/** Where a durable machine keeps its state. */
+export interface StatePlace {
+  /** The replica's directory, which it has locked: make a folder in it. Empty if the replica has a `storage`. */
+  readonly dataDir: string;
+  /** False in `synod/testing`, which simulates crashes itself: there, syncs only cost time. */
+  readonly mustSync: boolean;
+  /** Reports a problem that is found while opening, as a `fault` event. */
+  readonly tell: (fault: string) => void;
 }
 
 /** The result of one call of `scrub`. */

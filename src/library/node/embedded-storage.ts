@@ -47,9 +47,11 @@ export function embeddedStorage<C, R, Q, A>(
     const openMachine = async () => {
       if (isWitness) return new WitnessMachine();
       const tell = (fault: string) => void faults.push(fault);
-      const machine = typeof source === "function" ? await source(dataDir && resolve(dataDir), tell) : source;
+      const path = dataDir && resolve(dataDir);
+      const machine = typeof source === "function" ? await source(path, tell) : source;
       checkMachine(machine);
       releaseMachine = await claimMachine(machine, id);
+      await machine.durable?.openIn?.({ dataDir: path, mustSync: true, tell });
       return machine;
     };
     let restored: StateMachine<C, R, Q, A> | null = null;
@@ -91,7 +93,8 @@ async function openOwn<C, R, Q, A>(
   return { disk, machine: await openMachine(), release: async () => {} };
 }
 
-async function withBackup<T>(path: string, use: (backup: Backup) => Promise<T>): Promise<T> {
+/** Opens the backup at `path` while `use` runs. Rejects with `BadBackup` if it is none. */
+export async function withBackup<T>(path: string, use: (backup: Backup) => Promise<T>): Promise<T> {
   const full = resolve(path);
   let file: DiskFile;
   try {

@@ -83,18 +83,21 @@ export class StateTransfer<C, R, Q, A> {
       onFailed: (error: Error) => ports.onBroken(error),
       onNoRoom: (error: Error) => space.snapshotFailed(error),
     };
+    const isOfCommit = held.durable.snapshotsLastCommit === true;
     this.#sender = new SnapshotSender({
       ...common,
       areMachines: held.isSnapshotted,
       compactedUpTo: () => wal.compactedUpTo,
-      appliedUpTo: () => executor.appliedUpTo,
+      appliedUpTo: () => (isOfCommit ? committer.heldUpTo : executor.appliedUpTo),
       execution: executor,
       capture: () => {
-        const { appliedUpTo: slot, isReplacing, isFenced } = executor;
+        const { isReplacing, isFenced } = executor;
         if (!space.allowsSnapshots || isReplacing || isFenced) return null;
-        if (held.isSnapshotted || slot < wal.compactedUpTo) return null;
+        const committed = isOfCommit ? held.durable.held() : null;
+        const slot = committed?.slot ?? executor.appliedUpTo;
+        if (held.isSnapshotted || slot < wal.compactedUpTo || committed?.slot === 0) return null;
         const chunks = held.machine.snapshot(versionInForce(executor.roster));
-        return { slot, meta: executor.meta(), chunks: space.checked(chunks) };
+        return { slot, meta: committed?.meta ?? executor.meta(), chunks: space.checked(chunks) };
       },
       hasten: () => committer.hasten(ports.clock.now()),
       isLacking: () => space.isFull,
@@ -181,13 +184,13 @@ export class StateTransfer<C, R, Q, A> {
     const wanted = executor.appliedUpTo;
     if (wanted === 0)
       throw new Unavailable("there is no state to save yet, because no command has been executed");
-    if (held.isSnapshotted) await this.#save(wanted);
+    if (held.isSnapshotted || held.durable.snapshotsLastCommit === true) await this.#save(wanted);
     const snapshot = await this.#sender.fresh(wanted);
     this.#ports.onDeadline();
     return snapshot;
   }
 
-  /** Makes the machine write a snapshot of the state after `wanted` or later, unless there is one. */
+  /** Makes the machine save the state after `wanted` or later, unless it has. */
   async #save(wanted: Slot): Promise<void> {
     const { committer } = this.#opened;
     try {
