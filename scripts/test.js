@@ -32,16 +32,27 @@ const TIMEOUT_MS = 600_000;
 const suiteOf = (file) => SUITES.find((suite) => file.includes(`/${suite}/`) || file.includes(`.${suite}.`));
 const rankOf = (file) => [...LONGEST, ""].findIndex((part) => file.includes(part));
 
+/** Tests with `sqlite` in their path need `node:sqlite`. For those of the machine, another driver will do. */
+const canRun = (file) =>
+  !file.includes("sqlite") ||
+  process.getBuiltinModule("node:sqlite") !== undefined ||
+  (process.env.TEST_SQLITE_DRIVER !== undefined && file.includes("src/sqlite/"));
+
 process.chdir(dirname(dirname(fileURLToPath(import.meta.url))));
 const args = process.argv.slice(2);
 const suite = SUITES.find((name) => args.includes(`--${name}`));
 const words = args.filter((word) => word !== `--${suite}`);
-const files = readdirSync("dist", { recursive: true })
+const chosen = readdirSync("dist", { recursive: true })
   .map((name) => join("dist", name).replaceAll(sep, "/"))
   .filter((file) => file.endsWith(".test.js"))
   .filter((file) => suiteOf(file) === suite || (suite === undefined && words.length > 0))
   .filter((file) => words.length === 0 || words.some((word) => file.includes(word)))
   .sort((a, b) => rankOf(a) - rankOf(b) || a.localeCompare(b));
+const files = chosen.filter(canRun);
+if (files.length < chosen.length) {
+  console.error(`${chosen.length - files.length} files of tests need node:sqlite: run them with Node.js 24`);
+  if (files.length === 0) process.exit(2);
+}
 if (files.length === 0) {
   console.error(
     `no test matches ${args.join(" ")}: give --system, --search, or words from the paths of tests`,

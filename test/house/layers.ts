@@ -24,8 +24,9 @@ const inSource = (text: string): string[] => words(text).map((name) => `src/${na
 
 export const LAYOUT: Layout = {
   imports: {
-    "src/cli": inSource("server client library playground transport base"),
+    "src/cli": inSource("server sqlite client library playground transport base"),
     "src/server": inSource("library transport paxos base"),
+    "src/sqlite": inSource("library base"),
     "src/testing": inSource("library playground paxos base"),
     "src/client": inSource("transport base"),
     "src/index.ts": inSource("library transport/tls base"),
@@ -40,7 +41,7 @@ export const LAYOUT: Layout = {
     "src/library/wire": inSource("paxos base"),
   },
   order: {
-    src: words("cli server testing client index.ts library playground transport paxos base"),
+    src: words("cli server sqlite testing client index.ts library playground transport paxos base"),
     "src/server": words("etcd inspect backup lmdb kv"),
     "src/server/etcd": words("metrics listener services auth calls"),
     "src/server/kv": words("machine.ts watch expiry requests persistence reads state records"),

@@ -128,7 +128,7 @@ describe("npm pack", () => {
     const { exports } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { exports: object };
     const paths = Object.keys(exports).filter((path) => !path.endsWith(".json"));
     const imports = paths.map((path, i) => `export * as e${i} from "${path.replace(".", "synod")}";\n`);
-    assert.equal(imports.length, 4);
+    assert.equal(imports.length, 5);
     writeFileSync(join(project, "every-export.ts"), imports.join(""));
     const settings = [
       "--strict",

@@ -1,5 +1,6 @@
-// `snapshot save`, `snapshot status` and `snapshot restore`, with etcdctl's flags and output, for Synod's backups.
-import { statSync } from "node:fs";
+// `snapshot save`, `snapshot status` and `snapshot restore`, with etcdctl's flags and output, for Synod's backups; and
+// `snapshot extract` for those of `synod/sqlite`.
+import { existsSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { Command } from "commander";
 import { unreachable } from "../../base/assert.js";
@@ -12,6 +13,7 @@ import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type MemberBackup, withMemberBackup } from "../../server/backup/back-up-member.js";
 import { type Backup, checkBackup } from "../../server/backup/backup-file.js";
 import { restoreBackup } from "../../server/backup/restore-backup.js";
+import { extractDatabase } from "../../sqlite/extract-database.js";
 import { integerFlag } from "../client/request-commands.js";
 import { type ClientFlags, print } from "../client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
@@ -27,7 +29,8 @@ export function snapshot(): Command {
     .usage("<subcommand> [options]")
     .addCommand(save())
     .addCommand(status())
-    .addCommand(restore());
+    .addCommand(restore())
+    .addCommand(extract());
 }
 
 const SAVE_HELP = `
@@ -150,6 +153,23 @@ function restore(): Command {
         : `${restoredText(backup, bumpRevision)} ${who} of the new cluster ${clusterId} into ${dataDir}`,
     );
     console.log(startText(identity, settings));
+  });
+}
+
+function extract(): Command {
+  const command = new Command("extract")
+    .description("Writes the database in a backup of synod/sqlite to an ordinary SQLite file")
+    .usage("<backup> <database>")
+    .argument("[files...]");
+  return command.action(async () => {
+    const [backup, path, ...more] = command.args;
+    if (!backup || !path || more.length > 0)
+      throw new UsageError(
+        "snapshot extract requires two arguments: the backup, and a name for the database",
+      );
+    if (existsSync(path)) throw new CommandFailed(`${path} exists: remove it, or choose another name`);
+    await mended(path, () => extractDatabase(backup, path));
+    console.log(`Database saved at ${path}`);
   });
 }
 

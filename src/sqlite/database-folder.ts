@@ -1,0 +1,111 @@
+// The folder `sqlite` of a data directory. Rule: the database is the file with the highest number. Another one takes
+// its place by getting the next number, so no open file is renamed, and none meets the write-ahead log of another.
+import { mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { syncDirectory } from "../library/node/directory/make-directory.js";
+
+const FOLDER = "sqlite";
+const NUMBERED = /^state-(\d+)\.db$/;
+const INCOMING = "incoming.db";
+const DAMAGED = "damaged.db";
+/** A single long sync would delay those of the log. */
+const SYNC_BYTES = 4 << 20;
+
+export class DatabaseFolder {
+  readonly #path: string;
+  readonly #mustSync: boolean;
+  #number = 1;
+
+  private constructor(path: string, mustSync: boolean) {
+    this.#path = path;
+    this.#mustSync = mustSync;
+  }
+
+  static async open(dataDir: string, mustSync: boolean): Promise<DatabaseFolder> {
+    const folder = new DatabaseFolder(join(dataDir, FOLDER), mustSync);
+    await mkdir(folder.#path, { recursive: true, mode: 0o700 });
+    if (mustSync) await syncDirectory(dataDir);
+    await folder.tidy();
+    return folder;
+  }
+
+  /** The path of the database. */
+  get current(): string {
+    return this.#numbered(this.#number);
+  }
+
+  /** Where `receive` writes. */
+  get incoming(): string {
+    return join(this.#path, INCOMING);
+  }
+
+  /** The last database that was given up. */
+  get damaged(): string {
+    return join(this.#path, DAMAGED);
+  }
+
+  /** For pages that snapshot `number` still needs. */
+  pagesOf(number: number): string {
+    return join(this.#path, `pages-${number}`);
+  }
+
+  #numbered(number: number): string {
+    return join(this.#path, `state-${number}.db`);
+  }
+
+  /** Finds the database, and removes what is left of others. None of those may be open. */
+  async tidy(): Promise<void> {
+    const names = await readdir(this.#path);
+    const numbers = names.flatMap((name) => NUMBERED.exec(name)?.[1] ?? []).map(Number);
+    this.#number = Math.max(1, ...numbers);
+    // What is replaced by nothing may be the only copy.
+    if (numbers.includes(this.#number - 1) && (await stat(this.current)).size === 0) {
+      const given = this.#numbered(this.#number - 1);
+      await rm(`${this.damaged}-wal`, { force: true });
+      if (names.includes(`state-${this.#number - 1}.db-wal`))
+        await rename(`${given}-wal`, `${this.damaged}-wal`);
+      await rename(given, this.damaged);
+    }
+    for (const name of names) {
+      const path = join(this.#path, name);
+      if (/^(?:state-|pages-|incoming\.)/.test(name) && !path.startsWith(this.current))
+        await rm(path, { force: true });
+    }
+  }
+
+  async receive(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const file = await open(this.incoming, "w");
+    try {
+      let unsynced = 0;
+      for await (const chunk of chunks) {
+        await file.writeFile(chunk);
+        unsynced += chunk.length;
+        if (unsynced < SYNC_BYTES || !this.#mustSync) continue;
+        await file.datasync();
+        unsynced = 0;
+      }
+      if (this.#mustSync) await file.sync();
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** Makes what was received the database. */
+  async adopt(): Promise<void> {
+    await rename(this.incoming, this.#numbered(this.#number + 1));
+    this.#number += 1;
+    await this.sync();
+  }
+
+  /** Makes an empty file the database. */
+  async giveUp(): Promise<void> {
+    await (await open(this.#numbered(this.#number + 1), "w")).close();
+    this.#number += 1;
+    await this.sync();
+  }
+
+  /** Makes the names of the files durable. */
+  async sync(): Promise<void> {
+    if (this.#mustSync) await syncDirectory(this.#path);
+  }
+}

@@ -1,0 +1,63 @@
+// What `node:sqlite` and better-sqlite3 have in common, and how each reports an error.
+
+/** A class whose instances are connections: `DatabaseSync` of `node:sqlite`, or what better-sqlite3 exports. */
+export type SqliteDriver = new (path: string) => { prepare(sql: string): unknown; close(): unknown };
+
+export interface DriverConnection {
+  exec(sql: string): void;
+  prepare(sql: string): DriverStatement;
+  function(name: string, options: object, body: (...values: never[]) => unknown): void;
+  close(): void;
+}
+
+export interface DriverStatement {
+  run(...parameters: unknown[]): { readonly changes: number; readonly lastInsertRowid: number };
+  get(...parameters: unknown[]): object | undefined;
+  all(...parameters: unknown[]): object[];
+  iterate(): Iterable<object>;
+  /** Of `node:sqlite`. */
+  setReadBigInts?(isOn: boolean): void;
+  /** The same, of better-sqlite3. */
+  safeIntegers?(isOn: boolean): void;
+}
+
+/** Throws a `TypeError` if this Node.js has none. */
+export function builtInDriver(): SqliteDriver {
+  const sqlite = process.getBuiltinModule?.("node:sqlite") as
+    | { readonly DatabaseSync: SqliteDriver }
+    | undefined;
+  if (typeof sqlite?.DatabaseSync.prototype.function === "function") return sqlite.DatabaseSync;
+  throw new TypeError(
+    `sqliteMachine needs the node:sqlite of Node.js 22.13 or later, and this is ${process.version}: ` +
+      'upgrade Node.js, or install better-sqlite3 and pass it: import driver from "better-sqlite3"; sqliteMachine({ driver, ... })',
+  );
+}
+
+/** Errors that say nothing about the statement, so that other replicas would not have them. */
+export type LocalError = "damaged" | "full" | "failing";
+
+/** By SQLite's name and number. */
+const LOCAL_ERRORS: readonly (readonly [string, number, LocalError])[] = [
+  ["INTERNAL", 2, "failing"],
+  ["PERM", 3, "failing"],
+  ["BUSY", 5, "failing"],
+  ["NOMEM", 7, "failing"],
+  ["READONLY", 8, "failing"],
+  ["INTERRUPT", 9, "failing"],
+  ["IOERR", 10, "failing"],
+  ["CORRUPT", 11, "damaged"],
+  ["FULL", 13, "full"],
+  ["CANTOPEN", 14, "failing"],
+  ["PROTOCOL", 15, "failing"],
+  ["NOTADB", 26, "damaged"],
+];
+/** A full-text index reports this on every replica if a program deletes from it what it has not inserted. */
+const CORRUPT_VTAB = 267;
+
+/** Null for an error that every replica has, such as a violated constraint. */
+export function localErrorOf(error: unknown): LocalError | null {
+  const { code, errcode = 0 } = (error ?? {}) as { readonly code?: unknown; readonly errcode?: number };
+  if (errcode === CORRUPT_VTAB || code === "SQLITE_CORRUPT_VTAB") return null;
+  const given = /^SQLITE_([A-Z]+)/.exec(String(code))?.[1];
+  return LOCAL_ERRORS.find(([name, number]) => name === given || number === errcode % 256)?.[2] ?? null;
+}

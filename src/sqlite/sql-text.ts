@@ -1,0 +1,91 @@
+// Reads as much of SQL as it takes to say who may run a statement. Rule: nothing may end the transaction that many
+// commands share, or change the connection, because a restart would undo that.
+
+/** Each may do what those before it may. */
+export const QUERY = 0;
+export const COMMAND = 1;
+export const MIGRATION = 2;
+export type Caller = typeof QUERY | typeof COMMAND | typeof MIGRATION;
+
+const TOKEN =
+  /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)|'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|[:@$]?[\w\u0080-\uffff][\w$\u0080-\uffff]*|[;()]/g;
+
+/** Words in upper case, quoted texts, parentheses and semicolons. */
+function tokensOf(sql: string): string[] {
+  const tokens = sql.match(TOKEN) ?? [];
+  return tokens.filter((token) => !/^(?:--|\/\*)/.test(token)).map((token) => token.toUpperCase());
+}
+
+function statementsOf(sql: string): string[][] {
+  const statements: string[][] = [[]];
+  for (const token of tokensOf(sql)) {
+    const words = statements.at(-1)!;
+    if (token === ";" && !isInTrigger(words)) statements.push([]);
+    else words.push(token);
+  }
+  return statements.filter((words) => words.length > 0);
+}
+
+/** The body of a trigger has semicolons of its own. */
+function isInTrigger(words: readonly string[]): boolean {
+  const isTrigger = /^CREATE (?:TEMP |TEMPORARY )?TRIGGER /.test(words.slice(0, 4).join(" "));
+  return isTrigger && !(words.at(-2) === ";" && words.at(-1) === "END");
+}
+
+const OF_DATA = ["SELECT", "VALUES", "WITH", "INSERT", "REPLACE", "UPDATE", "DELETE"];
+const OF_SCHEMA = ["CREATE", "ALTER", "DROP", "REINDEX", "ANALYZE"];
+const OF_TRANSACTIONS = ["BEGIN", "COMMIT", "END", "ROLLBACK", "SAVEPOINT", "RELEASE"];
+const OF_CONNECTION = ["PRAGMA", "ATTACH", "DETACH", "VACUUM"];
+/** No name can be one of these, and every statement that writes has one. */
+const WRITING = ["INTO", "UPDATE", "DELETE"];
+
+function callerOf(words: readonly string[]): Caller {
+  const verb = words.find((word) => !["EXPLAIN", "QUERY", "PLAN"].includes(word)) ?? "EXPLAIN";
+  if (OF_TRANSACTIONS.includes(verb)) {
+    throw new Error(
+      `${verb} cannot be used: a command or migration is a transaction, and throwing undoes it`,
+    );
+  }
+  if (OF_CONNECTION.includes(verb)) {
+    throw new Error(`${verb} cannot be used: the replica manages the database and its settings`);
+  }
+  if (words.includes("ROLLBACK")) {
+    throw new Error("ROLLBACK would undo other commands too: use ABORT, or put a name in quotes");
+  }
+  if (words.some((word, i) => word === "INITIALLY" && words[i + 1] === "DEFERRED")) {
+    throw new Error(
+      "a foreign key cannot be INITIALLY DEFERRED, because many commands are committed together: remove these words",
+    );
+  }
+  if (words.some((word) => /^["`[]?_SYNOD/.test(word))) {
+    throw new Error("names that begin with _synod belong to the replica: choose another");
+  }
+  if (OF_SCHEMA.includes(verb)) return MIGRATION;
+  if (!OF_DATA.includes(verb)) throw new Error(`no statement begins with ${verb}: correct the SQL`);
+  return words.some((word) => WRITING.includes(word)) ? COMMAND : QUERY;
+}
+
+/** How many statements `sql` has, and the least caller that may run them. Throws if none may. */
+export function examine(sql: string): { readonly count: number; readonly caller: Caller } {
+  if (typeof sql !== "string") throw new TypeError(`SQL must be a string, not ${typeof sql}`);
+  const statements = statementsOf(sql);
+  const caller = statements.reduce<number>((most, words) => Math.max(most, callerOf(words)), QUERY) as Caller;
+  return { count: statements.length, caller };
+}
+
+/** The functions, in lower case, whose results a `CREATE` statement stores in an index or a generated column. */
+export function storedFunctionsOf(sql: string): string[] {
+  const words = tokensOf(sql);
+  // The first parenthesis follows the name of the table.
+  const start = words.indexOf("(") + 1;
+  const isIndex = words.slice(0, 3).includes("INDEX");
+  const names: string[] = [];
+  let depth = 0;
+  for (let i = start; i < words.length; i += 1) {
+    if (words[i] === ")" && depth > 0) depth -= 1;
+    if (words[i] !== "(") continue;
+    if (isIndex || depth > 0) names.push(words[i - 1]!.replace(/["`[\]]/g, "").toLowerCase());
+    if (depth > 0 || words[i - 1] === "AS") depth += 1;
+  }
+  return names;
+}

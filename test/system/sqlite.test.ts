@@ -1,0 +1,100 @@
+// The example and the guide of `synod/sqlite`, as three processes each.
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { plainDatabase } from "../../src/sqlite/machines-for-tests.js";
+import { PROGRAM, ROOT } from "../support/checkout.js";
+import { blocksOf, programsOf } from "../support/document-examples.js";
+import { Example, IDS } from "../support/example.js";
+import { start } from "../support/process.js";
+import { until } from "../support/until.js";
+
+/** Null if the process is down, or the cluster is busy. */
+async function ask(shop: Example, id: number, method: string, path: string, body?: string) {
+  try {
+    const response = await fetch(`http://127.0.0.1:${shop.port + 10 + id}${path}`, {
+      method,
+      body: body ?? null,
+    });
+    const text = await response.text();
+    return response.status === 503 ? null : { status: response.status, text };
+  } catch (error) {
+    if (error instanceof TypeError) return null;
+    throw error;
+  }
+}
+
+test("examples/sqlite-shop: every order is there once, although the leader dies meanwhile", async (t) => {
+  const shop = await Example.start(t, "sqlite-shop");
+  await shop.allSay("listening");
+  const leader = await shop.says("leading");
+  const answers: string[] = [];
+  const customer = async (number: number) => {
+    let turn = number;
+    for (let i = 0; i < 20; i += 1) {
+      const { text } = await until(() => ask(shop, IDS[turn++ % 3]!, "PUT", `/${number}-${i}`, "tea"));
+      if (answers.push(text.trim()) === 80) await shop.kill(leader);
+    }
+  };
+  await Promise.all(Array.from({ length: 10 }, (_, number) => customer(number)));
+  shop.launch(leader);
+  for (const id of IDS) {
+    const orders = JSON.parse((await until(() => ask(shop, id, "GET", "/"))).text) as object[];
+    assert.deepEqual(orders.map((order) => JSON.stringify(order)).sort(), answers.sort());
+  }
+  assert.equal((await until(() => ask(shop, leader, "PUT", "/empty", ""))).status, 400);
+});
+
+test("docs/sqlite.md can be followed to the end: the shop, its tests, an upgrade, a backup", async (t) => {
+  const document = "docs/sqlite.md";
+  const shop = await Example.prepare(t, "server.ts");
+  const programs = programsOf(document);
+  for (const [name, text] of programs) shop.write(name, text);
+  const node = (...args: string[]) =>
+    start(process.execPath, args, { cwd: shop.folder, env: { NODE_TEST_CONTEXT: undefined } }).succeeded();
+  const commands = blocksOf(document, "sh").join("").split("\n");
+  const curls = commands.flatMap((line) => {
+    const [, body, id, path] = /^curl (?:-d (\S+) )?127\.0\.0\.1:701(\d)(\S+)$/.exec(line) ?? [];
+    return id === undefined ? [] : () => ask(shop, Number(id), body ? "POST" : "GET", path!, body);
+  });
+  const [order, list, ship, backUp] = curls.map((curl) => async () => (await until(curl)).text);
+  const tested = node("--test", "--test-reporter=tap");
+
+  for (const id of IDS) shop.launch(id);
+  await shop.allSay("listening");
+  assert.equal(await order!(), "1\n");
+  assert.match(await list!(), /^\[\{"id":1,"item":"tea","at":\d{13}\}\]\n$/);
+
+  const changes = blocksOf(document, "diff").join("").trimEnd().split("\n");
+  let server = programs.get("server.ts")!;
+  let last = "";
+  for (const line of changes) {
+    const text = `${line.slice(1)}\n`;
+    if (line.startsWith("+")) server = server.replace(last, () => last + text);
+    assert.ok(server.includes(text), line);
+    if (line.startsWith("-")) server = server.replace(text, "");
+    else last = text;
+  }
+  shop.write("server.ts", server);
+  for (const id of IDS) {
+    await shop.kill(id, "SIGINT");
+    shop.launch(id);
+    await shop.allSay("listening");
+    assert.equal(await order!(), `${id + 1}\n`);
+    if (id < 3) assert.equal(await ask(shop, id, "POST", "/ship", "1"), null);
+  }
+  assert.equal(await ship!(), "true\n");
+  assert.match(await list!(), /"id":2,[^}]*"shipped":null.*"id":1,[^}]*"shipped":"\d{4}-/);
+
+  await backUp!();
+  const extract = commands.find((line) => line.startsWith("npx synod "))!;
+  await node(PROGRAM, ...extract.split(" ").slice(2));
+  const db = plainDatabase(join(shop.folder, "shop.db"));
+  assert.equal(db.prepare("SELECT * FROM orders").all().length, 4);
+  db.close();
+
+  const types = ["--types", "node", "--typeRoots", join(ROOT, "node_modules/@types"), "--skipLibCheck"];
+  const settings = ["--strict", "--module", "nodenext", "--noEmit", "--allowImportingTsExtensions", ...types];
+  await node(join(ROOT, "node_modules/typescript/bin/tsc"), ...settings, ...programs.keys());
+  assert.match(await tested, /# pass 3\n# fail 0\n/);
+});
