@@ -60,6 +60,11 @@ npm run bench -- replace [options]
   --clients N     how many clients write all the time; default 100
   --seconds N     length of the measurement before it; default 10
 
+npm run bench -- sqlite [options]
+  inserts and point reads of synod/sqlite, beside SQLite alone; needs node:sqlite
+  --seconds N     length of each measurement; default 3
+  --megabytes N   instead, what a backup and catching up cost the commands of so large a database
+
 npm run bench -- kubernetes [options]
   a real kube-apiserver on Synod and on etcd, in turns
   --rounds N      default 3
@@ -107,6 +112,8 @@ if (args[0] === "watches") process.exit(await benchWatches(args.slice(1)));
 if (args[0] === "leases") process.exit(await benchLeases(args.slice(1)));
 if (args[0] === "auth") process.exit(await benchAuth(args.slice(1)));
 if (args[0] === "replace") process.exit(await benchReplace(args.slice(1)));
+// Imported only here, because not every Node.js has SQLite.
+if (args[0] === "sqlite") process.exit(await (await import("./sqlite/sqlite.js")).benchSqlite(args.slice(1)));
 if (args[0] === "kubernetes") process.exit(await benchKubernetes(args.slice(1)));
 if (isComparison(args)) process.exit(await benchAgainst(args));
 

@@ -1,0 +1,159 @@
+// `npm run bench -- sqlite`: inserts and point reads of three replicas beside SQLite alone, or, with `--megabytes`,
+// what a backup and a replica that catches up cost the commands of a large database.
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import { extractDatabase } from "../../src/sqlite/index.js";
+import { plainDatabase } from "../../src/sqlite/machines-for-tests.js";
+import { freePorts } from "../../test/support/free-port.js";
+import { type Running, start, stopAll } from "../../test/support/process.js";
+import { scratchFolder } from "../../test/support/scratch-folder.js";
+import { wholeNumber } from "../arguments.js";
+import { median } from "../median.js";
+import type { Measured, Requests } from "./member.js";
+import { anyOf, INSERT, ITEM, READ, SCHEMA } from "./shop.js";
+
+const IDS = [1, 2, 3];
+const COUNTS = [1, 100, 1000];
+const RUNS = 3;
+/** Of the updates beside a backup. */
+const IN_FLIGHT = 10;
+
+class Members {
+  readonly folder = scratchFolder();
+  readonly #port: number;
+  readonly #running = new Map<number, Running>();
+  leader = 1;
+
+  constructor(port: number) {
+    this.#port = port;
+  }
+
+  async start(id: number): Promise<void> {
+    const program = fileURLToPath(new URL("./member.js", import.meta.url));
+    const args = [program, String(id), String(this.#port), join(this.folder, String(id))];
+    const running = start(process.execPath, args, { ipc: true });
+    this.#running.set(id, running);
+    await running.line("ready");
+  }
+
+  async kill(id: number): Promise<void> {
+    await this.#running.get(id)!.stop();
+  }
+
+  ask<Name extends keyof Requests>(id: number, name: Name, ...given: Parameters<Requests[Name]>) {
+    const running = this.#running.get(id)!;
+    return new Promise<Awaited<ReturnType<Requests[Name]>>>((resolve, reject) => {
+      const listen = (message: { name: string; answer: never }) => {
+        if (message.name !== name) return;
+        running.process.off("message", listen);
+        resolve(message.answer);
+      };
+      running.process.on("message", listen).send({ name, given });
+      void running.ended.then(() => reject(new Error(`replica ${id} has ended:\n${running.output}`)));
+    });
+  }
+
+  /** Measures a load at the leader for as long as `during` runs. */
+  async measure(load: Parameters<Requests["load"]>, during: () => Promise<unknown>): Promise<Measured> {
+    const stopped = during().then(() => this.ask(this.leader, "stop"));
+    const [measured] = await Promise.all([this.ask(this.leader, "load", ...load), stopped]);
+    return measured;
+  }
+}
+
+/** Returns the exit status. */
+export async function benchSqlite(args: string[]): Promise<number> {
+  const options = { seconds: { type: "string", default: "3" }, megabytes: { type: "string" } } as const;
+  const { values } = parseArgs({ args, options });
+  const ms = 1000 * wholeNumber("seconds", values.seconds, 1);
+  const megabytes = values.megabytes === undefined ? null : wholeNumber("megabytes", values.megabytes, 1);
+  const members = new Members(await freePorts(IDS));
+  try {
+    await Promise.all(IDS.map((id) => members.start(id)));
+    members.leader = (await members.ask(1, "status")).leader;
+    await (megabytes === null ? rates(members, ms) : large(members, ms, megabytes));
+    return 0;
+  } finally {
+    await stopAll();
+  }
+}
+
+const shown = (number: number): string => Math.round(number).toLocaleString("en");
+
+async function rates(members: Members, ms: number): Promise<void> {
+  const alone = aloneIn(members.folder, ms);
+  await members.measure(["insert", 1000], () => sleep(ms)); // Warms up the compilers.
+  console.log(
+    "| | in flight | three replicas | longest wait | SQLite alone | ratio |\n|---|---|---|---|---|---|",
+  );
+  for (const kind of ["insert", "read"] as const) {
+    for (const count of COUNTS) {
+      const [runs, limits]: [Measured[], number[]] = [[], []];
+      for (let run = 0; run < RUNS; run += 1) {
+        runs.push(await members.measure([kind, count], () => sleep(ms)));
+        limits.push(alone(kind, count));
+      }
+      const [rate, limit] = [median(runs.map(({ perSecond }) => perSecond)), median(limits)];
+      const longest = Math.max(...runs.map(({ longestMs }) => longestMs));
+      const cells = [shown(count), `${shown(rate)}/s`, `${shown(longest)} ms`, `${shown(limit)}/s`];
+      console.log(`| ${kind}s | ${cells.join(" | ")} | ${(rate / limit).toFixed(2)} |`);
+    }
+  }
+}
+
+/** Returns a function that measures statements per second, `count` in each transaction, with a sync for each commit. */
+function aloneIn(folder: string, ms: number): (kind: "insert" | "read", count: number) => number {
+  const db = plainDatabase(join(folder, "alone.db"));
+  db.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -32768; ${SCHEMA}`);
+  const [begin, commit, insert, read] = ["BEGIN", "COMMIT", INSERT, READ].map((sql) => db.prepare(sql));
+  let rows = 0;
+  return (kind, count) => {
+    const startedAt = performance.now();
+    let done = 0;
+    // A third of the time is enough, and keeps this table about as large as the replicas'.
+    for (; performance.now() < startedAt + ms / 3; done += count) {
+      begin!.run();
+      for (let i = 0; i < count; i += 1) {
+        if (kind === "read") read!.get(anyOf(rows));
+        else rows = insert!.run(ITEM, Date.now()).lastInsertRowid;
+      }
+      commit!.run();
+    }
+    return (1000 * done) / (performance.now() - startedAt);
+  };
+}
+
+async function large(members: Members, ms: number, megabytes: number): Promise<void> {
+  const { leader, folder } = members;
+  const away = IDS.find((id) => id !== leader)!;
+  const [backup, file] = [join(folder, "backup"), join(folder, "backup.db")];
+  await members.kill(away);
+  await members.ask(leader, "fill", megabytes);
+  const { ballot } = await members.ask(leader, "status");
+  console.log("| meanwhile | takes | updates | longest wait |\n|---|---|---|---|");
+  for (const [name, during] of Object.entries({
+    nothing: () => sleep(ms),
+    "a replica catches up": () => members.start(away),
+    "a backup of the leader": () => members.ask(leader, "backUp", backup),
+  })) {
+    const startedAt = performance.now();
+    const { perSecond, longestMs } = await members.measure(["update", IN_FLIGHT], during);
+    const seconds = (performance.now() - startedAt) / 1000;
+    console.log(`| ${name} | ${shown(seconds)} s | ${shown(perSecond)}/s | ${shown(longestMs)} ms |`);
+  }
+  const { counters } = await members.ask(away, "status");
+  const isSameLeader = (await members.ask(leader, "status")).ballot === ballot;
+  console.log(
+    `snapshots installed: ${counters.snapshotsInstalled}; elections: ${isSameLeader ? "none" : "some"}`,
+  );
+  await stopAll();
+  await extractDatabase(backup, file);
+  const db = plainDatabase(file);
+  const facts = ["SELECT count(*) AS rows FROM orders", "PRAGMA quick_check"].map((sql) =>
+    db.prepare(sql).get(),
+  );
+  console.log(`the backup: ${JSON.stringify(facts)}`);
+  db.close();
+}
