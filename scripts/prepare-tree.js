@@ -17,8 +17,8 @@ const STARTED_HERE = "PREPARE_TREE_INSTALLS";
 
 process.chdir(dirname(dirname(fileURLToPath(import.meta.url))));
 
-function run(command, args, env = process.env) {
-  const { status, error } = spawnSync(command, args, { env, stdio: ["ignore", "inherit", "inherit"] });
+function run(command, args, options = {}) {
+  const { status, error } = spawnSync(command, args, { ...options, stdio: ["ignore", "inherit", "inherit"] });
   if (error) throw error;
   if (status !== 0) process.exit(status ?? 1);
 }
@@ -73,7 +73,8 @@ function isInstalled() {
 function install() {
   const options = ["--include=dev", "--no-audit", "--no-fund"];
   if (isLockCurrent()) options.push("--no-save"); // leaves the lock alone
-  run("npm", ["install", ...options], { ...process.env, [STARTED_HERE]: "1" });
+  // On Windows, npm is a batch file, which only a shell can run.
+  run(`npm install ${options.join(" ")}`, [], { shell: true, env: { ...process.env, [STARTED_HERE]: "1" } });
   keepLockPortable();
 }
 

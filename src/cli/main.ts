@@ -3,7 +3,9 @@ import { readFileSync } from "node:fs";
 import { exactArguments } from "./client/standard-input.js";
 import { runProgram } from "./program.js";
 
-const args = exactArguments(process.argv.slice(2), () => readFileSync("/proc/self/cmdline"));
+const given = process.argv.slice(2);
+const args =
+  process.platform === "linux" ? exactArguments(given, () => readFileSync("/proc/self/cmdline")) : given;
 const isServer = ["serve", "dev", "playground"].includes(args[0] ?? "");
 
 // If the reader of a pipe closes it early (`synod get --prefix a | head -1`), a client command has nothing left to do.

@@ -15,6 +15,7 @@ import { JoiningPlace } from "./node/joining-place.js";
 import type { SeveralAddresses } from "./node/network/several-addresses.js";
 import { networkCounters, TcpNetwork } from "./node/network/tcp-network.js";
 import { NodeClock } from "./node/node-clock.js";
+import { waitForPredecessor } from "./node/predecessor-wait.js";
 import { randomHex } from "./node/random-hex.js";
 import { checkOptions, parseAddress } from "./node/replica-options.js";
 import { GreetingNetwork } from "./replica/custom/greeting.js";
@@ -117,13 +118,19 @@ export function createReplica<
 export function createReplica<Command, Result, Query, Answer>(
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
-  const replica = startServerReplica({}, options);
+  const replica = startServerReplica({ waitsForLock: true }, options);
   return embed(replica, { measurements: replica.measurements });
+}
+
+interface OwnOptions {
+  readonly several?: SeveralAddresses;
+  /** Not for the server: its ports are in use too, and it is refused for those. */
+  readonly waitsForLock?: boolean;
 }
 
 /** The replica itself, for the server, which needs more of it than embedding programs get. */
 export function startServerReplica<Command, Result, Query, Answer>(
-  { several, ...server }: ServerOptions & { readonly several?: SeveralAddresses },
+  { several, waitsForLock, ...server }: ServerOptions & OwnOptions,
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): Replica<Command, Result, Query, Answer> & EmbeddedParts {
   const { id, members, join, token, quorum, witness, tcp, ...checked } = checkOptions(options);
@@ -143,7 +150,11 @@ export function startServerReplica<Command, Result, Query, Answer>(
           counters,
         });
   const logSyncs = diskTimes();
-  const replica = new Replica<Command, Result, Query, Answer>({
+  const lockWait = waitForPredecessor(
+    () => replica.isClosing,
+    (text) => logger?.info({ replica: id }, text),
+  );
+  const replica: Replica<Command, Result, Query, Answer> = new Replica({
     ...server,
     id,
     cluster,
@@ -154,7 +165,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
         }),
     about: checked.about,
     checkAddress: tcp === null ? undefined : (address) => void parseAddress(address, "address"),
-    openStorage: embeddedStorage({ ...checked, id, cluster, machine }),
+    openStorage: embeddedStorage({ ...checked, id, cluster, machine, lockWait: waitsForLock ? lockWait : undefined }),
     network,
     clock,
     randomHex,

@@ -42,8 +42,14 @@ export class ChildMember {
     return this.#process.pid ?? 0;
   }
 
-  signal(name: "SIGTERM" | "SIGKILL"): void {
-    this.#process.kill(name);
+  /** Asks for a graceful shutdown. On Windows, every signal would kill the process. */
+  stop(): void {
+    if (process.platform !== "win32") this.#process.kill("SIGTERM");
+    else if (this.#process.connected) this.#process.disconnect();
+  }
+
+  kill(): void {
+    this.#process.kill("SIGKILL");
   }
 }
 

@@ -79,7 +79,7 @@ async function runCluster(members: readonly DevMember[], flags: Flags): Promise<
       }),
   );
   const killAll = (): void => {
-    for (const child of children) child.signal("SIGKILL");
+    for (const child of children) child.kill();
   };
   const stop = Promise.race([stopAsked(killAll), npmEnded()]);
   const allReady = Promise.all(children.map((child) => child.ready));
@@ -130,9 +130,9 @@ async function tellEnd(child: ChildMember, stop: Promise<string>): Promise<boole
 }
 
 async function stopAll(children: readonly ChildMember[]): Promise<void> {
-  for (const child of children) child.signal("SIGTERM");
+  for (const child of children) child.stop();
   const killer = setTimeout(() => {
-    for (const child of children) child.signal("SIGKILL");
+    for (const child of children) child.kill();
   }, STOP_MS);
   await Promise.all(children.map((child) => child.ended));
   clearTimeout(killer);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { pretendPlatform } from "../../../test/support/platform.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { openAllocate, openDeallocate } from "./allocate.js";
 
@@ -17,6 +18,11 @@ test("blocks are allocated beyond the end of a file, and a failure has the code 
   assert.ok(blocks * 512 > 2 ** 20);
   await assert.rejects(allocate(file.fd, 0, 0), { code: "EINVAL", syscall: "fallocate" });
   await file.close();
+});
+
+test("it is not offered on macOS, where every write to the store would fail for the missing function", async (t) => {
+  pretendPlatform(t, "darwin");
+  await assert.rejects(openAllocate(), /only on Linux/);
 });
 
 test("freed blocks read as zeros, and the others stay", async () => {

@@ -7,7 +7,7 @@ const KEEP_SIZE = 1;
 /** `FALLOC_FL_PUNCH_HOLE`. */
 const PUNCH_HOLE = 2;
 
-/** Rejects without ffi-rs, and on 32-bit systems, where the function takes other types. */
+/** Rejects without Linux or ffi-rs, and on 32-bit systems, where the function takes other types. */
 export function openAllocate(): Promise<Allocate> {
   return openFallocate(KEEP_SIZE);
 }

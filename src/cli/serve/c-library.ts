@@ -1,4 +1,4 @@
-// Calls functions of the C library, for the few things that Node.js does not offer.
+// Calls functions of Linux's C library, for the few things that Node.js does not offer.
 import { getSystemErrorName } from "node:util";
 
 type Value = number | bigint | Buffer;
@@ -11,8 +11,9 @@ export interface CallC {
   inThread(name: string, ...values: Value[]): Promise<number>;
 }
 
-/** Numbers are passed as `int`, and bigints as `size_t`. Rejects if the optional package ffi-rs is not installed. */
+/** Numbers are passed as `int`, and bigints as `size_t`. Rejects without Linux or the optional package ffi-rs. */
 export async function openCLibrary(): Promise<CallC> {
+  if (process.platform !== "linux") throw new Error("this works only on Linux");
   const { default: ffi } = await import("ffi-rs");
   const { I32, BigInt: I64, U8Array } = ffi.DataType;
   // Without a path, this opens the library that the process has already loaded.

@@ -71,7 +71,6 @@ function restOf(bytes: Uint8Array): Uint8Array {
 
 /** Puts the shell between standard error and the log. Rejects without Linux, ffi-rs or a shell. */
 export async function relayNativeText(name: string): Promise<void> {
-  if (process.platform !== "linux") throw new Error("this works only on Linux");
   const call = await openCLibrary();
   const ends = new Int32Array(new ArrayBuffer(8));
   call("pipe2", Buffer.from(ends.buffer), O_CLOEXEC);

@@ -1,10 +1,11 @@
 // A member that has lost its disk and formed its cluster a second time stays stopped (G4). Once it was replaced, its
 // data is set aside, and it joins the cluster that was there first. Rule: what it had acknowledged is never deleted.
-import { mkdir, readdir, rename } from "node:fs/promises";
+import { mkdir, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { Logger } from "pino";
 import { parseHostPort } from "../../base/host-port.js";
 import { lockDirectory } from "../../library/node/directory/directory-lock.js";
+import { renameFile } from "../../library/node/directory/file-names.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
 import { memberDataIn } from "../../library/node/directory/whole-directory.js";
 import {
@@ -63,7 +64,7 @@ async function setAside(path: string): Promise<string> {
     const folder = await unfinishedFolder(path);
     const names = (await memberDataIn(path)).filter((name) => name !== OUSTED_NAME);
     for (const step of [names, [OUSTED_NAME]]) {
-      for (const name of step) await rename(join(path, name), join(folder, name));
+      for (const name of step) await renameFile(join(path, name), join(folder, name));
       for (const each of [folder, path]) await NodeDisk.forReading(each).syncDirectory();
     }
     return folder;

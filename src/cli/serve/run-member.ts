@@ -89,7 +89,7 @@ function announcement(plan: ServePlan, logger: Logger, systemd: Systemd): (membe
       `ready: ${plan.name} ${isWitness ? "is a witness, and serves no clients" : `serves clients at ${urls}`}`,
     );
     void systemd.ready();
-    process.send?.({ kind: "ready" } satisfies ReadyMessage);
+    if (process.connected) process.send?.({ kind: "ready" } satisfies ReadyMessage);
   };
 }
 

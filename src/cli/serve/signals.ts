@@ -27,6 +27,9 @@ export function stopAsked(atOnce: () => void = () => {}): Promise<string> {
     process.on("SIGHUP", () => {
       if (usesTerminal) resolve("SIGHUP");
     });
-    process.on("disconnect", () => resolve("the parent process has exited"));
+    const orphaned = () => resolve("the parent process has exited");
+    process.on("disconnect", orphaned);
+    // The channel may have closed while this program was loaded.
+    if (process.send !== undefined && !process.connected) orphaned();
   });
 }

@@ -11,6 +11,7 @@ import { Backup } from "../replica/snapshots/backup.js";
 import { BadBackup } from "../replica/snapshots/bad-backup.js";
 import { WitnessMachine } from "../replica/state/witness-machine.js";
 import type { Disk, DiskFile } from "../wal/disk.js";
+import type { LockWait } from "./directory/directory-lock.js";
 import { fileSentence } from "./directory/file-errors.js";
 import { NodeDisk } from "./directory/node-disk.js";
 import { openStorage } from "./directory/storage.js";
@@ -34,6 +35,8 @@ export interface EmbeddedStorageOptions<C, R, Q, A> {
   readonly restore: string | null;
   /** Problems found before the start, for the operator. */
   readonly faults: readonly string[];
+  /** Without it, a directory that another process has is refused at once. */
+  readonly lockWait?: LockWait | undefined;
 }
 
 export function embeddedStorage<C, R, Q, A>(
@@ -68,7 +71,7 @@ export function embeddedStorage<C, R, Q, A>(
       const open = async () => restored ?? openMachine();
       const storage =
         options.storage === null
-          ? await openStorage(dataDir, open, prepareOrRestore)
+          ? await openStorage(dataDir, open, prepareOrRestore, options.lockWait)
           : await openOwn(options.storage, open, prepareOrRestore);
       const release = () => {
         releaseMachine();

@@ -488,6 +488,11 @@ export class Replica<C, R, Q, A> {
     return this.#stage === "starting" || this.#stage === "running";
   }
 
+  /** Whether `close` has been called. */
+  get isClosing(): boolean {
+    return this.#closing !== null;
+  }
+
   /** Why it had to stop; null if it did not. */
   get failure(): Error | null {
     return this.#failure;

@@ -2,9 +2,10 @@
 // never form a cluster, because the cluster id includes the backup's checksum and the bump. And if a restore is
 // interrupted, no replica starts with the directory (`assertWhole`), but the next restore can use it.
 import { createHash } from "node:crypto";
-import { mkdir, readdir, rename, rm, rmdir } from "node:fs/promises";
+import { mkdir, readdir, rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { lockDirectory } from "../../library/node/directory/directory-lock.js";
+import { renameFile } from "../../library/node/directory/file-names.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
 import { otherStoreIn } from "../../library/node/directory/other-stores.js";
 import {
@@ -181,7 +182,7 @@ async function buildStore(
 async function place(path: string, places: readonly string[]): Promise<void> {
   const disk = NodeDisk.forReading(path);
   for (const name of places) {
-    await rename(join(path, WORKSHOP, name), join(path, name));
+    await renameFile(join(path, WORKSHOP, name), join(path, name));
     // The order must also hold on disk.
     await disk.syncDirectory();
   }

@@ -1,7 +1,7 @@
 // Writes a backup file. Rule: the file gets its name only when it is complete, synced to disk and verified.
-import { open, rename, rm } from "node:fs/promises";
+import { open, rm } from "node:fs/promises";
 import { dirname } from "node:path";
-import { NodeDisk } from "../../library/node/directory/node-disk.js";
+import { renameFile, syncDirectory } from "../../library/node/directory/file-names.js";
 import { checkBackup } from "./backup-file.js";
 
 /** `fill` passes the content to `write`, piece by piece. */
@@ -19,10 +19,10 @@ export async function writeBackup(
       await file.close();
     }
     await checkBackup(part);
-    await rename(part, path);
+    await renameFile(part, path);
   } catch (error) {
     await rm(part, { force: true });
     throw error;
   }
-  await NodeDisk.forReading(dirname(path)).syncDirectory();
+  await syncDirectory(dirname(path));
 }

@@ -17,7 +17,8 @@ export function openDatabase(
     keyEncoding: "binary",
     compression: false,
     mapSize,
-    overlappingSync: true,
+    // On Windows, lmdb writes through to the disk instead.
+    overlappingSync: process.platform !== "win32",
     noMemInit: true,
     safeRestore: true,
   } as const;

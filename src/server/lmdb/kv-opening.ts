@@ -1,10 +1,10 @@
 // Opens the key-value store of a data directory. A damaged one is set aside and replaced by an empty one, which is
 // filled from the log and the peers (D5). Rule: nothing is abandoned that only the damaged store contains, and no
 // damage stops every start, even if it crashes the process.
-import { readdir, rename, rm, stat } from "node:fs/promises";
+import { readdir, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { StateCorrupt } from "../../library/machine/machine.js";
-import { syncDirectory } from "../../library/node/directory/make-directory.js";
+import { renameFile, syncDirectory } from "../../library/node/directory/file-names.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
 import { STORE_NAME } from "../../library/node/directory/whole-directory.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
@@ -165,7 +165,7 @@ async function setAside(directory: string): Promise<string> {
     .map((name) => Number(name.slice(prefix.length)))
     .sort((a, b) => a - b);
   const number = (numbers.at(-1) ?? 0) + 1;
-  await rename(directory, join(dataDir, `${prefix}${number}`));
+  await renameFile(directory, join(dataDir, `${prefix}${number}`));
   await syncDirectory(dataDir);
   for (const old of [...numbers, number].slice(0, -KEPT)) {
     await rm(join(dataDir, `${prefix}${old}`), { recursive: true });

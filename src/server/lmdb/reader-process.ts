@@ -11,6 +11,14 @@ const LAST_LINE = "answer ";
 const PARTS = 60;
 /** Signals that end a process if a mapped file is damaged. */
 const SIGNALS_OF_DAMAGE = ["SIGBUS", "SIGSEGV", "SIGABRT", "SIGILL", "SIGTRAP", "SIGFPE"];
+/** Windows has no signals, and ends such a process with one of these statuses. */
+const STATUSES_OF_DAMAGE = new Map<number | null, string>([
+  [0xc000_0005, "an access violation"],
+  [0xc000_0006, "an unreadable page"],
+  [0xc000_001d, "an illegal instruction"],
+  [0xc000_0094, "a division by zero"],
+  [0xc000_0409, "a failed assertion"],
+]);
 const ERROR_OF_LMDB = /MDB_(CORRUPTED|PAGE_NOTFOUND|PANIC|INVALID|BAD_TXN)/;
 /** V8 ends a process that is out of memory with the same signals as damage. */
 const OUT_OF_MEMORY = /JavaScript heap out of memory|Array buffer allocation failed|Cannot allocate memory/;
@@ -83,7 +91,10 @@ function explain(
       failure: "the checking process was ended by SIGKILL, perhaps because the machine ran out of memory",
     };
   }
-  const cause = SIGNALS_OF_DAMAGE.find((each) => each === signal) ?? ERROR_OF_LMDB.exec(stderr)?.[0];
+  const cause =
+    SIGNALS_OF_DAMAGE.find((each) => each === signal) ??
+    STATUSES_OF_DAMAGE.get(status) ??
+    ERROR_OF_LMDB.exec(stderr)?.[0];
   if (cause !== undefined) return { damage: `crashed the process with ${cause}` };
   return { failure: `the checking process ended with ${signal ?? `status ${status}`}: ${stderr.trim()}` };
 }

@@ -12,6 +12,7 @@ import fs, {
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { pretendPlatform } from "../../../test/support/platform.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { isNoSpace, noSpace } from "../../base/no-space.js";
 import { KvMachine } from "../kv/machine.js";
@@ -163,6 +164,13 @@ test("closing ends a defragmentation, and a start removes what a crash has left 
   mkdirSync(join(twins.directory, "defragmenting"));
   writeFileSync(join(twins.directory, "defragmenting", "data.mdb"), "half");
   await twins.open();
+  await twins.checkAndClose();
+});
+
+test("on Windows it is refused, and the store goes on", async (t) => {
+  pretendPlatform(t, "win32");
+  const twins = await Twins.emptied(1);
+  await assert.rejects(twins.machine.defragment(), /Windows cannot replace its file/);
   await twins.checkAndClose();
 });
 

@@ -121,6 +121,11 @@ export class StoreFile {
 
   async #defragment(): Promise<void> {
     this.#checkIsUsable();
+    if (process.platform === "win32") {
+      throw new Error(
+        "Windows cannot replace its file while it is open; save a snapshot and restore that instead",
+      );
+    }
     const file = await open(join(this.#directory, DATA_NAME), "r+");
     try {
       const lack = await this.#replaceIfFits(file);

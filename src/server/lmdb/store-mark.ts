@@ -1,10 +1,11 @@
 // Files in the store's directory that tell the next start how the last process ended, because certain damage makes lmdb
 // crash the process. Rule: the mark is durable before the store is opened. A second file says whether a scrub is
 // reading. It is separate because a scrub has many steps, each of which may find old damage.
-import { type FileHandle, open, readFile, rename, unlink } from "node:fs/promises";
+import { type FileHandle, open, readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { isIoError, readAgain } from "../../base/io-error.js";
-import { makeDirectory, syncDirectory } from "../../library/node/directory/make-directory.js";
+import { removeFile, renameFile, syncDirectory } from "../../library/node/directory/file-names.js";
+import { makeDirectory } from "../../library/node/directory/make-directory.js";
 
 /** If the process survives this long after opening the store, the store did not cause its death. */
 const YOUNG_MS = 30_000;
@@ -140,7 +141,7 @@ export class StoreMark {
   /** Removes the mark. */
   clear(): Promise<void> {
     return this.#inOrder(async () => {
-      await unlink(this.#path).catch(unlessMissing);
+      await removeFile(this.#path).catch(unlessMissing);
       await syncDirectory(dirname(this.#path));
     });
   }
@@ -166,7 +167,7 @@ export class StoreMark {
       } finally {
         await file.close();
       }
-      await rename(draft, this.#path);
+      await renameFile(draft, this.#path);
       await syncDirectory(dirname(this.#path));
     });
   }

@@ -42,6 +42,9 @@ export function ofDataDirectory<E>(error: E, dataDir: string): E | DataDirectory
 export function causeAndWayOut(error: FileError, place: string, isOwn: boolean): string {
   const path = resolve(error.path ?? place);
   if (isNoSpace(error as unknown)) return `not enough disk space (${error.code}); free some and try again`;
+  if (process.platform === "win32" && ["EPERM", "EACCES", "EBUSY"].includes(error.code ?? "")) {
+    return "access is denied; give this user access, or stop the program that has it open, such as a virus scanner";
+  }
   switch (error.code) {
     case "EACCES":
       return denied(

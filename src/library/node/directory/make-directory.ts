@@ -1,11 +1,11 @@
 // Creates directories and syncs them. Rule: before a directory is used, its name and those of all directories above it
 // are on disk. If a power failure removed one of them, all promises and acknowledged data would be gone, and the next
 // start would create a new, empty replica with an old id.
-import { constants } from "node:fs";
-import { lstat, mkdir, open, realpath, stat } from "node:fs/promises";
+import { lstat, mkdir, realpath, stat } from "node:fs/promises";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import { isNoSpace } from "../../../base/no-space.js";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
+import { syncDirectory } from "./file-names.js";
 
 /**
  * Creates the directory and missing ones above it. When it resolves, all their names are durable. If that is
@@ -45,6 +45,9 @@ async function syncFor(path: string, above: string, isOthers: boolean): Promise<
   } catch (error) {
     if (isNoSpace(error)) throw error;
     if (isOthers && isNotAllowed(error)) return;
+    // The root directory of macOS is read-only, so nothing in it can be lost.
+    if (process.platform === "darwin" && above === sep && (error as NodeJS.ErrnoException).code === "EROFS")
+      return;
     const advice = isNotAllowed(error)
       ? `give this process read permission for it, or create ${path} yourself`
       : "use another file system";
@@ -53,15 +56,6 @@ async function syncFor(path: string, above: string, isOthers: boolean): Promise<
         `its data: ${advice}`,
       { cause: error },
     );
-  }
-}
-
-export async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, constants.O_RDONLY | constants.O_DIRECTORY);
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
   }
 }
 

@@ -1,18 +1,22 @@
 // Accesses a data directory as a `Disk`, with mode 0700 for the directory and 0600 for files. A failed write or sync is
 // reported once and never retried here (Rebello et al., "Can Applications Recover from fsync Failures?").
 import { close, constants, fdatasync, fstat, open, read, write } from "node:fs";
-import { readdir, rename, statfs, unlink } from "node:fs/promises";
+import { readdir, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { assert } from "../../../base/assert.js";
 import { isNoSpace } from "../../../base/no-space.js";
 import type { Disk, DiskCallback, DiskFile } from "../../wal/disk.js";
-import { makeDirectory, syncDirectory } from "./make-directory.js";
+import { removeFile, renameFile, syncDirectory } from "./file-names.js";
+import { makeDirectory } from "./make-directory.js";
 
 /** Node.js accepts less than 2 GiB per call. */
 const MOST = 2 ** 30;
 const PREFILL_BYTES = 32 << 10;
 
-/** Only Linux promises that a write through such a descriptor is as durable as `fdatasync` makes it. */
+/**
+ * Only Linux promises that a write through such a descriptor is as durable as `fdatasync` makes it. For that call,
+ * Node.js uses `F_FULLFSYNC` on macOS and `FlushFileBuffers` on Windows, which both empty the disk's cache.
+ */
 const WRITE_THROUGH = process.platform === "linux" ? constants.O_WRONLY | constants.O_DSYNC : null;
 
 /** Turns a callback of Node.js into a promise. */
@@ -85,12 +89,12 @@ export class NodeDisk implements Disk {
 
   async rename(from: string, to: string): Promise<void> {
     this.#change();
-    await rename(join(this.path, from), join(this.path, to));
+    await renameFile(join(this.path, from), join(this.path, to));
   }
 
   async remove(name: string): Promise<void> {
     this.#change();
-    await unlink(join(this.path, name));
+    await removeFile(join(this.path, name));
   }
 
   syncDirectory(): Promise<void> {

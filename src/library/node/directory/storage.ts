@@ -9,7 +9,7 @@ import { noSpaceToCreate } from "../../wal/data-directory-error.js";
 import type { Disk } from "../../wal/disk.js";
 import { RESERVE_NAME } from "../../wal/disk-space.js";
 import { IDENTITY_NAME } from "../../wal/open-log.js";
-import { lockDirectory } from "./directory-lock.js";
+import { type LockWait, lockDirectory } from "./directory-lock.js";
 import { NodeDisk } from "./node-disk.js";
 import { assertWhole } from "./whole-directory.js";
 
@@ -25,9 +25,10 @@ export async function openStorage<C, R, Q, A>(
     tell: (fault: string) => void,
   ) => StateMachine<C, R, Q, A> | Promise<StateMachine<C, R, Q, A>>,
   prepare: (disk: Disk) => Promise<unknown>,
+  wait?: LockWait,
 ): Promise<Storage<C, R, Q, A>> {
   const path = resolve(dataDir);
-  const lock = await lockDirectory(path);
+  const lock = await lockDirectory(path, wait);
   try {
     const disk = NodeDisk.in(path);
     await assertWhole(path, disk);

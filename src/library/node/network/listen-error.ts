@@ -30,10 +30,15 @@ function wayOutForSocket(code: string): string {
     : "its directory must exist, and this user must be allowed to write to it";
 }
 
+function commandToFind(port: number): string {
+  if (process.platform === "win32") return `netstat -ano | findstr :${port}`;
+  return process.platform === "linux" ? `ss -ltnp 'sport = :${port}'` : `lsof -i :${port}`;
+}
+
 function wayOut(code: string, host: string, port: number): string {
   switch (code) {
     case "EADDRINUSE":
-      return `the port is in use, by another process or by another replica in this one: stop it or choose another port (\`ss -ltnp 'sport = :${port}'\` shows it)`;
+      return `the port is in use, by another process or by another replica in this one: stop it or choose another port (\`${commandToFind(port)}\` shows it)`;
     case "EACCES":
       return "this user may not use the port: choose 1024 or a higher one";
     case "EADDRNOTAVAIL":

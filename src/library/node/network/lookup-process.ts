@@ -97,7 +97,11 @@ function startChild(): ChildProcess | null {
   const env = { ...process.env, NODE_OPTIONS: "", UV_THREADPOOL_SIZE: String(THREADS) };
   const args = [`--dns-result-order=${getDefaultResultOrder()}`, "--eval", PROGRAM];
   try {
-    return spawn(process.execPath, args, { env, stdio: ["ignore", "ignore", "ignore", "ipc"] });
+    return spawn(process.execPath, args, {
+      env,
+      stdio: ["ignore", "ignore", "ignore", "ipc"],
+      windowsHide: true,
+    });
   } catch {
     // Node's permission model forbids it, or there is no memory for it.
     return null;

@@ -1,0 +1,60 @@
+// A replica waits a while for the process that has its data directory.
+import assert from "node:assert/strict";
+import { statSync } from "node:fs";
+import { createServer } from "node:net";
+import { type TestContext, test } from "node:test";
+import { freePort } from "../../../test/support/free-port.js";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
+import { Closed, createReplica, jsonMachine } from "../../index.js";
+import { waitForPredecessor } from "./predecessor-wait.js";
+
+/** Resolves when the replica waits. The lock is the one that releases 0.1.0 and 0.2.0 take. */
+async function waitingReplica(t: TestContext) {
+  const dataDir = scratchFolder();
+  const { dev, ino } = statSync(dataDir, { bigint: true });
+  const predecessor = createServer().listen(`\0synod:${dev}:${ino}`);
+  t.after(() => void predecessor.close());
+  const members = { 1: `127.0.0.1:${await freePort()}` };
+  const machine = jsonMachine({ initial: {}, apply: () => 7, query: () => 0 });
+  let info = (_fields: object, _text: string): void => {};
+  const told = new Promise<string>((resolve) => {
+    info = (_, text) => resolve(text);
+  });
+  const logger = { info, warn() {}, error() {} };
+  const replica = createReplica({ id: 1, members, dataDir, machine, logger });
+  t.after(() => replica.close());
+  assert.equal(
+    await Promise.race([told, replica.started()]),
+    `${dataDir} is in use by another process: waiting up to 10 s for it to stop`,
+  );
+  return { predecessor, replica };
+}
+
+test("a replica starts when the other process has stopped", async (t) => {
+  const { predecessor, replica } = await waitingReplica(t);
+  predecessor.close();
+  await replica.ready();
+  assert.equal(await replica.propose(null), 7);
+});
+
+test("closing ends the wait, and is no crash", async (t) => {
+  const { replica } = await waitingReplica(t);
+  await replica.close();
+  await assert.rejects(replica.ready(), Closed);
+  assert.equal(await Promise.race([replica.crashed, "not crashed"]), "not crashed");
+});
+
+test("the wait ends after 10 s", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const wait = waitForPredecessor(
+    () => false,
+    () => {},
+  );
+  const answers: boolean[] = [];
+  for (let ms = 0; ms <= 10_000; ms += 100) {
+    const answer = wait("in use");
+    t.mock.timers.tick(100);
+    answers.push(await answer);
+  }
+  assert.equal(answers.indexOf(false), 100);
+});
