@@ -2,7 +2,7 @@
 // its place by getting the next number, so no open file is renamed, and none meets the write-ahead log of another.
 import { mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { syncDirectory } from "../library/node/directory/make-directory.js";
+import { syncDirectory } from "../library/node/directory/file-names.js";
 
 const FOLDER = "sqlite";
 const NUMBERED = /^state-(\d+)\.db$/;
