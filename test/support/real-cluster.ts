@@ -159,7 +159,7 @@ export class RealCluster {
 
   /** A witness has no health check, but says when it can vote. */
   async #isHealthy(i: number): Promise<boolean> {
-    if (i === this.witness) return this.members[i]!.running!.output.includes("ready to vote");
+    if (i === this.witness) return this.members[i]!.running!.output.includes("ready: ");
     return (await get(`http://${this.endpoint(i)}/health`)) !== null;
   }
 

@@ -6,6 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "../../support/checkout.js";
 
+export const LAST_RELEASE = { name: "0.2.0", commit: "c9bd82e03984d8d1aa469681a8761a81d182366c", version: 4 };
+
 const CACHE = join(ROOT, "node_modules/.cache/synod-releases");
 const PROGRAM = "bin/synod.js";
 

@@ -9,17 +9,16 @@ import { test } from "node:test";
 import { PROTOCOL_VERSION } from "../../../src/library/wire/handshake.js";
 import { CertificateFolder } from "../../../src/transport/tls/certificates-for-tests.js";
 import { PROGRAM } from "../../support/checkout.js";
+import { addUser, callGateway, enableAuth, logIn, postToGateway, ROOT } from "../../support/gateway-calls.js";
 import { type Edit, patchedTree } from "../../support/patched-tree.js";
 import { RealCluster } from "../../support/real-cluster.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
-import { earlierRelease } from "./earlier-release.js";
+import { earlierRelease, LAST_RELEASE } from "./earlier-release.js";
 import { Workload } from "./workload.js";
 
 const NOW = PROTOCOL_VERSION;
 const NEXT = NOW + 1;
-
-const LAST_RELEASE = { name: "0.2.0", commit: "c9bd82e03984d8d1aa469681a8761a81d182366c", version: 4 };
 
 /** How many slots apart the digests are: usually, and in the patched releases. */
 const USUAL_INTERVAL = 1024;
@@ -183,6 +182,37 @@ for (const transport of ["TCP", "TLS"]) {
     });
   });
 }
+
+test("beside a witness, users and a quota wait for the end of the upgrade, and then survive the leader", async (t) => {
+  const last = releaseAt(earlierRelease(LAST_RELEASE.commit), LAST_RELEASE.version);
+  const cluster = await RealCluster.start(3, { command: last.command, witness: 2 });
+  t.after(() => cluster.close());
+  const present = { command: releaseAt(PROGRAM, NOW).command, flags: ["--quota-backend-bytes", "100000"] };
+  const put = async (i: number, key: string, bytes: number, token = "") => {
+    const request = { key: btoa(key), value: btoa("x".repeat(bytes)) };
+    return (await postToGateway(cluster.endpoint(i), "kv/put", request, token)).text();
+  };
+  assert.match(await put(0, "app/old", 60_000), /"revision":"2"/);
+  for (const i of [0, 1]) await cluster.restart(i, present);
+  const app = { name: "app", password: "secret" };
+  await assert.rejects(addUser(cluster.endpoint(0), app, "app/"), /all members/);
+  await cluster.restart(2, present);
+  await until(() => [0, 1, 2].every((i) => versionOf(cluster, i) === NOW));
+  await addUser(cluster.endpoint(0), app, "app/");
+  await enableAuth(cluster.endpoint(0));
+  const token = await logIn(cluster.endpoint(0), app);
+  const leader = await cluster.leader();
+  const other = 1 - leader;
+  await callGateway(cluster.endpoint(other), "auth/status", {}, await logIn(cluster.endpoint(other), ROOT));
+  await cluster.signal(leader, "SIGKILL");
+  await cluster.leader();
+  assert.match(await put(other, "app/new", 10, token), /"revision":"3"/);
+  assert.match(await put(other, "other", 10, token), /permission denied/);
+  assert.match(await put(other, "app/new", 10), /user name is empty/);
+  // With what the last release has stored, this reaches the quota.
+  assert.match(await put(other, "app/large", 60_000, token), /"revision":"4"/);
+  await until(async () => /database space exceeded/.test(await put(other, "app/new", 0, token)));
+});
 
 test("members are upgraded to a newer protocol version in the same way, and then cannot go back", async (t) => {
   const folder = scratchFolder();
