@@ -13,6 +13,13 @@ const target = join(source, "packages");
 const entries = join(folder, "entries");
 const { devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 
+/**
+ * Packages in the older module format (CommonJS) call `require` for the modules of Node.js. Those of the library must
+ * do without: users bundle it into that format, which has no `import.meta`.
+ */
+const REQUIRE =
+  'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);';
+
 const packageOf = (specifier) => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)[0];
 const isBundled = (specifier) => Object.hasOwn(devDependencies, packageOf(specifier));
 const bundleOf = (specifier) => `${specifier.replace(/^@|\.js$/g, "").replaceAll("/", "-")}.js`;
@@ -24,9 +31,13 @@ function namesIn(clause) {
   return [standard && "default", ...names].filter(Boolean);
 }
 
-/** Redirects the imports of the compiled files to the bundles. Returns the names imported from each package. */
+/** The names that are imported from each package. */
+const wanted = new Map();
+/** The packages that are not only for the program `synod`. */
+const ofLibrary = new Set();
+
+/** Redirects the imports of the compiled files to the bundles. */
 function redirectImports() {
-  const wanted = new Map();
   for (const name of readdirSync(source, { recursive: true })) {
     if (!name.endsWith(".js") || /\.test\.|-contract\.|-for-tests\./.test(name)) continue;
     const path = join(source, name);
@@ -36,15 +47,33 @@ function redirectImports() {
       const names = namesIn(clause);
       if (names.length === 0) throw new Error(`${path}: import names of ${specifier}, not ${clause}`);
       wanted.set(specifier, new Set([...(wanted.get(specifier) ?? []), ...names]));
+      if (!/^(?:cli|server)\b/.test(name)) ofLibrary.add(specifier);
       const bundle = relative(dirname(path), join(target, bundleOf(specifier))).replaceAll(sep, "/");
       return `import ${clause} from "${bundle.startsWith(".") ? bundle : `./${bundle}`}";`;
     });
     if (redirected !== text) writeFileSync(path, redirected);
   }
-  return wanted;
 }
 
-const wanted = existsSync(source) ? redirectImports() : new Map();
+/** Returns the files that went into the bundles. */
+async function bundleAll(specifiers, banner) {
+  const { metafile } = await build({
+    entryPoints: specifiers.map((specifier) => join(entries, bundleOf(specifier))),
+    outdir: target,
+    chunkNames: "shared-[hash]",
+    bundle: true,
+    splitting: true,
+    format: "esm",
+    platform: "node",
+    target: "node20.19",
+    banner: { js: banner },
+    metafile: true,
+    logLevel: "warning",
+  });
+  return Object.keys(metafile.inputs);
+}
+
+if (existsSync(source)) redirectImports();
 if (wanted.size > 0) {
   mkdirSync(entries);
   for (const [specifier, names] of wanted) {
@@ -53,23 +82,9 @@ if (wanted.size > 0) {
       `export { ${[...names].join(", ")} } from "${specifier}";\n`,
     );
   }
-  const { metafile } = await build({
-    entryPoints: [...wanted.keys()].map((specifier) => join(entries, bundleOf(specifier))),
-    outdir: target,
-    chunkNames: "shared-[hash]",
-    bundle: true,
-    splitting: true,
-    format: "esm",
-    platform: "node",
-    target: "node20.19",
-    // Packages in the older module format (CommonJS) call `require` for the modules of Node.js.
-    banner: {
-      js: 'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);',
-    },
-    metafile: true,
-    logLevel: "warning",
-  });
+  const ofProgram = [...wanted.keys()].filter((specifier) => !ofLibrary.has(specifier));
+  const inputs = await Promise.all([bundleAll([...ofLibrary], ""), bundleAll(ofProgram, REQUIRE)]);
   rmSync(entries, { recursive: true });
   const opening = "The files beside this one contain other packages, under these licences.";
-  writeFileSync(join(target, "LICENSES.txt"), licencesOf(Object.keys(metafile.inputs), opening));
+  writeFileSync(join(target, "LICENSES.txt"), licencesOf(inputs.flat(), opening));
 }

@@ -22,7 +22,7 @@ export interface PatchedTree {
 }
 
 /** No copy runs these, and copying them would take longer than finding most bugs. */
-const UNUSED = /\.(test\.js|d\.ts)$|[/\\]dist[/\\](bench|program)$/;
+const UNUSED = /\.(test\.js|d\.ts)$|[/\\]dist[/\\](bench|cjs|program)$/;
 
 const compiledOf = (root: string, { file }: Edit): string => join(root, "dist", file.replace(/\.ts$/, ".js"));
 

@@ -80,7 +80,8 @@ describe("npm pack", () => {
   test("contains the program, the library and its documents, and nothing else", () => {
     const needed = ["bin/synod.js", "dist/src/index.js", "dist/src/index.d.ts", "README.md", "LICENSE"];
     for (const path of [...needed, "dist/program/playground.html"]) assert.ok(files.includes(path), path);
-    const allowed = /^(?:bin\/|dist\/(?:program|src)\/|package\.json$|README\.md$|LICENSE$|CHANGELOG\.md$)/;
+    const allowed =
+      /^(?:bin\/|dist\/(?:cjs|program|src)\/|package\.json$|README\.md$|LICENSE$|CHANGELOG\.md$)/;
     const odd = files.filter(
       (path) => !allowed.test(path) || /\.test\.|-contract\.|-for-tests\.|\.built$/.test(path),
     );
@@ -141,6 +142,8 @@ describe("npm pack", () => {
       "es2022",
     ];
     assert.equal(tsc(...settings, "--module", "nodenext", "every-export.ts"), "");
+    writeFileSync(join(project, "every-export.cts"), imports.join(""));
+    assert.equal(tsc(...settings, "--module", "node16", "every-export.cts"), "");
     assert.equal(
       tsc(...settings, "--module", "esnext", "--moduleResolution", "bundler", "every-export.ts"),
       "",
@@ -171,7 +174,7 @@ describe("npm pack", () => {
 
   test("publint and Are The Types Wrong report nothing", () => {
     run(project, join(ROOT, "node_modules/.bin/publint"), "run", archive, "--strict");
-    run(project, join(ROOT, "node_modules/.bin/attw"), archive, "--profile", "esm-only");
+    run(project, join(ROOT, "node_modules/.bin/attw"), archive);
   });
 
   test("an installation from a git URL has the same files", () => {

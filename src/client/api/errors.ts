@@ -1,4 +1,5 @@
 // The errors of the client. Each class has a stable `code` and says whether the request may have been executed.
+import { shareErrors } from "../../base/shared-errors.js";
 
 /** What all errors of the client have in common. */
 export abstract class ClientError extends Error {
@@ -124,3 +125,22 @@ export class LockHeld extends ClientError {
   override readonly name = "LockHeld";
   readonly code = "LOCK_HELD";
 }
+
+shareErrors("client", {
+  ClientError,
+  InvalidArgument,
+  OutcomeUnknown,
+  Unavailable,
+  TimedOut,
+  Closed,
+  Refused,
+  AccessDenied,
+  NoSpace,
+  Overloaded,
+  LeaseNotFound,
+  Compacted,
+  ClusterChanged,
+  LeaseLost,
+  LockLost,
+  LockHeld,
+});

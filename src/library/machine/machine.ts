@@ -2,6 +2,7 @@
 // order must give the same state and results on every replica. Source: Schneider, "Implementing Fault-Tolerant
 // Services".
 import type { CancelSignal } from "../../base/cancel.js";
+import { shareErrors } from "../../base/shared-errors.js";
 
 /**
  * Throw this from a state machine that finds its state damaged, for example by a failing disk. This replica stops and
@@ -44,6 +45,8 @@ export class NotLeading extends Error {
   override readonly name = "NotLeading";
   readonly code = "NOT_LEADING";
 }
+
+shareErrors("library", { StateCorrupt, MachineMismatch, StateClosed, StateNotWritable, NotLeading });
 
 /**
  * What the replica where a command is proposed adds to it. As a part of the encoded command it is the same on every

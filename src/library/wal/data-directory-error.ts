@@ -1,5 +1,6 @@
 // Thrown when a data directory cannot be trusted, so the replica refuses to start. The message says what is wrong,
 // where, and what to do. Nothing on disk has been changed.
+import { shareErrors } from "../../base/shared-errors.js";
 
 /** The way out for a member whose disk is lost, if there are others. */
 export const REPLACE_LOST = 'replace the member ("synod member replace NAME", or addMember with replaces)';
@@ -13,6 +14,8 @@ export class DataDirectoryError extends Error {
   override readonly name = "DataDirectoryError";
   readonly code = "DATA_DIRECTORY";
 }
+
+shareErrors("library", { DataDirectoryError });
 
 /** The error of a release that is too old for the member's cluster. `release`: the oldest one that is not. */
 export function releaseTooOld(release: string): DataDirectoryError {

@@ -1,8 +1,8 @@
 // The error for an address on which it is impossible to listen.
+import { hostPortText } from "../../../base/host-port.js";
+import { shareErrors } from "../../../base/shared-errors.js";
 
 /** The server cannot listen on its address. The message says why and what to do; `code` is the system's error code. */
-import { hostPortText } from "../../../base/host-port.js";
-
 export class ListenError extends Error {
   override readonly name = "ListenError";
   readonly code: string;
@@ -23,6 +23,8 @@ export class ListenError extends Error {
     this.code = code;
   }
 }
+
+shareErrors("library", { ListenError });
 
 function wayOutForSocket(code: string): string {
   return code === "EADDRINUSE"

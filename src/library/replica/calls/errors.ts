@@ -1,4 +1,5 @@
 // The errors of `propose` and `read`. Each has a stable `code` and says whether the command was executed.
+import { shareErrors } from "../../../base/shared-errors.js";
 
 /** Too many commands or reads are pending. The command was not executed; retry later. */
 export class Overloaded extends Error {
@@ -57,3 +58,13 @@ export class CommandRefused extends Error {
   override readonly name = "CommandRefused";
   readonly code = "COMMAND_REFUSED";
 }
+
+shareErrors("library", {
+  Overloaded,
+  NoSpace,
+  CommandTooLarge,
+  OutcomeUnknown,
+  Closed,
+  Unavailable,
+  CommandRefused,
+});

@@ -1,4 +1,5 @@
 // The errors about members: a change was refused, or this replica was removed.
+import { shareErrors } from "../../../base/shared-errors.js";
 
 /** Why a change of the members was refused. Nothing was changed. */
 export type MemberErrorCode =
@@ -43,3 +44,5 @@ export class MemberRemoved extends Error {
     );
   }
 }
+
+shareErrors("library", { MemberError, MemberRemoved });
