@@ -4,17 +4,15 @@ import { createReplica, jsonMachine } from "synod";
 
 const stock = () =>
   jsonMachine({
-    // The state of a new cluster must be JSON. The first command makes the map.
-    initial: { items: null as Map<string, number> | null },
+    initial: { items: new Map<string, number>() },
     commands: {
       set: (state, counts: Record<string, number>) => {
-        state.items ??= new Map();
         for (const [item, count] of Object.entries(counts)) state.items.set(item, count);
       },
     },
     queries: {
-      size: (state) => state.items?.size ?? 0,
-      count: (state, item: string) => state.items?.get(item) ?? 0,
+      size: (state) => state.items.size,
+      count: (state, item: string) => state.items.get(item) ?? 0,
     },
   });
 

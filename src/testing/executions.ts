@@ -1,5 +1,7 @@
 // Compares what the machines of all replicas did with each command: the first difference is an error that names it.
 import type { Elsewhere } from "../library/machine/another-time.js";
+import { resultText } from "../library/machine/result-text.js";
+import { PROTOCOL_VERSION } from "../library/wire/handshake.js";
 import { literalOf } from "./literal.js";
 import type { SomeMachine } from "./some-machine.js";
 
@@ -29,8 +31,8 @@ export interface ExecutionsOptions {
 /** What a machine must have done wrong if two replicas differ. */
 function ruleFor(machine: SomeMachine): string {
   return "commands" in machine
-    ? "a command may use only the state, its argument, and the `now` and `random` in its third parameter, not Date, Math.random or other variables"
-    : "apply may use only the state and the command, not the clock, random numbers or other variables";
+    ? "a command may use only the state, its argument, and the `now` and `random` in its third parameter, not Date, Math.random, the time zone, the locale or other variables"
+    : "apply may use only the state and the command, not the clock, random numbers, the time zone, the locale or other variables";
 }
 
 export class Executions {
@@ -128,8 +130,8 @@ export class Executions {
 
 /** The digest of the state, or null if the machine has none. */
 export function digestOf(machine: SomeMachine): { readonly digest: number | null; readonly steps: number } {
-  const iterator = machine.digestInSteps?.();
-  if (iterator === undefined) return { digest: machine.digest?.() ?? null, steps: 1 };
+  const iterator = machine.digestInSteps?.(PROTOCOL_VERSION);
+  if (iterator === undefined) return { digest: machine.digest?.(PROTOCOL_VERSION) ?? null, steps: 1 };
   for (let steps = 1; ; steps += 1) {
     const step = iterator.next();
     if (step.done === true) return { digest: step.value, steps };
@@ -167,10 +169,5 @@ function differenceOf(one: Execution, other: Execution): Error {
 }
 
 function textOf(result: unknown): string {
-  if (typeof result !== "object" || result === null) return String(result);
-  try {
-    return JSON.stringify(result, (_, part: unknown) => (typeof part === "bigint" ? `${part}n` : part));
-  } catch {
-    return "an object that contains itself";
-  }
+  return typeof result !== "object" || result === null ? String(result) : resultText(result);
 }

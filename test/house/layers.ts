@@ -92,7 +92,12 @@ export const PLATFORM_USES: Readonly<Record<string, string>> = {
   "src/library/machine/another-time.ts globalThis": "as Date",
   "src/library/machine/copy.ts Date": "a state or a result may hold dates; no clock is read",
   "src/library/machine/differing-paths.ts Date": "a state or an answer may hold dates; no clock is read",
-  "src/library/machine/recording/recording.ts Date": "a state may hold dates; no clock is read",
+  "src/library/machine/another-place.ts Date": "shows machines under test another time zone",
+  "src/library/machine/recording/cloning.ts globalThis":
+    "lets commands use structuredClone where there is one",
+  "src/library/machine/recording/legacy-recording.ts Date": "a state may hold dates; no clock is read",
+  "src/library/machine/storable.ts Date": "a state may hold dates; no clock is read",
+  "src/library/machine/storable.ts globalThis": "a state may hold Node's Buffer where there is one",
   "src/library/machine/state-reader.ts Date": "a state may hold dates; no clock is read",
   "src/library/machine/state-writer.ts Date": "a state may hold dates; no clock is read",
   "src/base/cancel.ts globalThis": "looks up a type where the platform's types are installed, and no value",

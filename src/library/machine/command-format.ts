@@ -1,8 +1,10 @@
 // How a machine with named commands encodes them: a byte for the kind, what the replica has added, and the command as
-// JSON. JSON text, which machines with `apply` write, never starts with such a byte.
+// JSON, or else in the format of states. JSON text, which machines with `apply` write, never starts with such a byte.
 import { concatBytes } from "../../base/bytes.js";
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
+import { stateIn } from "./json-state.js";
 import type { Stamp } from "./machine.js";
+import { FORMAT } from "./state-format.js";
 
 /** Followed by the time and the seed. */
 const COMMAND = 1;
@@ -29,7 +31,7 @@ const SHORT_BYTES = 64;
 const head = new Uint8Array(LONGEST_HEAD);
 const view = new DataView(head.buffer);
 
-export type Encoded = { readonly kind: "command"; readonly stamp: Stamp; readonly json: string } | Control;
+export type Encoded = { readonly kind: "command"; readonly stamp: Stamp; readonly call: unknown } | Control;
 
 /** A command of the library itself. `number` is a ballot for `begin`, otherwise a version. */
 export type Control =
@@ -37,12 +39,13 @@ export type Control =
   | { readonly kind: "raise"; readonly number: number; readonly migrations: readonly number[] }
   | { readonly kind: "start" | "record"; readonly number: number; readonly first: Uint8Array };
 
-export function encodeStamped(json: string, { now, seed, ballot }: Stamp): Uint8Array {
+export function encodeStamped(call: string | Uint8Array, { now, seed, ballot }: Stamp): Uint8Array {
   head[0] = ballot === undefined ? COMMAND : TIED_COMMAND;
   view.setFloat64(1, now);
   view.setUint32(SEED_AT, seed);
   if (ballot !== undefined) view.setFloat64(BALLOT_AT, ballot);
-  return withHead(ballot === undefined ? BALLOT_AT : LONGEST_HEAD, json);
+  const headBytes = ballot === undefined ? BALLOT_AT : LONGEST_HEAD;
+  return typeof call === "string" ? withHead(headBytes, call) : longWithHead(headBytes, call);
 }
 
 export function encodeControl(control: Control): Uint8Array {
@@ -57,7 +60,7 @@ export function encodeControl(control: Control): Uint8Array {
 }
 
 function withHead(headBytes: number, json: string): Uint8Array {
-  return shortWithHead(headBytes, json) ?? longWithHead(headBytes, json);
+  return shortWithHead(headBytes, json) ?? longWithHead(headBytes, encodeUtf8(json));
 }
 
 /** Most commands are short ASCII text, for which one small array is several times faster. Null for all others. */
@@ -74,8 +77,7 @@ function shortWithHead(headBytes: number, json: string): Uint8Array | null {
   return bytes;
 }
 
-function longWithHead(headBytes: number, json: string): Uint8Array {
-  const body = encodeUtf8(json);
+function longWithHead(headBytes: number, body: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(headBytes + body.length);
   for (let i = 0; i < headBytes; i += 1) bytes[i] = head[i]!;
   bytes.set(body, headBytes);
@@ -103,9 +105,15 @@ export function decodeStamped(bytes: Uint8Array): Encoded {
   if (kind === RAISE) return { kind: "raise", number, migrations: [] };
   if (kind === START || kind === RECORD)
     return { kind: kind === START ? "start" : "record", number, first: bytes.slice(headBytes) };
-  const json = decodeUtf8(bytes.subarray(headBytes));
-  if (json === null) throw new TypeError("not a command: it is not valid UTF-8");
-  if (kind === MIGRATE) return { kind: "raise", number, migrations: JSON.parse(json) as number[] };
+  const body = bytes.subarray(headBytes);
+  if (kind === MIGRATE) return { kind: "raise", number, migrations: jsonIn(body) as number[] };
   const ballot = kind === TIED_COMMAND ? view.getFloat64(BALLOT_AT) : undefined;
-  return { kind: "command", stamp: { now: number, seed: view.getUint32(SEED_AT), ballot }, json };
+  const stamp = { now: number, seed: view.getUint32(SEED_AT), ballot };
+  return { kind: "command", stamp, call: body[0] === FORMAT ? stateIn(body) : jsonIn(body) };
+}
+
+function jsonIn(bytes: Uint8Array): unknown {
+  const json = decodeUtf8(bytes);
+  if (json === null) throw new TypeError("not a command: it is not valid UTF-8");
+  return JSON.parse(json);
 }

@@ -72,7 +72,7 @@ const MISTAKES: readonly [string, () => Machine, RegExp][] = [
   [
     "random numbers",
     applying((state) => (state.total = Math.random())),
-    /not the clock, random numbers or other/,
+    /not the clock, random numbers, the time zone/,
   ],
   ["a variable outside", applying((state, { add }) => (state.total = outside += add)), /or other variables/],
   [

@@ -3,6 +3,7 @@
 import { assert } from "../../base/assert.js";
 import { anHourLater } from "./another-time.js";
 import type { Stamp, StateMachine } from "./machine.js";
+import { resultText } from "./result-text.js";
 import { isPromise } from "./synchronous.js";
 
 /** The machine to test, and commands for it. */
@@ -39,7 +40,8 @@ export const machineContract: readonly ContractCase[] = [
   { name: "a durable machine reopens with the state and slot that it committed", run: holds },
 ];
 
-const RULE = "apply may use only the state and the command, not the clock, random numbers or other variables";
+const RULE =
+  "apply may use only the state and the command, not the clock, random numbers, the time zone, the locale or other variables";
 
 async function survivesEncoding<C, R, Q, A>(subject: ContractSubject<C, R, Q, A>): Promise<void> {
   const machine = await subject.make();
@@ -343,7 +345,7 @@ function outcomeOf<C, R, Q, A>(machine: StateMachine<C, R, Q, A>, bytes: Uint8Ar
 
 function outcomeOfCall(call: () => unknown): string {
   try {
-    return JSON.stringify(call(), replaceBigInt) ?? "undefined";
+    return resultText(call());
   } catch (error) {
     return `${REFUSED}${error instanceof Error ? error.name : "?"}`;
   }
@@ -353,10 +355,6 @@ const REFUSED = "refused: ";
 
 function isRefused(outcome: string): boolean {
   return outcome.startsWith(REFUSED);
-}
-
-function replaceBigInt(_key: string, value: unknown): unknown {
-  return typeof value === "bigint" ? `${value}n` : value;
 }
 
 function noises(command: Uint8Array): Uint8Array[] {

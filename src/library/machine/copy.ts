@@ -9,22 +9,23 @@ type Fields = Record<string, unknown>;
 /** Typed arrays inherit their methods from this prototype. */
 const TypedArray = Object.getPrototypeOf(Uint8Array.prototype) as { slice(this: ArrayBufferView): object };
 
-export function copyOf<T>(value: T): T {
+/** `instead` may return an object to use, as it is, in place of a part. */
+export function copyOf<T>(value: T, instead?: (part: object) => object | undefined): T {
   if (typeof value !== "object" || value === null) return value;
   try {
-    return deepCopyOf(value);
+    return deepCopyOf(value, instead);
   } catch {
     // A getter has thrown: there is no data to copy.
     return value;
   }
 }
 
-function deepCopyOf<T extends object>(value: T): T {
+function deepCopyOf<T extends object>(value: T, instead?: (part: object) => object | undefined): T {
   const copies = new Map<object, object>();
   const unfinished: [object, object][] = [];
   const copied = (part: unknown): unknown => {
     if (typeof part !== "object" || part === null) return part;
-    const known = copies.get(part);
+    const known = instead?.(part) ?? copies.get(part);
     if (known !== undefined) return known;
     const copy = shallowCopyOf(part);
     copies.set(part, copy);

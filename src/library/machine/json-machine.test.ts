@@ -100,6 +100,7 @@ function anything() {
     map: (state) => (state.value = new Map([["a", -0]])),
     share: (state) => (state.value = ((one) => [one, one])({ n: 0 })),
     cycle: (state) => (state.value = state),
+    buffer: (state) => (state.value = Buffer.of(1)),
     code: (state) => (state.value = steps.code),
     countShared: (state) => ((state.value as { n: number }[])[0]!.n += 1),
   };
@@ -138,6 +139,13 @@ test("json machine: for a state that cannot be written, the error names the valu
   for (const write of [() => machine.snapshot(), () => machine.digest!()]) {
     assert.throws(write, { name: "StateNotWritable", message: "state.value is a function" });
   }
+});
+
+test("json machine: a Buffer is written only when no member runs Synod 0.2.0, which cannot read it", () => {
+  const machine = anything();
+  machine.apply("buffer", 1);
+  assert.throws(() => [...machine.snapshotInSteps!(4)], { message: "state.value is an instance of Buffer" });
+  assert.equal([...machine.snapshotInSteps!(5)].length, 1);
 });
 
 test("json machine: the JSON text of 0.1.0 can be read, however it is split", async () => {

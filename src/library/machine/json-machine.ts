@@ -3,7 +3,8 @@
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import { isStamped } from "./command-format.js";
 import { checkJsonOptions, hasNames, noQuery } from "./json-options.js";
-import { digestState, initialCopyOf, readState, writeState } from "./json-state.js";
+import { digestState, readState, writeState } from "./json-state.js";
+import { checkJson } from "./json-value.js";
 import { MachineMismatch, type StateMachine } from "./machine.js";
 import type {
   CheckedCommands,
@@ -23,7 +24,7 @@ export interface JsonMachineOptions<State, Command, Result, Query, Answer> {
   /**
    * Executes a command: modifies `state` in place and returns the result for the caller. Must be deterministic and
    * synchronous, and may throw only before it changes anything. Besides JSON, the state can hold `undefined`, `NaN`,
-   * bigints, `Date`, `Map`, `Set`, `Uint8Array` and shared references.
+   * bigints, `Date`, `Map`, `Set`, `Uint8Array`, `Buffer` and shared references.
    */
   readonly apply: (state: State, command: Command) => Result;
   /** Answers a query from `state`, without changing it. */
@@ -69,7 +70,9 @@ function plainMachine<State extends object, Command, Result, Query, Answer>(
 ): JsonMachine<State, Command, Result, Query, Answer> {
   checkJsonOptions(options);
   checkSynchronous("apply", options.apply);
-  let state = initialCopyOf(options.initial);
+  // Synod 0.1.0 let JSON change other values, and the log of an existing cluster may have started from the result.
+  checkJson(options.initial, "initial", "with apply the initial state must be JSON: use the option commands");
+  let state = JSON.parse(JSON.stringify(options.initial)) as State;
   const machine: Omit<StateMachine<Command, Result, Query, Answer>, "snapshot"> = {
     encode(command) {
       return encodeUtf8(textOf(command));
@@ -93,8 +96,8 @@ function plainMachine<State extends object, Command, Result, Query, Answer>(
   };
   return addSaving(machine, {
     state: () => state,
-    write: () => writeState(state),
-    digest: () => digestState(state),
+    write: (protocolVersion) => writeState(state, protocolVersion),
+    digest: (protocolVersion) => digestState(state, protocolVersion),
   });
 }
 

@@ -1,24 +1,21 @@
-// The state of a `jsonMachine`: its initial value, and how it is saved, restored and hashed, in short steps however
-// large it is.
+// How the state of a `jsonMachine` is saved, restored and hashed, in short steps however large it is.
 import { concatBytes } from "../../base/bytes.js";
 import { decodeUtf8 } from "../../base/utf8.js";
-import { checkJson } from "./json-value.js";
+import { StateNotWritable } from "./machine.js";
 import { FORMAT } from "./state-format.js";
+import { Hash, hashState } from "./state-hash.js";
 import { StateReader } from "./state-reader.js";
 import { Cyclic, StateWriter } from "./state-writer.js";
 
-/**
- * Copies the initial state. Throws a `TypeError` for values that JSON would silently change, because the log of an
- * existing cluster may have started from the changed value.
- */
-export function initialCopyOf<State>(initial: State): State {
-  checkJson(initial, "initial", "the initial state");
-  return JSON.parse(JSON.stringify(initial)) as State;
-}
+/** The protocol version that has brought `Buffer` and `hashState` (V7). */
+const SINCE_VERSION = 5;
+/** Writing a state as a tree may take this many times as long as hashing it, or as long as this many values take. */
+const TREE_FACTOR = 16;
+const TREE_WORK = 1 << 20;
 
 /** The memory of a chunk is reused for the next one. */
-export function* writeState(state: unknown): Generator<Uint8Array, void> {
-  const writer = new StateWriter(state, true);
+export function* writeState(state: unknown, protocolVersion = SINCE_VERSION): Generator<Uint8Array, void> {
+  const writer = new StateWriter(state, true, protocolVersion >= SINCE_VERSION);
   for (let chunk = writer.next(); chunk !== null; chunk = writer.next()) yield chunk;
 }
 
@@ -29,9 +26,7 @@ export function stateBytes(state: unknown): Uint8Array {
 
 /** The inverse of `stateBytes`. */
 export function stateIn(bytes: Uint8Array): unknown {
-  const reader = new StateReader();
-  reader.add(bytes);
-  return reader.finish();
+  return new StateReader(bytes).finish();
 }
 
 /** Also reads the format of earlier versions: JSON. */
@@ -50,55 +45,41 @@ export async function readState(chunks: AsyncIterable<Uint8Array>): Promise<unkn
   return JSON.parse(json);
 }
 
-/** The result has 53 bits. `head` counts as a part of the state. */
-export function* digestState(state: unknown, head?: Uint8Array): Generator<void, number> {
-  // An object that occurs twice counts as two objects, unless the state has a cycle. This is because a state restored
-  // from the JSON of an earlier version has two separate objects there.
-  for (const keepsIdentity of [false, true]) {
-    const digest = new ChunkDigest();
-    if (head !== undefined) digest.add(head);
-    try {
-      const writer = new StateWriter(state, keepsIdentity);
-      for (let chunk = writer.next(); chunk !== null; chunk = writer.next()) {
-        digest.add(chunk);
-        yield;
-      }
-      return digest.value;
-    } catch (error) {
-      if (!(error instanceof Cyclic)) throw error;
-    }
+/**
+ * The result has 53 bits. `head` counts as a part of the state. Below `SINCE_VERSION`, and without a version, it is the
+ * same as that of Synod 0.2.0, unless that would take too long.
+ */
+export function* digestState(
+  state: unknown,
+  protocolVersion?: number,
+  head?: Uint8Array,
+): Generator<void, number> {
+  const hashed = yield* hashState(state);
+  if (hashed === null) return yield* digestOfBytes(new StateWriter(state, true), head);
+  if ((protocolVersion ?? 0) < SINCE_VERSION) {
+    if (hashed.treeWork <= TREE_FACTOR * hashed.work + TREE_WORK) return yield* digestOfTree(state, head);
+    // Any other number would make this replica differ from the older ones.
+    if (protocolVersion !== undefined) throw new StateNotWritable("the state has too many shared objects");
   }
-  throw new Error("unreachable: with identity no state is cyclic");
+  if (head !== undefined) hashed.hash.addBytes(head);
+  return hashed.hash.value;
 }
 
-/** Two 32-bit sums over words of four bytes, the first as in MurmurHash3. */
-class ChunkDigest {
-  #low = 0;
-  #high = 0;
-
-  add(chunk: Uint8Array): void {
-    const { buffer, byteOffset, length } = chunk;
-    const view = new DataView(buffer, byteOffset, length);
-    const words = length - (length % 4);
-    let low = this.#low;
-    let high = this.#high ^ length;
-    for (let at = 0; at < words; at += 4) {
-      const word = view.getInt32(at, true);
-      const mixed = Math.imul(word, 0xcc9e2d51);
-      low ^= Math.imul((mixed << 15) | (mixed >>> 17), 0x1b873593);
-      low = (Math.imul((low << 13) | (low >>> 19), 5) + 0xe6546b64) | 0;
-      high = Math.imul(high ^ word, 0x85ebca6b);
-      high ^= high >>> 15;
-    }
-    for (let at = words; at < length; at += 1) {
-      low = Math.imul(low ^ chunk[at]!, 0x01000193);
-      high = Math.imul(high + chunk[at]!, 0x85ebca6b) ^ (high >>> 13);
-    }
-    this.#low = low;
-    this.#high = high;
+function* digestOfTree(state: unknown, head: Uint8Array | undefined): Generator<void, number> {
+  try {
+    return yield* digestOfBytes(new StateWriter(state, false), head);
+  } catch (error) {
+    if (!(error instanceof Cyclic)) throw error;
+    return yield* digestOfBytes(new StateWriter(state, true), head);
   }
+}
 
-  get value(): number {
-    return ((this.#high >>> 0) % 2 ** 21) * 2 ** 32 + (this.#low >>> 0);
+function* digestOfBytes(writer: StateWriter, head: Uint8Array | undefined): Generator<void, number> {
+  const hash = new Hash();
+  if (head !== undefined) hash.addBytes(head);
+  for (let chunk = writer.next(); chunk !== null; chunk = writer.next()) {
+    hash.addBytes(chunk);
+    yield;
   }
+  return hash.value;
 }

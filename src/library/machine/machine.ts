@@ -80,6 +80,8 @@ export interface MachineControl {
 
 /** Records in the log with which state and version a cluster starts, so that later programs start from the same. */
 export interface FirstStateControl {
+  /** A replica calls this before it executes anything: until the first state is recorded, 0.2.0 may take part. */
+  attach(): void;
   /** Whether nothing is recorded and no command has been executed. Commands and reads wait meanwhile. */
   isUndecided(): boolean;
   /** If false, they wait only briefly, because members with Synod 0.2.0 would never decide it. */
@@ -133,8 +135,9 @@ export interface StateMachine<Command, Result, Query, Answer> {
    * Used instead of `snapshot` if present; for state that takes long to copy. Returns the whole state in chunks, each
    * made in a few milliseconds, so that the replica can do other work in between. No command is applied until the last
    * chunk is taken, so you need not copy the state first. The memory of a chunk may be reused for the next one.
+   * `protocolVersion` is as for `digest`.
    */
-  snapshotInSteps?(): Iterable<Uint8Array>;
+  snapshotInSteps?(protocolVersion?: number): Iterable<Uint8Array>;
   /**
    * Replaces the state with that of a snapshot. If it rejects, the replica stops, except for an error with the `code`
    * `ENOSPC`: then the state must be unchanged, and the replica tries again when there may be space. `meta` is only for
@@ -144,14 +147,15 @@ export interface StateMachine<Command, Result, Query, Answer> {
   /**
    * A hash of the state, from 0 to `Number.MAX_SAFE_INTEGER`. Equal states must have equal digests, also after a
    * snapshot was restored. Replicas compare digests about every thousand slots; one whose state differs from the
-   * majority's is repaired. Without this method, differences in your state are not detected.
+   * majority's is repaired. Without this method, differences in your state are not detected. `protocolVersion` is
+   * the version of Synod's protocol that the cluster has at this slot; it is the same on every replica.
    */
-  digest?(): number;
+  digest?(protocolVersion?: number): number;
   /**
    * Used instead of `digest` if present; for state that takes long to hash. Returns the digest after steps of a few
    * milliseconds each. No command is applied in between.
    */
-  digestInSteps?(): Iterator<unknown, number>;
+  digestInSteps?(protocolVersion?: number): Iterator<unknown, number>;
   /**
    * Normally the replica copies encoded commands, results and answers, so that callers cannot change the state through
    * them. (Instances of classes with methods are not copied.) Set this to `true` to skip the copies, if your machine

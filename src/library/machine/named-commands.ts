@@ -2,7 +2,8 @@
 // time and random numbers of their stamp, and knows ballots and versions.
 import { Random } from "../../base/random.js";
 import { type Control, decodeStamped, encodeControl, encodeStamped, isJsonText } from "./command-format.js";
-import { checkJson } from "./json-value.js";
+import { stateBytes } from "./json-state.js";
+import { checkData, treeOf } from "./json-value.js";
 import { MachineMismatch, NotLeading, type Stamp, type StateMachine } from "./machine.js";
 import { NamedMethods } from "./named-calls.js";
 import type { AnyFunctions, CallOf, CommandContext, QueryContext, ResultOf } from "./named-functions.js";
@@ -42,7 +43,10 @@ export interface NamedCommands<Commands extends AnyFunctions, Queries extends An
   checkProgress(progress: Uint8Array): void;
   /** Call this with the bytes of `progress` when you have restored or opened a state. Throws like `checkProgress`. */
   resume(progress: Uint8Array): void;
-  /** Whether no member can run Synod 0.2.0 any more. It becomes true at the same slot on every replica. */
+  /**
+   * Whether no member can run Synod 0.2.0 any more. It becomes true at the same slot on every replica, and is always
+   * true for a machine that no replica uses.
+   */
   isUpgraded(): boolean;
 }
 
@@ -92,8 +96,11 @@ export function namedCommands<View, Commands extends AnyFunctions, Queries exten
     const json = JSON.stringify(name);
     const own = stamp ?? (typeof command === "object" ? stamps.get(command) : undefined) ?? NO_STAMP;
     if (argument === undefined) return encodeStamped(json, own);
-    checkJson(argument, `the argument of ${name}`, "commands");
-    return encodeStamped(`{${json}:${JSON.stringify(argument)}}`, own);
+    const root = `the argument of ${name}`;
+    if (checkData(argument, root)) return encodeStamped(`{${json}:${JSON.stringify(argument)}}`, own);
+    if (!versions.isUpgraded)
+      throw new TypeError(`${root} must be JSON until all members run Synod 0.3.0 or later`);
+    return encodeStamped(stateBytes({ [name]: treeOf(argument) }), own);
   };
 
   const decode = (bytes: Uint8Array): Command => {
@@ -168,7 +175,7 @@ export function namedCommands<View, Commands extends AnyFunctions, Queries exten
     progress: () => versions.saved(),
     checkProgress: (bytes) => void versions.checked(bytes),
     resume: (bytes) => versions.resume(bytes),
-    isUpgraded: () => versions.progress.first !== null,
+    isUpgraded: () => versions.isUpgraded,
   };
 }
 
@@ -180,7 +187,7 @@ function commandIn(bytes: Uint8Array): object {
   }
   const decoded = decodeStamped(bytes);
   if (decoded.kind !== "command") return new ControlCommand(decoded);
-  const call = JSON.parse(decoded.json) as unknown;
+  const { call } = decoded;
   const command = typeof call === "string" ? { [call]: undefined } : call;
   if (typeof command !== "object" || command === null) throw new TypeError("not a command");
   stamps.set(command, decoded.stamp);

@@ -41,25 +41,30 @@ export type ArgumentOf<Method extends AnyFunctions[string]> =
 
 type ReservedName = "then" | "toJSON" | "__proto__" | keyof typeof Object.prototype;
 
-/** Values that JSON would change or drop. */
-type NotJson =
+/** What an argument can have besides JSON. */
+type Data =
   | bigint
-  | symbol
-  | ((...given: never) => unknown)
   | { getTime(): number }
   | ReadonlyMap<unknown, unknown>
   | ReadonlySet<unknown>
-  | ArrayBufferView;
+  | Uint8Array;
+/** The members of a union that no argument can have. */
+type NotData<Value> = Extract<
+  Exclude<Value, Data>,
+  symbol | ((...given: never) => unknown) | RegExp | ArrayBufferView
+>;
 
-/** Whether a type, or one of its fields, is not JSON. It looks no deeper, because types can contain themselves. */
-type HasNotJson<Value> = [Extract<Value, NotJson>] extends [never]
-  ? Value extends object
-    ? [Extract<Value[keyof Value & (string | number)], NotJson>] extends [never]
-      ? false
-      : Value extends readonly unknown[]
-        ? HasNotJson<Value[number]>
-        : true
-    : false
+/** Whether a type, or one of its fields, is not data. It looks no deeper, because types can contain themselves. */
+type HasNotData<Value> = [NotData<Value>] extends [never]
+  ? Value extends Data
+    ? false
+    : Value extends readonly unknown[]
+      ? HasNotData<Value[number]>
+      : Value extends object
+        ? [NotData<Value[keyof Value & (string | number)]>] extends [never]
+          ? false
+          : true
+        : false
   : true;
 
 /** The compiler shows these texts for names and arguments that cannot be used. */
@@ -71,8 +76,8 @@ export type CheckedNames<Functions> = {
 export type CheckedCommands<Functions extends AnyFunctions> = {
   readonly [Name in keyof Functions]: Name extends ReservedName
     ? "this name cannot be used: choose another"
-    : true extends HasNotJson<ArgumentOf<Functions[Name]>>
-      ? "the argument of a command must be JSON"
+    : true extends HasNotData<ArgumentOf<Functions[Name]>>
+      ? "the argument of a command can have only JSON, bigints, Date, Map, Set and Uint8Array"
       : [ReturnType<Functions[Name]>] extends [never]
         ? unknown
         : ReturnType<Functions[Name]> extends PromiseLike<unknown>

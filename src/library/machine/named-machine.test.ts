@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
+import { types } from "node:util";
 import { machineContract } from "./contract.js";
 import { jsonMachine } from "./json-machine.js";
 import type { Stamp, StateMachine } from "./machine.js";
@@ -135,18 +136,26 @@ test("named machine: results are plain values", () => {
   assert.equal((machine.state.box.made as { from: unknown }).from, machine.state.list);
 });
 
-test("named machine: what the state cannot hold is refused at once, by name", () => {
+test("named machine: what the state cannot hold is refused at once, with its path", () => {
   class Account {
     close(): void {}
   }
-  const values: Record<string, [unknown, RegExp]> = {
-    code: [() => 1, /cannot put a function into the state/],
-    nested: [{ deep: [{ run: () => 1 }] }, /cannot put a function into the state \(as "run"\)/],
-    instance: [new Account(), /cannot put an instance of Account into the state/],
-    buffer: [Buffer.from("a"), /an instance of Buffer/],
-    symbol: [Symbol("x"), /a symbol/],
-    frozen: [Object.freeze({ a: 1 }), /cannot be frozen/],
-    frozenPart: [{ part: Object.freeze([1]) }, /cannot be frozen/],
+  const values: Record<string, [unknown, string]> = {
+    code: [() => 1, "state.value is a function"],
+    nested: [{ deep: [{ run: () => 1 }] }, "state.value.deep[0].run is a function"],
+    instance: [new Map([["ann", new Account()]]), 'state.value.get("ann") is an instance of Account'],
+    symbol: [new Set([Symbol("x")]), "a value of state.value is a symbol"],
+    symbolKey: [[{ [Symbol("x")]: 1 }], "state.value[0] has a symbol as a key"],
+    match: ["abc".match(/b/), 'state.value is an array with a property named "index"'],
+    getter: [
+      Object.defineProperty({}, "x", { get: () => 1, enumerable: true }),
+      'state.value has a getter named "x"',
+    ],
+    hidden: [
+      Object.defineProperty({}, "x", { value: 1 }),
+      "state.value has a property that is not enumerable",
+    ],
+    sparse: [new Array(2 ** 32 - 1), "state.value is an array with too many elements that were never set"],
   };
   type State = Record<string, unknown> & { map: Record<string, unknown> };
   const machine = jsonMachine({
@@ -160,30 +169,39 @@ test("named machine: what the state cannot hold is refused at once, by name", ()
         const actions: Record<string, () => unknown> = {
           proto: () => Object.assign(s.map, { [PROTO]: { admin: true } }),
           protoOf: () => Object.assign(s.map[PROTO] as object, { admin: true }),
-          freeze: () => Object.freeze(s.map),
+          native: () => Map.prototype.set.call(s.users, "ann", 1),
+          far: () => Object.assign(s.list as object, { [2 ** 31]: 1 }),
+          transfer: () => structuredClone(0, { transfer: [(s.bytes as Uint8Array<ArrayBuffer>).buffer] }),
           getter: () => Object.defineProperty(s.map, "x", { get: () => 1 }),
           field: () => Object.assign(s.users as object, { ann: 1 }),
         };
         actions[name]!();
       },
-      addUsers: (s) => void Object.assign(s, { users: new Map() }),
+      addUsers: (s) => void Object.assign(s, { users: new Map(), list: [], bytes: Uint8Array.of(7) }),
     },
     queries: {},
   });
   for (const [name, [, message]] of Object.entries(values)) {
-    assert.throws(() => run(machine, { put: name }), { name: "TypeError", message });
+    assert.throws(
+      () => run(machine, { put: name }),
+      (error) => error instanceof TypeError && error.message.startsWith(message),
+      message,
+    );
     assert.deepEqual(machine.state, { map: {} });
   }
   assert.throws(() => run(machine, { wrong: "proto" }), /cannot have the key "__proto__"/);
   assert.throws(() => run(machine, { wrong: "protoOf" }), TypeError);
   assert.equal(({} as { admin?: boolean }).admin, undefined);
-  assert.throws(() => run(machine, { wrong: "freeze" }), /cannot be frozen/);
-  assert.throws(() => run(machine, { wrong: "getter" }), /only have plain fields/);
+  assert.throws(() => run(machine, { wrong: "getter" }), /state\.map can have only plain fields/);
   run(machine, "addUsers");
   assert.throws(
     () => run(machine, { wrong: "field" }),
-    /cannot set the field ann of a Map: use set\(key, value\)/,
+    /state\.users is a Map with a property named "ann": use set\(key, value\)/,
   );
+  assert.throws(() => run(machine, { wrong: "native" }), /state\.users was changed without its own methods/);
+  assert.throws(() => run(machine, { wrong: "far" }), /state\.list is an array with too many elements/);
+  assert.throws(() => run(machine, { wrong: "transfer" }), /state\.bytes has changed its length/);
+  assert.deepEqual(machine.state, { map: {}, users: new Map(), list: [], bytes: Uint8Array.of(7) });
 });
 
 test("named machine: a command cannot change the state after it has returned", async () => {
@@ -215,12 +233,12 @@ test("named machine: a query that changes the state is refused, and answers have
     commands: {},
     queries: {
       sorted: (s) => s.list.sort((a, b) => a.n - b.n),
-      copied: (s) => ({ list: [...s.list].sort((a, b) => a.n - b.n), first: s.list[0] }),
+      copied: (s) => ({ list: s.list.filter(Boolean).sort((a, b) => a.n - b.n), first: s.list[0] }),
     },
   });
-  assert.throws(() => machine.query("sorted"), /the state can be changed only by a command/);
-  assert.deepEqual(machine.state.list, [{ n: 3 }, { n: 1 }]);
   for (let i = 0; i < 200; i += 1) {
+    assert.throws(() => machine.query("sorted"), /the state can be changed only by a command/);
+    assert.deepEqual(machine.state.list, [{ n: 3 }, { n: 1 }]);
     assert.deepEqual(structuredClone(machine.query("copied")), {
       list: [{ n: 1 }, { n: 3 }],
       first: { n: 3 },
@@ -238,8 +256,9 @@ test("named machine: the error for a call that is not one says what there is", (
   refusal(undefined, /a command must be its name, or an object .* not undefined/);
   refusal({ add: "x", done: 1 }, /not an object with 2 keys/);
   refusal([1], /not \[1\]/);
-  refusal({ claim: Number.NaN }, /the argument of claim is NaN, but commands must be JSON/);
-  refusal({ add: { at: [new Date()] } }, /the argument of add\.at\[0\] is an instance of Date/);
+  refusal({ claim: Number.NaN }, /the argument of claim is NaN, but it can have only JSON, bigints, Date/);
+  refusal({ add: { at: [/a/] } }, /the argument of add\.at\[0\] is an instance of RegExp/);
+  refusal({ add: new Set([new Date(Number.NaN)]) }, /the argument of add\[0\] is an invalid Date/);
   assert.throws(
     () => machine.query({ wating: 1 } as never),
     /there is no query "wating": this machine has waiting, all/,
@@ -267,14 +286,14 @@ type Names<Functions extends AnyFunctions> = CheckedCommands<Functions>[keyof Fu
 export const refused: readonly [
   Names<{ then: () => number }>,
   Names<{ constructor: () => number }>,
-  Names<{ at: (state: object, at: Date) => number }>,
-  Names<{ at: (state: object, span: { from: number; to?: Map<string, string> }) => number }>,
+  Names<{ at: (state: object, at: symbol) => number }>,
+  Names<{ at: (state: object, span: { from: number; to?: () => void }) => number }>,
   Names<{ add: () => Promise<number> }>,
 ] = [
   "this name cannot be used: choose another",
   "this name cannot be used: choose another",
-  "the argument of a command must be JSON",
-  "the argument of a command must be JSON",
+  "the argument of a command can have only JSON, bigints, Date, Map, Set and Uint8Array",
+  "the argument of a command can have only JSON, bigints, Date, Map, Set and Uint8Array",
   "a command must not be async",
 ];
 
@@ -404,4 +423,142 @@ test("a slot keeps a value for each object, and nobody else sees it", () => {
   one.set(holder, 2);
   assert.deepEqual([one.get(holder), other.get(holder)], [2, undefined]);
   assert.deepEqual([Reflect.ownKeys(holder), { ...holder }], [["a"], { a: 1 }]);
+});
+
+function withData() {
+  const twice = { n: -0, none: undefined };
+  return {
+    at: new Date(5),
+    big: 2n ** 70n,
+    bytes: [Uint8Array.of(1), Buffer.of(2)],
+    all: new Map([[1n, new Set([twice])]]),
+    twice,
+  };
+}
+
+test("named machine: initial and arguments can have data besides JSON, and are trees like JSON", () => {
+  const machine = jsonMachine({
+    initial: withData(),
+    commands: { echo: (_s, given: ReturnType<typeof withData>) => given, add: (_s, n: bigint) => n + 1n },
+    queries: {},
+  });
+  const expected = { ...withData(), all: new Map([[1n, new Set([{ n: 0 }])]]), twice: { n: 0 } };
+  for (const value of [
+    machine.state,
+    run(machine, { echo: withData() }, { ballot: 3 }) as typeof machine.state,
+  ]) {
+    assert.deepEqual(value, expected);
+    assert.ok(!value.all.get(1n)!.has(value.twice));
+  }
+  assert.equal(run(machine, { add: 1n }), 2n);
+  const bytes = machine.encode({ echo: withData() });
+  for (let cut = 0; cut < bytes.length; cut += 1) assert.throws(() => machine.decode(bytes.slice(0, cut)));
+});
+
+test("named machine: an initial state or an argument that shares its parts very often is refused at once", () => {
+  let value: unknown[] = [];
+  for (let i = 0; i < 100; i += 1) value = [value, value];
+  assert.throws(
+    () => jsonMachine({ initial: value, commands: {}, queries: {} }),
+    /initial would be too large/,
+  );
+  assert.throws(() => jobs().encode({ add: value } as never), /the argument of add would be too large/);
+});
+
+function accounts() {
+  const DEFAULTS = { roles: [] as string[] };
+  const machine = jsonMachine({
+    initial: { users: {} as Record<string, typeof DEFAULTS>, other: null as unknown },
+    commands: {
+      signUp: (s, name: string) => void Object.assign(s.users, { [name]: { ...DEFAULTS } }),
+      grant: (s, name: string) => s.users[name]!.roles.push("admin"),
+      both: (s, name: string) => {
+        s.users[name] = { ...DEFAULTS };
+        s.users[name].roles.push("admin");
+        if (name === "") throw new Error("no name");
+        return s.users[name];
+      },
+      buffer: (s) => void Object.assign(s, { other: Buffer.of(1) }),
+      frozen: (s) => void Object.assign(s, { other: Object.freeze([]) }),
+      match: (s) => void Object.assign(s, { other: "a".match(/a/) }),
+      at: (_s, at: Date) => at,
+    },
+    queries: {},
+  });
+  return { machine, DEFAULTS };
+}
+
+test("named machine: commands do not change a constant of the program through the state", () => {
+  const { machine, DEFAULTS } = accounts();
+  run(machine, { signUp: "ann" });
+  run(machine, { grant: "ann" });
+  assert.deepEqual(run(machine, { both: "bob" }), { roles: ["admin"] });
+  assert.throws(() => run(machine, { both: "" }), /no name/);
+  run(machine, { signUp: "cid" });
+  assert.deepEqual(machine.state.users, {
+    ann: { roles: ["admin"] },
+    bob: { roles: ["admin"] },
+    cid: { roles: [] },
+  });
+  assert.deepEqual(DEFAULTS, { roles: [] });
+});
+
+test("named machine: in a replica it executes like Synod 0.2.0 until the first state is recorded", () => {
+  const { machine, DEFAULTS } = accounts();
+  const { first } = machine.control!;
+  first!.attach();
+  assert.throws(() => run(machine, "buffer"), /cannot put an instance of Buffer into the state/);
+  assert.throws(() => run(machine, "frozen"), /cannot be frozen/);
+  assert.throws(() => run(machine, { at: new Date(0) }), /must be JSON until all members run Synod 0\.3\.0/);
+  run(machine, "match");
+  run(machine, { signUp: "ann" });
+  run(machine, { grant: "ann" });
+  assert.deepEqual(DEFAULTS.roles, ["admin"]);
+  machine.apply(machine.decode(first!.command()), 1);
+  assert.equal(run(machine, { grant: "ann" }), 2);
+  assert.deepEqual(DEFAULTS.roles, ["admin"]);
+  for (const command of ["buffer", "frozen", { at: new Date(0) }] as const) run(machine, command);
+  assert.throws(() => run(machine, "match"), /state\.other is an array with a property/);
+});
+
+test("named machine: methods that later versions of JavaScript give to maps work, or are refused", (t) => {
+  // Only the names matter, and that the engine seems to have made them.
+  for (const name of ["getOrInsert", "getOrInsertComputed", "unheardOf"].filter(
+    (one) => !(one in Map.prototype),
+  )) {
+    Object.defineProperty(Map.prototype, name, { value: Map.prototype.get, configurable: true });
+    t.after(() => Reflect.deleteProperty(Map.prototype, name));
+  }
+  type Later = Record<string, (key: string, value: unknown) => number[]>;
+  const machine = jsonMachine({
+    initial: { lists: new Map<string, number[]>() },
+    commands: {
+      call: (s, name: string) =>
+        (s.lists as unknown as Later)[name]!(name, name === "getOrInsert" ? [] : () => []).push(1),
+    },
+    queries: {},
+  });
+  for (const call of ["getOrInsert", "getOrInsertComputed"]) {
+    assert.deepEqual([run(machine, { call }), run(machine, { call })], [1, 2]);
+  }
+  assert.throws(
+    () => run(machine, { call: "unheardOf" }),
+    /unheardOf does not work on a Map or Set of the state/,
+  );
+});
+
+test("named machine: only a query that has often read much and never tried a change gets the state itself", () => {
+  type State = { list: number[] };
+  const search = (s: State, sorts: boolean) =>
+    sorts ? s.list.sort() : s.list.some((n) => n < 0) || types.isProxy(s);
+  const machine = jsonMachine({
+    initial: { list: [1] },
+    commands: { grow: (s) => s.list.push(...new Array<number>(2000).fill(1)) },
+    queries: { harmless: search, caught: search },
+  });
+  const areChecked = () => [machine.query({ harmless: false }), machine.query({ caught: false })];
+  for (let i = 0; i < 150; i += 1) assert.deepEqual(areChecked(), [true, true]);
+  run(machine, "grow");
+  assert.throws(() => machine.query({ caught: true }), /only by a command/);
+  for (let i = 0; i < 150; i += 1) assert.deepEqual(areChecked(), [i < 100, true]);
 });

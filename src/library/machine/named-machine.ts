@@ -3,11 +3,13 @@ import { bytesEqual } from "../../base/bytes.js";
 import { copyOf } from "./copy.js";
 import { differingPaths } from "./differing-paths.js";
 import { checkNamedOptions } from "./json-options.js";
-import { digestState, initialCopyOf, readState, stateBytes, stateIn, writeState } from "./json-state.js";
+import { digestState, readState, stateBytes, stateIn, writeState } from "./json-state.js";
+import { checkData, treeOf } from "./json-value.js";
 import { namedCommands } from "./named-commands.js";
 import type { CallOf, CommandFunctions, NamedMachine, QueryFunctions } from "./named-functions.js";
 import type { Migrations, NamedState } from "./named-state.js";
 import { takeProgress } from "./progress.js";
+import { LegacyRecording } from "./recording/legacy-recording.js";
 import { Recording } from "./recording/recording.js";
 import { addSaving } from "./saving.js";
 
@@ -16,13 +18,13 @@ export interface NamedMachineOptions<
   Commands extends CommandFunctions<State>,
   Queries extends QueryFunctions<State>,
 > {
-  /** The state of a new cluster: a JSON object. It is copied. */
+  /** The state of a new cluster: an object of JSON, bigints, `Date`, `Map`, `Set` and bytes. It is copied. */
   readonly initial: State;
   /**
    * Functions that execute commands, by name: `(state, argument, { now, random, version }) => result`. They modify
    * `state` in place. They must be deterministic and synchronous, and if one throws, its changes are undone. Besides
-   * JSON, the state can hold `undefined`, `NaN`, bigints, `Date`, `Map`, `Set`, `Uint8Array` and shared references.
-   * The argument must be JSON.
+   * JSON, the state can hold `undefined`, `NaN`, bigints, `Date`, `Map`, `Set`, bytes and shared references. The
+   * argument can have what `initial` can.
    */
   readonly commands: Commands;
   /** Functions that answer queries, by name: `(state, argument, { now, version }) => answer`. They change nothing. */
@@ -44,10 +46,11 @@ export interface NamedMachineOptions<
 }
 
 /**
- * So many calls of each query see the state in a way that refuses changes, which finds a `sort` in a query at once. It
- * is slower, so later calls see the state itself.
+ * Queries see the state through views that refuse changes, which makes a search more than ten times slower. So a query
+ * gets the state itself once it has read this many values in that many calls, and has never tried to change it.
  */
-const CHECKED_CALLS = 100;
+const LONG_READS = 1000;
+const CHECKED_LONG_CALLS = 100;
 
 export function namedMachine<
   State extends object,
@@ -56,8 +59,13 @@ export function namedMachine<
 >(options: NamedMachineOptions<State, Commands, Queries>): NamedMachine<State, Commands, Queries> {
   checkNamedOptions(options);
   const recording = new Recording();
-  const queryCalls = new Map<string, number>();
-  let state: object = initialCopyOf(options.initial);
+  const longCalls = new Map<string, number>();
+  /** Null unless it has executed the last command. */
+  let legacy: LegacyRecording | null = null;
+  const { initial } = options;
+  let state = (
+    checkData(initial, "initial") ? JSON.parse(JSON.stringify(initial)) : treeOf(initial)
+  ) as object;
   const first = stateBytes(state);
   const inMemory: NamedState<State> = {
     first,
@@ -73,13 +81,27 @@ export function namedMachine<
         "to change the state, add a migration for a new version"
       );
     },
-    change: (run) => recording.run(state, run as (state: object) => unknown),
+    change(run) {
+      if (!named.isUpgraded()) {
+        legacy ??= new LegacyRecording();
+        return legacy.run(state, run as (state: object) => unknown);
+      }
+      // From here on, the state shares nothing with the program.
+      if (legacy !== null) state = copyOf(state);
+      legacy = null;
+      return recording.run(state, run as (state: object) => unknown);
+    },
     rehearse: (run) => void new Recording().run(copyOf(state), run as (state: object) => unknown),
     read(run, _context, name) {
-      const calls = queryCalls.get(name) ?? 0;
-      if (calls === CHECKED_CALLS) return run(state as State);
-      queryCalls.set(name, calls + 1);
-      return copyOf(run(recording.shown(state) as State));
+      const calls = longCalls.get(name) ?? 0;
+      if (calls >= CHECKED_LONG_CALLS) return run(state as State);
+      const { refusals } = recording;
+      try {
+        return recording.read(state, run as (state: object) => unknown);
+      } finally {
+        if (recording.refusals !== refusals) longCalls.set(name, Number.NEGATIVE_INFINITY);
+        else if (recording.reads > LONG_READS) longCalls.set(name, calls + 1);
+      }
     },
   };
   const named = namedCommands(options, inMemory);
@@ -93,11 +115,11 @@ export function namedMachine<
     { ...named.machine, restore },
     {
       state: () => state as State,
-      *write() {
+      *write(protocolVersion) {
         yield named.progress();
-        yield* writeState(state);
+        yield* writeState(state, protocolVersion);
       },
-      digest: () => digestState(state, named.progress()),
+      digest: (protocolVersion) => digestState(state, protocolVersion, named.progress()),
     },
   );
 }

@@ -15,6 +15,7 @@ export function isPlain(value: object): boolean {
 /** Whether an array has only the standard methods. An instance of a subclass may have more. */
 export function isPlainArray(value: readonly unknown[]): boolean {
   let prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === Array.prototype) return true;
   // `Array.prototype` is itself an array, even in another realm.
   while (prototype !== null && !Array.isArray(prototype)) {
     if (Reflect.ownKeys(prototype).some((key) => key !== "constructor")) return false;
@@ -33,4 +34,10 @@ export function describeKind(value: unknown): string {
 /** Returns `.name` or `["another name"]`. */
 export function describeKey(key: string): string {
   return /^[\p{L}_$][\p{L}\p{N}_$]*$/u.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
+}
+
+/** Returns what stands between the parentheses of `get`. */
+export function describeMapKey(key: unknown): string {
+  if (typeof key === "string") return JSON.stringify(key);
+  return typeof key === "object" && key !== null ? "..." : String(key);
 }

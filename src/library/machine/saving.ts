@@ -12,13 +12,13 @@ export interface JsonMachine<State, Command, Result, Query, Answer>
 interface StateInSteps<State> {
   state(): State;
   /** The memory of a chunk is reused for the next one. */
-  write(): Generator<Uint8Array, void>;
-  digest(): Generator<void, number>;
+  write(protocolVersion?: number): Generator<Uint8Array, void>;
+  digest(protocolVersion?: number): Generator<void, number>;
 }
 
 interface Saving<State> {
   readonly state: State;
-  digest(): number;
+  digest(protocolVersion?: number): number;
   snapshot(): AsyncIterable<Uint8Array>;
 }
 
@@ -28,8 +28,8 @@ export function addSaving<Machine extends object, State>(
   { state, write, digest }: StateInSteps<State>,
 ): Machine & Saving<State> {
   const saving: Omit<Saving<State>, "state"> = {
-    digest() {
-      const steps = digest();
+    digest(protocolVersion) {
+      const steps = digest(protocolVersion);
       for (;;) {
         const step = steps.next();
         if (step.done === true) return step.value;

@@ -34,6 +34,8 @@ export const DATE = 15;
 export const BYTES = 16;
 /** Refers to an earlier object. Followed by a varint with its number, counted from 0. */
 export const AGAIN = 17;
+/** Like bytes. Only from protocol version 5 on. */
+export const BUFFER = 18;
 
 /** Strings and bytes are split into pieces of this many units, so that a long one takes many short steps. */
 export const PIECE_UNITS = 1 << 15;

@@ -5,6 +5,7 @@ import {
   AGAIN,
   ARRAY,
   BIGINT,
+  BUFFER,
   BYTES,
   DATE,
   DOUBLE,
@@ -25,6 +26,7 @@ import {
   TWO_BYTES,
   UNDEFINED,
 } from "./state-format.js";
+import { emptyOf, setField } from "./storable.js";
 
 /** How many units are passed to `String.fromCharCode` at once. */
 const UNITS_AT_ONCE = 4096;
@@ -58,11 +60,12 @@ export class StateReader {
   #bytes: Uint8Array;
   #longLeft: number;
 
-  constructor() {
-    this.#buffer = new Uint8Array(4 * PART_BYTES);
-    this.#view = new DataView(this.#buffer.buffer);
+  /** With `whole`, which is read where it is, nothing can be added. */
+  constructor(whole?: Uint8Array) {
+    this.#buffer = whole ?? new Uint8Array(4 * PART_BYTES);
+    this.#view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length);
     this.#at = 0;
-    this.#end = 0;
+    this.#end = whole?.length ?? 0;
     this.#objects = [];
     this.#stack = [];
     this.#isBegun = false;
@@ -146,22 +149,15 @@ export class StateReader {
         break;
       case STRING:
       case BYTES:
+      case BUFFER:
         this.#begin(tag);
         break;
       case ARRAY:
-        this.#open(tag, []);
-        break;
       case OBJECT:
-        this.#open(tag, {});
-        break;
       case OBJECT_WITHOUT_PROTOTYPE:
-        this.#open(tag, Object.create(null) as object);
-        break;
       case MAP:
-        this.#open(tag, new Map());
-        break;
       case SET:
-        this.#open(tag, new Set());
+        this.#open(tag, emptyOf(tag));
         break;
       default:
         throw unreadable();
@@ -206,7 +202,8 @@ export class StateReader {
     this.#longKind = kind;
     this.#longLeft = this.#varint();
     this.#text = "";
-    if (kind === BYTES) this.#bytes = this.#known(new Uint8Array(this.#longLeft));
+    if (kind === BYTES || kind === BUFFER)
+      this.#bytes = this.#known(emptyOf(kind, this.#longLeft) as Uint8Array);
     if (this.#longLeft === 0) this.#endLong();
     // The first piece directly follows the length.
     else this.#piece();
@@ -214,7 +211,7 @@ export class StateReader {
 
   #piece(): void {
     const units = Math.min(PIECE_UNITS, this.#longLeft);
-    if (this.#longKind === BYTES) {
+    if (this.#longKind === BYTES || this.#longKind === BUFFER) {
       this.#bytes.set(this.#buffer.subarray(this.#at, this.#at + units), this.#bytes.length - this.#longLeft);
       this.#at += units;
     } else this.#text += this.#units(this.#byte() === TWO_BYTES, units);
@@ -225,7 +222,7 @@ export class StateReader {
   #endLong(): void {
     const kind = this.#longKind;
     this.#longKind = 0;
-    if (kind === BYTES) this.#take(this.#bytes);
+    if (kind === BYTES || kind === BUFFER) this.#take(this.#bytes);
     else this.#take(kind === BIGINT ? BigInt(this.#text) : this.#text);
   }
 
@@ -246,6 +243,7 @@ export class StateReader {
   }
 
   #byte(): number {
+    if (this.#at >= this.#end) throw unreadable();
     this.#at += 1;
     return this.#buffer[this.#at - 1]!;
   }
@@ -284,15 +282,7 @@ function put(frame: Frame, part: unknown): void {
   }
   frame.hasKey = false;
   if (frame.kind === MAP) (frame.value as Map<unknown, unknown>).set(frame.key, part);
-  else if (frame.key !== "__proto__") (frame.value as Record<string, unknown>)[frame.key as string] = part;
-  // An assignment would change the prototype.
-  else
-    Object.defineProperty(frame.value, frame.key, {
-      value: part,
-      writable: true,
-      enumerable: true,
-      configurable: true,
-    });
+  else setField(frame.value, frame.key as string, part);
 }
 
 function unreadable(): Error {

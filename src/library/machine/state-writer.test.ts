@@ -54,7 +54,7 @@ const VALUES: Record<string, unknown> = {
     new Map(),
     new Set(),
   ],
-  bytes: [Uint8Array.of(1, 2, 3), new Uint8Array(0), new Uint8Array(100_000).fill(7)],
+  bytes: [Uint8Array.of(1, 2, 3), Buffer.from("abc"), new Uint8Array(0), new Uint8Array(100_000).fill(7)],
   holes: sparse,
   objects: [{}, { b: 1, a: undefined, 7: 0 }, Object.assign(Object.create(null), { a: 1 })],
   keys: [{ "": 1, ["k".repeat(40_000)]: 2, after: 3 }, JSON.parse('{ "__proto__": { "a": 1 }, "b": 2 }')],

@@ -3,11 +3,12 @@
 // path.
 
 import { StateNotWritable } from "./machine.js";
-import { describeKey, describeKind, isPlain, isPlainArray } from "./plain.js";
+import { describeKey, describeKind, describeMapKey } from "./plain.js";
 import {
   AGAIN,
   ARRAY,
   BIGINT,
+  BUFFER,
   BYTES,
   DATE,
   DOUBLE,
@@ -18,8 +19,6 @@ import {
   MAP,
   NEGATIVE,
   NULL,
-  OBJECT,
-  OBJECT_WITHOUT_PROTOTYPE,
   ONE_BYTE,
   PART_BYTES,
   PIECE_UNITS,
@@ -29,11 +28,10 @@ import {
   TWO_BYTES,
   UNDEFINED,
 } from "./state-format.js";
+import { FOREIGN, flawOf, kindOf } from "./storable.js";
 
 /** A chunk is complete when it has this many bytes. */
 const CHUNK_BYTES = 1 << 16;
-/** Longer arrays are not searched for named properties, because that would take too long in one step. */
-const SEARCHED_ARRAY = 1000;
 /** Objects that are nested more deeply than this are compared by identity, which is also necessary for cycles. */
 const DEPTH = 1000;
 /** A large `Map` is slow to grow, and cannot have more than 2^24 entries. */
@@ -92,6 +90,7 @@ let spare: Uint8Array | null = null;
 export class StateWriter {
   readonly #root: unknown;
   readonly #numbers: Numbers | null;
+  readonly #allowsBuffers: boolean;
   readonly #buffer: Uint8Array;
   readonly #view: DataView;
   readonly #stack: Frame[];
@@ -103,10 +102,11 @@ export class StateWriter {
 
   /**
    * With `keepsIdentity`, an object that occurs twice is written once. Without it, it is written twice, which is
-   * faster, but an object that contains itself throws `Cyclic`.
+   * faster, but an object that contains itself throws `Cyclic`. Synod 0.2.0 cannot read a `Buffer`.
    */
-  constructor(root: unknown, keepsIdentity: boolean) {
+  constructor(root: unknown, keepsIdentity: boolean, allowsBuffers = true) {
     this.#root = root;
+    this.#allowsBuffers = allowsBuffers;
     this.#numbers = keepsIdentity ? new Numbers() : null;
     // One step may write a key and its value.
     this.#buffer = spare ?? new Uint8Array(CHUNK_BYTES + 2 * PART_BYTES);
@@ -231,46 +231,23 @@ export class StateWriter {
       for (const { value: outer } of this.#stack) if (outer === value) throw new Cyclic();
       if (this.#stack.length > DEPTH) throw new Cyclic();
     }
-    if (Array.isArray(value)) {
-      this.#checkArray(value);
-      this.#open(ARRAY, value, value.length, NO_KEYS, null);
-      return;
-    }
-    const prototype: unknown = Object.getPrototypeOf(value);
-    if (prototype === Map.prototype) {
-      this.#checkNames(value, "a Map");
-      const map = value as Map<unknown, unknown>;
-      this.#open(MAP, map, map.size, NO_KEYS, map.entries());
-    } else if (prototype === Set.prototype) {
-      this.#checkNames(value, "a Set");
-      const set = value as Set<unknown>;
-      this.#open(SET, set, set.size, NO_KEYS, set.values());
-    } else if (prototype === Date.prototype) {
-      this.#checkNames(value, "a Date");
-      this.#byte(DATE);
+    const kind = kindOf(value);
+    const flaw = flawOf(value, kind === BUFFER && !this.#allowsBuffers ? FOREIGN : kind);
+    if (flaw !== null) this.#refuse(flaw);
+    if (kind === ARRAY) this.#open(kind, value, (value as unknown[]).length, NO_KEYS, null);
+    else if (kind === MAP || kind === SET) {
+      const collection = value as Set<unknown>;
+      this.#open(kind, value, collection.size, NO_KEYS, collection[Symbol.iterator]());
+    } else if (kind === DATE) {
+      this.#byte(kind);
       this.#double((value as Date).getTime());
-    } else if (prototype === Uint8Array.prototype) {
-      this.#byte(BYTES);
+    } else if (kind === BYTES || kind === BUFFER) {
+      this.#byte(kind);
       this.#begin(value as Uint8Array);
-    } else if (isPlain(value)) {
-      if (Object.getOwnPropertySymbols(value).length > 0) this.#refuse("has a symbol as a key");
-      const keys = Object.keys(value);
-      this.#open(prototype === null ? OBJECT_WITHOUT_PROTOTYPE : OBJECT, value, keys.length, keys, null);
     } else {
-      this.#refuse(`is ${describeKind(value)}`);
+      const keys = Object.keys(value);
+      this.#open(kind, value, keys.length, keys, null);
     }
-  }
-
-  /** For example, the result of `match` is an array with named properties. */
-  #checkArray(value: readonly unknown[]): void {
-    if (!isPlainArray(value)) this.#refuse(`is ${describeKind(value)}`);
-    if (value.length <= SEARCHED_ARRAY) this.#checkNames(value, "an array");
-  }
-
-  /** Rejects collections with additional properties, since those would not be written. */
-  #checkNames(value: object, kind: string): void {
-    const name = Object.keys(value).find((key) => !/^\d+$/.test(key));
-    if (name !== undefined) this.#refuse(`is ${kind} with a property named ${JSON.stringify(name)}`);
   }
 
   #open(
@@ -366,9 +343,4 @@ export class StateWriter {
     }
     return path;
   }
-}
-
-function describeMapKey(key: unknown): string {
-  if (typeof key === "string") return JSON.stringify(key);
-  return typeof key === "object" ? "..." : String(key);
 }

@@ -38,6 +38,8 @@ export class Versions<View> {
    */
   #kept: Uint8Array[] | null = [];
   #keptBytes = 0;
+  /** A machine that no replica uses, as in a unit test, has no older members beside it. */
+  #isAttached = false;
   /** Comparing may take long, and the recorded state seldom changes. */
   #compared: { readonly first: Progress["first"]; readonly complaint: string | null } = {
     first: null,
@@ -69,6 +71,10 @@ export class Versions<View> {
       raise: (to) => this.#raiseCommand(to),
       first: this.#firstControl(),
     };
+  }
+
+  get isUpgraded(): boolean {
+    return this.progress.first !== null || !this.#isAttached;
   }
 
   get keepsCommands(): boolean {
@@ -197,6 +203,9 @@ export class Versions<View> {
     const isUndecided = (): boolean => this.progress.first === null && this.progress.now === 0;
     const isRecorded = (): boolean => (this.progress.first?.version ?? 0) >= this.#version;
     return {
+      attach: () => {
+        this.#isAttached = true;
+      },
       isUndecided,
       isRequired: this.#numbers.length > 0,
       isRecorded,

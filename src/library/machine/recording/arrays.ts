@@ -1,6 +1,6 @@
 // How a command sees an array of the state. Methods without an entry here are those of every array: they use the
 // wrapper like any other code. Those here are faster, or need less to be undone.
-import { type Journal, RAW, rawOf } from "./journal.js";
+import { isObject, type Journal, RAW, rawOf } from "./journal.js";
 import { plainValueOf, REFUSALS } from "./objects.js";
 
 type List = unknown[];
@@ -97,6 +97,12 @@ function putBack(raw: List, at: number, removed: List): void {
   for (let i = 0; i < removed.length; i += 1) if (!(i in removed)) delete raw[at + i];
 }
 
+/** The default order of `sort`. */
+function compareTexts(a: unknown, b: unknown): number {
+  const [one, other] = [`${a}`, `${b}`];
+  return one < other ? -1 : Number(one > other);
+}
+
 function changingMethods(journal: Journal): Methods {
   /** For methods that may change any element: they take as long as a copy does. */
   const copied =
@@ -114,8 +120,10 @@ function changingMethods(journal: Journal): Methods {
       return list;
     };
   const sort = copied((raw, compare?: (a: unknown, b: unknown) => number) => {
-    if (typeof compare !== "function") raw.sort(compare);
-    else raw.sort((a, b) => compare(journal.shown(a), journal.shown(b)));
+    // The text of an object depends on changes that only its wrapper has yet.
+    const order = compare === undefined && raw.some(isObject) ? compareTexts : compare;
+    if (typeof order !== "function") raw.sort(order);
+    else raw.sort((a, b) => order(journal.shown(a), journal.shown(b)));
   });
   const reverse = copied((raw) => raw.reverse());
   const copyWithin = copied((raw, target: number, from: number, to?: number) =>
@@ -243,17 +251,16 @@ function readingMethods(journal: Journal): Methods {
         if ((value !== undefined || i in raw) && test.call(self, journal.shown(value), i, this))
           found.push(value);
       }
-      // Like a list of the state, it can be put there without a search for wrappers.
-      return journal.shown(found);
+      return journal.shownList(found);
     },
     includes(value: unknown, ...from: number[]) {
-      return (rawOf(this) as List).includes(rawOf(value), ...from);
+      return (rawOf(this) as List).includes(journal.held(value), ...from);
     },
     indexOf(value: unknown, ...from: number[]) {
-      return (rawOf(this) as List).indexOf(rawOf(value), ...from);
+      return (rawOf(this) as List).indexOf(journal.held(value), ...from);
     },
     lastIndexOf(value: unknown, ...from: number[]) {
-      return (rawOf(this) as List).lastIndexOf(rawOf(value), ...from);
+      return (rawOf(this) as List).lastIndexOf(journal.held(value), ...from);
     },
     *values() {
       const raw = rawOf(this) as List;

@@ -1,9 +1,8 @@
 // How a command sees a `Map` or `Set` of the state. A set is treated as a map from each value to itself.
-import { type Journal, type KeyChanges, RAW, rawOf } from "./journal.js";
-import { REFUSALS } from "./objects.js";
+import { type Journal, type KeyChanges, rawOf } from "./journal.js";
 
 export type Collection = Map<unknown, unknown> | Set<unknown>;
-type Methods = Readonly<Record<string, (this: Collection, ...given: never[]) => unknown>>;
+export type Methods = Readonly<Record<string, (this: Collection, ...given: never[]) => unknown>>;
 
 /** Methods of sets that create a new one, or compare. Older versions of Node.js do not have them. */
 const SET_ALGEBRA = [
@@ -16,36 +15,7 @@ const SET_ALGEBRA = [
   "isDisjointFrom",
 ];
 
-export class CollectionHandler implements ProxyHandler<Collection> {
-  readonly #journal: Journal;
-  readonly #methods: Methods;
-  readonly setPrototypeOf = REFUSALS.setPrototypeOf;
-  readonly preventExtensions = REFUSALS.preventExtensions;
-
-  constructor(journal: Journal, kind: "Map" | "Set") {
-    this.#journal = journal;
-    this.#methods = kind === "Map" ? mapMethods(journal) : setMethods(journal);
-  }
-
-  get(raw: Collection, key: PropertyKey): unknown {
-    if (key === RAW) return raw;
-    if (key === "size") return sizeOf(raw, this.#journal.changesOf(raw));
-    if (key === Symbol.iterator) return this.#methods.iterate;
-    if (typeof key === "string" && Object.hasOwn(this.#methods, key)) return this.#methods[key];
-    return Reflect.get(raw, key);
-  }
-
-  set(raw: Collection, key: PropertyKey): never {
-    const kind = raw instanceof Map ? "Map: use set(key, value)" : "Set: use add(value)";
-    throw new TypeError(`cannot set the field ${String(key)} of a ${kind}`);
-  }
-
-  defineProperty(raw: Collection, key: PropertyKey): never {
-    return this.set(raw, key);
-  }
-}
-
-function sizeOf(raw: Collection, changes: KeyChanges | null): number {
+export function sizeOf(raw: Collection, changes: KeyChanges | null): number {
   return changes === null ? raw.size : raw.size - changes.deleted.size + changes.added.size;
 }
 
@@ -91,13 +61,13 @@ function commonMethods(journal: Journal) {
 
 type Visitor = (value: unknown, key: unknown, collection: Collection) => void;
 
-function mapMethods(journal: Journal): Methods {
+export function mapMethods(journal: Journal): Methods {
   const common = commonMethods(journal);
   const entriesOf = common.entries;
   return {
     get(key: unknown) {
       const raw = rawOf(this) as Map<unknown, unknown>;
-      const rawKey = rawOf(key);
+      const rawKey = journal.held(key);
       const changes = journal.changesOf(raw);
       if (changes === null) return journal.shown(raw.get(rawKey));
       if (changes.added.has(rawKey)) return journal.shown(changes.added.get(rawKey));
@@ -123,10 +93,10 @@ function mapMethods(journal: Journal): Methods {
       return this;
     },
     has(key: unknown) {
-      return common.has(this, rawOf(key));
+      return common.has(this, journal.held(key));
     },
     delete(key: unknown) {
-      return common.delete(this, rawOf(key));
+      return common.delete(this, journal.held(key));
     },
     clear() {
       common.clear(this);
@@ -149,7 +119,7 @@ function mapMethods(journal: Journal): Methods {
   };
 }
 
-function setMethods(journal: Journal): Methods {
+export function setMethods(journal: Journal): Methods {
   const common = commonMethods(journal);
   function* valuesOf(set: Collection): Generator<unknown> {
     for (const [value] of common.entries(set)) yield value;
@@ -179,10 +149,10 @@ function setMethods(journal: Journal): Methods {
       return this;
     },
     has(value: unknown) {
-      return common.has(this, rawOf(value));
+      return common.has(this, journal.held(value));
     },
     delete(value: unknown) {
-      return common.delete(this, rawOf(value));
+      return common.delete(this, journal.held(value));
     },
     clear() {
       common.clear(this);

@@ -8,6 +8,10 @@ export interface Journal {
   shown(value: unknown): unknown;
   /** How the state holds a value that a command puts into it. Throws if it could not be saved. */
   stored(value: unknown): unknown;
+  /** What to search the state for when a command asks for `value`. */
+  held(value: unknown): unknown;
+  /** How a command sees a new list of values of the state. */
+  shownList(list: unknown[]): unknown;
   /** Call this before a change of the state. Throws if no command is running. */
   willChange(): void;
   /** Undoes a change if the command fails. */

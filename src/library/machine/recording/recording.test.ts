@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../base/random.js";
 import { StateWriter } from "../state-writer.js";
+import { LegacyRecording } from "./legacy-recording.js";
 import { Recording } from "./recording.js";
 
 type Fields = Record<string, unknown>;
@@ -278,10 +279,14 @@ class Program {
   }
 }
 
-for (const steps of [1, 3, 10, 40]) {
-  test(`${steps} random steps change the recorded state like a plain one, and are undone by an error`, () => {
+const CASES = [Recording, LegacyRecording].flatMap((Type) =>
+  [1, 3, 10, 40].map((steps) => ({ Type, steps })),
+);
+
+for (const { Type, steps } of CASES) {
+  test(`${Type.name}: ${steps} random steps change the recorded state like a plain one, and are undone by an error`, () => {
     for (let seed = 0; seed < 150; seed += 1) {
-      const recording = new Recording();
+      const recording = new Type();
       const [plain, recorded] = [sample(), sample()];
       for (let round = 0; round < 3; round += 1) {
         const before = textOf(recorded);

@@ -1,216 +1,224 @@
-// Runs a command so that it leaves no trace if it throws. The command sees the state through wrappers that note how to
-// undo each change, so this takes as long as the changes did, however large the state is.
+// Runs a command so that it leaves no trace if it throws, and a query so that it leaves none at all. They see views of
+// the state that note how to undo each change, so this takes as long as the changes did, however large the state is.
+// Rule: no object of the state reaches a command or a query, and none of theirs reaches the state.
+import { bytesEqual } from "../../../base/bytes.js";
 import { empty } from "../../../base/empty.js";
-import { copyOfThrown } from "../copy.js";
-import { describeKind, isPlain, isPlainArray } from "../plain.js";
-import { makeSlot, type Slot } from "../slot.js";
+import { copyOf, copyOfThrown } from "../copy.js";
+import { makeSlot } from "../slot.js";
+import { ARRAY, DATE, MAP, SET } from "../state-format.js";
+import { emptyOf, FOREIGN, flawOf, kindOf } from "../storable.js";
+import { Additions } from "./additions.js";
 import { ArrayHandler } from "./arrays.js";
-import { type Collection, CollectionHandler, carryOutInCollection } from "./collections.js";
-import { isObject, type Journal, type KeyChanges, rawOf } from "./journal.js";
-import { carryOutInObject, FIXED, ObjectHandler } from "./objects.js";
+import { Changes } from "./changes.js";
+import { withCloning } from "./cloning.js";
+import { contentOf, fill, isBytes, isSame } from "./content.js";
+import { isObject, type Journal, RAW } from "./journal.js";
+import { ObjectHandler } from "./objects.js";
+import { pathTo } from "./path-to.js";
+import { StandIns } from "./stand-ins.js";
+import { Wrappers } from "./wrappers.js";
 
-type Fields = Record<string | number, unknown>;
+const ADVICE = "the state can hold JSON, undefined, NaN, bigints, Date, Map, Set, Uint8Array and Buffer";
 
-const ADVICE = "the state can hold JSON, undefined, NaN, bigints, Date, Map, Set and Uint8Array";
-const OVER =
-  "the state can be changed only by a command, and only while it runs: elsewhere, change a copy, such as one from toSorted()";
+/** A view that is checked and given up when the command or query ends. */
+interface Loan {
+  readonly raw: object;
+  readonly view: object;
+  readonly kind: number;
+}
 
-export class Recording implements Journal {
-  /** How a command sees an object of the state: through a wrapper, or as it is if the command has added it. */
-  readonly #views: Slot<object | null>;
-  readonly #objects: ObjectHandler;
-  readonly #arrays: ArrayHandler;
-  readonly #maps: CollectionHandler;
-  readonly #sets: CollectionHandler;
-  readonly #undos: (() => void)[];
-  readonly #changes: Map<object, KeyChanges>;
-  /** New objects in the state or in the result. */
-  readonly #added: object[];
-  /** Dates and bytes that the command has seen; they have no wrapper. */
-  readonly #lent: Set<object>;
-  #isRunning: boolean;
+export class Recording extends Changes implements Journal {
+  /** What a command sees in place of an object of the state. */
+  readonly #views = makeSlot<unknown>();
+  /** The views of maps and sets between two loans, because making one takes long. */
+  readonly #spares = makeSlot<object | null>();
+  /** Dates and bytes are lent as copies. This leads back from them. */
+  readonly #originals = makeSlot<object>();
+  readonly #loans: Loan[] = [];
+  readonly #additions = new Additions(this.#views, (view) => this.#behind(view));
+  readonly #objects: Wrappers;
+  readonly #arrays: Wrappers;
+  readonly #maps = new StandIns(this, MAP);
+  readonly #sets = new StandIns(this, SET);
+  /** Null unless a command or a query is running. */
+  #state: object | null = null;
+  /** About how many values the last command or query has read. */
+  reads = 0;
 
   constructor() {
-    this.#views = makeSlot();
-    this.#objects = new ObjectHandler(this);
-    this.#arrays = new ArrayHandler(this);
-    this.#maps = new CollectionHandler(this, "Map");
-    this.#sets = new CollectionHandler(this, "Set");
-    this.#undos = [];
-    this.#changes = new Map();
-    this.#added = [];
-    this.#lent = new Set();
-    this.#isRunning = false;
+    super();
+    const ports = {
+      journal: this,
+      refuse: (view: unknown, what: string) => this.#refuse(view, what),
+      onLocked: (raw: object) => this.#loans.push({ raw, view: raw, kind: FOREIGN }),
+    };
+    this.#objects = new Wrappers(new ObjectHandler(this), ports);
+    this.#arrays = new Wrappers(new ArrayHandler(this), ports);
   }
 
   /** Returns the result of `command`. If it throws, so does this, and `state` is as it was before. */
   run(state: object, command: (state: object) => unknown): unknown {
-    this.#isRunning = true;
+    this.#open(state);
+    this.begin();
     try {
-      const result = command(this.shown(state) as object);
-      this.#settle(0, true);
-      const settled = this.#added.length;
-      const given = isObject(result) ? this.#withoutView(result) : result;
-      this.#settle(settled, false);
-      for (const [holder, changes] of this.#changes) carryOut(holder, changes);
-      return given;
+      const given = withCloning(command, this.shown(state) as object);
+      const flaw = this.#additions.finish();
+      if (flaw !== null) this.#refuse(flaw.value, `${flaw.what}, but ${ADVICE}`, flaw.root);
+      this.#checkLoans();
+      // Before the program's objects are restored, which may share their memory.
+      const lent = this.#loans.map(({ view, kind }) => (isCopied(kind) ? contentOf(view, kind) : null));
+      const result = isObject(given) ? this.#resultOf(given) : this.#restored(given);
+      // Nothing can fail from here on.
+      this.carryOut();
+      for (let i = 0; i < lent.length; i += 1) {
+        if (lent[i] !== null) fill(this.#loans[i]!.raw, this.#loans[i]!.kind, lent[i]!);
+      }
+      return result;
     } catch (thrown) {
-      // It may refer to parts of the state, which change now.
-      const copy = copyOfThrown(thrown);
-      for (let i = this.#undos.length - 1; i >= 0; i -= 1) this.#undos[i]!();
-      throw copy;
+      throw this.#undone(thrown);
     } finally {
-      this.#end();
+      this.#close();
     }
   }
 
-  #end(): void {
-    this.#isRunning = false;
-    empty(this.#undos);
-    for (let i = 0; i < this.#added.length; i += 1) this.#views.set(this.#added[i]!, null);
-    empty(this.#added);
-    if (this.#changes.size > 0) this.#changes.clear();
-    if (this.#lent.size > 0) this.#lent.clear();
+  /** Returns the answer of `query`, which has parts of `state` as they are. Throws if it tries to change them. */
+  read(state: object, query: (state: object) => unknown): unknown {
+    // One query may ask another.
+    if (this.#state !== null) return query(this.shown(state) as object);
+    this.#open(state);
+    try {
+      const answer = withCloning(query, this.shown(state) as object);
+      this.#checkLoans();
+      if (this.#loans.some(isChanged)) this.willChange();
+      if (!isObject(answer)) return answer;
+      return this.#behind(answer) ?? copyOf(answer, (part) => this.#behind(part));
+    } finally {
+      this.#close();
+    }
+  }
+
+  #open(state: object): void {
+    // A view that the program has kept may have been used since.
+    this.#returnLoans();
+    this.#state = state;
+    this.reads = 0;
+  }
+
+  #close(): void {
+    this.#state = null;
+    this.end();
+    this.#additions.end();
+    this.#returnLoans();
+  }
+
+  #returnLoans(): void {
+    const loans = this.#loans;
+    for (let i = 0; i < loans.length; i += 1) this.#views.set(loans[i]!.raw, null);
+    empty(loans);
+  }
+
+  /** Throws if a view has got something that its object cannot take over. */
+  #checkLoans(): void {
+    for (const { raw, view, kind } of this.#loans) {
+      let flaw: string | null = null;
+      if (kind === MAP || kind === SET) {
+        flaw = (kind === MAP ? this.#maps : this.#sets).flawOf(view);
+        if (flaw === null && Object.isExtensible(view)) this.#spares.set(raw, view);
+      } else if (kind === DATE) flaw = flawOf(view, kind);
+      else if (isBytes(kind) && (view as Uint8Array).length !== (raw as Uint8Array).length)
+        flaw = "has changed its length";
+      if (flaw !== null) this.#refuse(view, flaw);
+    }
+  }
+
+  /** Has the objects of the state in place of their views, and copies of everything else. */
+  #resultOf(given: object): unknown {
+    const held = this.held(given);
+    if (held !== given) return this.#restored(held);
+    let isWhole = true;
+    const result = copyOf(given, (part) => {
+      if (kindOf(part) === FOREIGN) isWhole = false;
+      return this.#behind(part) ?? this.#additions.copyOf(part);
+    });
+    // An instance of a class may refer to the command's objects, which must then stay as they are.
+    return isWhole ? this.#restored(result) : result;
+  }
+
+  #restored(result: unknown): unknown {
+    this.#additions.restore();
+    return result;
+  }
+
+  #undone(thrown: unknown): unknown {
+    try {
+      // It may refer to parts of the state, which change now.
+      return copyOfThrown(thrown);
+    } finally {
+      this.undo();
+      this.#additions.restore();
+    }
+  }
+
+  #refuse(value: unknown, what: string, root?: unknown): never {
+    const path =
+      pathTo(value, this.shown(this.#state), "state") ??
+      (root === undefined ? null : pathTo(value, root, "a new value"));
+    throw new TypeError(`${path ?? "a part of the state"} ${what}`);
   }
 
   shown(value: unknown): unknown {
+    this.reads += 1;
     if (typeof value !== "object" || value === null) return value;
     return this.#views.get(value) ?? this.#viewOf(value);
   }
 
-  #viewOf(value: object): object {
-    if (value instanceof Date || value instanceof Uint8Array) {
-      this.#lend(value);
-      return value;
-    }
-    const view = new Proxy(value, this.#handlerOf(value) as ProxyHandler<object>);
-    this.#views.set(value, view);
+  #viewOf(raw: object): object | undefined {
+    // The prototype is not part of the state, and shared by all arrays of the process.
+    if (raw === Array.prototype) return undefined;
+    const kind = kindOf(raw);
+    let view: object;
+    if (kind === MAP || kind === SET) {
+      view = this.#spares.get(raw) ?? (kind === MAP ? this.#maps : this.#sets).make(raw);
+      this.#spares.set(raw, null);
+      this.#loans.push({ raw, view, kind });
+    } else if (isCopied(kind)) {
+      const length = kind === DATE ? 0 : (raw as Uint8Array).length;
+      this.reads += length >>> 6;
+      view = emptyOf(kind, length);
+      fill(view, kind, kind === DATE ? contentOf(raw, kind) : [raw]);
+      this.#originals.set(view, raw);
+      this.#loans.push({ raw, view, kind });
+    } else view = (kind === ARRAY ? this.#arrays : this.#objects).wrap(raw);
+    this.#views.set(raw, view);
     return view;
   }
 
-  #handlerOf(value: object): ObjectHandler | ArrayHandler | CollectionHandler {
-    if (Array.isArray(value)) return this.#arrays;
-    if (value instanceof Map) return this.#maps;
-    return value instanceof Set ? this.#sets : this.#objects;
-  }
-
-  #lend(value: Date | Uint8Array): void {
-    if (!this.#isRunning || this.#lent.has(value)) return;
-    this.#lent.add(value);
-    const before = value instanceof Date ? value.getTime() : value.slice();
-    this.#undos.push(() => {
-      if (value instanceof Date) value.setTime(before as number);
-      else value.set(before as Uint8Array);
-    });
+  /** In a command it is like a list of the state, so it can be put there without a search for views. */
+  shownList(list: unknown[]): unknown {
+    return this.isChanging ? this.shown(list) : list.map((value) => this.shown(value));
   }
 
   stored(value: unknown): unknown {
-    if (isObject(value)) return this.#withoutView(value);
-    if (typeof value === "function" || typeof value === "symbol") refuse(value);
-    return value;
+    return this.#additions.add(value);
   }
 
-  /** The object itself if it is a new one, which then has to be settled. */
-  #withoutView(value: object): object {
-    const raw = rawOf(value) as object;
-    if (raw === value && !this.#views.get(value)) {
-      this.#views.set(value, value);
-      this.#added.push(value);
-    }
-    return raw;
+  held(value: unknown): unknown {
+    return (isObject(value) ? this.#behind(value) : undefined) ?? this.#additions.copyOf(value) ?? value;
   }
 
-  /**
-   * Replaces the wrappers in new objects, from the one at `from` on, by what they stand for. Throws if the state cannot
-   * hold one of them.
-   */
-  #settle(from: number, isStored: boolean): void {
-    const added = this.#added;
-    // The list grows meanwhile.
-    for (let i = from; i < added.length; i += 1) {
-      const value = added[i]!;
-      if (isStored) checkStorable(value);
-      if (value instanceof Map || value instanceof Set) this.#settleEntries(value, isStored);
-      else if (Array.isArray(value)) {
-        const elements = value as unknown as Fields;
-        for (let at = 0; at < value.length; at += 1) this.#settleField(elements, at, isStored);
-      } else if (isPlain(value)) this.#settleFields(value, isStored);
-    }
-  }
-
-  #settleFields(value: object, isStored: boolean): void {
-    const fields = value as Fields;
-    for (const key in fields) this.#settleField(fields, key, isStored);
-  }
-
-  #settleField(fields: Fields, key: string | number, isStored: boolean): void {
-    const part = fields[key];
-    if (isObject(part)) {
-      const raw = this.#withoutView(part);
-      // A result may be frozen. Its wrappers can stay, because the caller gets a copy.
-      if (raw !== part) Reflect.set(fields, key, raw);
-    } else if (isStored && (typeof part === "function" || typeof part === "symbol")) refuse(part, key);
-  }
-
-  #settleEntries(value: Collection, isStored: boolean): void {
-    const settled = (part: unknown) => {
-      if (isObject(part)) return this.#withoutView(part);
-      return isStored ? this.stored(part) : part;
-    };
-    const entries = Array.from(value.entries());
-    const raw = entries.map(([key, part]) => [settled(key), settled(part)] as const);
-    if (raw.every(([key, part], i) => key === entries[i]![0] && part === entries[i]![1])) return;
-    value.clear();
-    for (const [key, part] of raw) {
-      if (value instanceof Map) value.set(key, part);
-      else value.add(key);
-    }
-  }
-
-  willChange(): void {
-    if (!this.#isRunning) throw new TypeError(OVER);
-  }
-
-  onUndo(undo: () => void): void {
-    this.#undos.push(undo);
-  }
-
-  get hasChanges(): boolean {
-    return this.#changes.size > 0;
-  }
-
-  changesOf(holder: object): KeyChanges | null {
-    return this.#changes.size === 0 ? null : (this.#changes.get(holder) ?? null);
-  }
-
-  beginChanges(holder: object): KeyChanges {
-    const begun = this.#changes.get(holder);
-    if (begun !== undefined) return begun;
-    const changes = { deleted: new Set<unknown>(), added: new Map<unknown, unknown>() };
-    this.#changes.set(holder, changes);
-    return changes;
+  /** The object of the state whose view this is now. */
+  #behind(view: object): object | undefined {
+    const raw = (view as { [RAW]?: object })[RAW] ?? this.#originals.get(view);
+    return raw !== undefined && this.#views.get(raw) === view ? raw : undefined;
   }
 }
 
-function carryOut(holder: object, changes: KeyChanges): void {
-  if (holder instanceof Map || holder instanceof Set) carryOutInCollection(holder, changes);
-  else carryOutInObject(holder as Fields, changes);
+function isChanged({ raw, view, kind }: Loan): boolean {
+  if (kind === DATE) return !isSame(contentOf(raw, kind), contentOf(view, kind));
+  return isBytes(kind) && !bytesEqual(raw as Uint8Array, view as Uint8Array);
 }
 
-function checkStorable(value: object): void {
-  const prototype: unknown = Object.getPrototypeOf(value);
-  const isStorable =
-    prototype === Object.prototype ||
-    prototype === Map.prototype ||
-    prototype === Set.prototype ||
-    prototype === Date.prototype ||
-    prototype === Uint8Array.prototype ||
-    (Array.isArray(value) ? isPlainArray(value) : isPlain(value));
-  if (!isStorable) refuse(value);
-  if (!Object.isExtensible(value)) throw new TypeError(FIXED);
-}
-
-function refuse(value: unknown, key?: string | number): never {
-  const where = key === undefined ? "" : ` (as ${JSON.stringify(key)})`;
-  throw new TypeError(`cannot put ${describeKind(value)} into the state${where}: ${ADVICE}`);
+/** Whether objects of this kind are lent as copies. */
+function isCopied(kind: number): boolean {
+  return kind === DATE || isBytes(kind);
 }

@@ -44,6 +44,7 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
     const { storage, recoveredLog } = await space.allocate(DATA_DIRECTORY, () =>
       openPrepared(options, (disk) => this.surroundings.settle(disk)),
     );
+    storage.machine.control?.first?.attach();
     this.#storage = storage;
     space.opened(storage.disk, RESERVE_SEGMENTS * (options.segmentBytes ?? SEGMENT_BYTES));
     const opened = await open(

@@ -3,6 +3,7 @@
 // that another replica is fetching is kept too while there is disk space.
 import { assert } from "../../../base/assert.js";
 import type { CancelSignal } from "../../../base/cancel.js";
+import { versionInForce } from "../../../paxos/cluster/roster.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import {
   type DurableState,
@@ -12,6 +13,7 @@ import {
   type StateMachine,
 } from "../../machine/machine.js";
 import { StateNotHeld } from "../state/committer.js";
+import { decodeMeta } from "../state/meta.js";
 import type { SnapshotFiles } from "./files.js";
 import { SnapshotDamaged } from "./format.js";
 
@@ -47,8 +49,8 @@ export class SnapshottedMachine<Command, Result, Query, Answer>
   /** The state is being copied in several steps, so no command may be applied. */
   isCopying: boolean;
   readonly applyInSteps?: (command: Command, slot: number) => Iterator<unknown, Result>;
-  readonly digest?: () => number;
-  readonly digestInSteps?: () => Iterator<unknown, number>;
+  readonly digest?: (protocolVersion?: number) => number;
+  readonly digestInSteps?: (protocolVersion?: number) => Iterator<unknown, number>;
   readonly grows?: (command: Command) => boolean;
   readonly proposed?: (bytes: Uint8Array) => Command | null;
   #held: HeldState;
@@ -70,8 +72,9 @@ export class SnapshottedMachine<Command, Result, Query, Answer>
     this.isCopying = false;
     if (machine.applyInSteps !== undefined)
       this.applyInSteps = (command, slot) => machine.applyInSteps!(command, slot);
-    if (machine.digest !== undefined) this.digest = () => machine.digest!();
-    if (machine.digestInSteps !== undefined) this.digestInSteps = () => machine.digestInSteps!();
+    if (machine.digest !== undefined) this.digest = (version) => machine.digest!(version);
+    if (machine.digestInSteps !== undefined)
+      this.digestInSteps = (version) => machine.digestInSteps!(version);
     if (machine.grows !== undefined) this.grows = (command) => machine.grows!(command);
     if (machine.proposed !== undefined) this.proposed = (bytes) => machine.proposed!(bytes);
     this.#held = held;
@@ -129,7 +132,10 @@ export class SnapshottedMachine<Command, Result, Query, Answer>
     assert(this.#commit === null, "one commit at a time");
     const bytes = this.#uncommittedBytes;
     this.#uncommittedBytes = 0;
-    this.#commit = this.#write({ slot, meta: meta.slice() }, this.#copy());
+    this.#commit = this.#write(
+      { slot, meta: meta.slice() },
+      this.#copy(versionInForce(decodeMeta(meta)?.roster ?? null)),
+    );
     try {
       await this.#commit;
     } catch (error) {
@@ -151,13 +157,13 @@ export class SnapshottedMachine<Command, Result, Query, Answer>
   }
 
   /** A copy of the state at the time of the call. */
-  async #copy(): Promise<AsyncIterable<Uint8Array>> {
+  async #copy(protocolVersion: number): Promise<AsyncIterable<Uint8Array>> {
     const { now, pause, onCopied } = this.#ports;
     if (this.#machine.snapshotInSteps === undefined) return notHeldOf(() => this.#machine.snapshot());
     const copy: Uint8Array[] = [];
     try {
       let until = now() + SLICE_MS;
-      for (const chunk of this.#machine.snapshotInSteps()) {
+      for (const chunk of this.#machine.snapshotInSteps(protocolVersion)) {
         copy.push(chunk.slice());
         if (now() < until) continue;
         this.isCopying = true;

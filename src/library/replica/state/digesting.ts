@@ -37,13 +37,16 @@ export class Digesting {
   }
 
   /** Nothing may be executed between the steps. Returns null if the state cannot be written, and so has no digest. */
-  *compute(slot: Slot, sessions: Sessions): Generator<unknown, NotedDigest | null> {
+  *compute(slot: Slot, sessions: Sessions, protocolVersion?: number): Generator<unknown, NotedDigest | null> {
     const { machine, now } = this.#options;
     const begunAt = now();
     let state = 0;
     try {
-      const steps = machine.digestInSteps?.();
-      state = steps === undefined ? (machine.digest?.() ?? 0) : yield* { [Symbol.iterator]: () => steps };
+      const steps = machine.digestInSteps?.(protocolVersion);
+      state =
+        steps === undefined
+          ? (machine.digest?.(protocolVersion) ?? 0)
+          : yield* { [Symbol.iterator]: () => steps };
     } catch (thrown) {
       if (thrown instanceof StateCorrupt) throw thrown;
       // Not the same on all replicas: one that restored a snapshot of an earlier version may have a value that can be

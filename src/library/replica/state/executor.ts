@@ -303,7 +303,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.#queuedBytes -= entry.value.length;
     this.#slotSteps = null;
     if (this.#digesting.isDue(entry.slot)) {
-      this.#steps = this.#digesting.compute(entry.slot, this.sessions);
+      this.#steps = this.#digesting.compute(entry.slot, this.sessions, versionInForce(roster));
       this.#digest(this.#steps);
     }
   }
