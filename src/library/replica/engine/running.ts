@@ -18,6 +18,7 @@ import { LogServer } from "./log-server.js";
 import { MembershipReconciler } from "./member-path.js";
 import type { Phase, PhaseStatus } from "./phase.js";
 import { quorumsOf } from "./quorum-status.js";
+import { Standstill } from "./standstill.js";
 import { StateTransfer } from "./state-transfer.js";
 import { heldByAll, WitnessKeeper } from "./witness-keeper.js";
 
@@ -31,6 +32,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   readonly #transfer: StateTransfer<C, R, Q, A>;
   readonly #divergence: Divergence<C, R, Q, A>;
   readonly #logServer: LogServer;
+  readonly #standstill: Standstill;
   /** Null unless this replica is a witness. */
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
   readonly reconciler: MembershipReconciler<C, R, Q, A>;
@@ -53,6 +55,13 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     this.#isBound = false;
     this.#core = makeCore(joined);
     const core = this.#core;
+    this.#standstill = new Standstill({
+      executor,
+      events,
+      now: () => clock.now(),
+      isCopying: opened.held.isCopying,
+      isExplained: () => executor.isFenced || executor.isReplacing || space.isFull,
+    });
     const path = new CommandPath({
       core,
       requests: [{ take: () => (this.#mayPropose ? proposals.take() : NOTHING) }, reads, executor],
@@ -66,7 +75,10 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
       executor,
       clock,
       onNotice: (notice) => this.#onNotice(notice),
-      onStep: () => timer.rearm(),
+      onStep: () => {
+        this.#standstill.check();
+        timer.rearm();
+      },
       onBroken: (error) => events.onBroken(error),
     });
     this.#path = path;
@@ -302,7 +314,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
       isFenced: divergence.isFenced,
       copyProgress: this.#transfer.copyProgress,
       toleratedFailures: Math.max(0, this.#joined.peers.toleratedFailures),
-      alarms: [...divergence.alarms, ...joined.alarms, ...this.reconciler.alarms],
+      alarms: [...divergence.alarms, ...joined.alarms, ...this.#standstill.alarms, ...this.reconciler.alarms],
       counters: {
         ...joined.counters,
         ...this.#transfer.counters,
