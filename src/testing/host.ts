@@ -117,6 +117,7 @@ export class Host {
     const other = elsewhere(
       () => EPOCH + apart + Math.floor(queue.now),
       () => chance.next(),
+      id,
     );
     const onUse = () => {
       queue.isStirred = true;

@@ -49,3 +49,11 @@ export function withVariable(): ReturnType<typeof sum> {
   })();
 }
 let outside = 0;
+
+export const withTimeZone = sumOf((state, { add }) => {
+  state.total += add * new Date(0).getDate();
+});
+
+export const withLocale = sumOf((state, { add }) => {
+  state.total += add * "ä".localeCompare("z");
+});

@@ -6,7 +6,17 @@ import { blocksOf } from "../../test/support/document-examples.js";
 import { readRun } from "../base/run-file.js";
 import { jsonMachine } from "../library/machine/json-machine.js";
 import type { RecordedRun } from "../playground/model/recorded-run.js";
-import { type Add, sum, sumOf, withChance, withClock, withVariable, withYear } from "./machines-for-tests.js";
+import {
+  type Add,
+  sum,
+  sumOf,
+  withChance,
+  withClock,
+  withLocale,
+  withTimeZone,
+  withVariable,
+  withYear,
+} from "./machines-for-tests.js";
 import { simulate } from "./simulate.js";
 
 const commands = (random: () => number): Add => ({ add: Math.floor(random() * 10) });
@@ -23,7 +33,14 @@ test("a correct machine passes", async () => {
   await simulate({ machine: sum, commands, seeds: 10, invariant: (state) => state.total >= 0 });
 });
 
-for (const [what, machine] of Object.entries({ withClock, withYear, withChance, withVariable })) {
+for (const [what, machine] of Object.entries({
+  withClock,
+  withYear,
+  withChance,
+  withVariable,
+  withTimeZone,
+  withLocale,
+})) {
   test(`a machine ${what} is caught within the first seeds, with the command`, async () => {
     const text = await failureOf(simulate({ machine, commands, seeds: 3 }));
     assert.match(text, /the command \{ add: \d \}.*: apply may use only the state and the command/);

@@ -1,41 +1,54 @@
-// Detects state machines that use the clock or random numbers, by giving them others than the rest of the program has.
+// Detects state machines that use the clock, random numbers, the time zone or the locale, by giving them others than
+// the rest of the program has.
+import { localMethods, PLACES, type Place, parseAt, type Replacement } from "./another-place.js";
 
 const HOUR_MS = 3_600_000;
 
-/** Runs a synchronous function with another clock and other random numbers. */
+/** Runs a synchronous function with another clock and other random numbers, at another place. */
 export type Elsewhere = <T>(run: () => T) => T;
 
-export function elsewhere(now: () => number, random: () => number): Elsewhere {
+/** Numbers of places that follow each other have different time zones and locales. */
+export function elsewhere(now: () => number, random: () => number, placeNumber: number): Elsewhere {
+  const place = PLACES[placeNumber % PLACES.length]!;
   // Tests may replace the clock meanwhile, too.
-  let present = globalThis.Date;
-  let other = dateWith(present, now);
+  let present: DateConstructor | null = null;
+  let replacements: readonly Replacement[] = [];
   return (run) => {
     if (globalThis.Date !== present) {
       present = globalThis.Date;
-      other = dateWith(present, now);
+      replacements = [
+        [globalThis, "Date", dateWith(present, now, place)],
+        [Math, "random", random],
+        ...localMethods(place),
+      ];
     }
-    const chance = globalThis.Math.random;
-    globalThis.Date = other;
-    globalThis.Math.random = random;
+    const own = replacements as readonly (readonly [Record<string, unknown>, string, unknown])[];
+    const originals = own.map(([holder, name]) => holder[name]);
+    for (const [holder, name, other] of own) holder[name] = other;
     try {
       return run();
     } finally {
-      globalThis.Date = present;
-      globalThis.Math.random = chance;
+      for (const [i, [holder, name]] of own.entries()) holder[name] = originals[i];
     }
   };
 }
 
-function dateWith(present: DateConstructor, now: () => number): DateConstructor {
+function dateWith(present: DateConstructor, now: () => number, place: Place): DateConstructor {
+  const parse = parseAt(place, present);
+  const timeOf = (parts: unknown[]): unknown => {
+    if (parts.length > 1) return present.UTC(...(parts as [number, number])) - place.aheadMs;
+    if (parts.length === 0) return now();
+    return typeof parts[0] === "string" ? parse(parts[0]) : parts[0];
+  };
   return new Proxy(present, {
     apply: () => new present(now()).toString(),
-    construct: (_, parts: []) => (parts.length === 0 ? new present(now()) : new present(...parts)),
-    get: (target, name) => (name === "now" ? now : Reflect.get(target, name)),
+    construct: (_, parts, type) => Reflect.construct(present, [timeOf(parts)], type),
+    get: (target, name) => (name === "now" ? now : name === "parse" ? parse : Reflect.get(target, name)),
   });
 }
 
-/** Calls `run` with the clock an hour ahead. */
+/** Calls `run` with the clock an hour ahead, at another place. */
 export function anHourLater<T>(run: () => T): T {
   const present = globalThis.Date;
-  return elsewhere(() => present.now() + HOUR_MS, globalThis.Math.random)(run);
+  return elsewhere(() => present.now() + HOUR_MS, globalThis.Math.random, 0)(run);
 }
