@@ -9,6 +9,7 @@ import { startSynod } from "../../test/support/process.js";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { until } from "../../test/support/until.js";
 import { createReplica, jsonMachine, type ReplicaOptions } from "../index.js";
+import { CertificateFolder } from "../transport/tls/certificates-for-tests.js";
 import { extractDatabase } from "./extract-database.js";
 import { type AnySql, anySql, column, plainDatabase } from "./machines-for-tests.js";
 
@@ -106,16 +107,19 @@ test("with a witness, a new member replaces a lost one, and leads with a ballot"
   assert.deepEqual(column(await fourth.queries.all(ITEMS)), ["tea", "jam"]);
 });
 
-test("a replica whose file was changed is noticed, and repaired from the others", async (t) => {
+test("a replica whose file was changed is noticed, and repaired from the others over TLS", async (t) => {
   const { folder, faults, start } = await clusterOf(t, [1, 2, 3]);
-  const [one, , three] = [1, 2, 3].map((id) => start(id));
+  const certificates = await CertificateFolder.make(t);
+  const { cert, key } = await certificates.issue();
+  const tls = { cert, key, ca: certificates.caFile };
+  const [one, , three] = [1, 2, 3].map((id) => start(id, { tls }));
   await three!.commands.order("tea");
   await three!.snapshot();
   await three!.close();
   const db = plainDatabase(join(folder, "3/sqlite/state-1.db"));
   db.exec("UPDATE orders SET item = 'coffee'");
   db.close();
-  const changed = start(3);
+  const changed = start(3, { tls });
   await changed.ready();
   assert.deepEqual(column(await changed.queries.all(ITEMS)), ["coffee"]);
   while (one!.status().appliedUpTo < 1030) await one!.commands.run("SELECT 1");

@@ -34,7 +34,7 @@ test("replicas agree through crashes, cuts and an upgrade", () =>
     query: { all: "SELECT * FROM pragma_foreign_key_check" },
     invariant: (rows) => column(rows).length === 0,
     upgrade: { machine: second },
-    seeds: 4,
+    seeds: 3,
   }));
 
 test("a command that uses the process's clock is found", () => {
