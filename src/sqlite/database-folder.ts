@@ -1,8 +1,8 @@
 // The folder `sqlite` of a data directory. Rule: the database is the file with the highest number. Another one takes
 // its place by getting the next number, so no open file is renamed, and none meets the write-ahead log of another.
-import { mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
+import { mkdir, open, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { syncDirectory } from "../library/node/directory/file-names.js";
+import { renameFile, syncDirectory } from "../library/node/directory/file-names.js";
 
 const FOLDER = "sqlite";
 const NUMBERED = /^state-(\d+)\.db$/;
@@ -63,8 +63,8 @@ export class DatabaseFolder {
       const given = this.#numbered(this.#number - 1);
       await rm(`${this.damaged}-wal`, { force: true });
       if (names.includes(`state-${this.#number - 1}.db-wal`))
-        await rename(`${given}-wal`, `${this.damaged}-wal`);
-      await rename(given, this.damaged);
+        await renameFile(`${given}-wal`, `${this.damaged}-wal`);
+      await renameFile(given, this.damaged);
     }
     for (const name of names) {
       const path = join(this.#path, name);
@@ -92,7 +92,7 @@ export class DatabaseFolder {
 
   /** Makes what was received the database. */
   async adopt(): Promise<void> {
-    await rename(this.incoming, this.#numbered(this.#number + 1));
+    await renameFile(this.incoming, this.#numbered(this.#number + 1));
     this.#number += 1;
     await this.sync();
   }

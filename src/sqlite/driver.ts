@@ -26,9 +26,10 @@ export function builtInDriver(): SqliteDriver {
   const sqlite = process.getBuiltinModule?.("node:sqlite") as
     | { readonly DatabaseSync: SqliteDriver }
     | undefined;
-  if (typeof sqlite?.DatabaseSync.prototype.function === "function") return sqlite.DatabaseSync;
+  // That came with 22.16. Earlier versions can lose an error that a function throws.
+  if (sqlite !== undefined && "backup" in sqlite) return sqlite.DatabaseSync;
   throw new TypeError(
-    `sqliteMachine needs the node:sqlite of Node.js 22.13 or later, and this is ${process.version}: ` +
+    `sqliteMachine needs the node:sqlite of Node.js 22.16 or later, and this is ${process.version}: ` +
       'upgrade Node.js, or install better-sqlite3 and pass it: import driver from "better-sqlite3"; sqliteMachine({ driver, ... })',
   );
 }

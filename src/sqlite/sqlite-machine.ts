@@ -40,7 +40,7 @@ export interface SqliteMachineOptions<
   readonly commands: Commands;
   /** Functions that answer queries, by name: `(db, argument, { now, version }) => answer`. They cannot write. */
   readonly queries: Queries;
-  /** What better-sqlite3 exports. Default: `node:sqlite`, which needs Node.js 22.13 or later. */
+  /** What better-sqlite3 exports. Default: `node:sqlite`, which needs Node.js 22.16 or later. */
   readonly driver?: SqliteDriver | undefined;
   /**
    * Whether a command may make the state larger: such commands are rejected while the disk is full. Default: all may.
