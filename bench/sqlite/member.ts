@@ -9,6 +9,8 @@ import { anyOf, INSERT, ITEM, READ, SCHEMA } from "./shop.js";
 export interface Measured {
   readonly perSecond: number;
   readonly longestMs: number;
+  /** Microseconds of CPU that this process took for each call. */
+  readonly cpuMicros: number;
 }
 
 /** A command that fills the database has a fifth of its rows' bytes, so that the log has to drop its beginning. */
@@ -49,7 +51,7 @@ const requests = {
       update: () => replica.commands.update(anyOf(rows)),
       read: () => replica.queries.read(anyOf(rows)),
     }[kind];
-    const startedAt = performance.now();
+    const [startedAt, usedBefore] = [performance.now(), process.cpuUsage()];
     let [done, longestMs] = [0, 0];
     const caller = async () => {
       for (let at = performance.now(); isLoading; done += 1) {
@@ -60,14 +62,23 @@ const requests = {
       }
     };
     await Promise.all(Array.from({ length: inFlight }, caller));
-    return { perSecond: (1000 * done) / (performance.now() - startedAt), longestMs };
+    const { user, system } = process.cpuUsage(usedBefore);
+    return {
+      perSecond: (1000 * done) / (performance.now() - startedAt),
+      longestMs,
+      cpuMicros: (user + system) / done,
+    };
   },
   async stop() {
     isLoading = false;
   },
   async fill(megabytes: number) {
     const text = "x".repeat(FILLING.commandBytes);
-    for (let i = 0; i < megabytes; i += 1) await replica.commands.fill(text);
+    let left = megabytes;
+    const filler = async () => {
+      while (left-- > 0) await replica.commands.fill(text);
+    };
+    await Promise.all([filler(), filler(), filler()]);
   },
   async backUp(path: string) {
     const { pieces, bytes } = await replica.snapshot();

@@ -86,7 +86,7 @@ async function rates(members: Members, ms: number): Promise<void> {
   const alone = aloneIn(members.folder, ms);
   await members.measure(["insert", 1000], () => sleep(ms)); // Warms up the compilers.
   console.log(
-    "| | in flight | three replicas | longest wait | SQLite alone | ratio |\n|---|---|---|---|---|---|",
+    "| | in flight | three replicas | leader's CPU | longest wait | SQLite alone | ratio |\n|---|---|---|---|---|---|---|",
   );
   for (const kind of ["insert", "read"] as const) {
     for (const count of COUNTS) {
@@ -96,8 +96,15 @@ async function rates(members: Members, ms: number): Promise<void> {
         limits.push(alone(kind, count));
       }
       const [rate, limit] = [median(runs.map(({ perSecond }) => perSecond)), median(limits)];
+      const cpu = median(runs.map(({ cpuMicros }) => cpuMicros));
       const longest = Math.max(...runs.map(({ longestMs }) => longestMs));
-      const cells = [shown(count), `${shown(rate)}/s`, `${shown(longest)} ms`, `${shown(limit)}/s`];
+      const cells = [
+        shown(count),
+        `${shown(rate)}/s`,
+        `${shown(cpu)} µs`,
+        `${shown(longest)} ms`,
+        `${shown(limit)}/s`,
+      ];
       console.log(`| ${kind}s | ${cells.join(" | ")} | ${(rate / limit).toFixed(2)} |`);
     }
   }
