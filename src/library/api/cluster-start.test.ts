@@ -21,6 +21,7 @@ function toList(state: Shop): void {
 }
 
 const ONE = shop({ orders: 0 });
+const TEN = shop({ orders: 10 });
 const TWO = shop({ sold: [] }, { migrations: { 2: toList } });
 
 class Shops extends MemoryCluster<unknown, unknown, unknown, unknown> {
@@ -95,7 +96,11 @@ test("a new cluster starts at the newest version, also for commands that come be
   const c = new Shops(TWO);
   await c.start(1);
   const early = [1, 2, 3].map(() => c.embedded(1).propose("order"));
+  const watched = c.embedded(1).watch("all").next();
+  const local = c.embedded(1).read("all", { local: true });
   for (const id of [2, 3]) await c.start(id);
+  for (const state of [(await c.clock.settle(watched)).value, await c.clock.settle(local)])
+    assert.equal((state as { version: number }).version, 2);
   assert.deepEqual(await c.clock.settle(Promise.all(early)), [1, 2, 3]);
   await c.clock.pass(3000);
   await c.assertState({ sold: [1, 1, 1], version: 2 });
@@ -151,18 +156,60 @@ test("a program without a migration that its log names stops", async () => {
   await c.closeAll();
 });
 
-test("a cluster of 0.2.0 records its first state with the upgrade, and later replays its old log from that", async () => {
+/** A cluster whose members ran 0.2.0 for 40 orders, and get this release at their next start. */
+async function usedWithLastRelease(): Promise<Shops> {
   const known = new Map([1, 2, 3].map((id) => [id, 4]));
-  const c = new Shops(shop({ orders: 10 }), { knownVersions: known });
+  const c = new Shops(TEN, { knownVersions: known, later: 1, digestInterval: 8 });
   await c.startAll();
-  assert.equal(await c.order(), 11);
+  for (let i = 0; i < 40; i += 1) await c.order();
   await c.clock.pass(3000);
-  assert.equal(c.replica(1).control!.first!.isRecorded(), false);
+  assert.equal(c.replica(1).control!.first!.isKnown(), false);
   known.clear();
-  await c.roll(shop({ orders: 10 }));
-  await c.clock.settle(c.replica(1).snapshot());
+  return c;
+}
+
+test("a cluster of 0.2.0 records its first state with the upgrade, and no member needs its old log again", async () => {
+  const c = await usedWithLastRelease();
+  await c.roll(TEN);
   await c.roll(TWO);
-  await c.assertState({ sold: Array(11).fill(1), version: 2 });
+  for (const id of c.ids) assert.equal(c.replica(id).control!.first!.isFromProgram(), false);
+  assert.deepEqual(c.faultsWith(/differ|migration/), []);
+  await c.clock.settle(c.replica(1).addMember({ address: "memory:4" }));
+  c.programs[4] = TWO;
+  await c.start(4);
+  await c.clock.settle(c.embedded(4).ready());
+  await c.assertState({ sold: Array(50).fill(1), version: 2 }, [1, 2, 3, 4]);
+  await c.closeAll();
+});
+
+test("a migration that comes together with this release is refused, and nothing is lost", async () => {
+  const c = await usedWithLastRelease();
+  await c.clock.settle(c.replica(1).snapshot());
+  for (const id of c.ids) {
+    c.programs[id] = TWO;
+    await c.clock.settle(c.replica(id).close());
+    await c.start(id);
+  }
+  await c.clock.pass(3000);
+  const advice = /first run the program without them/;
+  for (const id of c.ids) assert.match(c.faults(id).join(), advice);
+  await assert.rejects(c.order(2), advice);
+  await assert.rejects(c.clock.settle(c.embedded(2).read("all", { local: true })), advice);
+  for (const id of c.ids) await c.clock.settle(c.replica(id).close());
+  c.programs.fill(TEN);
+  await c.startAll();
+  await c.clock.pass(3000);
+  await c.roll(TWO);
+  await c.assertState({ sold: Array(50).fill(1), version: 2 });
+  await c.closeAll();
+});
+
+test("a call waits for the machine, however long that takes to open", async () => {
+  const c = new Shops(ONE, { replicas: 1 });
+  c.programs[1] = (() => c.clock.pass(20_000).then(ONE)) as never;
+  const started = c.start(1);
+  assert.equal(await c.order(), 1);
+  await started;
   await c.closeAll();
 });
 

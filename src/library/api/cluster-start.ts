@@ -2,6 +2,7 @@
 // first state. Rule: that is proposed only when no member runs Synod 0.2.0, which would ignore it (V7).
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import { copyOf } from "../machine/copy.js";
+import type { FirstStateControl } from "../machine/machine.js";
 import { Overloaded, Unavailable } from "../replica/calls/errors.js";
 import type { Clock } from "../replica/ports.js";
 import type { ProposeOptions, ReadOptions, ReadyOptions, Replica } from "../replica/replica.js";
@@ -14,6 +15,12 @@ const PATIENCE_MS = 1000;
 const RETRY_MS = 100;
 const UNDECIDED =
   "the cluster has not recorded its first state yet: for that, all members must be running, with Synod 0.3.0 or later";
+
+/** Whether the state rests on a first state that is made for later versions, so that no query may see it. */
+export function isGuessed<C, R, Q, A>({ control }: Replica<C, R, Q, A>): boolean {
+  const first = control?.first;
+  return first?.isRequired === true && !first.isKnown() && (first.isUndecided() || first.isFromProgram());
+}
 
 export class ClusterStart<C, R, Q, A> {
   readonly #replica: Replica<C, R, Q, A>;
@@ -52,7 +59,7 @@ export class ClusterStart<C, R, Q, A> {
       }
       await this.#pause(signal);
       if (replica.isOpen && signal?.aborted === true) {
-        const why = this.#mustWait() ? UNDECIDED : "it has not caught up with the leader";
+        const why = this.#mustWait() ? this.#reason() : "it has not caught up with the leader";
         throw new Unavailable(`replica ${replica.options.id} is not ready yet: ${why}`, {
           cause: signal.reason,
         });
@@ -68,22 +75,31 @@ export class ClusterStart<C, R, Q, A> {
   }
 
   read(query: Q, options: ReadOptions = {}): Promise<A> {
-    if (this.#isFree() || options.local === true) return this.#replica.read(query, options);
+    const isLocal = options.local === true;
+    const replica = this.#replica;
+    const mayRead = () => isLocal && replica.hasMachine && !isGuessed(replica);
+    if (this.#isFree() || mayRead()) return replica.read(query, options);
     const copy = copyOf(query);
-    return this.#later(options, () => this.#replica.read(copy, options));
+    return this.#later(options, () => replica.read(copy, options), mayRead);
   }
 
   #isFree(): boolean {
     return this.#waitingCalls === 0 && !this.#mustWait();
   }
 
-  async #later<T>({ signal }: ReadyOptions, call: () => Promise<T>): Promise<T> {
+  async #later<T>({ signal }: ReadyOptions, call: () => Promise<T>, mayGoAhead = () => false): Promise<T> {
     checkSignal(signal);
     this.#waitingCalls += 1;
-    await this.#decided(signal, this.clock.now() + this.#replica.options.requestTimeoutMs);
+    // However long the data directory takes to open.
+    await waitUntil(this.#replica, () => this.#replica.hasMachine, { signal });
+    if (!mayGoAhead()) await this.#decided(signal, this.clock.now() + this.#replica.options.requestTimeoutMs);
     this.#waitingCalls -= 1;
-    if (!this.#replica.isOpen || signal?.aborted === true || !this.#mustWait()) return call();
-    throw this.#replica.leader === 0 ? this.#replica.notReady() : new Unavailable(UNDECIDED);
+    if (!this.#replica.isOpen || signal?.aborted === true || mayGoAhead() || !this.#mustWait()) return call();
+    throw this.#replica.leader === 0 ? this.#replica.notReady() : new Unavailable(this.#reason());
+  }
+
+  #reason(): string {
+    return this.#replica.control?.first?.complaint() ?? UNDECIDED;
   }
 
   async #decided(signal: CancelSignal | undefined, deadline = Number.POSITIVE_INFINITY): Promise<void> {
@@ -99,6 +115,7 @@ export class ClusterStart<C, R, Q, A> {
     if (this.#isOver) return false;
     const replica = this.#replica;
     if (!replica.hasMachine) return true;
+    if (isGuessed(replica)) return true;
     const first = replica.control?.first;
     if (first?.isRequired === false && replica.leader !== 0)
       this.#patientUntil = Math.min(this.#patientUntil, this.clock.now() + PATIENCE_MS);
@@ -111,17 +128,42 @@ export class ClusterStart<C, R, Q, A> {
     return waitUntil(this.#replica, () => this.clock.now() >= at, { at, signal });
   }
 
+  /** Or until the replica is closed. */
+  async #repeat(what: string, call: () => Promise<unknown>): Promise<void> {
+    let isDone = false;
+    const attempt = async (): Promise<void> => {
+      await call();
+      isDone = true;
+    };
+    while (this.#replica.isOpen && !(await failsUnlessBusy(this.#replica, what, attempt)) && !isDone)
+      await this.#pause();
+  }
+
+  /** A later program could execute the log of Synod 0.2.0 only on the wrong first state, until it finds the record. */
+  async #saveOldLog(first: FirstStateControl): Promise<void> {
+    await waitUntil(this.#replica, () => first.isKnown());
+    if (first.isFromProgram()) await this.#repeat("write a snapshot", () => this.#replica.snapshot());
+  }
+
+  async #complain(first: FirstStateControl): Promise<void> {
+    const replica = this.#replica;
+    await this.#repeat("compare the first state with the cluster's", async () => {
+      await waitUntil(replica, () => replica.leader !== 0);
+      await replica.catchUp();
+      await waitUntil(replica, () => !first.isUndecided());
+      const complaint = first.complaint();
+      if (complaint !== null) replica.report(complaint);
+    });
+  }
+
   /** Resolves when the cluster has the first state of this program's version, or the replica is closed. */
   async keepFirstState(): Promise<void> {
     const replica = this.#replica;
     await waitUntil(replica, () => replica.isReadable);
     const first = replica.control?.first;
     if (first === undefined) return;
-    void failsUnlessBusy(replica, "compare the first state with the cluster's", async () => {
-      await this.ready();
-      const complaint = first.complaint();
-      if (complaint !== null) replica.report(complaint);
-    });
+    void this.#complain(first);
+    void this.#saveOldLog(first);
     const mayPropose = () =>
       replica.leadingBallot !== 0 && (replica.roster?.version ?? 0) >= FIRST_STATE_VERSION && first.isDue();
     for (;;) {

@@ -73,8 +73,8 @@ class Reports<C, R, Q, A> {
     const version = Math.min(...versions);
     const { clock } = this.#replica;
     if (version <= this.#control.inForce() || clock.now() < this.#nextRaise) return;
-    // A new cluster starts at its newest version, without migrations.
-    if (this.#control.first?.isRequired === true && this.#control.first.isUndecided()) return;
+    // A new cluster starts at its newest version, and an old one must have recorded its first state.
+    if (this.#control.first?.isRequired === true && !this.#control.first.isKnown()) return;
     this.#nextRaise = Number.POSITIVE_INFINITY;
     const hasFailed = await failsUnlessBusy(this.#replica, RAISING, () =>
       this.#replica.proposeEncoded(this.#control.raise(version)),

@@ -5,6 +5,7 @@ import { checkKnown } from "../../base/known-options.js";
 import { copyOf } from "../machine/copy.js";
 import { differingPaths } from "../machine/differing-paths.js";
 import type { Replica } from "../replica/replica.js";
+import { isGuessed } from "./cluster-start.js";
 import { waitUntil } from "./waiting.js";
 
 export interface WatchOptions {
@@ -43,7 +44,8 @@ async function* answers<C, R, Q, A>(
   let seen = -1;
   let last: { readonly answer: A } | null = null;
   let nextAt = Number.POSITIVE_INFINITY;
-  const isDue = () => replica.isReadable && (replica.revision !== seen || clock.now() >= nextAt);
+  const isDue = () =>
+    replica.isReadable && !isGuessed(replica) && (replica.revision !== seen || clock.now() >= nextAt);
   for (;;) {
     await waitUntil(replica, isDue, { at: nextAt, signal });
     if (signal?.aborted) throw signal.reason;

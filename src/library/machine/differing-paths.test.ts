@@ -33,3 +33,9 @@ test("the paths name fields and elements, also beside a cycle", () => {
     ".map[0][1]",
   ]);
 });
+
+test("a field that is undefined differs from none, and an instance of a class even from itself", () => {
+  assert.deepEqual(differingPaths({}, { a: undefined }), [".a"]);
+  const url = new URL("http://localhost");
+  assert.deepEqual(differingPaths([url], [url]), ["[0]"]);
+});

@@ -5,6 +5,8 @@ import { describeKey, isPlain } from "./plain.js";
 
 type Fields = Record<string, unknown>;
 
+const MISSING = Symbol("missing");
+
 /** Returns up to `most` paths, such as `.users[0].name`. Maps and sets are compared in their order, objects are not. */
 export function differingPaths(one: unknown, other: unknown, most = 10): string[] {
   const paths: string[] = [];
@@ -13,7 +15,7 @@ export function differingPaths(one: unknown, other: unknown, most = 10): string[
   // No recursion, because a linked list may be long. The list grows meanwhile.
   for (const [a, b, path] of pairs) {
     if (paths.length >= most) break;
-    if (Object.is(a, b)) continue;
+    if (!isObject(a) && Object.is(a, b)) continue;
     if (!isObject(a) || !isObject(b) || !isAlike(a, b)) {
       paths.push(path === "" ? "its root" : path);
       continue;
@@ -23,8 +25,9 @@ export function differingPaths(one: unknown, other: unknown, most = 10): string[
     compared.set(a, partners.add(b));
     const [left, right] = [partsOf(a), partsOf(b)];
     for (const key of new Set([...Object.keys(left), ...Object.keys(right)])) {
-      if (!Object.is(left[key], right[key]))
-        pairs.push([left[key], right[key], path + (Array.isArray(left) ? `[${key}]` : describeKey(key))]);
+      const [here, there] = [left, right].map((parts) => (Object.hasOwn(parts, key) ? parts[key] : MISSING));
+      if (isObject(here) || !Object.is(here, there))
+        pairs.push([here, there, path + (Array.isArray(left) ? `[${key}]` : describeKey(key))]);
     }
   }
   return paths;

@@ -86,6 +86,10 @@ export interface FirstStateControl {
   isUndecided(): boolean;
   /** If false, they wait only briefly, because members with Synod 0.2.0 would never decide it. */
   readonly isRequired: boolean;
+  /** Whether the cluster has recorded any. */
+  isKnown(): boolean;
+  /** Whether commands from before that were executed here, on the first state of this program. */
+  isFromProgram(): boolean;
   /** Whether the cluster has recorded the first state of this program's version, or of a later one. */
   isRecorded(): boolean;
   /** Whether `command` would record it now. */

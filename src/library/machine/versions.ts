@@ -5,7 +5,13 @@ import { bytesEqual } from "../../base/bytes.js";
 import { Random } from "../../base/random.js";
 import { messageOf } from "../../base/thrown.js";
 import { type Control, encodeControl } from "./command-format.js";
-import { type FirstStateControl, type MachineControl, MachineMismatch, StateCorrupt } from "./machine.js";
+import {
+  type FirstStateControl,
+  type MachineControl,
+  MachineMismatch,
+  StateCorrupt,
+  StateNotWritable,
+} from "./machine.js";
 import type { CommandContext } from "./named-functions.js";
 import type { Migrations, NamedState } from "./named-state.js";
 import { decodeProgress, encodeProgress, NO_PROGRESS, type Progress } from "./progress.js";
@@ -17,6 +23,9 @@ const MOST_FIRST_BYTES = 4 << 20;
 const MOST_KEPT_BYTES = 128 << 20;
 /** What a kept command takes beside its bytes. */
 const KEPT_OVERHEAD = 128;
+const TOO_LATE =
+  "this program has migrations, but the cluster has not recorded its first state: first run the program without " +
+  "them and with its old initial, with Synod 0.3.0 or later on all members";
 
 interface VersionsOptions<View> {
   readonly version?: number | undefined;
@@ -40,6 +49,7 @@ export class Versions<View> {
   #keptBytes = 0;
   /** A machine that no replica uses, as in a unit test, has no older members beside it. */
   #isAttached = false;
+  #wasFromProgram = false;
   /** Comparing may take long, and the recorded state seldom changes. */
   #compared: { readonly first: Progress["first"]; readonly complaint: string | null } = {
     first: null,
@@ -88,7 +98,9 @@ export class Versions<View> {
     else this.#kept = [];
   }
 
+  /** Throws if the state may be wrong, so that it gets into no snapshot and outvotes no other replica. */
   saved(): Uint8Array {
+    if (this.#isTooLate && this.#isFromProgram) throw new StateNotWritable(TOO_LATE);
     return encodeProgress(this.progress);
   }
 
@@ -112,8 +124,7 @@ export class Versions<View> {
   #raiseCommand(number: number): Uint8Array {
     const migrations = this.#numbers.filter((each) => each > this.progress.version && each <= number);
     if (migrations.length > 0) {
-      if (this.progress.first === null)
-        throw new Error("migrations wait until all members run Synod 0.3.0 or later");
+      if (this.progress.first === null) throw new Error(TOO_LATE);
       // One that fails in the log would stop every replica.
       const context = this.#contextOf(number);
       this.#state.rehearse((view) => this.#migrate(view, migrations, context), context);
@@ -166,6 +177,7 @@ export class Versions<View> {
 
   #record(version: number, bytes: Uint8Array, isNew: boolean): void {
     const { first, now } = this.progress;
+    this.#wasFromProgram ||= this.#isFromProgram;
     if (first !== null && (version <= first.version || version > this.progress.version)) return;
     if (first === null && isNew && now === 0) {
       this.#checkVersion(version);
@@ -209,9 +221,11 @@ export class Versions<View> {
       isUndecided,
       isRequired: this.#numbers.length > 0,
       isRecorded,
+      isKnown: () => this.progress.first !== null,
+      isFromProgram: () => this.#wasFromProgram || this.#isFromProgram,
       // A first state that does not fit is not recorded, so that every start reports it.
       isDue: () =>
-        this.progress.first === null ||
+        (this.progress.first === null && !this.#isTooLate) ||
         (!isRecorded() && this.progress.version === this.#version && this.#complaint() === null),
       command: () => {
         const { first } = this.#state;
@@ -226,7 +240,17 @@ export class Versions<View> {
     };
   }
 
+  get #isFromProgram(): boolean {
+    return this.#kept !== null && this.progress.now > 0;
+  }
+
+  /** With migrations, this program's first state is not the one that earlier commands were executed on. */
+  get #isTooLate(): boolean {
+    return !this.isUpgraded && this.progress.now > 0 && this.#numbers.length > 0;
+  }
+
   #complaint(): string | null {
+    if (this.#isTooLate) return TOO_LATE;
     const { first } = this.progress;
     if (first === null || first.bytes.length === 0 || first.version > this.#version) return null;
     if (this.#compared.first !== first) {

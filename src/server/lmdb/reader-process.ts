@@ -19,7 +19,7 @@ const STATUSES_OF_DAMAGE = new Map<number | null, string>([
   [0xc000_0094, "a division by zero"],
   [0xc000_0409, "a failed assertion"],
 ]);
-const ERROR_OF_LMDB = /MDB_(CORRUPTED|PAGE_NOTFOUND|PANIC|INVALID|BAD_TXN)/;
+const ERROR_OF_LMDB = /MDB_(CORRUPTED|PAGE_NOTFOUND|INVALID)/;
 /** V8 ends a process that is out of memory with the same signals as damage. */
 const OUT_OF_MEMORY = /JavaScript heap out of memory|Array buffer allocation failed|Cannot allocate memory/;
 
