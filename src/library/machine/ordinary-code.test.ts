@@ -176,7 +176,10 @@ type Call = typeof call extends fc.Arbitrary<infer Value> ? Value : never;
 
 /** Returns what each action has seen. Each can use a part that the one before has returned or worked on. */
 function perform(state: object, { kind, usesConstant, actions }: Call, shared: object): unknown[] {
-  if (usesConstant && (kind === "command" || kind === "error")) (state as Fields).user = { ...shared };
+  const hasConstant = usesConstant && (kind === "command" || kind === "error");
+  if (hasConstant) (state as Fields).user = { ...shared };
+  // Nothing can take back that a constant was frozen.
+  const onAny = hasConstant ? ON_ANY.slice(0, -1) : ON_ANY;
   let last: unknown = null;
   const seen = actions.map(({ path, operation, value, n }, i) => {
     let part = state;
@@ -185,7 +188,7 @@ function perform(state: object, { kind, usesConstant, actions }: Call, shared: o
       part = parts[step % parts.length] ?? part;
     }
     const isWrong = kind === "wrong" && i === actions.length - 1;
-    const operations = isWrong ? WRONG : operation % 4 === 0 ? ON_ANY : operationsOn(part);
+    const operations = isWrong ? WRONG : operation % 4 === 0 ? onAny : operationsOn(part);
     const chosen = operations[Math.floor(operation / 4) % operations.length]!;
     const result = chosen(part as never, NEW[value % NEW.length]!(last), n);
     last = isObject(result) && n % 2 === 0 ? result : part;
