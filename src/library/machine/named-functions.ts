@@ -48,18 +48,22 @@ type Data =
   | ReadonlyMap<unknown, unknown>
   | ReadonlySet<unknown>
   | Uint8Array;
-/** The members of a union that no argument can have. */
-type NotData<Value> = Extract<
-  Exclude<Value, Data>,
-  symbol | ((...given: never) => unknown) | RegExp | ArrayBufferView
->;
+/** The members of a union that no argument can have. The condition is true only for `any`. */
+type NotData<Value> = 0 extends 1 & Value
+  ? never
+  : Extract<Exclude<Value, Data>, symbol | ((...given: never) => unknown) | RegExp | ArrayBufferView>;
 
-/** Whether a type, or one of its fields, is not data. It looks no deeper, because types can contain themselves. */
-type HasNotData<Value> = [NotData<Value>] extends [never]
+/**
+ * Whether a type, its elements or one of their fields is not data. It looks no deeper, because types can contain
+ * themselves.
+ */
+type HasNotData<Value, IsElement = false> = [NotData<Value>] extends [never]
   ? Value extends Data
     ? false
     : Value extends readonly unknown[]
-      ? HasNotData<Value[number]>
+      ? IsElement extends true
+        ? false
+        : HasNotData<Value[number], true>
       : Value extends object
         ? [NotData<Value[keyof Value & (string | number)]>] extends [never]
           ? false

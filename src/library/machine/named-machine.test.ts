@@ -297,6 +297,15 @@ export const refused: readonly [
   "a command must not be async",
 ];
 
+type Json = string | Json[] | { [key: string]: Json };
+
+/** It only compiles if the types accept these arguments. */
+export const accepted: readonly [
+  Names<{ put: (state: object, value: Json) => number }>,
+  Names<{ put: (state: object, value: { parsed: ReturnType<typeof JSON.parse> }) => number }>,
+  Names<{ put: (state: object, value: { at: Date; all: Map<bigint, Uint8Array> }[]) => number }>,
+] = [0, 0, 0];
+
 test("named machine: wrong options are refused by name", () => {
   const right = { initial: { n: 0 }, commands: { add: () => 1 }, queries: {} };
   const wrong: [object, RegExp][] = [

@@ -64,11 +64,11 @@ export function isIndex(key: string): boolean {
   return String(index) === key && index !== 2 ** 32 - 1;
 }
 
-/** An object of this kind without content. `length` is for bytes, which cannot grow. */
+/** An object of this kind without content. `length` is for bytes and arrays. */
 export function emptyOf(kind: number, length = 0): object {
   switch (kind) {
     case ARRAY:
-      return [];
+      return length === 0 ? [] : new Array<unknown>(length);
     case OBJECT_WITHOUT_PROTOTYPE:
       return Object.create(null) as object;
     case MAP:

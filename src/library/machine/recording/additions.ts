@@ -62,7 +62,7 @@ export class Additions {
   #begin(given: unknown, root: unknown): object {
     const kind = kindOf(given);
     const first = contentOf(given, kind);
-    const copy = emptyOf(kind, isBytes(kind) ? (given as Uint8Array).length : 0);
+    const copy = emptyOf(kind, isBytes(kind) ? (given as Uint8Array).length : first.length);
     this.#all.push({ given, root, kind, copy, first, held: first, last: null });
     this.#copies.set(given, copy);
     this.#views.set(copy, given);
