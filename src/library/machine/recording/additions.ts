@@ -107,9 +107,9 @@ export class Additions {
   }
 
   /** Takes back what the command has changed in its objects since it added them, because they may be constants. */
-  restore(): void {
+  restore(except?: ReadonlySet<unknown>): void {
     for (const { given, kind, first, last } of this.#all) {
-      if (last === first || kind === FOREIGN) continue;
+      if (last === first || kind === FOREIGN || except?.has(given) === true) continue;
       if (last === null) {
         const content = contentOf(given, kind);
         if (isSame(first, content) || lossOf(given, kind, content) !== null) continue;

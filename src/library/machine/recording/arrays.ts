@@ -262,9 +262,12 @@ function readingMethods(journal: Journal): Methods {
     lastIndexOf(value: unknown, ...from: number[]) {
       return (rawOf(this) as List).lastIndexOf(journal.held(value), ...from);
     },
-    *values() {
-      const raw = rawOf(this) as List;
-      for (let i = 0; i < raw.length; i += 1) yield journal.shown(raw[i]);
+    values() {
+      return journal.iterator(elementsOf(rawOf(this) as List, journal));
     },
   };
+}
+
+function* elementsOf(raw: List, journal: Journal): Generator<unknown> {
+  for (let i = 0; i < raw.length; i += 1) yield journal.shown(raw[i]);
 }

@@ -6,7 +6,11 @@ type Clone = (value: unknown, options?: unknown) => unknown;
 const platform = globalThis as { structuredClone?: Clone | undefined };
 let original: Clone | undefined;
 
-const structuredClone: Clone = (value, options) => original!(copyOf(value), options);
+const structuredClone: Clone = (value, options) =>
+  original!(
+    copyOf(value, (part) => (ArrayBuffer.isView(part) ? part : undefined)),
+    options,
+  );
 
 /** Returns `run(state)`. */
 export function withCloning(run: (state: object) => unknown, state: object): unknown {

@@ -6,6 +6,8 @@ export const RAW: unique symbol = Symbol("raw");
 export interface Journal {
   /** How a command sees an object of the state: the same wrapper every time. */
   shown(value: unknown): unknown;
+  /** The iterator that a command gets over an array of the state. */
+  iterator<T>(generator: Generator<T>): Generator<T>;
   /** How the state holds a value that a command puts into it. Throws if it could not be saved. */
   stored(value: unknown): unknown;
   /** What to search the state for when a command asks for `value`. */
@@ -40,4 +42,9 @@ export function isObject(value: unknown): value is object {
 /** The object of the state behind a wrapper; any other value is returned as it is. */
 export function rawOf(value: unknown): unknown {
   return isObject(value) ? ((value as { [RAW]?: object })[RAW] ?? value) : value;
+}
+
+/** Like the iterators of arrays, maps and sets, it then goes on after a loop that has ended early. */
+export function resumable<T>(generator: Generator<T>): Generator<T> {
+  return Object.assign(generator, { return: undefined });
 }

@@ -104,6 +104,10 @@ export class LegacyRecording extends Changes implements Journal {
     return this.shown(list);
   }
 
+  iterator<T>(generator: Generator<T>): Generator<T> {
+    return generator;
+  }
+
   stored(value: unknown): unknown {
     if (isObject(value)) return this.#withoutView(value);
     if (typeof value === "function" || typeof value === "symbol") refuse(value);

@@ -5,14 +5,14 @@ import { bytesEqual } from "../../../base/bytes.js";
 import { empty } from "../../../base/empty.js";
 import { copyOf, copyOfThrown } from "../copy.js";
 import { makeSlot } from "../slot.js";
-import { ARRAY, DATE, MAP, SET } from "../state-format.js";
+import { ARRAY, DATE, MAP, OBJECT, SET } from "../state-format.js";
 import { emptyOf, FOREIGN, flawOf, kindOf } from "../storable.js";
 import { Additions } from "./additions.js";
 import { ArrayHandler } from "./arrays.js";
 import { Changes } from "./changes.js";
 import { withCloning } from "./cloning.js";
 import { contentOf, fill, isBytes, isSame } from "./content.js";
-import { isObject, type Journal, RAW } from "./journal.js";
+import { isObject, type Journal, RAW, resumable } from "./journal.js";
 import { ObjectHandler } from "./objects.js";
 import { pathTo } from "./path-to.js";
 import { StandIns } from "./stand-ins.js";
@@ -93,6 +93,9 @@ export class Recording extends Changes implements Journal {
       if (!isObject(answer)) return answer;
       return this.#behind(answer) ?? copyOf(answer, (part) => this.#behind(part));
     } finally {
+      // To freeze a view is harmless, but it would not be with the state itself.
+      if (this.#loans.some(({ view, kind }) => kind === FOREIGN || !Object.isExtensible(view)))
+        this.refusals += 1;
       this.#close();
     }
   }
@@ -135,13 +138,26 @@ export class Recording extends Changes implements Journal {
   #resultOf(given: object): unknown {
     const held = this.held(given);
     if (held !== given) return this.#restored(held);
-    let isWhole = true;
+    const instances: object[] = [];
     const result = copyOf(given, (part) => {
-      if (kindOf(part) === FOREIGN) isWhole = false;
+      if (kindOf(part) === FOREIGN) instances.push(part);
       return this.#behind(part) ?? this.#additions.copyOf(part);
     });
     // An instance of a class may refer to the command's objects, which must then stay as they are.
-    return isWhole ? this.#restored(result) : result;
+    this.#additions.restore(instances.length === 0 ? undefined : this.#reachedFrom(instances));
+    return result;
+  }
+
+  #reachedFrom(instances: readonly object[]): Set<unknown> {
+    const reached = new Set<unknown>(instances);
+    // The set grows meanwhile.
+    for (const value of reached) {
+      const kind = kindOf(value);
+      for (const part of contentOf(value, kind === FOREIGN ? OBJECT : kind))
+        if (isObject(part) && !ArrayBuffer.isView(part) && this.#behind(part) === undefined)
+          reached.add(part);
+    }
+    return reached;
   }
 
   #restored(result: unknown): unknown {
@@ -196,6 +212,10 @@ export class Recording extends Changes implements Journal {
   /** In a command it is like a list of the state, so it can be put there without a search for views. */
   shownList(list: unknown[]): unknown {
     return this.isChanging ? this.shown(list) : list.map((value) => this.shown(value));
+  }
+
+  iterator<T>(generator: Generator<T>): Generator<T> {
+    return resumable(generator);
   }
 
   stored(value: unknown): unknown {

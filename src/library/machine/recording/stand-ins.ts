@@ -3,7 +3,7 @@
 import { MAP } from "../state-format.js";
 import { emptyOf, flawOf } from "../storable.js";
 import { type Collection, type Methods, mapMethods, setMethods, sizeOf } from "./collections.js";
-import { type Journal, RAW, rawOf } from "./journal.js";
+import { type Journal, RAW, rawOf, resumable } from "./journal.js";
 import { INSPECT } from "./wrappers.js";
 
 /** The only real entry. What reads a collection without its methods, like `v8.serialize`, fails on a function. */
@@ -13,11 +13,21 @@ export class StandIns {
   readonly #kind: number;
   readonly #native: Map<unknown, unknown>;
   readonly #properties: PropertyDescriptorMap;
+  /** How many of them have a name. */
+  readonly #names: number;
 
   /** `kind` is that of maps or that of sets. */
   constructor(journal: Journal, kind: number) {
     const type = (kind === MAP ? Map : Set) as MapConstructor;
     const methods = (kind === MAP ? { ...mapMethods(journal), ...UPSERTS } : setMethods(journal)) as Methods;
+    for (const name of ["keys", "values", "entries", "iterate"]) {
+      const iterate = methods[name] as (this: Collection) => Generator<unknown>;
+      Object.assign(methods, {
+        [name](this: Collection) {
+          return resumable(iterate.call(this));
+        },
+      });
+    }
     this.#kind = kind;
     this.#native = type.prototype;
     this.#properties = {
@@ -41,6 +51,7 @@ export class StandIns {
       if (method !== null)
         this.#properties[name] = { get: () => method, set: hide(name), configurable: true };
     }
+    this.#names = Object.keys(this.#properties).length;
   }
 
   make(raw: object): object {
@@ -54,7 +65,8 @@ export class StandIns {
   flawOf(standIn: object): string | null {
     if (Reflect.get(this.#native, "size", standIn) !== 1) return "was changed without its own methods";
     if (Object.getOwnPropertySymbols(standIn).length > 3) return "has a symbol as a key";
-    const flaw = flawOf(standIn, this.#kind);
+    const hasMore = Object.getOwnPropertyNames(standIn).length > this.#names;
+    const flaw = flawOf(standIn, this.#kind) ?? (hasMore ? "has a property that is not enumerable" : null);
     return flaw === null ? null : `${flaw}: use ${this.#kind === MAP ? "set(key, value)" : "add(value)"}`;
   }
 }
