@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { constants as system } from "node:os";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
 
@@ -25,7 +25,7 @@ export async function takeSystemLock(path: string, id: string): Promise<Director
     case "android":
       return lockOnLinux(path, id);
     case "win32":
-      return listenAlone(`\\\\.\\pipe\\synod:${id}`);
+      return lockOnWindows(`\\\\.\\pipe\\synod:${id}`);
     case "darwin":
     case "freebsd":
     case "netbsd":
@@ -59,6 +59,18 @@ async function lockOnLinux(path: string, id: string): Promise<DirectoryLock | Ho
   }
   await release();
   return "far";
+}
+
+/** Windows refuses a second pipe of the same name. Wine 8 does not, so the pipe is tried first. */
+async function lockOnWindows(pipe: string): Promise<DirectoryLock | Holder> {
+  const isThere = await new Promise<boolean>((resolve) => {
+    const probe = connect({ path: pipe }, () => {
+      probe.destroy();
+      resolve(true);
+    });
+    probe.on("error", () => resolve(false));
+  });
+  return isThere ? "near" : listenAlone(pipe);
 }
 
 /** Only one process can listen at a socket or a named pipe. */
