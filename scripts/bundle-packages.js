@@ -1,7 +1,7 @@
 // Bundles the packages that the server uses into `FOLDER/src/packages`, so that users of Synod need not install them.
 // These are the packages that `src` imports and package.json lists under devDependencies. A package that must be
-// installed (lmdb, which has a native part) is not a devDependency, and its import is left alone. The bundles keep the
-// names of the packages' functions, and LICENSES.txt has their licences.
+// installed (such as ffi-rs) is not a devDependency, and its import is left alone. The bundles keep the names of the
+// packages' functions, and LICENSES.txt has their licences.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { build } from "esbuild";
@@ -17,8 +17,19 @@ const { devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
  * Packages in the older module format (CommonJS) call `require` for the modules of Node.js. Those of the library must
  * do without: users bundle it into that format, which has no `import.meta`.
  */
-const REQUIRE =
-  'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);';
+const REQUIRE = 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);';
+
+/** lmdb finds its native part, `@lmdb/lmdb-SYSTEM-CPU`, by the name in the package.json beside its code. */
+const MANIFEST = { name: "lmdb", type: "module", sideEffects: false };
+
+/** lmdb's cache, which the store does not use, and whose package has no text of its licence to pass on. */
+const withoutCache = {
+  name: "without-cache",
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^weak-lru-cache$/ }, ({ path }) => ({ path, namespace: "unused" }));
+    onLoad({ filter: /./, namespace: "unused" }, () => ({ contents: "export const WeakLRUCache = null;" }));
+  },
+};
 
 const packageOf = (specifier) => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)[0];
 const isBundled = (specifier) => Object.hasOwn(devDependencies, packageOf(specifier));
@@ -67,6 +78,9 @@ async function bundleAll(specifiers, banner) {
     platform: "node",
     target: "node20.19",
     banner: { js: banner },
+    // Optional for lmdb, and only for values in MessagePack.
+    external: ["msgpackr-extract"],
+    plugins: [withoutCache],
     metafile: true,
     logLevel: "warning",
   });
@@ -85,6 +99,7 @@ if (wanted.size > 0) {
   const ofProgram = [...wanted.keys()].filter((specifier) => !ofLibrary.has(specifier));
   const inputs = await Promise.all([bundleAll([...ofLibrary], ""), bundleAll(ofProgram, REQUIRE)]);
   rmSync(entries, { recursive: true });
+  writeFileSync(join(target, "package.json"), JSON.stringify(MANIFEST));
   const opening = "The files beside this one contain other packages, under these licences.";
   writeFileSync(join(target, "LICENSES.txt"), licencesOf(inputs.flat(), opening));
 }

@@ -12,8 +12,8 @@ const PROGRAMS = [
   "src/server/etcd/auth/bcrypt-thread.js",
 ];
 
-/** Node's own modules, and lmdb, which imports many of them. */
-const REQUIRED = /^(node:.*|lmdb)$/;
+/** Node's own modules. */
+const REQUIRED = /^node:/;
 
 /**
  * Loads these with `require`. An `import` of one of Node's modules evaluates all its exports, even those that Node.js

@@ -59,9 +59,10 @@ function isInstalled() {
   if (installed === null || !isLockCurrent()) return false;
   const { "": root, ...packages } = readJson("package-lock.json").packages;
   const asked = Object.keys(root.optionalDependencies ?? {}).map((name) => `node_modules/${name}`);
-  return Object.entries(packages).every(([path, { version, optional }]) => {
+  return Object.entries(packages).every(([path, { version, optional, os, cpu }]) => {
     const found = installed.packages[path];
-    if (found === undefined) return optional === true && !asked.includes(path);
+    const isForOthers = os?.includes(process.platform) === false || cpu?.includes(process.arch) === false;
+    if (found === undefined) return optional === true && (isForOthers || !asked.includes(path));
     return found.version === version && existsSync(path); // npm's list may name what has since been deleted
   });
 }

@@ -21,15 +21,14 @@ export class CommandFailed extends Error {
 export const REMOVED_STATUS = 3;
 
 const MISSING_STORE =
-  "this command needs the package lmdb, which is not installed. It is an optional dependency: reinstall Synod " +
-  "without --omit=optional. On platforms without a prebuilt binary, lmdb needs Python and a C++ compiler to build";
+  "this command needs the package lmdb, whose native part is not installed. It is an optional dependency: reinstall " +
+  "Synod without --omit=optional. If there is none for this platform, build lmdb 3.5.9 and set LMDB_PREBUILD to its folder";
 
 /** Turns an error about a file, or the absence of lmdb, into a `CommandFailed`. Returns others as they are. */
 export function explained(error: unknown): unknown {
   const ofFile = fileErrorIn(error);
   if (ofFile?.path !== undefined) return new CommandFailed(fileSentence(ofFile, ofFile.path));
-  const { code, message } = error as NodeJS.ErrnoException;
-  const isMissing = code === "MODULE_NOT_FOUND" && message.startsWith("Cannot find module 'lmdb'");
+  const isMissing = error instanceof Error && error.message.startsWith("No native build was found");
   return isMissing ? new CommandFailed(MISSING_STORE) : error;
 }
 

@@ -3,7 +3,6 @@
 
 import { createHash } from "node:crypto";
 import { buffer } from "node:stream/consumers";
-import { open } from "lmdb";
 import { SnapshotFiles } from "../../src/library/replica/snapshots/files.js";
 import { decodeMeta, encodeMeta } from "../../src/library/replica/state/meta.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
@@ -18,6 +17,7 @@ import {
   range,
   txn,
 } from "../../src/server/kv/requests/requests-for-tests.js";
+import { openLmdb } from "../../src/server/lmdb/database.js";
 import { LmdbRecordStore } from "../../src/server/lmdb/record-store.js";
 
 const PACE = { records: 4, keys: 100, keysPerRecord: 4, chunkKeys: 2 };
@@ -92,7 +92,7 @@ const RAW = { encoding: "binary", keyEncoding: "binary" } as const;
 
 /** Every key with its value in hex, one per line. */
 export async function dump(directory: string): Promise<string> {
-  const db = open<Buffer, Buffer>({ path: directory, noSubdir: false, ...RAW });
+  const db = openLmdb<Buffer, Buffer>({ path: directory, noSubdir: false, ...RAW });
   const lines: string[] = [];
   for (const { key, value } of db.getRange({}))
     lines.push(`${key.toString("hex")} ${value.toString("hex")}\n`);
@@ -102,7 +102,7 @@ export async function dump(directory: string): Promise<string> {
 
 /** The inverse of `dump`. */
 export async function load(directory: string, text: string): Promise<void> {
-  const db = open<Buffer, Buffer>({ path: directory, noSubdir: false, ...RAW });
+  const db = openLmdb<Buffer, Buffer>({ path: directory, noSubdir: false, ...RAW });
   for (const line of text.trimEnd().split("\n")) {
     const [key, value] = line.split(" ").map((part) => Buffer.from(part, "hex"));
     await db.put(key!, value!);

@@ -4,6 +4,9 @@ import { openingLmdb } from "./exit.js";
 import { type NativeEnvironment, WriteThreads } from "./threads.js";
 import type { ValueCopies } from "./values.js";
 
+/** For tests. The build bundles lmdb, and a second copy of it would take the native part's buffers from this one. */
+export const openLmdb: typeof open = open;
+
 export function openDatabase(
   directory: string,
   values: ValueCopies,

@@ -5,12 +5,12 @@ import { cpSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { open } from "lmdb";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { KvMachine } from "../kv/machine.js";
 import { type RecordStore, seal } from "../kv/records/record-store.js";
 import { type RecordStoreUnderTest, recordStoreContract } from "../kv/records/record-store-contract.js";
 import { put } from "../kv/requests/requests-for-tests.js";
+import { openLmdb } from "./database.js";
 import { recordKey } from "./keys.js";
 import { LmdbRecordStore } from "./record-store.js";
 import { UNWATCHED } from "./store-watch.js";
@@ -107,7 +107,7 @@ describe("lmdb record store", () => {
   test("an invalid key among the records is reported as damage by visits and scans", async () => {
     const directory = scratchFolder();
     await (await LmdbRecordStore.open(directory)).close();
-    const db = open<Buffer, Uint8Array>({ path: directory, encoding: "binary", keyEncoding: "binary" });
+    const db = openLmdb<Buffer, Uint8Array>({ path: directory, encoding: "binary", keyEncoding: "binary" });
     // After the lowest valid key, and before the first one above the head.
     await db.put(Buffer.concat([recordKey(0, 0, 0), Buffer.of(7)]), Buffer.from("?"));
     await db.close();
