@@ -107,7 +107,7 @@ test("when a member dies, the output says so, with the command that restarts it"
   const running = dev();
   await running.line("ready");
   process.kill(members()[0]!, "SIGKILL");
-  const told = await running.line("replica-");
+  const told = await running.line(/^replica-\d exited/);
   assert.match(told, /^replica-\d exited \(SIGKILL\); the others keep running. To restart it:$/);
   const command = (await running.line("  node ")).trim().split(" ");
   await synod("put", "a", "still served");
