@@ -37,6 +37,24 @@ test("replicas agree through crashes, cuts and an upgrade", () =>
     seeds: 3,
   }));
 
+test("a simulation finds a changed migration beside a new one", () => {
+  const machine = () => anySql([`${SCHEMA}; SELECT 1`, "SELECT 2"]);
+  const run = simulate({ machine: first, commands, upgrade: { machine }, seeds: 1 });
+  return assert.rejects(run, /migration 1 differs from the one that the cluster has run/);
+});
+
+test("a version waits until all replicas have the same text of its migration", async () => {
+  const world = await testCluster({ machine: first });
+  const adding = (name: string) => () => anySql([SCHEMA, `ALTER TABLE orders ADD COLUMN ${name}`]);
+  for (const id of [1, 2, 3]) await world.upgrade(id, adding(id === 1 ? "shiped" : "shipped"));
+  await world.sleep(5000);
+  assert.equal(await world.replica(2).queries.version(), 1);
+  await world.upgrade(1, adding("shipped"));
+  await world.settled();
+  assert.equal(await world.replica(2).queries.version(), 2);
+  await world.close();
+});
+
 test("a command that uses the process's clock is found", () => {
   const machine = () =>
     sqliteMachine({

@@ -138,6 +138,7 @@ function namedStateOf(durable: DurableDatabase, migrations: readonly string[]): 
         "put it back, and add the change at the end of migrations"
       );
     },
+    migrationText: (version) => migrations[version - 1]!,
     change: (run, context) => durable.state.change(() => run(db), context),
     rehearse: (run, context) => void durable.state.change(() => run(db), context, false),
     read: (run, context) => durable.state.read(() => run(db), context),

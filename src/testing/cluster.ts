@@ -14,6 +14,8 @@ export interface ClusterOptions {
   readonly replicas: number;
   readonly machine: MakeMachine;
   readonly seed: number;
+  /** Otherwise a first state that does not fit is a `fault`, and an error only in `settle`. */
+  readonly failsOnComplaints?: boolean;
   readonly recorder?: Recorder | undefined;
   /** Called once for each command. */
   onExecuted?(execution: Execution): void;
@@ -31,13 +33,15 @@ export class Cluster {
   readonly ids: readonly number[];
   readonly #hosts: readonly Host[];
   readonly #network: SimNetwork;
+  readonly #failsOnComplaints: boolean;
   readonly #recorder: Recorder | null;
   /** What happened when: lines of text, or commands that are written only if somebody asks. */
   readonly #history: { readonly at: number; readonly what: string | Execution }[] = [];
   /** Two replicas differ, or an invariant is broken: the first such error. */
   failure: Error | null = null;
 
-  constructor({ replicas, machine, seed, recorder, onExecuted }: ClusterOptions) {
+  constructor({ replicas, machine, seed, recorder, onExecuted, failsOnComplaints = false }: ClusterOptions) {
+    this.#failsOnComplaints = failsOnComplaints;
     this.ids = Array.from({ length: replicas }, (_, i) => i + 1);
     const { queue } = this.time;
     this.#network = new SimNetwork(queue, new Random(seed), this.ids, recorder ?? UNWATCHED, false);
@@ -122,6 +126,11 @@ export class Cluster {
   async start(replica: number): Promise<void> {
     this.#note(`start replica ${replica}`);
     const running = this.host(replica).start();
+    // After a migration, nothing shows any more that an earlier one was changed.
+    running.replica.on("fault", ({ text }) => {
+      if (this.#failsOnComplaints && text === running.machine?.control?.first?.complaint())
+        this.fail(new Error(text));
+    });
     await this.until(running, running.replica.started(), { replica, name: "started" });
   }
 

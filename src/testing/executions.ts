@@ -150,7 +150,10 @@ export function commandOf({ machine, payload }: Pick<Execution, "machine" | "pay
 
 function differenceOf(one: Execution, other: Execution): Error {
   const command = commandOf(one);
-  const rule = ruleFor(one.machine);
+  const rule =
+    one.machine.control?.version === other.machine.control?.version
+      ? ruleFor(one.machine)
+      : "their programs have different versions, and a command must do what it did until `version` in its third parameter is the new one";
   const isReplay = one.replica === other.replica;
   if (one.outcome !== other.outcome) {
     const where = isReplay

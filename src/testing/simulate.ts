@@ -184,6 +184,7 @@ async function run(
     replicas,
     seed,
     recorder,
+    failsOnComplaints: true,
     onExecuted: (execution) => {
       const rules = isNew(execution.machine) ? upgrade! : given;
       checkInvariant(rules, execution.machine, () => `after ${commandOf(execution)}`).catch(fail);
@@ -249,9 +250,12 @@ async function withFilm(
 /** The call that repeats a run. */
 function callOf(given: Given, seed: number, steps: readonly Step<unknown>[]): string {
   const { upgrade, replicas } = given;
+  const next = upgrade === undefined ? [] : programOf(upgrade);
+  // Both releases may give their function the same name, and the call would then upgrade the first to itself.
+  if (next[0] === programOf(given)[0]) next[0] = "machine: theNextRelease";
   const options = [
     ...programOf(given),
-    ...(upgrade === undefined ? [] : [`upgrade: { ${programOf(upgrade).join(", ")} }`]),
+    ...(upgrade === undefined ? [] : [`upgrade: { ${next.join(", ")} }`]),
     ...(replicas === undefined ? [] : [`replicas: ${replicas}`]),
     `seed: ${seed}`,
     `steps: [${steps.map((step) => `\n    ${literalOf(step)},`).join("")}\n  ]`,

@@ -59,5 +59,5 @@ test("a simulation finds the mistakes of an upgrade", async () => {
     two((state) => void Object.assign(state, { notes: [String(Math.random())] })),
     /different states|another state/,
   );
-  await fails(two(addNotes, 1), /the command .* had the result.*upgrade: \{ machine/s);
+  await fails(two(addNotes, 1), /the command .* had the result.*different versions.*upgrade: \{ machine/s);
 });

@@ -144,6 +144,19 @@ test("a migration that throws leaves the old version in force, until a corrected
   await c.closeAll();
 });
 
+test("a version waits until all replicas have the same migration", async () => {
+  const c = new Shops(ONE);
+  await c.startAll();
+  await c.order();
+  const wrong = (state: Shop) => void Object.assign(state, { sold: [] });
+  await c.roll(() => shop({ sold: [] }, { migrations: { 2: c.programs[2] === ONE ? wrong : toList } })());
+  await c.assertState({ orders: 1, version: 1 });
+  assert.equal(c.faultsWith(/migration 2 differs between replicas 1 and 2: run the same program/).length, 1);
+  await c.roll(TWO);
+  await c.assertState({ sold: [1], version: 2 });
+  await c.closeAll();
+});
+
 test("a program without a migration that its log names stops", async () => {
   const c = new Shops(ONE);
   await c.startAll();

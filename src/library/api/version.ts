@@ -25,6 +25,8 @@ export async function keepVersion<C, R, Q, A>(replica: Replica<C, R, Q, A>): Pro
   const writer = new ByteWriter(16);
   writer.varint(replica.status().id);
   writer.varint(control.version);
+  // Synod 0.2.0 ignores these.
+  for (const pair of control.migrationSums ?? []) for (const number of pair) writer.varint(number);
   const report = writer.finish();
   const isInForce = () => control.inForce() >= control.version;
   while (replica.isOpen && !isInForce()) {
@@ -35,12 +37,20 @@ export async function keepVersion<C, R, Q, A>(replica: Replica<C, R, Q, A>): Pro
   }
 }
 
+interface Report {
+  readonly version: number;
+  readonly sums: ReadonlyMap<number, number>;
+  readonly at: number;
+}
+
 /** What the members have told this replica while it led. */
 class Reports<C, R, Q, A> {
   readonly #replica: Replica<C, R, Q, A>;
   readonly #control: MachineControl;
   /** By member. */
-  readonly #reports: Map<number, { readonly version: number; readonly at: number }>;
+  readonly #reports: Map<number, Report>;
+  /** The last difference between migrations that was reported. */
+  #difference: string | null = null;
   #nextRaise: number;
 
   constructor(replica: Replica<C, R, Q, A>, control: MachineControl) {
@@ -54,8 +64,10 @@ class Reports<C, R, Q, A> {
     const reader = new ByteReader(report);
     const member = reader.varint();
     const version = reader.varint();
+    const sums = new Map<number, number>();
+    while (!reader.failed && reader.position < report.length) sums.set(reader.varint(), reader.varint());
     if (reader.failed) throw new TypeError("not a report of a version");
-    this.#reports.set(member, { version, at: this.#replica.clock.now() });
+    this.#reports.set(member, { version, sums, at: this.#replica.clock.now() });
     void this.#raise();
     return NOTHING;
   }
@@ -75,10 +87,28 @@ class Reports<C, R, Q, A> {
     if (version <= this.#control.inForce() || clock.now() < this.#nextRaise) return;
     // A new cluster starts at its newest version, and an old one must have recorded its first state.
     if (this.#control.first?.isRequired === true && !this.#control.first.isKnown()) return;
+    const ids = members.map(({ id }) => id);
+    const difference = this.#differenceUpTo(version, ids);
+    if (difference !== null && difference !== this.#difference)
+      this.#replica.report(`cannot ${RAISING}: ${difference}`);
+    this.#difference = difference;
+    if (difference !== null) return;
     this.#nextRaise = Number.POSITIVE_INFINITY;
     const hasFailed = await failsUnlessBusy(this.#replica, RAISING, () =>
       this.#replica.proposeEncoded(this.#control.raise(version)),
     );
     this.#nextRaise = clock.now() + (hasFailed ? AFTER_FAILURE_MS : 0);
+  }
+
+  /** Replicas with different migrations would get different states, and only the leader's has been tried. */
+  #differenceUpTo(version: number, ids: readonly number[]): string | null {
+    const sumsOf = (id: number): Report["sums"] => this.#reports.get(id)!.sums;
+    for (const number of new Set(ids.flatMap((id) => [...sumsOf(id).keys()]))) {
+      if (number <= this.#control.inForce() || number > version) continue;
+      const other = ids.find((id) => sumsOf(id).get(number) !== sumsOf(ids[0]!).get(number));
+      if (other !== undefined)
+        return `migration ${number} differs between replicas ${ids[0]} and ${other}: run the same program on all of them`;
+    }
+    return null;
   }
 }

@@ -74,6 +74,8 @@ export interface MachineControl {
    * if the state cannot be brought to that version now.
    */
   raise(version: number): Uint8Array;
+  /** A checksum of each migration, by its version. That comes into force only if all replicas have the same. */
+  readonly migrationSums?: ReadonlyMap<number, number> | undefined;
   /** Without it, each replica starts from the first state of its own program. */
   readonly first?: FirstStateControl | undefined;
 }

@@ -17,6 +17,8 @@ export interface NamedState<View> {
    * `isMigrated`: the program has a migration that has yet to run.
    */
   complaint(recorded: Uint8Array, isMigrated: boolean): string | null;
+  /** The text by which replicas compare the migration to `version`. Default: the source of its function. */
+  migrationText?(version: number): string;
   /** Runs a command or migrations, and returns the result. If `run` throws, so does this, and nothing has changed. */
   change(run: (view: View) => unknown, context: CommandContext): unknown;
   /** Throws if `change` would, but changes nothing. */

@@ -2,8 +2,10 @@
 // the first state. Rule: the log says what happens, not the program. It names the migrations that run and contains the
 // first state, so a later program replays it to the same state.
 import { bytesEqual } from "../../base/bytes.js";
+import { crc32 } from "../../base/crc32.js";
 import { Random } from "../../base/random.js";
 import { messageOf } from "../../base/thrown.js";
+import { encodeUtf8 } from "../../base/utf8.js";
 import { type Control, encodeControl } from "./command-format.js";
 import {
   type FirstStateControl,
@@ -74,7 +76,10 @@ export class Versions<View> {
     this.#migrations = { ...migrations };
     this.#state = state;
     this.#apply = apply;
+    const textOf = (number: number): string => state.migrationText?.(number) ?? String(migrations[number]);
+    const sumOf = (number: number): number => crc32(encodeUtf8(textOf(number).trim().replace(/\s+/g, " ")));
     this.control = {
+      migrationSums: new Map(this.#numbers.map((number) => [number, sumOf(number)])),
       begin: (number) => encodeControl({ kind: "begin", number }),
       version,
       inForce: () => this.progress.version,
