@@ -1,11 +1,9 @@
 // Starts a replica of a program's own state machine: connects it with the sockets, files and clock of Node.js.
 
-import { shareErrors } from "../base/shared-errors.js";
 import { defaultConfig } from "../paxos/cluster/genesis.js";
 import { Paxos } from "../paxos/paxos.js";
 import type { GivenQuorums } from "../paxos/terms/quorum-sizes.js";
 import type { PeerTls } from "../transport/tls/peer-tls.js";
-import { CommandsMissed } from "./api/applied.js";
 import { type EmbeddedParts, type EmbeddedReplica, embed } from "./api/embed.js";
 import { checkRegistry, fillRegistry, type MetricsRegistry } from "./api/fill-registry.js";
 import type { ReplicaOf } from "./api/named.js";
@@ -26,8 +24,6 @@ import type { ReplicaStorage } from "./replica/custom/storage.js";
 import type { ServerOptions } from "./replica/engine/options.js";
 import { Replica } from "./replica/replica.js";
 import type { Logger } from "./replica/status.js";
-
-shareErrors("library", { CommandsMissed });
 
 /** The options of `createReplica`. */
 export interface ReplicaOptions<Machine> {

@@ -1,7 +1,9 @@
 // `applied`: every command that is executed here, in order and without a gap. The last ones are kept in memory, from
 // the first call on, so that a reader may be slow, or come back. Before that call, nothing is kept and nothing copied.
+
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
+import { shareErrors } from "../../base/shared-errors.js";
 import { copyOf } from "../machine/copy.js";
 import type { Replica } from "../replica/replica.js";
 import type { ExecutionListener } from "../replica/state/executor.js";
@@ -44,6 +46,8 @@ export class CommandsMissed extends Error {
     this.from = from;
   }
 }
+
+shareErrors("library", { CommandsMissed });
 
 interface Kept<Result> {
   readonly slot: number;
