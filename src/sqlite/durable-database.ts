@@ -16,7 +16,7 @@ import { localErrorOf, type SqliteDriver } from "./driver.js";
 import { FrozenFile, loggedPagesOf } from "./frozen-file.js";
 import { SqlState } from "./sql-state.js";
 
-/** SQLite keeps no more in memory, so more is no reason to slow down callers. */
+/** SQLite spills anything beyond this to disk, so it need not slow down callers. */
 const MOST_WRITTEN_BYTES = 32 << 20;
 const NOTHING = new Uint8Array(0);
 
@@ -197,7 +197,7 @@ export class DurableDatabase implements DurableState {
       await oldFile.close();
       await folder.tidy();
     } catch (error) {
-      // Without its code: even on a full disk, there is no way back to the old state.
+      // The code ENOSPC is dropped: the replica would try again, but the old state is gone.
       throw new Error(`cannot switch to ${folder.current}: ${messageOf(error)}`, { cause: error });
     }
   }

@@ -145,7 +145,7 @@ export class Versions<View> {
       if (due.length > 0) this.#state.change((view) => this.#migrate(view, due, context), context);
     } catch (error) {
       if (error instanceof StateCorrupt) throw error;
-      // To skip it would make this replica differ from one that replays the log with a corrected program.
+      // Skipping it would make this replica differ from one that replays the log with a corrected program.
       throw new MachineMismatch(`cannot continue with version ${version}: ${messageOf(error)}`, {
         cause: error,
       });

@@ -37,7 +37,7 @@ test("a replica starts when the other process has stopped", async (t) => {
   assert.equal(await replica.propose(null), 7);
 });
 
-test("closing ends the wait, and is no crash", async (t) => {
+test("closing ends the wait without a crash", async (t) => {
   const { replica } = await waitingReplica(t);
   await replica.close();
   await assert.rejects(replica.ready(), Closed);
