@@ -9,6 +9,7 @@ const PROGRAMS = [
   "src/cli/main.js",
   "src/server/lmdb/check.js",
   "src/server/inspect/store-child.js",
+  "src/server/backup/check-thread.js",
   "src/server/etcd/auth/bcrypt-thread.js",
 ];
 

@@ -30,7 +30,7 @@ test("without settings, a single member runs on localhost, as with etcd", () => 
       listenPeerUrl: { text: "http://localhost:2380", host: "localhost", port: 2380, isSecure: false },
       ...{ otherListenPeerUrls: [], listenHttpUrls: [] },
       tls: { clients: null, peers: null },
-      ...{ listenMetricsUrls: [], maxRequestBytes: 1_572_864, compaction: null },
+      ...{ listenMetricsUrls: [], maxRequestBytes: 1_572_864, compaction: null, backups: null },
       limitFlags: {},
       auth: {
         ...{ bcryptCost: 10, tokenTtlMs: 300_000, jwt: null, hasCertificateUsers: false },
@@ -286,4 +286,16 @@ test("limits that ask for nothing in etcd are like no flag, and others must be w
     () => flagsOf("8GB"),
     /ETCD_QUOTA_BACKEND_BYTES: "8GB" is not a valid limit; use a whole number/,
   );
+});
+
+test("scheduled backups need a directory outside the data directory, an interval and a number", () => {
+  const hourly = { directory: "data-backups", intervalMs: 3_600_000, keep: 24 };
+  assert.deepEqual(plan({ "data-dir": "data", "backup-dir": "data-backups" }).backups, hourly);
+  assert.equal(plan({ "backup-dir": "", "backup-keep": "3" }).backups, null);
+  assert.throws(() => plan({ "backup-keep": "3" }), /--backup-keep requires --backup-dir/);
+  assert.throws(() => plan({ "data-dir": "data", "backup-dir": "./data/b" }), /is in the data directory/);
+  for (const text of ["0", "60", "-1h", "500ms"])
+    assert.throws(() => plan({ "backup-dir": "b", "backup-interval": text }), /not a valid interval/);
+  for (const text of ["0", "-1", "1.5"])
+    assert.throws(() => plan({ "backup-dir": "b", "backup-keep": text }), /not a valid number of backups/);
 });

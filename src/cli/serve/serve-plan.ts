@@ -3,11 +3,13 @@
 
 import { type GivenQuorums, quorumsRefusal } from "../../library/node/quorum-options.js";
 import type { GivenSettings } from "../../library/wal/identity.js";
+import type { BackupPlan } from "../../server/backup/scheduled-backups.js";
 import { LIMIT_NAMES, type LimitValues } from "../../server/kv/state/cluster-limits.js";
 import { parseInteger } from "../client/go-numbers.js";
 import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
 import { type AuthPlan, planAuth } from "./auth-settings.js";
+import { planBackups } from "./backup-settings.js";
 import { type CompactionRule, compactionRuleOf } from "./compaction-schedule.js";
 import { type Peer, parseEntry, parsePeers, parsePeerUrls, peerAt, urlsText } from "./peer-urls.js";
 import { durationOf, type PingTimes, pingTimesOf } from "./ping-times.js";
@@ -71,6 +73,8 @@ export interface ServePlan extends Later {
   readonly hasLeaseCheckpoints: boolean;
   /** Null: no automatic compaction. */
   readonly compaction: CompactionRule | null;
+  /** Null: no scheduled backups. */
+  readonly backups: BackupPlan | null;
   /** Whether the settings say that this member already has data. */
   readonly isExisting: boolean;
   /** More members to ask for a place, as `host:port`. */
@@ -153,6 +157,7 @@ export function planServe(settings: Settings): ServePlan {
     hasGateway: isOn(get("enable-grpc-gateway")),
     hasLeaseCheckpoints: isOn(get("enable-lease-checkpoint")),
     compaction: compactionRuleOf(get("auto-compaction-mode"), get("auto-compaction-retention")),
+    backups: planBackups(settings, get, dataDir),
     isExisting: stateOf(get("initial-cluster-state")) === "existing",
     ...timesOf(settings),
     logLevel: logLevelOf(get("log-level")),

@@ -125,6 +125,25 @@ export const SETTINGS = [
     standard: "0",
   },
   {
+    name: "backup-dir",
+    placeholder: "dir",
+    description: "directory for scheduled backups, which one member takes for the cluster (default: none)",
+    standard: "",
+  },
+  {
+    name: "backup-interval",
+    placeholder: "duration",
+    description: "time between scheduled backups",
+    standard: "1h",
+  },
+  {
+    name: "backup-keep",
+    placeholder: "number",
+    description: "how many scheduled backups to keep in the directory",
+    standard: "24",
+    isNumber: true,
+  },
+  {
     name: "listen-metrics-urls",
     placeholder: "urls",
     description: "additional URLs that serve /metrics and /health",

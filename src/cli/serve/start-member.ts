@@ -11,6 +11,9 @@ import { Ousted } from "../../library/replica/health/ousted-file.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import { FaultLog } from "../../library/replica/reception.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { BackupDirectory } from "../../server/backup/backup-directory.js";
+import { assignBackupTurns } from "../../server/backup/backup-turns.js";
+import { type BackupPorts, ScheduledBackups } from "../../server/backup/scheduled-backups.js";
 import { type EtcdServer, type ListenAddress, startEtcdServer } from "../../server/etcd/server.js";
 import { AlarmBoard } from "../../server/etcd/services/alarm-board.js";
 import { parsePeerUrl } from "../../server/etcd/services/peer-url.js";
@@ -64,6 +67,7 @@ export async function startMember(
   });
   const deallocate = allocate && (await openDeallocate());
   let defragmenter: Defragmenter | undefined;
+  let backups: ScheduledBackups | undefined;
   let hasStarted = false;
   const early: (() => void)[] = [];
   const commits = diskTimes();
@@ -135,6 +139,7 @@ export async function startMember(
     expiry = await ExpiryWatch.start(tls, logger);
     const { id, clusterId } = replica.status();
     const ids = { clusterId, memberId: names.idOf(id) };
+    assignBackupTurns(replica, new NodeClock());
     if (state === undefined) {
       const place = `for members on ${peerPlacesText(plan)}`;
       logger.info(ids, `listening ${place}; this member is a witness, and serves no clients`);
@@ -154,6 +159,7 @@ export async function startMember(
     const refusals = new FaultLog(new NodeClock(), ({ text }) => logger.warn({}, text));
     const leases = leaseTimesOf(replica, state!, plan);
     defragmenter = defragmenterOf(replica, state, plan.dataDir, logger);
+    backups = backupsOf(replica, clusterId, plan, named);
     const server = await startEtcdServer({
       replica: Object.assign(replica, {
         reword: (text: string) => names.reword(text),
@@ -182,6 +188,7 @@ export async function startMember(
       electionMs: plan.electionMs,
       tls: tls.clients,
       certificates: () => expiry!.check(),
+      backups,
       onBug: (error, path) => logger.error({ error }, `${path} failed`),
       onRefused: (text) => refusals.tell(0, text),
     });
@@ -196,18 +203,18 @@ export async function startMember(
       ready: () => replica.ready().then(() => server.limitsEntered()),
       crashed: replica.crashed,
       isWitness: false,
-      close: () => {
+      close: async () => {
         stopCompaction();
         defragmenter!.stop();
         leases.stop();
         expiry!.stop();
-        return closeBoth(server, replica);
+        await Promise.all([backups?.stop(), closeBoth(server, replica)]);
       },
     };
   } catch (error) {
     expiry?.stop();
     defragmenter?.stop();
-    await replica.close();
+    await Promise.all([backups?.stop(), replica.close()]);
     throw mendable(error, plan.dataDir);
   }
 }
@@ -224,6 +231,21 @@ function leaseTimesOf(replica: AskingReplica, state: KvMachine, plan: ServePlan)
   const timeoutMs = 5_000 + 2 * plan.electionMs;
   const checkpointMs = plan.hasLeaseCheckpoints ? LEASE_CHECKPOINT_MS : undefined;
   return new LeaseTimes({ replica, state, clock: new NodeClock(), timeoutMs, checkpointMs });
+}
+
+function backupsOf(
+  replica: BackupPorts["replica"] & { readonly firstDiskIds: readonly string[] | null },
+  clusterId: string,
+  { backups, dataDir }: ServePlan,
+  logger: BackupPorts["logger"],
+): ScheduledBackups | undefined {
+  if (backups === null) return undefined;
+  const directory = (): BackupDirectory | null => {
+    const diskIds = replica.firstDiskIds;
+    const owner = diskIds && { clusterId, diskIds, replica: replica.status().id, dataDir };
+    return owner && new BackupDirectory(backups.directory, backups.keep, owner);
+  };
+  return new ScheduledBackups(backups, { replica, directory, clock: new NodeClock(), logger });
 }
 
 function defragmenterOf(

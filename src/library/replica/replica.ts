@@ -395,6 +395,11 @@ export class Replica<C, R, Q, A> {
     return this.#phase instanceof Running ? this.#phase.reconciler : null;
   }
 
+  /** The ids of the first members' data directories; null until it takes part. */
+  get firstDiskIds(): readonly string[] | null {
+    return this.#phase instanceof Running ? this.#phase.genesis.members.map(({ diskId }) => diskId) : null;
+  }
+
   /** Whether it takes part without a vote. Cheaper than `members`. */
   get isLearner(): boolean {
     return this.#phase instanceof Running && !this.#phase.voters.includes(this.options.id);

@@ -8,6 +8,7 @@ import type { Watches } from "../kv/watch/watches.js";
 import type { AuditEntry } from "./auth/audit.js";
 import { Gate } from "./auth/gate.js";
 import { simpleTokens, type TokenFormat, Tokens } from "./auth/tokens.js";
+import type { BackupStatus } from "./calls/alarms.js";
 import { Dispatch } from "./calls/dispatch.js";
 import { Headers } from "./calls/header.js";
 import type { KvReplica } from "./calls/kv-replica.js";
@@ -90,6 +91,8 @@ export interface EtcdServerOptions {
   readonly tls?: ClientTls | undefined;
   /** For the metrics. */
   readonly certificates?: () => readonly CertificateExpiry[];
+  /** Only if this member takes part in scheduled backups. */
+  readonly backups?: BackupStatus | undefined;
   readonly electionMs?: number;
   /** How often a watch without events reports its progress, if its client asks for that. */
   readonly watchProgressMs?: number;
@@ -159,7 +162,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
     ...leases.methods(),
     ...lockMethods(store, queue),
     ...new ElectionService(store, queue, watches).methods(),
-    ...maintenanceMethods(replica, store, options.disk, headers, options.clusterId),
+    ...maintenanceMethods(replica, store, options.disk, headers, options.clusterId, options.backups),
     ...alarmMethods(replica, headers, alarms, keeper),
     ...new ClusterService(replica, headers, options.members).methods(),
   ];
@@ -221,6 +224,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
     disk: options.disk,
     leases: times,
     certificates: options.certificates ?? (() => []),
+    backups: options.backups,
   };
   const metrics = new Metrics(sources);
   const close = async (): Promise<void> => {

@@ -1,7 +1,7 @@
 // The third phase of a replica: it takes part in the protocol. `command-path.ts` shows what happens to a command. This
 // file connects the parts around it, and passes on what the core reports.
 
-import { membershipsOf } from "../../../paxos/cluster/genesis.js";
+import { type Genesis, membershipsOf } from "../../../paxos/cluster/genesis.js";
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
@@ -37,6 +37,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
   readonly reconciler: MembershipReconciler<C, R, Q, A>;
   /** The roster until one is saved. */
+  readonly genesis: Genesis;
   readonly #firstRoster: Roster;
   /** Whether the cluster knows the disk of this replica. */
   #isBound: boolean;
@@ -51,7 +52,8 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     const { clock, network } = options;
     const { wal, executor } = opened;
     this.#joined = joined;
-    this.#firstRoster = firstRoster(opened.bootstrap.genesis!);
+    this.genesis = opened.bootstrap.genesis!;
+    this.#firstRoster = firstRoster(this.genesis);
     this.#isBound = false;
     this.#core = makeCore(joined);
     const core = this.#core;

@@ -1,8 +1,17 @@
 // etcd's alarms for this member. Those that follow a fault of the member or the quota end with their cause; only
 // those that a client has raised need to be disarmed.
 import { type AlarmMember, AlarmType } from "../../../transport/proto/gen/rpc.js";
+import type { ScheduledBackups } from "../../backup/scheduled-backups.js";
 import type { ClusterLimits } from "../../kv/state/cluster-limits.js";
-import type { KvReplicaStatus } from "./kv-replica.js";
+import { type KvReplica, type KvReplicaStatus, withNames } from "./kv-replica.js";
+
+export type BackupStatus = Pick<ScheduledBackups, "lastAt" | "intervalMs" | "alarms">;
+
+/** Everything that an operator should know about, as sentences. */
+export function alarmTexts(replica: KvReplica, backups: BackupStatus | undefined): string[] {
+  const own = [...replica.status().alarms, ...(backups?.alarms() ?? [])];
+  return [...own.map((text) => withNames(replica, text)), ...quotaAlarms(replica.limits())];
+}
 
 /** Those that follow a fault of the member. */
 export function activeAlarms(

@@ -3,7 +3,7 @@
 import { Counter, Registry } from "prom-client";
 import { counterMetric, STATUS_GAUGES } from "../../../library/replica/metrics.js";
 import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
-import { quotaAlarms } from "../calls/alarms.js";
+import { alarmTexts, type BackupStatus } from "../calls/alarms.js";
 import type { Dispatch } from "../calls/dispatch.js";
 import type { Headers } from "../calls/header.js";
 import type { KvReplica } from "../calls/kv-replica.js";
@@ -31,6 +31,7 @@ export interface MetricSources {
   readonly disk: StoreDisk;
   readonly leases: LeaseTimes;
   readonly certificates: () => readonly CertificateExpiry[];
+  readonly backups: BackupStatus | undefined;
 }
 
 export interface CertificateExpiry {
@@ -82,6 +83,7 @@ export class Metrics {
     addPeerMetrics(this.#metrics, sources.replica, (id) => sources.headers.memberId(id).toString(16));
     this.#addBorder();
     addCertificateMetrics(this.#metrics, sources.certificates);
+    if (sources.backups !== undefined) addBackupMetrics(this.#metrics, sources.backups);
   }
 
   async text(): Promise<{ readonly text: string; readonly contentType: string }> {
@@ -147,12 +149,9 @@ export class Metrics {
       server_id: headers.memberId(status().id).toString(16),
     });
     this.#metrics.info("synod_info", "Version and name of this member.", { version: packageVersion(), name });
-    const withQuota = (known = status()) => ({
-      ...known,
-      alarms: [...known.alarms, ...quotaAlarms(replica.limits())],
-    });
+    const withAlarms = () => ({ ...status(), alarms: alarmTexts(replica, this.#sources.backups) });
     for (const { name, help, read } of STATUS_GAUGES) {
-      this.#metrics.gauge(name, help, () => read(withQuota()));
+      this.#metrics.gauge(name, help, () => read(withAlarms()));
     }
   }
 
@@ -261,6 +260,19 @@ function addCertificateMetrics(metrics: ScrapedMetrics, read: MetricSources["cer
     "synod_certificates_expiring",
     "Certificates in use that expire within 30 days, or have expired.",
     () => read().filter(({ isSoon }) => isSoon).length,
+  );
+}
+
+function addBackupMetrics(metrics: ScrapedMetrics, backups: BackupStatus): void {
+  metrics.gauge(
+    "synod_backup_last_success_timestamp_seconds",
+    "Time of the cluster's last verified backup, whichever member took it; 0 if none is known.",
+    () => backups.lastAt / 1000,
+  );
+  metrics.gauge(
+    "synod_backup_interval_seconds",
+    "Time between scheduled backups.",
+    () => backups.intervalMs / 1000,
   );
 }
 

@@ -22,7 +22,7 @@ import {
   StatusResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import { backupBytes, backupPieces } from "../../kv/persistence/backup-format.js";
-import { activeAlarms, alarmName, distinctAlarms, quotaAlarms } from "../calls/alarms.js";
+import { activeAlarms, alarmName, alarmTexts, type BackupStatus, distinctAlarms } from "../calls/alarms.js";
 import { badTransferee, notLeader } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
 import { type KvReplica, withNames } from "../calls/kv-replica.js";
@@ -39,13 +39,14 @@ export function maintenanceMethods(
   disk: StoreDisk,
   headers: Headers,
   clusterId: string,
+  backups: BackupStatus | undefined,
 ): Method[] {
   const status = async (): Promise<StatusResponse> => {
     const { store: size, limit } = await storeSizeOf(replica, disk);
     const known = replica.status();
     const { id, leader, round, chosenUpTo, appliedUpTo } = known;
     const limits = replica.limits();
-    const alarms = [...known.alarms.map((text) => withNames(replica, text)), ...quotaAlarms(limits)];
+    const alarms = alarmTexts(replica, backups);
     const own = [...(limits.isFull ? [AlarmType.NOSPACE] : []), ...activeAlarms(known)].map((alarm) => ({
       memberID: headers.memberId(id),
       alarm,

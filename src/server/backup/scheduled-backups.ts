@@ -1,0 +1,192 @@
+// Takes a backup when one is due and it is this member's turn, and keeps track of the age of the cluster's last one.
+// The schedule is stored only in the names of the files, so it survives restarts and needs nothing in the log.
+import { causeAndWayOut, fileErrorIn } from "../../library/node/directory/file-errors.js";
+import { Closed, Overloaded, Unavailable } from "../../library/replica/calls/errors.js";
+import type { Clock } from "../../library/replica/ports.js";
+import type { Logger, StateSnapshot } from "../../library/replica/status.js";
+import type { BackupDirectory } from "./backup-directory.js";
+import { Activity, BACKUP_TOPIC, decodeTurn, encodeReport, REPORT_MS } from "./backup-turns.js";
+
+/** After a failure a member pauses for this long, or for the interval if that is shorter. */
+const RETRY_MS = 60_000;
+/** After this time with one backup, as on a network file system that hangs, a member leaves the turn to others. */
+const STUCK_MS = 3_600_000;
+/** Time to learn of the last backup after a start, or to pass on the turn, before the alarm is raised. */
+const GRACE_MS = 15_000;
+/** A backup that is further in the future was dated by a wrong clock, and must not postpone the next one. */
+const SKEW_MS = 60_000;
+
+export interface BackupPlan {
+  readonly directory: string;
+  readonly intervalMs: number;
+  readonly keep: number;
+}
+
+type Directory = Pick<BackupDirectory, "open" | "save">;
+
+export interface BackupPorts {
+  readonly replica: {
+    readonly isLearner: boolean;
+    status(): { readonly id: number; readonly isServing: boolean };
+    read(query: { readonly kind: "revision" }): Promise<unknown>;
+    snapshot(): Promise<StateSnapshot>;
+    askLeader(question: Uint8Array, options: { readonly topic: number }): Promise<Uint8Array>;
+  };
+  /** Null until the member has joined its cluster. */
+  readonly directory: () => Directory | null;
+  readonly clock: Clock;
+  readonly logger: Pick<Logger, "info" | "warn">;
+}
+
+export class ScheduledBackups {
+  readonly #plan: BackupPlan;
+  readonly #ports: BackupPorts;
+  readonly #stopping = new AbortController();
+  readonly #startedAt: number;
+  #timer: unknown;
+  #directory: Directory | null = null;
+  /** Opening the directory or saving a backup, with the monotonic time of its start. */
+  #work: { readonly done: Promise<void>; readonly since: number; readonly isSaving: boolean } | null = null;
+  #failure: { readonly at: number; readonly text: string } | null = null;
+  #lastAt = 0;
+  #ownAt = 0;
+  #wasOverdue = false;
+
+  constructor(plan: BackupPlan, ports: BackupPorts) {
+    this.#plan = plan;
+    this.#ports = ports;
+    this.#startedAt = ports.clock.now();
+    this.#tick();
+  }
+
+  get intervalMs(): number {
+    return this.#plan.intervalMs;
+  }
+
+  /** When the cluster's last verified backup was begun, in milliseconds since 1970; 0 if none is known. */
+  get lastAt(): number {
+    return this.#lastAt;
+  }
+
+  alarms(): string[] {
+    return [this.#overdueText(), this.#failure?.text].filter((text) => text !== undefined);
+  }
+
+  /** Abandons a backup in progress, and resolves when its file is deleted. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    this.#ports.clock.cancel(this.#timer);
+    await this.#work?.done;
+  }
+
+  #tick(): void {
+    const { clock, logger } = this.#ports;
+    this.#timer = clock.at(clock.now() + REPORT_MS, () => this.#tick());
+    // The clock may have been set back.
+    this.#lastAt = this.#latest([this.#lastAt]);
+    const overdue = this.#overdueText();
+    if (overdue !== undefined && !this.#wasOverdue) logger.warn({}, overdue);
+    if (overdue === undefined && this.#wasOverdue) logger.info({}, "backups are on schedule again");
+    this.#wasOverdue = overdue !== undefined;
+    if (this.#directory === null) {
+      const directory = this.#ports.directory();
+      if (directory === null) return;
+      this.#directory = directory;
+      this.#begin(false, () => this.#open(directory));
+    }
+    void this.#report(this.#directory);
+  }
+
+  async #report(directory: Directory): Promise<void> {
+    const { replica } = this.#ports;
+    const report = encodeReport({
+      ...{ id: replica.status().id, activity: this.#activity(), isDue: this.#isDue() },
+      ...{ lastAt: this.#lastAt, ownAt: this.#ownAt, failedAt: this.#failure?.at ?? 0 },
+    });
+    const answer = await replica.askLeader(report, { topic: BACKUP_TOPIC }).catch((error: unknown) => {
+      // Without a leader there are no backups, which the alarm reports in time.
+      if (error instanceof Unavailable || error instanceof Overloaded || error instanceof Closed) return null;
+      throw error;
+    });
+    if (answer === null || this.#stopping.signal.aborted) return;
+    const { isYours, lastTimes } = decodeTurn(answer);
+    this.#learn(lastTimes);
+    if (isYours && this.#isDue()) this.#begin(true, () => this.#save(directory));
+  }
+
+  #activity(): number {
+    const { clock, replica } = this.#ports;
+    if (this.#work !== null) {
+      return this.#work.isSaving && clock.now() - this.#work.since < STUCK_MS
+        ? Activity.saving
+        : Activity.unable;
+    }
+    const sinceFailure = Math.abs(clock.wallNow() - (this.#failure?.at ?? 0));
+    const isPausing = sinceFailure < Math.min(RETRY_MS, this.intervalMs);
+    return isPausing || replica.isLearner || !replica.status().isServing ? Activity.unable : Activity.idle;
+  }
+
+  #isDue(): boolean {
+    return (
+      this.#activity() === Activity.idle && this.#ports.clock.wallNow() - this.#lastAt >= this.intervalMs
+    );
+  }
+
+  #begin(isSaving: boolean, work: () => Promise<void>): void {
+    const done = work()
+      .catch((error: Error) => this.#fail(error))
+      .finally(() => {
+        this.#work = null;
+      });
+    this.#work = { done, since: this.#ports.clock.now(), isSaving };
+  }
+
+  async #open(directory: Directory): Promise<void> {
+    const files = await directory.open();
+    this.#ownAt = this.#latest(files.filter(({ isOwn }) => isOwn).map(({ at }) => at));
+    this.#learn(files.map(({ at }) => at));
+  }
+
+  async #save(directory: Directory): Promise<void> {
+    const { replica, clock, logger } = this.#ports;
+    const at = Math.floor(clock.wallNow() / 1000) * 1000;
+    // After a linearizable read, the state has every write that was acknowledged before the time in the name.
+    await replica.read({ kind: "revision" });
+    const saved = await directory.save(at, () => replica.snapshot(), this.#stopping.signal);
+    this.#ownAt = at;
+    this.#failure = null;
+    this.#learn([at]);
+    logger.info(saved, "saved and verified a backup");
+  }
+
+  #fail(error: Error): void {
+    if (this.#stopping.signal.aborted) return;
+    const { directory } = this.#plan;
+    const ofFile = fileErrorIn(error);
+    const cause = ofFile === null ? error.message : causeAndWayOut(ofFile, directory, false);
+    const text = `cannot save a backup in ${directory}: ${cause}`;
+    if (text !== this.#failure?.text) this.#ports.logger.warn({}, text);
+    this.#failure = { at: Math.floor(this.#ports.clock.wallNow()), text };
+  }
+
+  #learn(times: readonly number[]): void {
+    const last = this.#latest([this.#lastAt, ...times]);
+    // Another member has taken over. Times of backups are rounded down to seconds.
+    if (this.#failure !== null && last > this.#lastAt && last + 1000 > this.#failure.at) this.#failure = null;
+    this.#lastAt = last;
+  }
+
+  #latest(times: readonly number[]): number {
+    const limit = this.#ports.clock.wallNow() + SKEW_MS;
+    return times.reduce((latest, at) => (at > latest && at <= limit ? at : latest), 0);
+  }
+
+  #overdueText(): string | undefined {
+    const { clock } = this.#ports;
+    const runningMs = clock.now() - this.#startedAt;
+    const ageMs = this.#lastAt === 0 ? runningMs : clock.wallNow() - this.#lastAt;
+    if (runningMs < GRACE_MS || ageMs < 2 * this.intervalMs + GRACE_MS) return undefined;
+    const since = this.#lastAt === 0 ? "this member started" : new Date(this.#lastAt).toISOString();
+    return `no backup has succeeded since ${since}; check that the cluster has a leader, and the other alarms of all members`;
+  }
+}

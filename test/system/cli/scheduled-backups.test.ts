@@ -1,0 +1,56 @@
+// Scheduled backups of two members and a witness with the same flags, into one directory.
+import assert from "node:assert/strict";
+import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { startSynod } from "../../support/process.js";
+import { RealCluster } from "../../support/real-cluster.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
+import { until } from "../../support/until.js";
+
+const LAST = "synod_backup_last_success_timestamp_seconds";
+
+test("backups go on when a member is killed, and a failure is an alarm until it is mended", async (t) => {
+  const folder = join(scratchFolder(), "backups");
+  const flags = ["--backup-dir", folder, "--backup-interval", "1s", "--backup-keep", "2"];
+  const cluster = await RealCluster.start(3, { flags, witness: 2 });
+  t.after(() => cluster.close());
+  const outputs = () => cluster.outputs;
+  const client = (i: number, ...args: string[]) => startSynod([...args, "--endpoints", cluster.endpoint(i)]);
+  await client(0, "put", "key", "value").succeeded();
+  const putAt = Date.now() / 1000;
+  for (const i of [0, 1]) await until(async () => (await cluster.metric(i, LAST)) > putAt, outputs);
+
+  const saved = () => readdirSync(folder).filter((name) => name.endsWith(".snap"));
+  const killed = saved().sort().at(-1)!.endsWith("-1.snap") ? 0 : 1;
+  const other = 1 - killed;
+  await cluster.signal(killed, "SIGKILL");
+  await until(
+    () => saved().length === 2 && saved().every((name) => name.endsWith(`-${other + 1}.snap`)),
+    outputs,
+  );
+
+  await cluster.signal(other, "SIGTERM");
+  renameSync(folder, `${folder}-old`);
+  writeFileSync(folder, "");
+  await cluster.restart(other);
+  await until(async () => /cannot save a backup in /.test(cluster.members[other]!.output), outputs);
+  assert.match(await client(other, "endpoint", "status").succeeded(), /cannot save a backup in .*in the way/);
+  rmSync(folder);
+  await until(async () => (await cluster.metric(other, LAST)) > 0, outputs);
+  assert.doesNotMatch(await client(other, "endpoint", "status").succeeded(), /backup/);
+
+  const files = readdirSync(`${folder}-old`).sort();
+  assert.ok(
+    files.every((name) => name.endsWith(".snap")),
+    files.join(),
+  );
+  const restore = [
+    "snapshot",
+    "restore",
+    join(`${folder}-old`, files[0]!),
+    "--data-dir",
+    `${folder}-restored`,
+  ];
+  assert.match(await startSynod(restore).succeeded(), /restored 1 key at revision 2/);
+});
