@@ -30,7 +30,7 @@ export function describeValue(value: Value): string {
 export function describeMessage(m: Message): string {
   switch (m.kind) {
     case "prepare":
-      return `prepare ${describeBallot(m.ballot)} from=${m.fromSlot}`;
+      return `prepare ${describeBallot(m.ballot)} from=${m.fromSlot}${m.released ? ` released=${describeBallot(m.released)}` : ""}`;
     case "promise": {
       const votes = m.accepted.map((a) => `${a.slot}:${describeBallot(a.ballot)}:${describeValue(a.value)}`);
       const faulty = m.faulty.map((f) => `${f.from}-${describeSlot(f.to)}:${describeBallot(f.ballot)}`);
@@ -48,10 +48,12 @@ export function describeMessage(m: Message): string {
     }
     case "reject":
       return `reject ${describeBallot(m.ballot)} promised=${describeBallot(m.promised)}`;
-    case "heartbeat":
-      return `heartbeat ${describeBallot(m.ballot)} chosenUpTo=${m.chosenUpTo}${m.quorumConnected ? "" : " alone"}`;
+    case "heartbeat": {
+      const notes = `${m.quorumConnected ? "" : " alone"}${m.lease ? ` lease=${m.lease.ms}` : ""}`;
+      return `heartbeat ${describeBallot(m.ballot)} chosenUpTo=${m.chosenUpTo}${notes}`;
+    }
     case "heartbeatAck":
-      return `heartbeatAck ${describeBallot(m.ballot)}`;
+      return `heartbeatAck ${describeBallot(m.ballot)}${m.leaseUntil === undefined ? "" : " granted"}`;
     case "canvass":
       return `canvass chosenUpTo=${m.chosenUpTo}`;
     case "canvassReply": {

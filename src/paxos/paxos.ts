@@ -22,15 +22,18 @@ import {
   transfer,
 } from "./steps/leadership.js";
 import { onLearn, onLearned } from "./steps/learning.js";
+import { noteWrites } from "./steps/leasing.js";
 import { onAccepted, onSynced, proposeWaiting, watchProposals } from "./steps/proposing.js";
 import {
   announceChosen,
   handOver,
+  holdsLease,
   onForward,
   onForwarded,
   onHeartbeatAck,
   onReadIndex,
   onReadIndexReply,
+  readByLease,
   startReadRound,
   tellCallers,
 } from "./steps/serving.js";
@@ -106,6 +109,11 @@ export class Paxos {
     return this.state.acceptor.promised;
   }
 
+  /** Whether it would answer a read without asking anyone, if its clock showed `now` (R2). */
+  holdsLease(now: number): boolean {
+    return holdsLease(this.state, now);
+  }
+
   /** While this replica leads: the slot up to which `replica` has told it that everything is on its disk. */
   syncedUpTo(replica: ReplicaId): Slot {
     return syncedUpTo(this.state, replica);
@@ -167,6 +175,9 @@ export class Paxos {
       case "saveRoster":
         if (p.isLeading) p.proposer.roster = event.value;
         return;
+      case "leaseTerms":
+        p.lease.terms = event.terms;
+        return;
       case "digest":
         onDigest(p, event.slot, event.digest, now, outbox);
         return;
@@ -208,6 +219,7 @@ export class Paxos {
     handOver(p, now, outbox);
     proposeWaiting(p, now, outbox);
     watchLost(p, now, outbox);
+    readByLease(p, now, outbox);
     startReadRound(p, now, outbox);
     tellCallers(p, outbox);
     announceChosen(p, now, outbox);
@@ -219,6 +231,7 @@ export class Paxos {
       outbox.records.push({ kind: "chosen", upTo: p.recordedUpTo });
       p.unsyncedChosen.push({ turn: outbox.turn, upTo: p.recordedUpTo });
     }
+    noteWrites(p, outbox);
     noticeLeader(p, now, outbox);
     this.deadline = deadlineOf(p, now);
     assert(p.learner.compactedUpTo <= p.learner.chosenUpTo, "compactedUpTo <= chosenUpTo");

@@ -60,19 +60,19 @@ const CASES: readonly [string, string, (disk: MemoryDisk) => void, RegExp][] = [
     "a promise",
     "compacted",
     (disk) => flipFile(disk, "promise-a", flipSector),
-    /promise-a has format 10, but this version supports 2:/,
+    /promise-a has format 10, but this version supports 3:/,
   ],
   [
     "the other promise",
     "compacted",
     (disk) => flipFile(disk, "promise-b", flipSector),
-    /promise-b has format 10, but this version supports 2:/,
+    /promise-b has format 10, but this version supports 3:/,
   ],
   [
     "an older promise",
     "killed-promise-1",
     (disk) => flipFile(disk, "promise-b", flipSector),
-    /promise-b has format 9, but this version supports 2:/,
+    /promise-b has format 9, but this version supports 3:/,
   ],
   [
     "a segment",

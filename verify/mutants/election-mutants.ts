@@ -22,8 +22,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     also: [
       {
         file: SERVING,
-        find: "if (!proposer.phaseOne.isCovered(slot + 1, p.membership))",
-        replace: "if (slot < 0)",
+        find: "return proposer.phaseOne.isCovered(slot + 1, p.membership);",
+        replace: "return true;",
       },
     ],
   },
@@ -73,8 +73,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     name: "F25",
     what: "who is handed the leadership is refused, for the others have just heard the leader",
     file: LEADERSHIP,
-    find: "p.election.see(m.ballot);\n    startPrepare(p, now, out);",
-    replace: "p.election.see(m.ballot);\n    p.election.postpone(now, 0, 0);",
+    find: "startPrepare(p, now, out, m.hadLease === true ? m.ballot : 0);",
+    replace: "p.election.postpone(now, 0, 0);",
   },
   {
     name: "F28",

@@ -39,9 +39,17 @@ test("format 1 can be read and means that nothing is compacted, and a newer form
   const old = state({ promised: 65537 * 2 ** 20, lowest: 3, highest: 9 });
   assert.deepEqual(decodePromise(ofFormat(1, old), "promise-b"), old);
   assert.throws(
-    () => decodePromise(ofFormat(3, old), "promise-b"),
-    /promise-b has format 3.*supports 2: start/,
+    () => decodePromise(ofFormat(4, old), "promise-b"),
+    /promise-b has format 4.*supports 3: start/,
   );
+});
+
+test("a lease takes format 3, and the longer one of two copies counts", () => {
+  const [none, long] = [state({ highest: 2 }), state({ leaseMs: 550 })];
+  assert.deepEqual([encodePromise(none)[8], encodePromise(long)[8]], [2, 3]);
+  assert.deepEqual(decodePromise(encodePromise(long), "promise-a"), long);
+  assert.deepEqual(newestOf([none, long]), { ...none, leaseMs: 550 });
+  assert.equal(isBehind(none, newestOf([none, long])), true);
 });
 
 test("one changed bit anywhere makes a copy invalid", () => {

@@ -14,6 +14,8 @@ const MAGIC = 0x504e5953;
 const FORMAT = 2;
 /** Format 1 did not record compaction. Otherwise its fields are the same. */
 const FORMAT_WITHOUT_COMPACTION = 1;
+/** Used only while the replica grants leases, which a release that knows only format 2 would not keep to (R4). */
+const FORMAT_WITH_LEASE = 3;
 const BYTES = 512;
 
 /** Where the log begins. These numbers never decrease. */
@@ -30,18 +32,21 @@ export interface PromiseState extends Manifest {
   readonly promised: Ballot;
   /** All segments from `lowest` to `highest` exist. Both are 0 if there are none yet. */
   readonly highest: number;
+  /** The longest lease that the replica grants. Missing if it grants none. */
+  readonly leaseMs?: number;
 }
 
 export function encodePromise(state: PromiseState): Uint8Array {
   const bytes = new Uint8Array(BYTES);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, MAGIC, true);
-  view.setUint32(8, FORMAT, true);
+  view.setUint32(8, state.leaseMs ? FORMAT_WITH_LEASE : FORMAT, true);
   writeU53(view, 12, state.promised);
   view.setUint32(20, state.lowest, true);
   view.setUint32(24, state.highest, true);
   writeU53(view, 28, state.compactedUpTo);
   writeU53(view, 36, state.sequence);
+  writeU53(view, 44, state.leaseMs ?? 0);
   view.setUint32(4, crc32(bytes, 0, 8), true);
   return bytes;
 }
@@ -52,9 +57,9 @@ export function decodePromise(bytes: Uint8Array, name: string): PromiseState | n
   const view = new DataView(bytes.buffer, bytes.byteOffset, BYTES);
   if (view.getUint32(0, true) !== MAGIC || view.getUint32(4, true) !== crc32(bytes, 0, 8)) return null;
   const format = view.getUint32(8, true);
-  if (format !== FORMAT && format !== FORMAT_WITHOUT_COMPACTION) {
+  if (format < FORMAT_WITHOUT_COMPACTION || format > FORMAT_WITH_LEASE) {
     throw new DataDirectoryError(
-      `${name} has format ${format}, but this version supports ${FORMAT}: start a version that supports it`,
+      `${name} has format ${format}, but this version supports ${FORMAT_WITH_LEASE}: start a version that supports it`,
     );
   }
   return {
@@ -64,6 +69,7 @@ export function decodePromise(bytes: Uint8Array, name: string): PromiseState | n
     // These bytes are zero in format 1.
     compactedUpTo: readU53(view, 28),
     sequence: readU53(view, 36),
+    ...(format === FORMAT_WITH_LEASE && { leaseMs: readU53(view, 44) }),
   };
 }
 
@@ -90,7 +96,12 @@ export function newestOf(copies: readonly (PromiseState | null)[]): PromiseState
     // Take these fields from a single copy, because a batch number is meaningless without its segment.
     if (hasOlderManifest(newest, copy)) newest = copy;
   }
-  return { ...newest, promised };
+  const leaseMs = longestLease(copies);
+  return { ...newest, promised, ...(leaseMs > 0 && { leaseMs }) };
+}
+
+function longestLease(copies: readonly (PromiseState | null)[]): number {
+  return Math.max(0, ...copies.map((copy) => copy?.leaseMs ?? 0));
 }
 
 function hasOlderManifest(one: PromiseState, other: PromiseState): boolean {
@@ -99,7 +110,8 @@ function hasOlderManifest(one: PromiseState, other: PromiseState): boolean {
 
 /** Whether a copy is unreadable or older than `known`. */
 export function isBehind(copy: PromiseState | null, known: PromiseState): boolean {
-  return copy === null || copy.promised < known.promised || hasOlderManifest(copy, known);
+  if (copy === null || (copy.leaseMs ?? 0) < (known.leaseMs ?? 0)) return true;
+  return copy.promised < known.promised || hasOlderManifest(copy, known);
 }
 
 /** Reads both copies; null for one that is missing or unreadable. Changes nothing. */
@@ -115,8 +127,13 @@ export async function readPromises(disk: Disk, files: readonly string[]): Promis
 export class PromiseFiles {
   readonly #files: readonly DiskFile[];
   readonly #inFlight: InFlight;
+  /** Goes into every write from now on. */
+  leaseMs: number;
+  #writtenLeaseMs: number;
 
-  private constructor(files: readonly DiskFile[]) {
+  private constructor(files: readonly DiskFile[], leaseMs: number) {
+    this.leaseMs = leaseMs;
+    this.#writtenLeaseMs = leaseMs;
     this.#files = files;
     this.#inFlight = new InFlight();
   }
@@ -147,13 +164,22 @@ export class PromiseFiles {
     if (made === 1) await disk.syncDirectory();
     // A process that was killed may not have synced this copy, and it is the good one while the first is written.
     await settled((done) => files[1]!.sync(done));
-    return new PromiseFiles(files);
+    return new PromiseFiles(files, longestLease(copies ?? []));
+  }
+
+  /** Whether `leaseMs` is not in both copies yet. */
+  get isLeaseDue(): boolean {
+    return this.leaseMs !== this.#writtenLeaseMs;
   }
 
   /** Writes and syncs one copy, then the other. Calls `whenDone` after that, or at the first failure. */
-  write(state: PromiseState, whenDone: DiskCallback): void {
-    const bytes = encodePromise(state);
-    const done = this.#inFlight.step(whenDone);
+  write(state: Omit<PromiseState, "leaseMs">, whenDone: DiskCallback): void {
+    const { leaseMs } = this;
+    const bytes = encodePromise({ ...state, leaseMs });
+    const done = this.#inFlight.step((error: Error | null) => {
+      this.#writtenLeaseMs = leaseMs;
+      whenDone(error);
+    });
     writeSynced(this.#files[0]!, 0, bytes, (error) => {
       if (error !== null) done(error);
       else writeSynced(this.#files[1]!, 0, bytes, done);

@@ -1,9 +1,11 @@
 // What the protocol core gets from the log at startup: votes, values known to be chosen after a gap, and slots whose
 // records may be lost (A4).
+
 import type { Ballot, Slot } from "../../paxos/terms/ballot.js";
 import type { Accepted, ChosenEntry, Faulty } from "../../paxos/terms/message.js";
 import type { LogReader } from "./log-reader.js";
-import { CHOSEN, type SlotIndex, VOTE } from "./slot-index.js";
+import type { LogParts } from "./open-log.js";
+import { CHOSEN, VOTE } from "./slot-index.js";
 
 /** The most bytes of values after a gap that are passed to the core. It gets the rest from other replicas. */
 const LEARNED_BYTES = 64 * 1024 * 1024;
@@ -21,10 +23,12 @@ export interface Recovered {
   readonly faulty: Faulty[];
   /** How many places in the log could not be read. */
   readonly damaged: number;
+  /** The longest lease that an earlier run may have granted. Missing if it granted none. */
+  readonly leaseMs?: number;
 }
 
 export async function recoveredState(
-  log: { readonly index: SlotIndex; readonly promised: Ballot; readonly damaged: number },
+  log: Pick<LogParts, "index" | "promised" | "promises" | "damaged">,
   reader: LogReader,
   appliedUpTo: Slot,
 ): Promise<Recovered> {
@@ -48,5 +52,15 @@ export async function recoveredState(
   }
   const faulty = index.faultyAfter(chosenUpTo);
   const { compactedUpTo } = index;
-  return { promised, chosenUpTo, compactedUpTo, accepted, learned, faulty, damaged };
+  const { leaseMs } = log.promises;
+  return {
+    promised,
+    chosenUpTo,
+    compactedUpTo,
+    accepted,
+    learned,
+    faulty,
+    damaged,
+    ...(leaseMs > 0 && { leaseMs }),
+  };
 }

@@ -182,6 +182,16 @@ export class Wal {
     this.#next();
   }
 
+  /** The longest lease that this replica grants (R4). The proof for the next `append` covers it. */
+  saveLease(ms: number): void {
+    this.#promises.leaseMs = ms;
+  }
+
+  /** Whether the copies of the promise must be written, although the promise is the same. */
+  get #areCopiesDue(): boolean {
+    return this.#compaction.isDue || this.#promises.isLeaseDue;
+  }
+
   #raisePromise(ballot: Ballot): void {
     if (ballot > this.#promised && ballot > this.#waitingPromise) this.#waitingPromise = ballot;
   }
@@ -256,7 +266,7 @@ export class Wal {
   /** Decides what to do next. Called when something was appended or a batch is complete. */
   #next(): void {
     if (this.#busy || this.#failure !== null) return;
-    if (this.#compaction.isDue) {
+    if (this.#areCopiesDue) {
       this.#begin(0);
     } else if (this.#waiting.length === 0 && this.#waitingPromise === 0) {
       this.#urgent = false;
@@ -320,7 +330,7 @@ export class Wal {
     this.#waitingPromise = 0;
     const spokenUpTo = Math.max(this.#assembler.maxSlot, this.#index.watermark);
     // A promise or a compaction alone needs no batch, but records and the mark do.
-    const isAlone = records.length === 0 && (promise !== this.#promised || this.#compaction.isDue);
+    const isAlone = records.length === 0 && (promise !== this.#promised || this.#areCopiesDue);
     const length = isAlone ? 0 : this.#assembler.assemble(records, flags);
     if (length === 0 || this.#segments.fits(length)) {
       this.#writePromise(promise, length);
@@ -355,7 +365,7 @@ export class Wal {
    */
   #writePromise(promised: Ballot, length: number): void {
     const highest = this.#segments.index;
-    if (promised === this.#promised && highest === this.#highest && !this.#compaction.isDue) {
+    if (promised === this.#promised && highest === this.#highest && !this.#areCopiesDue) {
       this.#writeBatch(length);
       return;
     }

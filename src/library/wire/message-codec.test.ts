@@ -137,6 +137,25 @@ test("a message that is cut short or has extra bytes is rejected", () => {
   );
 });
 
+test("the fields for leases are read back, after the bytes that 0.2.0 knows", () => {
+  const added: Record<string, object> = {
+    prepare: { released: 65537 },
+    heartbeat: { lease: { ms: 550, until: 2 ** 40 } },
+    heartbeatAck: { leaseUntil: 2 ** 40 },
+    transfer: { hadLease: true },
+  };
+  fc.assert(
+    fc.property(message, (plain) => {
+      const sent = { ...plain, ...added[plain.kind] };
+      const [before, bytes] = [encode(plain).slice(), encode(sent).slice()];
+      assert.deepEqual(decodeMessage(bytes), sent);
+      assert.deepEqual(bytes.subarray(0, before.length), before);
+      assert.equal(decodeMessage(Uint8Array.of(...bytes, 0)), null);
+    }),
+    { numRuns: 300 },
+  );
+});
+
 test("values are views of the bytes received, not copies", () => {
   const bytes = encode({
     kind: "accept",

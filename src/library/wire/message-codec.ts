@@ -135,6 +135,7 @@ function encodeNumbers(message: NumberMessage, writer: ByteWriter): void {
     case "prepare":
       writer.varint(message.ballot);
       writer.varint(message.fromSlot);
+      if (message.released !== undefined) writer.varint(message.released);
       break;
     case "reject":
       writer.varint(message.ballot);
@@ -148,6 +149,9 @@ function encodeNumbers(message: NumberMessage, writer: ByteWriter): void {
       writer.varint(message.emptyAbove);
       writer.u8(message.full ? 1 : 0);
       writeDigests(writer, message.digests);
+      if (message.lease === undefined) break;
+      writer.varint(message.lease.ms);
+      writer.varint(message.lease.until);
       break;
     case "heartbeatAck":
       writer.varint(message.ballot);
@@ -157,6 +161,7 @@ function encodeNumbers(message: NumberMessage, writer: ByteWriter): void {
       writer.varint(message.digest);
       writer.u8(message.damaged ? 1 : 0);
       writer.u8(message.full ? 1 : 0);
+      if (message.leaseUntil !== undefined) writer.varint(message.leaseUntil);
       break;
     case "canvass":
       writer.varint(message.round);
@@ -192,6 +197,7 @@ function encodeNumbers(message: NumberMessage, writer: ByteWriter): void {
     case "transfer":
       writer.varint(message.ballot);
       writer.varint(message.to);
+      if (message.hadLease) writer.u8(1);
       break;
     default:
       unreachable(message);
@@ -203,8 +209,25 @@ export function decodeMessage(bytes: Uint8Array): PeerMessage | null {
   const reader = new ByteReader(bytes);
   const kind = KIND_OF.get(reader.u8());
   if (kind === undefined) return null;
-  const message = decodeFields(kind, reader);
+  const fields = decodeFields(kind, reader);
+  const message = reader.atEnd ? fields : withLeaseFields(fields, reader);
   return reader.failed || !reader.atEnd ? null : message;
+}
+
+/** These come last, and only from protocol version 5 on (V7). All of them are numbers from 1, like slots. */
+function withLeaseFields(message: PeerMessage, r: ByteReader): PeerMessage | null {
+  switch (message.kind) {
+    case "prepare":
+      return { ...message, released: readSlot(r) };
+    case "heartbeat":
+      return { ...message, lease: { ms: readSlot(r), until: readSlot(r) } };
+    case "heartbeatAck":
+      return { ...message, leaseUntil: readSlot(r) };
+    case "transfer":
+      return readBoolean(r) ? { ...message, hadLease: true } : null;
+    default:
+      return null;
+  }
 }
 
 function decodeFields(kind: PeerMessage["kind"], reader: ByteReader): PeerMessage {

@@ -5,6 +5,7 @@
 import { ByteReader, ByteWriter } from "../../base/bytes.js";
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
+import type { LeaseTerms } from "../terms/lease-terms.js";
 import { KIND_ROSTER, type Value } from "../terms/value.js";
 import type { Genesis } from "./genesis.js";
 
@@ -43,6 +44,8 @@ export interface Roster {
   readonly version: number;
   /** Sorted by id. */
   readonly members: readonly Member[];
+  /** The leases that leaders ask for (R2). Missing: none. */
+  readonly lease?: LeaseTerms;
 }
 
 /** A roster that was chosen, and its bytes, which later versions may have extended. */

@@ -57,6 +57,8 @@ export class Proposer {
   preparedAt: number;
   /** The candidate's own promise counts once this turn is synced (P1). */
   promiseTurn: number;
+  /** The ballot whose leader handed over to this one, and gave up a lease (R5); 0 if none did. */
+  released: Ballot;
   firstSlot: Slot;
   nextSlot: Slot;
   /** The value of `emptyAbove` in the heartbeats of this ballot, and the first slot of the membership it is for. */
@@ -85,6 +87,7 @@ export class Proposer {
     this.startedAt = 0;
     this.preparedAt = 0;
     this.promiseTurn = 0;
+    this.released = 0;
     this.firstSlot = 1;
     this.nextSlot = 1;
     this.emptyAbove = LAST_SLOT;

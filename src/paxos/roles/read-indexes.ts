@@ -18,6 +18,9 @@ export interface ReadRequest {
 /** The number of the read that a replica itself makes if its log has lost its end (A8). Those of clients are from 1. */
 export const OWN_READ = 0;
 
+/** Added to the id of a request for `OWN_READ`. Votes depend on its answer, so that must not depend on clocks. */
+const NEEDS_QUORUM = 2 ** 52;
+
 /** The requests that a heartbeat round will confirm; `slot` was `chosenUpTo` when the round started. */
 export interface ReadRound {
   readonly round: number;
@@ -98,7 +101,7 @@ export class ReadIndexes {
     this.askedOf = ballot;
     this.askedVia = via;
     if (this.fresh.length === 0) return 0;
-    const id = this.nextId;
+    const id = this.nextId + (this.fresh.includes(OWN_READ) ? NEEDS_QUORUM : 0);
     this.nextId += 1;
     this.attempts.push({ id, reads: this.fresh, at: now, isRepeated: false });
     if (this.attempts.length > ATTEMPTS) {
@@ -136,6 +139,13 @@ export class ReadIndexes {
   /** At the leader: adds a request for the next heartbeat round. */
   enqueue(request: ReadRequest): void {
     if (this.waiting.length < WAITING_READS) this.waiting.push(request);
+  }
+
+  /** At the leader: removes and returns the waiting requests that a lease may answer. */
+  takeForLease(): ReadRequest[] {
+    const { waiting } = this;
+    this.waiting = waiting.filter(({ id }) => id >= NEEDS_QUORUM);
+    return waiting.filter(({ id }) => id < NEEDS_QUORUM);
   }
 
   /** At the leader: the heartbeat round `round` starts now and will confirm all waiting requests. */

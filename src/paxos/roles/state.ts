@@ -13,6 +13,7 @@ import { Flows } from "./flow.js";
 import { Forwarding } from "./forwarding.js";
 import { Heartbeats } from "./heartbeats.js";
 import { Learner } from "./learner.js";
+import { Grant, Lease } from "./lease.js";
 import { type Caller, Proposer } from "./proposer.js";
 import { OWN_READ, ReadIndexes } from "./read-indexes.js";
 
@@ -27,6 +28,8 @@ export interface RecoveredState {
   /** Values known to be chosen above `chosenUpTo`, after a gap. */
   readonly learned: readonly ChosenEntry[];
   readonly faulty: readonly Faulty[];
+  /** The last `leaseMs` of an outbox that was saved. Missing or 0: it has granted no lease. */
+  readonly leaseMs?: number;
 }
 
 export interface PaxosOptions {
@@ -65,6 +68,8 @@ export class PaxosState {
   readonly election: Election;
   readonly heartbeats: Heartbeats;
   readonly reads: ReadIndexes;
+  readonly lease: Lease;
+  readonly grant: Grant;
   readonly catchUp: CatchUp;
   readonly forwarding: Forwarding;
   readonly digests: Digests;
@@ -137,6 +142,8 @@ export class PaxosState {
     );
     this.heartbeats = new Heartbeats();
     this.reads = new ReadIndexes(options.incarnation);
+    this.lease = new Lease();
+    this.grant = new Grant(options.self, recovered.promised, recovered.leaseMs ?? 0, options.now);
     this.catchUp = new CatchUp();
     this.forwarding = new Forwarding(options.self, options.incarnation);
     this.digests = new Digests();
@@ -225,6 +232,8 @@ export class PaxosState {
       election: this.election.copy(),
       heartbeats: this.heartbeats.copy(),
       reads: this.reads.copy(),
+      lease: this.lease.copy(),
+      grant: this.grant.copy(),
       catchUp: this.catchUp.copy(),
       forwarding: this.forwarding.copy(),
       digests: this.digests.copy(),

@@ -3,16 +3,26 @@
 
 import type { PaxosState } from "../roles/state.js";
 import { type ReplicaId, replicaOf, type Slot } from "../terms/ballot.js";
-import type { AcceptMessage, HeartbeatMessage, PrepareMessage, StateDigest } from "../terms/message.js";
+import type {
+  AcceptMessage,
+  HeartbeatAckMessage,
+  HeartbeatMessage,
+  PrepareMessage,
+  StateDigest,
+} from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";
 import { onVoices } from "./diverging.js";
 import { onWatermark } from "./learning.js";
+import { grantLease, isBarred } from "./leasing.js";
 import { stopLeading } from "./stepping-down.js";
 import { voidsByHeartbeat } from "./voiding.js";
 
 export function onPrepare(p: PaxosState, from: ReplicaId, m: PrepareMessage, now: number, out: Outbox): void {
   if (replicaOf(m.ballot) !== from) return;
   p.election.see(m.ballot);
+  if (m.released !== undefined) p.grant.release(m.released);
+  // The candidate asks again, and gets its promise when the grant has ended.
+  if (isBarred(p, m.ballot, now)) return;
   const before = p.acceptor.promised;
   if (!p.acceptor.prepare(m.ballot)) {
     out.send([from], { kind: "reject", ballot: m.ballot, promised: p.acceptor.promised });
@@ -35,7 +45,7 @@ function promiseElsewhere(p: PaxosState, now: number, out: Outbox): void {
 }
 
 export function onAccept(p: PaxosState, from: ReplicaId, m: AcceptMessage, now: number, out: Outbox): void {
-  if (replicaOf(m.ballot) !== from) return;
+  if (replicaOf(m.ballot) !== from || isBarred(p, m.ballot, now)) return;
   const before = p.acceptor.promised;
   if (!p.acceptor.admits(m.ballot)) {
     out.send([from], { kind: "reject", ballot: m.ballot, promised: p.acceptor.promised });
@@ -89,9 +99,9 @@ export function onHeartbeat(
   onWatermark(p, from, m.ballot, m.chosenUpTo, now + p.heartbeatMs, out);
   onVoices(p, m.digests, now, out);
   p.isQuorumFull = m.full;
-  const damaged = voidsByHeartbeat(p, m, out);
+  const damaged = !isBarred(p, m.ballot, now) && voidsByHeartbeat(p, m, out);
   const own = p.digests.of(p.self, slotOfVoice(m.digests, from));
-  out.send([from], {
+  const ack: HeartbeatAckMessage = {
     kind: "heartbeatAck",
     ballot: m.ballot,
     round: m.round,
@@ -100,5 +110,6 @@ export function onHeartbeat(
     digest: own?.digest ?? 0,
     damaged,
     full: p.isFull,
-  });
+  };
+  out.send([from], grantLease(p, m, now, out) ? { ...ack, leaseUntil: m.lease!.until } : ack);
 }

@@ -2,16 +2,18 @@
 import { assert } from "../../base/assert.js";
 import { Flows } from "../roles/flow.js";
 import type { PaxosState } from "../roles/state.js";
-import { ballotAbove, LAST_SLOT, type ReplicaId, replicaOf } from "../terms/ballot.js";
+import { type Ballot, ballotAbove, LAST_SLOT, type ReplicaId, replicaOf } from "../terms/ballot.js";
 import type {
   CanvassMessage,
   CanvassReplyMessage,
   HeartbeatMessage,
+  PrepareMessage,
   PromiseMessage,
   RejectMessage,
   TransferMessage,
 } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";
+import { withLeaseRequest } from "./leasing.js";
 import { stopLeading } from "./stepping-down.js";
 import { emptyAbove, voidHidden } from "./voiding.js";
 import { isWitness } from "./witnessing.js";
@@ -23,7 +25,8 @@ export function onCanvass(p: PaxosState, from: ReplicaId, m: CanvassMessage, now
   const leads = p.isLeading && p.isQuorumConnected(now);
   // A candidate that knows more may have got its vote while this replica was away (E6).
   const mayLead = p.membership.voters.includes(from) || m.chosenUpTo > p.learner.chosenUpTo;
-  const willing = !leads && mayLead && p.election.isWilling(from, now, p.membership);
+  const isFree = !p.grant.keepsOut(from, now);
+  const willing = isFree && !leads && mayLead && p.election.isWilling(from, now, p.membership);
   const hears = p.election.hearsLeader(now);
   out.send([from], {
     kind: "canvassReply",
@@ -56,13 +59,16 @@ export function onTransfer(
   // Outdated: sent by an earlier leader, or another candidate has since prepared a higher ballot (P1).
   if (m.ballot < p.election.leaderBallot || m.ballot < p.acceptor.promised) return;
   p.election.see(m.ballot);
-  startPrepare(p, now, out);
+  p.grant.release(m.ballot);
+  // It may have just restarted, and still be bound to an earlier leader. Then there is an election.
+  if (p.grant.keepsOut(p.self, now)) return;
+  startPrepare(p, now, out, m.hadLease === true ? m.ballot : 0);
 }
 
 /**
  * Starts phase 1 at a new ballot, once for all slots (P2). Our own promise is durable before `prepare` is sent (P1).
  */
-export function startPrepare(p: PaxosState, now: number, out: Outbox): void {
+export function startPrepare(p: PaxosState, now: number, out: Outbox, released: Ballot = 0): void {
   if (p.proposer.phase !== "idle") stopLeading(p, now, false);
   const highest = Math.max(p.election.highestSeen, p.acceptor.promised, p.proposer.ballot);
   const ballot = ballotAbove(highest, p.self);
@@ -73,13 +79,15 @@ export function startPrepare(p: PaxosState, now: number, out: Outbox): void {
   p.catchUpUntil = 0;
   out.promise = ballot;
   p.proposer.prepare(ballot, p.learner.chosenUpTo + 1, out.turn, now);
+  p.proposer.released = released;
   sendPrepare(p, p.others, now, out);
 }
 
 export function sendPrepare(p: PaxosState, to: readonly ReplicaId[], now: number, out: Outbox): void {
-  const { ballot, firstSlot } = p.proposer;
+  const { ballot, firstSlot, released } = p.proposer;
   p.proposer.preparedAt = now;
-  if (to.length > 0) out.sendAfterSync(to, { kind: "prepare", ballot, fromSlot: firstSlot });
+  const prepare: PrepareMessage = { kind: "prepare", ballot, fromSlot: firstSlot };
+  if (to.length > 0) out.sendAfterSync(to, released === 0 ? prepare : { ...prepare, released });
 }
 
 export function onPromise(p: PaxosState, from: ReplicaId, m: PromiseMessage, now: number, out: Outbox): void {
@@ -156,7 +164,7 @@ function sendRound(p: PaxosState, round: number, to: readonly ReplicaId[], now: 
     digests: p.digests.newest(p.membership.voters),
   };
   voidHidden(p, message, out);
-  if (to.length > 0) out.send(to, message);
+  if (to.length > 0) out.send(to, withLeaseRequest(p, message, now));
 }
 
 /**
@@ -177,9 +185,10 @@ export function transfer(p: PaxosState, to: ReplicaId, now: number, out: Outbox)
   }
   if (target === 0) return false;
   const { ballot } = p.proposer;
+  const hadLease = p.lease.wasAsked;
   stopLeading(p, now, false);
   p.election.postpone(now, p.electionMs, 2 * p.electionMs);
-  out.send([target], { kind: "transfer", ballot, to: target });
+  out.send([target], { kind: "transfer", ballot, to: target, ...(hadLease && { hadLease }) });
   return true;
 }
 
@@ -235,6 +244,8 @@ function elapseIdle(p: PaxosState, now: number, out: Outbox): void {
     if (now < p.offeredUntil) election.postpone(p.offeredUntil, 0, p.electionMs / 4);
     else if (election.hearsLeader(now)) {
       election.postpone(election.heardAt, p.electionMs, 2 * p.electionMs);
+    } else if (p.grant.keepsOut(p.self, now)) {
+      election.postpone(p.grant.until, 0, p.heartbeatMs);
     } else {
       const round = election.begin(now);
       const chosenUpTo = p.learner.chosenUpTo;
@@ -242,6 +253,7 @@ function elapseIdle(p: PaxosState, now: number, out: Outbox): void {
     }
   }
   if (!election.isElectable(membership)) return;
+  if (p.grant.keepsOut(p.self, now)) return;
   // A replica that lacks too many values to propose anything catches up first, but for no longer than T (E4).
   const missing = p.catchUp.heardUpTo - p.learner.chosenUpTo;
   if (missing > p.memberships.alpha) {

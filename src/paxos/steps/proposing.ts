@@ -239,6 +239,7 @@ export function onSynced(p: PaxosState, turn: number, now: number, out: Outbox):
   while (p.unsyncedChosen.length > 0 && p.unsyncedChosen[0]!.turn <= turn) {
     p.durableUpTo = Math.max(p.durableUpTo, p.unsyncedChosen.shift()!.upTo);
   }
+  if (p.grant.unsyncedTurn <= turn) p.grant.unsyncedTurn = 0;
   if (p.proposer.phase === "preparing" && p.proposer.promiseTurn <= turn) onOwnPromiseSynced(p, now, out);
   if (!p.isLeading) return;
   p.flows.own.synced(turn, now);

@@ -136,15 +136,33 @@ function readReady(p: PaxosState, reads: readonly number[], slot: Slot, out: Out
 }
 
 /**
- * Starts a heartbeat round for the waiting reads. First the recovery must be complete: everything reported in the
- * promises is chosen, and a phase-1 quorum covers the slot after `chosenUpTo`. Only one round is in progress at a time.
+ * R2: with a lease, the leader answers the waiting reads at once. `now` was read after they arrived, so each of them
+ * takes effect at that moment, however long its answer takes from here on.
  */
-export function startReadRound(p: PaxosState, now: number, out: Outbox): void {
-  const { reads, learner, proposer } = p;
-  if (!p.isLeading || reads.waiting.length === 0 || reads.rounds.length > 0) return;
+export function readByLease(p: PaxosState, now: number, out: Outbox): void {
+  if (p.reads.waiting.length === 0 || !holdsLease(p, now)) return;
+  for (const request of p.reads.takeForLease()) answerRead(p, request, p.learner.chosenUpTo, out);
+}
+
+/** Whether this replica leads, and no slot above its `chosenUpTo` can be known to be chosen anywhere. */
+export function holdsLease(p: PaxosState, now: number): boolean {
+  return p.isLeading && p.lease.isHeld(now, p.membership, p.self) && hasRecovered(p);
+}
+
+/** Whether everything reported in the promises is chosen, and a phase-1 quorum covers the slot after `chosenUpTo`. */
+function hasRecovered(p: PaxosState): boolean {
+  const { learner, proposer } = p;
   const slot = learner.chosenUpTo;
-  if (proposer.phaseOne.recoverUpTo > slot) return;
-  if (!proposer.phaseOne.isCovered(slot + 1, p.membership)) return;
+  if (proposer.phaseOne.recoverUpTo > slot) return false;
+  return proposer.phaseOne.isCovered(slot + 1, p.membership);
+}
+
+/** R1: starts a heartbeat round for the waiting reads. Only one round is in progress at a time. */
+export function startReadRound(p: PaxosState, now: number, out: Outbox): void {
+  const { reads, learner } = p;
+  if (!p.isLeading || reads.waiting.length === 0 || reads.rounds.length > 0) return;
+  if (!hasRecovered(p)) return;
+  const slot = learner.chosenUpTo;
   sendReadRound(p, now, out);
   reads.ride(p.heartbeats.round, slot, p.membership);
   confirmReads(p, out);
@@ -163,6 +181,7 @@ export function onHeartbeatAck(
   const isVoter = p.others.includes(from);
   // A learner's damage must not make the leader take a new ballot.
   p.heartbeats.acknowledge(from, m.round, isVoter ? m : { ...m, damaged: false });
+  if (m.leaseUntil !== undefined && p.isLeading) p.lease.add(from, m.leaseUntil);
   confirmReads(p, out);
   renewBallot(p, now, out);
 }

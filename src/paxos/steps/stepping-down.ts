@@ -4,6 +4,7 @@ import type { PaxosState } from "../roles/state.js";
 /** P6: this ballot is never led again. Reads and commands that were waiting here go to the next leader. */
 export function stopLeading(p: PaxosState, now: number, soon: boolean): void {
   p.proposer.stop();
+  p.lease.giveUp();
   p.reads.stop();
   p.told = [];
   p.forwarding.handAgain();

@@ -9,17 +9,21 @@ import type { Value } from "../terms/value.js";
 /** The part of a turn's outbox that goes to the disk. */
 export interface Written {
   readonly promise: Ballot;
+  readonly leaseMs?: number | null;
   readonly records: readonly LogRecord[];
 }
 
 export class Disk {
   promised: Ballot = NO_BALLOT;
+  /** The longest lease that the replica grants (R4). */
+  leaseMs = 0;
   /** All slots up to this one are chosen, each with the value stored here. */
   chosenUpTo: Slot = 0;
   /** Each value with the ballot of the vote; 0 if it is known to be chosen because another replica said so. */
   readonly slots = new Map<Slot, { readonly value: Value; readonly ballot: Ballot }>();
 
-  write({ promise, records }: Written): void {
+  write({ promise, leaseMs, records }: Written): void {
+    this.leaseMs = leaseMs ?? this.leaseMs;
     this.promised = Math.max(this.promised, promise);
     for (const record of records) this.keep(record);
   }
@@ -41,7 +45,7 @@ export class Disk {
   }
 
   recover(): RecoveredState {
-    const { promised, chosenUpTo } = this;
+    const { promised, chosenUpTo, leaseMs } = this;
     const accepted: Accepted[] = [];
     const learned: ChosenEntry[] = [];
     for (const [slot, { value, ballot }] of [...this.slots].sort(([a], [b]) => a - b)) {
@@ -49,7 +53,15 @@ export class Disk {
       if (ballot === NO_BALLOT) learned.push({ slot, value });
       else accepted.push({ slot, ballot, value });
     }
-    return { promised, chosenUpTo, compactedUpTo: 0, accepted, learned, faulty: [] };
+    return {
+      promised,
+      chosenUpTo,
+      compactedUpTo: 0,
+      accepted,
+      learned,
+      faulty: [],
+      ...(leaseMs > 0 && { leaseMs }),
+    };
   }
 
   /** The chosen values from slot `from` up to `chosenUpTo`. */

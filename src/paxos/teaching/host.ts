@@ -5,6 +5,7 @@ import { encodeUtf8 } from "../../base/utf8.js";
 import { Paxos } from "../paxos.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import type { Event } from "../terms/event.js";
+import type { LeaseTerms } from "../terms/lease-terms.js";
 import type { Memberships } from "../terms/membership.js";
 import { membershipsAfter } from "../terms/membership-change.js";
 import type { ChosenEntry, Message } from "../terms/message.js";
@@ -20,6 +21,8 @@ export abstract class Host {
   readonly disk: Disk = new Disk();
   /** Null while the replica is down. */
   core: Paxos | null = null;
+  /** The leases that it asks for while it leads, from its next turn on; null: none. */
+  leaseTerms: LeaseTerms | null = null;
   incarnation = 0;
   lastTurn = 0;
   /** The number of the last command proposed in this incarnation. */
@@ -92,6 +95,7 @@ export abstract class Host {
     const { alive, now } = this;
     this.lastTurn += 1;
     const outbox = new Outbox(this.lastTurn);
+    alive.step({ kind: "leaseTerms", terms: this.leaseTerms }, now, outbox);
     for (const event of events) alive.step(event, now, outbox);
     alive.endTurn(now, outbox);
     return outbox;

@@ -33,7 +33,7 @@ export class MemoryLog {
   write(outbox: Outbox): void {
     assert(outbox.turn > this.turn, "each turn is written once, in order");
     this.turn = outbox.turn;
-    this.#unsynced.push({ promise: outbox.promise, records: [...outbox.records] });
+    this.#unsynced.push({ promise: outbox.promise, leaseMs: outbox.leaseMs, records: [...outbox.records] });
   }
 
   /** Makes everything written so far durable. The returned proof opens the outboxes of all these turns. */

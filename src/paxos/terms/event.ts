@@ -1,5 +1,6 @@
 // Everything that can happen to the protocol core. `step` takes one event and the current time, in milliseconds.
 import type { ReplicaId, Slot } from "./ballot.js";
+import type { LeaseTerms } from "./lease-terms.js";
 import type { Membership, Memberships } from "./membership.js";
 import type { Message } from "./message.js";
 import type { Value } from "./value.js";
@@ -46,6 +47,8 @@ export type Event =
   | { readonly kind: "changeMembers"; readonly membership: Membership }
   /** Propose a value made by `encodeRoster`. Has an effect only if this replica leads. */
   | { readonly kind: "saveRoster"; readonly value: Value }
+  /** From now on this replica asks for such leases whenever it leads; null, as at the start: for none (R2). */
+  | { readonly kind: "leaseTerms"; readonly terms: LeaseTerms | null }
   /** A digest of this replica's state after `slot`. Sent for every slot at which digests are compared. */
   | { readonly kind: "digest"; readonly slot: Slot; readonly digest: number }
   /** Before a restart, this replica found that its state differs from that of the majority, `members`. */

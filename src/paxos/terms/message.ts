@@ -1,4 +1,4 @@
-// All messages of the protocol: plain objects with a `kind`, whose fields are always present and in the same order.
+// All messages of the protocol: plain objects with a `kind`. Only the fields for leader leases are optional.
 // docs/internals/protocol.md lists who sends each one, when it may be sent, and which rules it serves.
 import type { Ballot, ReplicaId, Slot } from "./ballot.js";
 import type { Command, Value } from "./value.js";
@@ -27,6 +27,8 @@ export interface PrepareMessage {
   readonly kind: "prepare";
   readonly ballot: Ballot;
   readonly fromSlot: Slot;
+  /** The leader of this ballot has given up its lease and handed over to the sender (R5). */
+  readonly released?: Ballot;
 }
 
 /**
@@ -92,6 +94,8 @@ export interface HeartbeatMessage {
   readonly full: boolean;
   /** The latest digests that the leader knows: its own and those of the other replicas. */
   readonly digests: readonly StateDigest[];
+  /** Asks for a lease of `ms` on the receiver's clock. The leader would rely on it `until` then on its own (R2). */
+  readonly lease?: { readonly ms: number; readonly until: number };
 }
 
 export interface HeartbeatAckMessage {
@@ -109,6 +113,8 @@ export interface HeartbeatAckMessage {
   readonly damaged: boolean;
   /** The sender's disk is full (F29). */
   readonly full: boolean;
+  /** Grants the lease that the heartbeat asked for, and repeats its `until` (R2). */
+  readonly leaseUntil?: number;
 }
 
 /** Asks "would you follow me as your leader?". Changes nothing durable. */
@@ -178,6 +184,8 @@ export interface TransferMessage {
   readonly kind: "transfer";
   readonly ballot: Ballot;
   readonly to: ReplicaId;
+  /** It has asked for leases, so the successor must tell the acceptors that their grants are over (R5). */
+  readonly hadLease?: true;
 }
 
 /** These messages vouch for what is on disk, so they may be sent only after a sync (S13). */

@@ -96,14 +96,16 @@ export type Notice =
   | { readonly kind: "alarm"; readonly text: string };
 
 /**
- * The results of one turn. The caller writes `promise` and `records` to the log, sends `sendNow` immediately, sends the
- * messages from `releaseAfterSync` after the sync, and executes `chosen`.
+ * The results of one turn. The caller writes `promise`, `leaseMs` and `records` to the log, sends `sendNow`
+ * immediately, sends the messages from `releaseAfterSync` after the sync, and executes `chosen`.
  */
 export class Outbox {
   /** Counts the turns since the start, from 1. A proof for one turn also covers all earlier ones. */
   turn: number;
   /** The promise to make durable in this turn; 0 if it has not changed. */
   promise: Ballot;
+  /** To be saved with the promise: the longest lease that this replica grants (R4); null if it has not changed. */
+  leaseMs: number | null;
   /** In the order in which they must appear in the log. */
   readonly records: LogRecord[];
   readonly sendNow: Envelope<ImmediateMessage>[];
@@ -119,6 +121,7 @@ export class Outbox {
     this.#isHastened = false;
     this.turn = turn;
     this.promise = 0;
+    this.leaseMs = null;
     this.records = [];
     this.sendNow = [];
     this.chosen = [];
@@ -158,6 +161,7 @@ export class Outbox {
   /** Whether something waits for the disk, so that the log must sync without delay. */
   get isUrgent(): boolean {
     if (this.#isHastened || this.promise !== 0 || this.#afterSync.length > 0) return true;
+    if (this.leaseMs !== null) return true;
     for (const record of this.records) if (record.kind !== "chosen") return true;
     return false;
   }

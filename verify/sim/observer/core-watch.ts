@@ -76,6 +76,9 @@ export class CoreWatch implements Core {
   syncedUpTo(replica: ReplicaId): Slot {
     return this.paxos.syncedUpTo(replica);
   }
+  holdsLease(now: number): boolean {
+    return this.paxos.holdsLease(now);
+  }
   get leader(): ReplicaId {
     return this.paxos.leader;
   }

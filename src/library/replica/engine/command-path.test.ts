@@ -27,12 +27,14 @@ function fixture(step: Step, isProposing = true) {
     promised: 0,
     memberships: new Memberships(majorityOf([1]), 1),
     syncedUpTo: () => 0,
+    holdsLease: () => false,
   };
   const requests: Event[] = [];
   const executed = { upTo: 0 };
   const path = new CommandPath({
     core,
     log: {
+      saveLease: () => {},
       append: (turn, promise, records, urgent) =>
         trace.push(`append ${turn} p${promise} r${records.length} ${urgent ? "urgent" : "lazy"}`),
     },

@@ -37,6 +37,7 @@ export interface Core {
   readonly isHolding: boolean;
   readonly memberships: Memberships;
   syncedUpTo(replica: ReplicaId): Slot;
+  holdsLease(now: number): boolean;
 }
 
 /** Called after commands were executed or a snapshot was installed, with the slot that the state here goes up to. */
@@ -48,6 +49,7 @@ export interface CommandPathPorts {
   readonly requests: readonly { take(): readonly Event[] }[];
   readonly log: {
     append(turn: number, promise: Ballot, records: readonly LogRecord[], urgent: boolean): void;
+    saveLease(ms: number): void;
   };
   readonly network: { send(to: readonly ReplicaId[], message: Message): void };
   readonly executor: Pick<
@@ -145,6 +147,7 @@ export class CommandPath implements Timed {
     const outbox = this.#spare ?? new Outbox(this.turns);
     outbox.begin(this.turns);
     this.#spare = null;
+    // Every read of this turn has arrived by now, which a lease relies on (R2).
     const now = clock.now();
     // The core must know of a pause before the events, because they may be as old as that.
     const ms = now - core.deadline;
@@ -166,6 +169,7 @@ export class CommandPath implements Timed {
     const waits = outbox.isUrgent || outbox.records.length > 0;
     if (waits) {
       this.#unsynced.push(outbox);
+      if (outbox.leaseMs !== null) this.#ports.log.saveLease(outbox.leaseMs);
       this.#ports.log.append(outbox.turn, outbox.promise, outbox.records, outbox.isUrgent);
     }
     if (outbox.chosen.length > 0) this.#chosen(outbox.chosen);

@@ -34,6 +34,7 @@ export function recoveredState(recovered: Recovered, appliedUpTo: Slot, above: B
   }
   return {
     promised: Math.max(recovered.promised, above),
+    ...(recovered.leaseMs !== undefined && { leaseMs: recovered.leaseMs }),
     chosenUpTo: appliedUpTo,
     compactedUpTo: Math.min(recovered.compactedUpTo, appliedUpTo),
     accepted: recovered.accepted.filter(({ slot }) => slot > appliedUpTo),

@@ -5,6 +5,7 @@ import { type Genesis, membershipsOf } from "../../../paxos/cluster/genesis.js";
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
+import type { LeaseTerms } from "../../../paxos/terms/lease-terms.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
@@ -45,6 +46,8 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   #version: number;
   /** How often a witness has tried another replica as its way to the leader. */
   #waysTried = 0;
+  /** What the core was told last. */
+  #lease: LeaseTerms | undefined;
 
   constructor(joined: Joining<C, R, Q, A>) {
     const { surroundings, machine, opened, lostData, space, peers } = joined;
@@ -145,6 +148,8 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     this.reconciler = new MembershipReconciler(joined, core, path);
     this.#version = opened.version();
     path.subscribe(() => this.#noteVersion());
+    path.subscribe(() => this.#noteLease());
+    this.#noteLease();
     opened.listen({
       onSynced: (proof) => {
         path.onSynced(proof);
@@ -197,6 +202,13 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     if (version <= this.#version) return;
     this.#version = version;
     opened.raiseVersion(version).catch((error: Error) => surroundings.events.onBroken(error));
+  }
+
+  #noteLease(): void {
+    const { lease } = this.roster;
+    if (lease === this.#lease) return;
+    this.#lease = lease;
+    this.#path.post({ kind: "leaseTerms", terms: lease ?? null });
   }
 
   get machine(): Joining<C, R, Q, A>["machine"] {

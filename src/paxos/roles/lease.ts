@@ -1,0 +1,77 @@
+// Both sides of a leader lease (R2 to R5). An acceptor grants one: for some time it promises no other leader's ballot.
+// While a phase-2 quorum has done so, nobody else can get a value chosen, so the leader answers reads alone. Sources:
+// Gray and Cheriton, "Leases"; Chandra et al., "Paxos Made Live", section 5.2.
+import { type Ballot, NO_BALLOT, type ReplicaId, replicaOf } from "../terms/ballot.js";
+import type { LeaseTerms } from "../terms/lease-terms.js";
+import { type Membership, makesPhase2Quorum } from "../terms/membership.js";
+
+/** The leader's side. Times are those of its own clock, and a pause of its process counts like any other time. */
+export class Lease {
+  /** Null: the leader asks for no lease. */
+  terms: LeaseTerms | null = null;
+  /** Whether this process has ever asked for one. Until then, its peers may be of a release without leases (V7). */
+  wasAsked = false;
+  /** Until when the leader may rely on the grant of each replica, at the current ballot. */
+  grants: Map<ReplicaId, number> = new Map();
+
+  add(from: ReplicaId, until: number): void {
+    this.grants.set(from, Math.max(until, this.grants.get(from) ?? until));
+  }
+
+  isGrantedBy(replica: ReplicaId, now: number): boolean {
+    return now < (this.grants.get(replica) ?? now);
+  }
+
+  /** Whether a phase-2 quorum has granted it. `self` counts, because it stops leading before it promises (P6). */
+  isHeld(now: number, membership: Membership, self: ReplicaId): boolean {
+    if (this.terms === null) return false;
+    let granting = 0;
+    for (const voter of membership.voters) if (voter === self || this.isGrantedBy(voter, now)) granting += 1;
+    return makesPhase2Quorum(membership, granting);
+  }
+
+  giveUp(): void {
+    this.grants.clear();
+  }
+
+  copy(): Lease {
+    return Object.assign(new Lease(), this, { grants: new Map(this.grants) });
+  }
+}
+
+/** The acceptor's side. */
+export class Grant {
+  /** The ballot whose leader has the grant, which is the promised one; `NO_BALLOT` if none has. */
+  ballot: Ballot;
+  until: number;
+  /** The disk says that no grant lasts longer than this, so a restart knows how long to wait (R4). */
+  savedMs: number;
+  /** The last turn that wrote the promise or `savedMs`; 0 once it is synced. */
+  unsyncedTurn = 0;
+
+  /** An earlier run may have granted a lease at `promised` just before it ended, unless that ballot is its own. */
+  constructor(self: ReplicaId, promised: Ballot, savedMs: number, now: number) {
+    this.ballot = savedMs > 0 && replicaOf(promised) !== self ? promised : NO_BALLOT;
+    this.until = now + savedMs;
+    this.savedMs = savedMs;
+  }
+
+  give(ballot: Ballot, until: number): void {
+    this.until = ballot === this.ballot ? Math.max(this.until, until) : until;
+    this.ballot = ballot;
+  }
+
+  /** The leader of `ballot` has stopped leading it for good, so it has no lease any more (R5). */
+  release(ballot: Ballot): void {
+    if (ballot === this.ballot) this.ballot = NO_BALLOT;
+  }
+
+  /** Whether it keeps out a new ballot of `candidate`. The holder gives its lease up when it takes a new ballot. */
+  keepsOut(candidate: ReplicaId, now: number): boolean {
+    return this.ballot !== NO_BALLOT && now < this.until && candidate !== replicaOf(this.ballot);
+  }
+
+  copy(): Grant {
+    return Object.assign(new Grant(0, NO_BALLOT, 0, 0), this);
+  }
+}
