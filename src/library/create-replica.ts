@@ -1,37 +1,58 @@
 // Starts a replica of a program's own state machine: connects it with the sockets, files and clock of Node.js.
 
+import { isIP } from "node:net";
+import type { HostPort } from "../base/host-port.js";
 import { defaultConfig } from "../paxos/cluster/genesis.js";
 import { Paxos } from "../paxos/paxos.js";
 import type { GivenQuorums } from "../paxos/terms/quorum-sizes.js";
 import type { PeerTls } from "../transport/tls/peer-tls.js";
+import { tlsFromSecrets } from "../transport/tls/shared-secret.js";
 import { type EmbeddedParts, type EmbeddedReplica, embed } from "./api/embed.js";
 import { checkRegistry, fillRegistry, type MetricsRegistry } from "./api/fill-registry.js";
 import type { ReplicaOf } from "./api/named.js";
 import type { StateMachine } from "./machine/machine.js";
 import { diskTimes, timingInto } from "./node/directory/disk-times.js";
 import { ofDataDirectory } from "./node/directory/file-errors.js";
+import { discoveryPorts } from "./node/discovery-ports.js";
 import { embeddedStorage, type MachineSource } from "./node/embedded-storage.js";
 import { JoiningPlace } from "./node/joining-place.js";
 import type { SeveralAddresses } from "./node/network/several-addresses.js";
 import { networkCounters, TcpNetwork } from "./node/network/tcp-network.js";
 import { NodeClock } from "./node/node-clock.js";
+import { parseAddress } from "./node/option-values.js";
 import { waitForPredecessor } from "./node/predecessor-wait.js";
 import { randomHex } from "./node/random-hex.js";
-import { checkOptions, parseAddress } from "./node/replica-options.js";
+import { checkOptions } from "./node/replica-options.js";
 import { GreetingNetwork } from "./replica/custom/greeting.js";
 import type { ReplicaNetwork } from "./replica/custom/network.js";
 import type { ReplicaStorage } from "./replica/custom/storage.js";
+import { DiscoveringNetwork } from "./replica/discovery/discovering-network.js";
+import { Seeker } from "./replica/discovery/seeker.js";
 import type { ServerOptions } from "./replica/engine/options.js";
+import type { PlaceFinder } from "./replica/own-place.js";
+import type { Network } from "./replica/ports.js";
 import { Replica } from "./replica/replica.js";
 import type { Logger } from "./replica/status.js";
 
+/** How replicas with the same options find each other. */
+export interface DiscoverOptions {
+  /** Where replicas are, as `host:port`. A DNS name can stand for any number of them. */
+  readonly hosts: readonly string[];
+  /** How many replicas the cluster has. That many form it; later ones join. Raise it when the cluster has grown. */
+  readonly size: number;
+  /** For a new cluster: the name of the replica that only votes. */
+  readonly witness?: string | undefined;
+  /** Milliseconds after which a replica that stays away is removed, once a new one has joined. Default: never. */
+  readonly replaceAfterMs?: number | undefined;
+}
+
 /** The options of `createReplica`. */
 export interface ReplicaOptions<Machine> {
-  /** This replica's key in `members`. Required, unless there is `join`. */
+  /** This replica's key in `members`. Required, unless there is `join` or `discover`. */
   readonly id?: number | undefined;
   /**
    * The `host:port` of every replica by its id (1 to 65535). The same in every process that starts a new cluster.
-   * Required, unless there is `join`.
+   * Required, unless there is `join` or `discover`.
    */
   readonly members?: Readonly<Record<number, string>> | undefined;
   /**
@@ -40,9 +61,17 @@ export interface ReplicaOptions<Machine> {
    * the data directory says who this replica is.
    */
   readonly join?: readonly string[] | undefined;
-  /** The `host:port` at which the other replicas reach this one. Only with `join`. */
+  /**
+   * In place of `id` and `members`: the replicas find each other, form a cluster, admit later ones, and take back one
+   * that has lost its data. Needs `secret` or `tls`.
+   */
+  readonly discover?: DiscoverOptions | undefined;
+  /**
+   * The `host:port` at which the other replicas reach this one. Only with `join` and `discover`. Default with
+   * `discover`: this machine's IP address, and the port of `listen` or of the first host.
+   */
   readonly address?: string | undefined;
-  /** A name for this replica. Only with `join`; otherwise, see `names`. */
+  /** A name for this replica. Only with `join` and `discover` (default: the host name); otherwise, see `names`. */
   readonly name?: string | undefined;
   /** `host:port` to listen on. Default: this replica's entry in `members`, or its `address`. */
   readonly listen?: string | undefined;
@@ -98,6 +127,11 @@ export interface ReplicaOptions<Machine> {
   readonly metrics?: MetricsRegistry | undefined;
   /** Encrypts the connections between replicas, which check each other's certificates. Default: plain TCP. */
   readonly tls?: PeerTls | undefined;
+  /**
+   * In place of `tls`: random text that all replicas share. Their connections are encrypted, and nobody else can
+   * connect. Of several, this replica uses the first and accepts all, so that it can be changed without downtime.
+   */
+  readonly secret?: string | readonly string[] | undefined;
 }
 
 export type CreateReplicaOptions<Command, Result, Query, Answer> = ReplicaOptions<
@@ -133,22 +167,41 @@ export function startServerReplica<Command, Result, Query, Answer>(
   { several, waitsForLock, ...server }: ServerOptions & OwnOptions,
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): Replica<Command, Result, Query, Answer> & EmbeddedParts {
-  const { id, members, join, token, quorum, witness, tcp, ...checked } = checkOptions(options);
+  const { id, members, join, discovery, secrets, token, quorum, witness, tcp, ...checked } =
+    checkOptions(options);
   const { heartbeatMs, electionMs, requestTimeoutMs } = checked;
-  const { machine, logger, metrics, tls } = options;
+  const { machine, logger, metrics } = options;
+  const tls =
+    secrets === null ? sharing(options.tls ?? undefined, discovery?.hosts) : tlsFromSecrets(secrets);
   if (metrics) checkRegistry(metrics);
   const cluster = defaultConfig(token, members, quorum, witness);
   const counters = networkCounters();
   const clock = new NodeClock();
   const network =
     checked.network === null
-      ? new TcpNetwork({ ...tcp!, several, counters, tls: tls ?? undefined })
+      ? new TcpNetwork({ ...tcp!, several, counters, tls })
       : new GreetingNetwork({
           network: checked.network,
           members: new Map(members.map((member) => [member.id, member.address])),
           clock,
           counters,
         });
+  let finding: { readonly placeFinder?: PlaceFinder; readonly network: Network } = { network };
+  if (join !== null)
+    finding = { network, placeFinder: new JoiningPlace({ ...join, token, network: checked.network, tls }) };
+  if (discovery !== null) {
+    const settings = { ...discovery, token, quorum, peerUrls: checked.about.peerUrls };
+    const listen = several?.listen ?? [discovery.listen];
+    const ports = discoveryPorts({
+      ...discovery,
+      listen,
+      tls: tls!,
+      clock,
+      report: (text) => replica.report(text),
+    });
+    const discovering = new DiscoveringNetwork(network, () => replica, settings, ports);
+    finding = { network: discovering, placeFinder: new Seeker(settings, ports) };
+  }
   const logSyncs = diskTimes();
   const lockWait = waitForPredecessor(
     () => replica.isClosing,
@@ -158,11 +211,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
     ...server,
     id,
     cluster,
-    ...(join === null
-      ? {}
-      : {
-          placeFinder: new JoiningPlace({ ...join, token, network: checked.network, tls: tls ?? undefined }),
-        }),
+    ...finding,
     about: checked.about,
     checkAddress: tcp === null ? undefined : (address) => void parseAddress(address, "address"),
     openStorage: embeddedStorage({
@@ -172,7 +221,6 @@ export function startServerReplica<Command, Result, Query, Answer>(
       machine,
       lockWait: waitsForLock ? lockWait : undefined,
     }),
-    network,
     clock,
     randomHex,
     makeCore: (core) => new Paxos(core),
@@ -192,6 +240,12 @@ export function startServerReplica<Command, Result, Query, Answer>(
   }
   replica.start();
   return Object.assign(replica, { measurements });
+}
+
+/** Replicas that are found under a name connect by IP address, which their certificates need not have. */
+function sharing(tls: PeerTls | undefined, hosts: readonly HostPort[] = []): PeerTls | undefined {
+  const names = hosts.map(({ host }) => host).filter((host) => isIP(host) === 0);
+  return tls && { ...tls, sharedHosts: [...(tls.sharedHosts ?? []), ...names] };
 }
 
 /** Warnings of Node.js: on stderr, unless the program handles them with `process.on("warning")`. */

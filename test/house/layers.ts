@@ -49,7 +49,7 @@ export const LAYOUT: Layout = {
     "src/library": words("api node replica wal wire machine"),
     "src/library/node": words("directory network node-clock.ts"),
     "src/library/replica": words(
-      "custom reception.ts replica.ts engine members health snapshots state calls status.ts ports.ts own-place.ts",
+      "discovery custom reception.ts replica.ts engine members health snapshots state calls status.ts ports.ts own-place.ts",
     ),
     "src/playground": words("page model"),
     "src/transport": words("sockets grpc http2 tls proto"),

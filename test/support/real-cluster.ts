@@ -19,6 +19,8 @@ export interface Launch extends StartOptions {
   readonly command?: readonly [string, ...string[]];
   /** These follow the name, the data directory, the URLs and `--initial-cluster`, and so can override them. */
   readonly flags?: readonly string[];
+  /** With `--discover` and the first members' addresses, in place of `--initial-cluster`. */
+  readonly discovers?: boolean;
 }
 
 export interface ClusterOptions extends Launch {
@@ -124,12 +126,16 @@ export class RealCluster {
     const member = this.members[i]!;
     assert.ok(!member.running?.isRunning, `${member.name} is already running`);
     member.launch = { ...member.launch, ...changes };
-    const { command = [process.execPath, PROGRAM, "serve"], flags = [], onLine } = member.launch;
+    const { command = [process.execPath, PROGRAM, "serve"], flags = [], onLine, discovers } = member.launch;
     const [client, peer] = [`http://${this.endpoint(i)}`, this.peerUrl(i)];
     const files = ["--cert-file", join(this.folder, "cert"), "--key-file", join(this.folder, "key")];
     const listen = this.#isSecure ? [`${client},https://${this.secureEndpoint(i)}`, ...files] : [client];
+    const hosts = Array.from({ length: this.#founders }, (_, first) => this.peerUrl(first)).join(",");
+    const members = discovers
+      ? ["--discover", hosts, "--cluster-size", String(this.#founders)]
+      : ["--initial-cluster", this.initialCluster()];
     const args = [
-      ...["--name", member.name, "--data-dir", this.dataDir(i), "--initial-cluster", this.initialCluster()],
+      ...["--name", member.name, "--data-dir", this.dataDir(i), ...members],
       ...["--listen-client-urls", ...listen, "--advertise-client-urls", client],
       ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
       ...(this.witness === null ? [] : ["--witness", this.members[this.witness]!.name]),

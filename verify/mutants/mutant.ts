@@ -8,6 +8,8 @@ export interface Mutant extends Edit {
   readonly what: string;
   /** For what the simulator does not run: a file of quick tests, of which the one with the bug's name must fail. */
   readonly tests?: string;
+  /** For what has a simulator of its own: the program, which prints its verdict with `--json`. */
+  readonly program?: string;
   /** Further changes, if a second check of the same rule would hide the first one. */
   readonly also?: readonly Edit[];
 }

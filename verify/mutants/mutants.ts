@@ -2,6 +2,7 @@
 import { ACCEPTOR_MUTANTS } from "./acceptor-mutants.js";
 import { AUTH_MUTANTS } from "./auth-mutants.js";
 import { DIGEST_MUTANTS } from "./digest-mutants.js";
+import { DISCOVERY_MUTANTS } from "./discovery-mutants.js";
 import { ELECTION_MUTANTS } from "./election-mutants.js";
 import { LEASE_MUTANTS } from "./lease-mutants.js";
 import { MEMBERS_MUTANTS } from "./members-mutants.js";
@@ -22,6 +23,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ELECTION_MUTANTS,
   ...MEMBERS_MUTANTS,
   ...WITNESS_MUTANTS,
+  ...DISCOVERY_MUTANTS,
   ...WAL_MUTANTS,
   ...VOIDING_MUTANTS,
   ...REPLICA_MUTANTS,

@@ -46,6 +46,7 @@ function argumentsFor(
   mutant: Mutant | null,
   { walks, firstSeed, lastSeed }: Campaign,
 ): string[] {
+  if (mutant?.program !== undefined) return [join("dist", mutant.program.replace(/\.ts$/, ".js")), "--json"];
   if (mutant?.tests === undefined) {
     return [
       join(directory, "dist/verify/mutants/until-broken.js"),

@@ -15,6 +15,7 @@ import { nextCommand } from "./next-command.js";
 import { memberQuorums } from "./quorums-command.js";
 import { replaceMember } from "./replace-member.js";
 import { type ClientFlags, print } from "./session.js";
+import { memberShrink } from "./shrink-command.js";
 
 interface PeerFlags extends ClientFlags {
   readonly peerUrls?: string;
@@ -31,6 +32,7 @@ export function member(): Command {
     .addCommand(update())
     .addCommand(remove())
     .addCommand(replace())
+    .addCommand(memberShrink())
     .addCommand(memberQuorums());
 }
 

@@ -32,7 +32,7 @@ const EITHER = "true|false";
 const GROUPS: readonly Group[] = [
   {
     outcome: "refused",
-    reason: "discovery is not supported; list all members in --initial-cluster",
+    reason: "this kind of discovery is not supported; use --discover with a DNS name, or --initial-cluster",
     settings: { discovery: "", "discovery-endpoints": "", "discovery-token": "", "discovery-srv": "" },
   },
   {

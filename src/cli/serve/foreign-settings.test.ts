@@ -47,7 +47,7 @@ describe("settings of etcd", () => {
       name: "UsageError",
       message: [
         "Cannot start with these settings:",
-        "ETCD_DISCOVERY, ETCD_DISCOVERY_SRV, --discovery-token: discovery is not supported; list all members in --initial-cluster",
+        "ETCD_DISCOVERY, ETCD_DISCOVERY_SRV, --discovery-token: this kind of discovery is not supported; use --discover with a DNS name, or --initial-cluster",
         "--wal-dir: the log is always stored in --data-dir; remove this setting",
       ].join("\n  "),
     });

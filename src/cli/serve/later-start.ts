@@ -129,7 +129,7 @@ function valid<T>(read: () => T): T | undefined {
   }
 }
 
-async function residentOrNull(dataDir: string): Promise<Resident | null> {
+export async function residentOrNull(dataDir: string): Promise<Resident | null> {
   try {
     return await residentOf(dataDir);
   } catch (error) {

@@ -3,7 +3,8 @@
 import { hostPortText } from "../../base/host-port.js";
 import { sleep } from "../../client/connection/waiting.js";
 import { hasMember, memberMayHaveTakenPart } from "../../library/node/directory/whose-directory.js";
-import { askMembers, type Reply } from "../../library/node/network/ask-members.js";
+import { askMembers } from "../../library/node/network/ask-members.js";
+import type { Reply } from "../../library/wire/newcomer.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
 import { openTls } from "./open-tls.js";
 import type { ServePlan } from "./serve-plan.js";

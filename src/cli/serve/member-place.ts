@@ -8,13 +8,14 @@ import type { ServePlan } from "./serve-plan.js";
 
 type Place = Pick<
   ReplicaOptions<never>,
-  "id" | "members" | "names" | "witness" | "join" | "address" | "name"
+  "id" | "members" | "names" | "witness" | "join" | "discover" | "address" | "name"
 >;
 
 /** Rejects with `DataDirectoryError`. */
 export async function placeIn(plan: ServePlan): Promise<Place> {
   const { dataDir, name, token, members, witness, isExisting } = plan;
   const given = members.map((member) => ({ name: member.name, address: hostPortText(member.peerUrl) }));
+  if (plan.discover !== undefined) return { discover: plan.discover, ...given[0]! };
   const found = await numberedIn(dataDir, { name, token, members: given });
   const join = othersOf(plan);
   const mayJoin = isExisting && join.length > 0;

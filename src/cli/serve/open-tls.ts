@@ -1,4 +1,5 @@
 // Opens the certificates of a plan: files, which can be replaced while the member runs, or generated ones.
+import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import type { ClientTls } from "../../server/etcd/listener/client-tls.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
@@ -6,8 +7,9 @@ import { Credentials } from "../../transport/tls/credentials.js";
 import { openPeerCredentials } from "../../transport/tls/peer-credentials.js";
 import type { PeerTls } from "../../transport/tls/peer-tls.js";
 import { protocolOptions } from "../../transport/tls/protocol-options.js";
+import { secretsRefusal, tlsFromSecrets } from "../../transport/tls/shared-secret.js";
 import { CommandFailed } from "../failures.js";
-import type { ClientTlsPlan, OwnCertificate, PeerTlsPlan, TlsPlan } from "./tls-plan.js";
+import type { ClientTlsPlan, OwnCertificate, PeerTlsPlan, SharedSecret, TlsPlan } from "./tls-plan.js";
 
 const YEAR_MS = 365 * 24 * 3_600_000;
 
@@ -39,7 +41,20 @@ export async function openTls({ clients, peers }: TlsPlan, logger: TlsLogger): P
 }
 
 async function peerTlsOf({ own, ...rest }: PeerTlsPlan): Promise<PeerTls> {
-  return { ...rest, ...(await pairOf(own)) };
+  const isSecret = own !== "auto" && "secret" in own;
+  return { ...rest, ...(isSecret ? await tlsFromSecrets(await secretsIn(own)) : await pairOf(own)) };
+}
+
+async function secretsIn({ secret: { text, source }, isFile }: SharedSecret): Promise<string[]> {
+  const all = !isFile
+    ? text
+    : await readFile(text, "utf8").catch((error: Error) => {
+        throw new CommandFailed(`${source}: cannot read the file: ${error.message}`);
+      });
+  const secrets = all.split("\n").flatMap((line) => line.trim() || []);
+  const refusal = secretsRefusal(secrets);
+  if (refusal !== null) throw new CommandFailed(`${source}: the secret ${refusal}`);
+  return secrets;
 }
 
 async function orFail<T>(opening: Promise<T>): Promise<T> {

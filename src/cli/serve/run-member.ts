@@ -107,7 +107,7 @@ async function runOnce(
   } catch (error) {
     if (error instanceof StateCorrupt || error instanceof Ousted) return error;
     if (error instanceof MemberRemoved && mayBeReplaced) return "lost disk";
-    throw removalOf(error) ?? error;
+    throw removalOf(error, plan) ?? error;
   }
   if (member === null) {
     logger.info({}, `stopped during startup: ${await stop}`);
@@ -136,7 +136,7 @@ async function runOnce(
   if (end === "stopped") logger.info({}, `stopping: ${await stop}`);
   if (end instanceof Error && !(end instanceof StateCorrupt || end instanceof Ousted)) {
     if (fileErrorIn(end) !== null) throw dataDirFailure(end, plan.dataDir);
-    throw removalOf(end) ?? new CommandFailed(end.message);
+    throw removalOf(end, plan) ?? new CommandFailed(end.message);
   }
   const deadline = setTimeout(() => {
     logger.error({}, `shutdown took more than ${STOP_MS / 1000} s; exiting without finishing it`);

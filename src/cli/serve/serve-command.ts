@@ -3,6 +3,7 @@ import { Command } from "commander";
 import { explained } from "../failures.js";
 import { CLIENT_SETTINGS, type Environment, strayVariables } from "../variables.js";
 import { chooseSettings } from "./choose-settings.js";
+import { planDiscovery, usesDiscovery } from "./discovery-start.js";
 import { ETCD_SETTINGS, isSwitch } from "./etcd-settings.js";
 import { judgeForeign, type Note, throwRefusals } from "./foreign-settings.js";
 import { laterStart } from "./later-start.js";
@@ -10,7 +11,12 @@ import { earlyLogFormat, isJsonLog } from "./log-output.js";
 import { checkMachine } from "./preflight.js";
 import { planServe, type ServePlan } from "./serve-plan.js";
 import { SETTINGS, type Settings } from "./settings.js";
-import { type GatheredSettings, gatherSettings, SERVER_SETTINGS } from "./settings-sources.js";
+import {
+  type AllSettings,
+  type GatheredSettings,
+  gatherSettings,
+  SERVER_SETTINGS,
+} from "./settings-sources.js";
 import { unusedCertificates } from "./tls-plan.js";
 import { isLoopback, isWildcard } from "./urls.js";
 
@@ -71,17 +77,26 @@ async function serve(flags: ReadonlyMap<string, string>, environment: Environmen
 /** Adds what should be logged to `notes`. */
 async function planOf(gathered: GatheredSettings, notes: Note[]): Promise<ServePlan> {
   if (gathered.warning !== null) notes.push({ level: "warn", text: gathered.warning });
-  const { settings, note } = await chooseSettings(gathered);
+  const discovers = usesDiscovery(gathered.now);
+  const { settings, note } = discovers
+    ? { settings: gathered.now, note: null }
+    : await chooseSettings(gathered);
   const judgement = judgeForeign(settings);
   notes.push(...judgement.notes);
   if (note !== null) notes.push(note);
   throwRefusals(judgement.refusals);
-  const { settings: current, warnings, ...later } = await laterStart(settings);
-  const plan = { ...planServe(current), ...later };
+  const { plan, warnings } = discovers
+    ? { plan: await planDiscovery(settings), warnings: [] }
+    : await planListed(settings);
   notes.push(
     ...[...warnings, ...shortcomingsOf(plan, settings)].map((text): Note => ({ level: "warn", text })),
   );
   return plan;
+}
+
+async function planListed(given: AllSettings): Promise<{ plan: ServePlan; warnings: readonly string[] }> {
+  const { settings, warnings, ...later } = await laterStart(given);
+  return { plan: { ...planServe(settings), ...later }, warnings };
 }
 
 /** Warnings about settings that are not fully supported, or that will probably not work as intended. */
@@ -97,8 +112,7 @@ function shortcomingsOf(plan: ServePlan, settings: Settings): string[] {
   const open = [
     ...plan.listenClientUrls,
     ...plan.listenHttpUrls,
-    plan.listenPeerUrl,
-    ...plan.otherListenPeerUrls,
+    ...(plan.tls.peers === null ? [plan.listenPeerUrl, ...plan.otherListenPeerUrls] : []),
   ].filter((one) => !one.isSecure && !isLoopback(one));
   if (open.length > 0) {
     const urls = open.map(({ text }) => text).join(" and ");

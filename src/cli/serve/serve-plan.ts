@@ -1,6 +1,7 @@
 // Turns settings into a plan: all members with their replica ids and addresses. Only reads the settings, so an error in
 // them changes nothing on disk.
 
+import type { DiscoverOptions } from "../../library/create-replica.js";
 import { type GivenQuorums, quorumsRefusal } from "../../library/node/quorum-options.js";
 import type { GivenSettings } from "../../library/wal/identity.js";
 import type { BackupPlan } from "../../server/backup/scheduled-backups.js";
@@ -77,6 +78,8 @@ export interface ServePlan extends Later {
   readonly backups: BackupPlan | null;
   /** Whether the settings say that this member already has data. */
   readonly isExisting: boolean;
+  /** With this, `members` has only this member. */
+  readonly discover?: DiscoverOptions;
   /** More members to ask for a place, as `host:port`. */
   readonly joinAt?: readonly string[];
   /** In milliseconds. */

@@ -72,6 +72,26 @@ export const SETTINGS = [
     standard: "new",
   },
   {
+    name: "discover",
+    placeholder: "hosts",
+    description:
+      "in place of --initial-cluster: a DNS name or addresses at which the members find each other",
+    standard: "",
+  },
+  {
+    name: "cluster-size",
+    placeholder: "number",
+    description: "with --discover: how many members the cluster has; that many form it, and later ones join",
+    standard: "",
+    isNumber: true,
+  },
+  {
+    name: "replace-after",
+    placeholder: "duration",
+    description: "with --discover: remove a member that stays away this long, once a new one has joined",
+    standard: "",
+  },
+  {
     name: "quorum-accept",
     placeholder: "number",
     description: "for a new cluster: how many members must have a write on disk (default: a majority)",

@@ -113,7 +113,8 @@ export async function startMember(
       // Errors that prevent the start or stop the replica are reported only once, as the reason for exiting.
       warn: (fields, text) => {
         if (replica.failure !== null && text.endsWith(`has stopped: ${replica.failure.message}`)) return;
-        if (hasStarted || replica.status().isOutOfSpace) named.warn(fields, text);
+        const mayWait = plan.discover !== undefined || replica.status().isOutOfSpace;
+        if (hasStarted || mayWait) named.warn(fields, text);
         else early.push(() => named.warn(fields, text));
       },
       error: (fields, text) => hasStarted && !isForeseen(replica.failure) && named.error(fields, text),
@@ -309,9 +310,13 @@ function memberInfos(
 }
 
 /** Null if the member was not removed. If it was, it need not be started again, so that has its own exit status. */
-export function removalOf(error: unknown): CommandFailed | null {
+export function removalOf(error: unknown, { discover }: ServePlan): CommandFailed | null {
   if (!(error instanceof MemberRemoved)) return null;
-  return new CommandFailed(`${error.message} and --initial-cluster-state existing`, REMOVED_STATUS);
+  const text =
+    discover === undefined
+      ? `${error.message} and --initial-cluster-state existing`
+      : "this member was removed from the cluster: to bring it back, start it with an empty data directory";
+  return new CommandFailed(text, REMOVED_STATUS);
 }
 
 function mendable(error: unknown, dataDir: string): unknown {

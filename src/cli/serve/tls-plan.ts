@@ -3,7 +3,7 @@ import type { PeerTls } from "../../transport/tls/peer-tls.js";
 import { type ProtocolWishes, protocolOptions } from "../../transport/tls/protocol-options.js";
 import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
-import type { SettingName, Settings } from "./settings.js";
+import type { Given, SettingName, Settings } from "./settings.js";
 import { isOn } from "./switches.js";
 import type { HostUrl } from "./urls.js";
 
@@ -19,7 +19,13 @@ export interface ClientTlsPlan extends ProtocolWishes {
 }
 
 export interface PeerTlsPlan extends Omit<PeerTls, "cert" | "key"> {
-  readonly own: OwnCertificate;
+  readonly own: OwnCertificate | SharedSecret;
+}
+
+/** The setting that has the secret, or the path of a file with one on each line. */
+export interface SharedSecret {
+  readonly secret: Given;
+  readonly isFile: boolean;
 }
 
 export interface TlsPlan {
@@ -42,7 +48,7 @@ export function planTls(settings: Settings, urls: PlannedUrls): TlsPlan {
   checkSchemes(urls, isSet(settings, "peer-allow-plaintext"));
   return {
     clients: secure === undefined ? null : clientsOf(settings, secure),
-    peers: listenPeer.isSecure ? peersOf(settings, listenPeer) : null,
+    peers: secretOf(settings) ?? (listenPeer.isSecure ? peersOf(settings, listenPeer) : null),
   };
 }
 
@@ -90,6 +96,19 @@ function clientsOf(settings: Settings, url: HostUrl): ClientTlsPlan {
   }
   const allowedHosts = listOf(settings, "client-cert-allowed-hostname");
   return { own, ca, crl: textOf(settings, "client-crl-file"), allowedHosts, ...wishesOf(settings) };
+}
+
+/** Null if there is no secret. With one, members use TLS whatever their URLs say. */
+function secretOf(settings: Settings): PeerTlsPlan | null {
+  const names = ["peer-secret-file", "peer-secret", "peer-cert-file", "peer-trusted-ca-file"] as const;
+  const secret = settings.get("peer-secret-file") ?? settings.get("peer-secret");
+  if (secret === undefined) return null;
+  const other = names
+    .map((name) => settings.get(name))
+    .find((given) => given !== undefined && given !== secret);
+  if (other !== undefined) throw new UsageError(`give either ${secret.source} or ${other.source}, not both`);
+  const own = { secret, isFile: settings.has("peer-secret-file") };
+  return { own, ca: null, allowPlaintext: isSet(settings, "peer-allow-plaintext"), ...wishesOf(settings) };
 }
 
 function peersOf(settings: Settings, url: HostUrl): PeerTlsPlan {

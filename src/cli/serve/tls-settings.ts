@@ -108,6 +108,18 @@ export const TLS_SETTINGS = [
     isSwitch: true,
   },
   {
+    name: "peer-secret-file",
+    placeholder: file,
+    description: "in place of certificates: a secret that all members share, for TLS between them",
+    standard: "",
+  },
+  {
+    name: "peer-secret",
+    placeholder: "secret",
+    description: "the same without a file; prefer the variable, because others can see command lines",
+    standard: "",
+  },
+  {
     name: "peer-allow-plaintext",
     placeholder: "value",
     description: "while migrating a cluster to TLS: also talk to members that do not use it yet",

@@ -1,17 +1,16 @@
 // The place of a replica that joins a cluster: from its data directory if it has taken part before, otherwise from
 // another member, which knows the id that was reserved for its address. After a lost disk, a start with the old
 // settings may have created a directory that the cluster refuses. It is as good as an empty one.
-import { type ClusterConfig, type ClusterMember, decodeGenesis } from "../../paxos/cluster/genesis.js";
 import type { PeerTls } from "../../transport/tls/peer-tls.js";
 import { Closed, Unavailable } from "../replica/calls/errors.js";
 import type { ReplicaNetwork } from "../replica/custom/network.js";
-import { checkGenesis } from "../replica/engine/open-directory.js";
+import { clusterOf, placedAt } from "../replica/engine/given-place.js";
 import type { OwnPlace, PlaceFinder } from "../replica/own-place.js";
 import type { Disk } from "../wal/disk.js";
 import { checkNew, handOver, type IdentityFile, readGenesis, readIdentity } from "../wal/identity.js";
 import { mayHaveTakenPart } from "../wal/open-log.js";
-import type { Place } from "../wire/newcomer.js";
-import { askMembers, askOver, type Reply } from "./network/ask-members.js";
+import type { Place, Reply } from "../wire/newcomer.js";
+import { askMembers, askOver } from "./network/ask-members.js";
 
 /** How long to ask. A member that was just added may not be known to all others yet. */
 const JOIN_TIMEOUT_MS = 5000;
@@ -26,7 +25,7 @@ export interface JoiningOptions {
   readonly token: string;
   /** Null: the members are asked over TCP. */
   readonly network: ReplicaNetwork | null;
-  readonly tls: PeerTls | undefined;
+  readonly tls: PeerTls | Promise<PeerTls> | undefined;
 }
 
 export class JoiningPlace implements PlaceFinder {
@@ -51,27 +50,25 @@ export class JoiningPlace implements PlaceFinder {
     const files = await disk.list();
     if (identity === null) await checkNew(disk, files);
     const genesis = await readGenesis(disk, files, identity?.genesisCrc ?? 0);
-    if (identity === null) return this.#placed(await this.#ask());
+    if (identity === null) return placedAt(await this.#ask(), this.#options);
     const isUsed = await mayHaveTakenPart(disk);
     const { diskId } = identity;
     if (genesis === null) return this.#moved(disk, isUsed, identity, await this.#ask(diskId));
     const found = isUsed ? null : await this.#askAgain(diskId);
     if (found !== null) return this.#moved(disk, isUsed, identity, found);
     const { replica, clusterId, cluster } = identity;
-    return { id: replica, clusterId, cluster: this.#clusterOf(genesis, replica, cluster?.members ?? []) };
+    return {
+      id: replica,
+      clusterId,
+      cluster: clusterOf(genesis, replica, cluster?.members ?? [], this.#options),
+    };
   }
 
   /** A directory that was used is not changed, and the start will refuse it if it is another replica's. */
   async #moved(disk: Disk, isUsed: boolean, old: IdentityFile, found: Place): Promise<OwnPlace> {
-    const place = this.#placed(found);
+    const place = placedAt(found, this.#options);
     if (!isUsed) await handOver(disk, old, { ...found, cluster: place.cluster });
     return place;
-  }
-
-  #placed({ replica, clusterId, members, genesis, isWitness }: Place): OwnPlace {
-    const cluster = this.#clusterOf(genesis, replica, members);
-    const role = isWitness ? { witness: replica } : {};
-    return { id: replica, clusterId, genesis, cluster: { ...cluster, ...role } };
   }
 
   /** Returns null if no member answers or the cluster has not formed yet. The place in the directory is then kept. */
@@ -84,21 +81,6 @@ export class JoiningPlace implements PlaceFinder {
     }
   }
 
-  /** `members`: as they are known. This replica may have moved since. */
-  #clusterOf(genesis: Uint8Array, id: number, members: readonly ClusterMember[]): ClusterConfig {
-    checkGenesis(genesis);
-    const { address, name, token } = this.#options;
-    const { alpha, digestInterval } = decodeGenesis(genesis)!;
-    const own = { ...members.find((member) => member.id === id), id, address };
-    const all = [
-      ...members.filter((member) => member.id !== id),
-      name === undefined ? own : { ...own, name },
-    ];
-    // The quorum sizes are in the log. The configuration would have those that somebody wants for a new cluster.
-    const quorum = "majority";
-    return { token, members: all.sort((a, b) => a.id - b.id), alpha, quorum, digestInterval };
-  }
-
   async #ask(diskId?: string): Promise<Place> {
     const { members, address, name, network, tls } = this.#options;
     for (const end = performance.now() + JOIN_TIMEOUT_MS; ; ) {
@@ -107,7 +89,7 @@ export class JoiningPlace implements PlaceFinder {
         this.#wake = resolve;
       });
       const replies = await (network === null
-        ? askMembers(members, { address, diskId, name }, tls, stopped)
+        ? askMembers(members, { address, diskId, name }, await tls, stopped)
         : askOver(network, members, { address, diskId, name }, stopped));
       if (this.#isStopped) continue;
       const places = replies.flatMap((reply) => ("place" in reply ? [reply.place] : []));

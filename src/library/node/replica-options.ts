@@ -1,14 +1,16 @@
 // Checks the options of `createReplica` before anything starts. Rule: each error message names the option, the value
 // given and the value expected; options that a released version accepted stay valid.
-import { type HostPort, hostPortText, parseHostPort } from "../../base/host-port.js";
+import { type HostPort, hostPortText } from "../../base/host-port.js";
 import type { ClusterMember } from "../../paxos/cluster/genesis.js";
 import type { GivenQuorums, QuorumRule } from "../../paxos/terms/quorum-sizes.js";
 import { checkPeerTls } from "../../transport/tls/check-peer-tls.js";
-import { describeKind, isPlain } from "../machine/plain.js";
+import { secretsRefusal } from "../../transport/tls/shared-secret.js";
 import { checkSynchronous } from "../machine/synchronous.js";
 import { checkNetwork, type ReplicaNetwork } from "../replica/custom/network.js";
 import { checkStorage, type ReplicaStorage } from "../replica/custom/storage.js";
 import type { About } from "../replica/members/requests.js";
+import { type CheckedDiscovery, discoveryOf } from "./discover-options.js";
+import { parseAddress, shown } from "./option-values.js";
 import { quorumRuleOf } from "./quorum-options.js";
 
 const METHODS = ["encode", "decode", "apply", "query", "snapshot", "restore"] as const;
@@ -17,6 +19,7 @@ const OPTIONS = [
   "id",
   "members",
   "join",
+  "discover",
   "address",
   "name",
   "listen",
@@ -37,6 +40,7 @@ const OPTIONS = [
   "logger",
   "metrics",
   "tls",
+  "secret",
 ];
 
 type Given = Readonly<Record<string, unknown>>;
@@ -50,18 +54,21 @@ export interface JoinOptions {
 }
 
 export interface CheckedOptions {
-  /** 0 with `join`. */
+  /** 0 with `join` and `discover`. */
   readonly id: number;
-  /** Null: `id` and `members` say who this replica is. */
+  /** If both are null, `id` and `members` say who this replica is. */
   readonly join: JoinOptions | null;
+  readonly discovery: CheckedDiscovery | null;
+  /** Null if there is none. */
+  readonly secrets: readonly string[] | null;
   /** Empty if there is `storage` instead. */
   readonly dataDir: string;
   readonly storage: ReplicaStorage | null;
   /** Null: the replicas are connected over TCP. */
   readonly network: ReplicaNetwork | null;
   /**
-   * With the addresses as written, because the cluster id is computed from them. With `join`, only this replica is
-   * known.
+   * With the addresses as written, because the cluster id is computed from them. With `join` and `discover`, only this
+   * replica is known.
    */
   readonly members: readonly ClusterMember[];
   /** Null if there is `network`, because the addresses mean something only to it. */
@@ -94,10 +101,12 @@ export function checkOptions(options: unknown): CheckedOptions {
   const hint = unknown.length === 0 ? "" : `; createReplica has no option ${names}`;
   const { dataDir, machine, logger } = given;
   const token = given.token ?? "synod";
+  const discovery = (given.discover ?? null) === null ? null : discoveryOf(given);
   const join = (given.join ?? null) === null ? null : joinOf(given);
-  const id = join === null ? given.id : 0;
-  const members = join === null ? membersOf(given.members, hint) : new Map<number, string>();
-  const own = join === null ? ownAddress(id, members) : join.address;
+  const isPlaced = join === null && discovery === null;
+  const id = isPlaced ? given.id : 0;
+  const members = isPlaced ? membersOf(given.members, hint) : new Map<number, string>();
+  const own = isPlaced ? ownAddress(id, members) : ((join ?? discovery)!.address ?? "");
   const storage = given.storage ?? null;
   const network = given.network ?? null;
   if (storage !== null) {
@@ -123,21 +132,23 @@ export function checkOptions(options: unknown): CheckedOptions {
         "with join, your network needs the method ask, to ask the other replicas: see ReplicaNetwork",
       );
     }
-    const unused = ["listen", "tls"].find((name) => (given[name] ?? null) !== null);
+    const unused = ["listen", "tls", "secret"].find((name) => (given[name] ?? null) !== null);
     if (unused !== undefined)
       throw new TypeError(`${unused} has no effect with a network of your own: remove it`);
   }
   return {
     id: id as number,
     join,
+    discovery,
+    secrets: secretsOf(given),
     dataDir: typeof dataDir === "string" ? dataDir : "",
     storage,
     network,
-    members: join === null ? named(members, given.names) : [{ id: 0, address: join.address }],
-    tcp: network === null ? tcpOf(members, given.listen ?? own) : null,
+    members: isPlaced ? named(members, given.names) : [{ id: 0, address: own }],
+    tcp: network === null ? tcpOf(members, discovery, given.listen ?? own) : null,
     token,
     witness: witnessOf(given.witness, members),
-    quorum: join === null ? quorumOf(given.quorums, members.size) : "majority",
+    quorum: join === null ? quorumOf(given.quorums, discovery?.size ?? members.size) : "majority",
     restore,
     about: { ...urlsIn("clientUrls", given), ...urlsIn("peerUrls", given) },
     ...timesOf(given),
@@ -148,6 +159,15 @@ export function checkOptions(options: unknown): CheckedOptions {
       ...(network === null ? unreachable(members) : []),
     ],
   };
+}
+
+function secretsOf({ secret = null, tls = null }: Given): readonly string[] | null {
+  if (secret === null) return null;
+  if (tls !== null) throw new TypeError("give either tls or secret, not both");
+  const secrets = [secret].flat();
+  const refusal = secretsRefusal(secrets);
+  if (refusal !== null) throw new TypeError(`secret ${refusal}`);
+  return secrets as string[];
 }
 
 function witnessOf(witness: unknown, members: ReadonlyMap<number, string>): number | undefined {
@@ -172,9 +192,13 @@ function quorumOf(quorums: unknown, members: number): QuorumRule {
   return quorumRuleOf(given, members);
 }
 
-function tcpOf(members: ReadonlyMap<number, string>, listen: unknown): CheckedOptions["tcp"] {
+function tcpOf(
+  members: ReadonlyMap<number, string>,
+  discovery: CheckedDiscovery | null,
+  listen: unknown,
+): CheckedOptions["tcp"] {
   const addresses = [...members].map(([id, text]) => [id, parseAddress(text, `member ${id}`)] as const);
-  return { members: new Map(addresses), listen: parseAddress(listen, "listen") };
+  return { members: new Map(addresses), listen: discovery?.listen ?? parseAddress(listen, "listen") };
 }
 
 /** Throws a `TypeError` if `machine` is not a state machine. */
@@ -193,16 +217,6 @@ export function checkMachine(machine: unknown, hint = ""): void {
       : `but it has no method ${missing.join(", ")}`;
   throw new TypeError(
     `machine must be a state machine, such as jsonMachine returns, or a function that returns one, ${what}`,
-  );
-}
-
-export function parseAddress(text: unknown, what: string): HostPort {
-  const address = typeof text === "string" ? parseHostPort(text) : null;
-  if (address !== null) return address;
-  const isUrl = typeof text === "string" && text.includes("://");
-  throw new TypeError(
-    `${what} must be "host:port", with a port up to 65535, not ${JSON.stringify(text)}` +
-      (isUrl ? ": write it without the scheme and without a path" : ""),
   );
 }
 
@@ -337,14 +351,4 @@ function timesOf(given: Given): Pick<CheckedOptions, "heartbeatMs" | "electionMs
     electionMs,
     requestTimeoutMs: millisecondsOf("requestTimeoutMs", 5000 + 2 * electionMs),
   };
-}
-
-/** Describes a value for an error message, shortened if it is long. */
-function shown(value: unknown): string {
-  if (typeof value === "string") return `the string ${JSON.stringify(value.slice(0, 80))}`;
-  if (typeof value === "function") return "a function";
-  if (Array.isArray(value)) return "an array";
-  if (typeof value !== "object" || value === null) return String(value);
-  if (!isPlain(value)) return describeKind(value);
-  return Object.keys(value).length > 0 ? "an object" : "{}";
 }

@@ -11,6 +11,8 @@ export interface OwnPlace {
   readonly clusterId?: string | undefined;
   /** For a replica that joins later, unless it is in the data directory. */
   readonly genesis?: Uint8Array | undefined;
+  /** The first members need not meet again: discovery has done that (G6). */
+  readonly isFormed?: boolean | undefined;
 }
 
 /** Finds out the place of a replica that joins a cluster: from its data directory, or else from another member. */

@@ -28,6 +28,9 @@ const NEW_SUFFIX = ".new";
 /** Written by `node/directory/directory-lock.ts`. */
 export const LOCK_NAME = "lock";
 
+/** The owner of a directory whose member has not found its cluster yet. */
+export const UNPLACED = { clusterId: "0".repeat(16), replica: 0 } as const;
+
 export interface DirectoryIdentity {
   readonly format: number;
   /** 16 hex digits. */
@@ -304,7 +307,8 @@ async function findOurs(disk: Disk, options: DataDirectoryOptions): Promise<Ours
   if (old === null) await checkNew(disk, files);
   const genesis = await readGenesis(disk, files, old?.genesisCrc ?? 0);
   if (genesis !== null) options.checkGenesis?.(genesis);
-  const refusal = old === null ? null : ownershipRefusal(old, genesis, options);
+  const isFree = old === null || (old.replica === UNPLACED.replica && genesis === null);
+  const refusal = isFree ? null : ownershipRefusal(old, genesis, options);
   if (refusal !== null) throw new DataDirectoryError(refusal);
   if (old !== null) await checkLog(disk);
   return { old, genesis };

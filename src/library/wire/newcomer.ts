@@ -1,8 +1,9 @@
 // How a new member finds out who it is: it connects to the peer port of any member, asks instead of saying hello, and
-// gets one answer. Decoding never throws; malformed bytes give null.
+// gets one answer. Members that use discovery ask each other the same way, and answer with cards.
+// Decoding never throws; malformed bytes give null.
 import { ByteReader } from "../../base/bytes.js";
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
-import type { ClusterMember } from "../../paxos/cluster/genesis.js";
+import { type ClusterMember, decodeGenesis } from "../../paxos/cluster/genesis.js";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
 import { FRAME_KINDS, sealFrame, startFrame } from "./frame.js";
 
@@ -16,7 +17,40 @@ export interface Inquiry {
   readonly diskId?: string | undefined;
   /** The name under which it starts, if it has one. Release 0.2.0 neither sends nor reads it. */
   readonly name?: string | undefined;
+  /** From a member that uses discovery. Others ignore it. */
+  readonly discovery?: Search | undefined;
 }
+
+export interface Search {
+  readonly token: string;
+  /** The id of the cluster whose leader is to admit the sender. */
+  readonly enters?: string | undefined;
+  readonly peerUrls?: readonly string[] | undefined;
+}
+
+/** What a member that uses discovery says about itself. */
+export interface Card {
+  readonly name: string;
+  readonly address: string;
+  readonly diskId: string;
+  readonly token: string;
+  /** The addresses of other members. */
+  readonly knows: readonly string[];
+  /** Of the cluster in which it runs, or that it has seen. */
+  readonly clusterId?: string;
+  /** `leader` is 0 if it knows none. `refusal`: why it has not admitted the member that asks. */
+  readonly running?: {
+    readonly replica: ReplicaId;
+    readonly leader: ReplicaId;
+    readonly refusal?: string | undefined;
+  };
+  /** Until it has a place: its settings for a new cluster, in words. */
+  readonly plan?: string;
+  readonly pledge?: Pledge;
+}
+
+/** A genesis that a member has saved, and so the only new cluster that it will ever start with (G6). */
+export type Pledge = Pick<Place, "clusterId" | "genesis" | "members">;
 
 /** The place in the cluster that was reserved for the new member. */
 export interface Place {
@@ -37,7 +71,10 @@ export interface PlaceRefusal {
   readonly isFinal?: boolean;
 }
 
-export type Answer = { readonly place: Place } | PlaceRefusal;
+export type Answer = { readonly place: Place } | { readonly card: Card } | PlaceRefusal;
+
+/** `silence`: why there was no answer, such as an error code. */
+export type Reply = Answer | { readonly silence: string };
 
 export function encodeInquiry(inquiry: Inquiry): Uint8Array {
   const writer = startFrame(FRAME_KINDS.inquiry);
@@ -48,32 +85,54 @@ export function encodeInquiry(inquiry: Inquiry): Uint8Array {
 export function decodeInquiry(payload: Uint8Array): Inquiry | null {
   const inquiry = parsed(payload.subarray(1)) as Partial<Inquiry> | null;
   if (typeof inquiry?.address !== "string") return null;
-  const { address, diskId, name } = inquiry;
+  const { address, diskId, name, discovery } = inquiry;
+  const isSearch = typeof discovery?.token === "string" && areTexts(discovery.peerUrls ?? []);
   return {
     address,
     ...(typeof diskId === "string" && { diskId }),
     ...(typeof name === "string" && { name }),
+    ...(isSearch && { discovery }),
   };
 }
 
 export function encodeAnswer(answer: Answer): Uint8Array {
   const writer = startFrame(FRAME_KINDS.answer);
-  const { genesis, ...facts } = "place" in answer ? answer.place : { ...answer, genesis: new Uint8Array(0) };
-  writer.bytes(encodeUtf8(JSON.stringify(facts)));
-  writer.bytes(genesis);
+  const facts = "place" in answer ? answer.place : answer;
+  const holder = "place" in answer ? answer.place : "card" in answer ? answer.card.pledge : undefined;
+  writer.bytes(encodeUtf8(JSON.stringify(facts, (key, value) => (key === "genesis" ? undefined : value))));
+  writer.bytes(holder?.genesis ?? new Uint8Array(0));
   return sealFrame(writer);
 }
 
 export function decodeAnswer(payload: Uint8Array): Answer | null {
   const reader = new ByteReader(payload, 1);
-  const facts = parsed(reader.bytes()) as Partial<Place & PlaceRefusal> | null;
+  const facts = parsed(reader.bytes()) as Partial<Place & PlaceRefusal & { card: Card }> | null;
   const genesis = reader.bytes().slice();
   if (reader.failed || facts === null) return null;
+  if (facts.card !== undefined) return cardOf(facts.card, genesis);
   const { refusal, isFinal = false, replica, clusterId, members, isWitness = false } = facts;
   if (typeof refusal === "string") return { refusal, isFinal };
-  const isPlace = Number.isInteger(replica) && /^[0-9a-f]{16}$/.test(clusterId ?? "") && areMembers(members);
+  const isPlace = Number.isInteger(replica) && isClusterId(clusterId) && areMembers(members);
   if (!isPlace) return null;
   return { place: { replica: replica!, clusterId: clusterId!, members: members!, genesis, isWitness } };
+}
+
+function cardOf(card: Partial<Card> | null, genesis: Uint8Array): Answer | null {
+  const { name, address, diskId, token, knows, clusterId, running, pledge } = card ?? {};
+  if (!areTexts([name, address, diskId, token]) || !areTexts(knows)) return null;
+  if (running !== undefined && !(isClusterId(clusterId) && Number.isInteger(running?.replica))) return null;
+  if (pledge === undefined) return { card: card as Card };
+  const isPledge =
+    isClusterId(pledge?.clusterId) && areMembers(pledge.members) && decodeGenesis(genesis) !== null;
+  return isPledge ? { card: { ...(card as Card), pledge: { ...pledge, genesis } } } : null;
+}
+
+function isClusterId(text: unknown): boolean {
+  return typeof text === "string" && /^[0-9a-f]{16}$/.test(text);
+}
+
+function areTexts(texts: unknown): boolean {
+  return Array.isArray(texts) && texts.every((text) => typeof text === "string");
 }
 
 function areMembers(members: unknown): boolean {

@@ -86,6 +86,11 @@ export function clusterIdOf(config: ClusterConfig): string {
   return toHex(sha256(writer.finish()).subarray(0, 8));
 }
 
+/** The id of a cluster that its members have found by discovery: no settings say who they are. */
+export function genesisIdOf(genesis: Uint8Array): string {
+  return toHex(sha256(genesis).subarray(0, 8));
+}
+
 /**
  * The configuration of a cluster that starts from a backup; `sum` is the backup's checksum in hex. It becomes part of
  * the token, so replicas that start from different states belong to different clusters and refuse each other.

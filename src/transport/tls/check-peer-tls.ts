@@ -3,7 +3,7 @@ import type { PeerTls } from "./peer-tls.js";
 import { protocolOptions } from "./protocol-options.js";
 
 const PEMS = ["cert", "key", "ca", "crl", "clientCert", "clientKey"];
-const LISTS = ["allowedCommonNames", "allowedHosts", "cipherSuites"];
+const LISTS = ["allowedCommonNames", "allowedHosts", "sharedHosts", "cipherSuites"];
 const SWITCHES = ["allowPlaintext", "skipAddressCheck"];
 const TEXTS = ["minVersion", "maxVersion"];
 

@@ -1,4 +1,4 @@
-// Creates certificates, for `--auto-tls` and for tests.
+// Creates certificates, for `--auto-tls`, for shared secrets and for tests.
 import type { webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import { Integer, OctetString, Utf8String } from "asn1js";
@@ -11,6 +11,7 @@ import {
   GeneralName,
   GeneralNames,
   RelativeDistinguishedNames,
+  TimeType,
 } from "pkijs";
 import { USAGES, type Usage } from "./material.js";
 
@@ -23,6 +24,8 @@ export interface CertificateWishes {
   readonly isCa?: boolean;
   /** The certificate that signs this one. Default: it signs itself. */
   readonly issuer?: MadeCertificate;
+  /** For ECDSA with P-256. Default: new ones. */
+  readonly keys?: webcrypto.CryptoKeyPair;
   readonly notBefore?: Date;
   readonly notAfter: Date;
 }
@@ -43,7 +46,8 @@ const IP_ADDRESS = 7;
 export async function makeCertificate(wishes: CertificateWishes): Promise<MadeCertificate> {
   const { commonName, issuer, notBefore = new Date(), notAfter } = wishes;
   const curve = { name: "ECDSA", namedCurve: "P-256" };
-  const { publicKey, privateKey } = await crypto.subtle.generateKey(curve, true, ["sign", "verify"]);
+  const { publicKey, privateKey } =
+    wishes.keys ?? (await crypto.subtle.generateKey(curve, true, ["sign", "verify"]));
   const certificate = new Certificate();
   certificate.version = 2;
   // The first byte keeps the number positive.
@@ -53,6 +57,8 @@ export async function makeCertificate(wishes: CertificateWishes): Promise<MadeCe
   certificate.issuer = issuer?.certificate.subject ?? certificate.subject;
   certificate.notBefore.value = notBefore;
   certificate.notAfter.value = notAfter;
+  // Years of two digits end with 2049.
+  if (notAfter.getUTCFullYear() >= 2050) certificate.notAfter.type = TimeType.GeneralizedTime;
   certificate.extensions = extensionsOf(wishes);
   await certificate.subjectPublicKeyInfo.importKey(publicKey);
   await certificate.sign(issuer?.privateKey ?? privateKey, "SHA-256");

@@ -27,6 +27,8 @@ export interface PeerTls {
   readonly allowedCommonNames?: readonly string[] | undefined;
   /** If given, the certificates of other replicas must be valid for one of these host names. */
   readonly allowedHosts?: readonly string[] | undefined;
+  /** Host names that stand for all replicas: a certificate that is valid for one of them is accepted at any address. */
+  readonly sharedHosts?: readonly string[] | undefined;
   /** Accepts incoming connections even if the certificate is not valid for the replica's address in `members`. */
   readonly skipAddressCheck?: boolean | undefined;
   /** `TLS1.2` (the default) or `TLS1.3`. */

@@ -4,6 +4,7 @@ import { X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import { isValidFor } from "./host-names.js";
 import { type Material, USAGES, type Usage } from "./material.js";
+import { SECRET_CA_PREFIX } from "./shared-secret.js";
 
 export interface NameRules {
   /** The certificate must be valid for one of these hosts. */
@@ -28,6 +29,8 @@ export function faultOfShown(
   const certificate = shownBy(socket);
   if (certificate === null) return "it did not present a certificate";
   const name = `its certificate (${subjectOf(certificate)})`;
+  if (!socket.authorized && certificate.issuer?.startsWith(`CN=${SECRET_CA_PREFIX}`))
+    return "it has another secret: give all members the same one";
   if (!socket.authorized) return `${name} ${reasonOf(String(socket.authorizationError), certificate, usage)}`;
   if (revoked.size > 0 && isRevoked(socket.getPeerCertificate(true), revoked)) return `${name} is revoked`;
   const misnamed = nameFaultOf(certificate, rules);

@@ -232,7 +232,8 @@ const ROWS: readonly Row[] = [
     args: "serve",
     env: { ETCD_DISCOVERY: "https://discovery.etcd.io/1" },
     status: 2,
-    sentence: /^ETCD_DISCOVERY: discovery is not supported; list all members in --initial-cluster$/,
+    sentence:
+      /^ETCD_DISCOVERY: this kind of discovery is not supported; use --discover with a DNS name, or --initial-cluster$/,
   },
   {
     args: "serve --config-file none.yaml",

@@ -8,11 +8,11 @@ import type { ReplicaNetwork } from "../../replica/custom/network.js";
 import { FRAME_KINDS, FrameParser, payloadIn } from "../../wire/frame.js";
 import { decodeRefusal } from "../../wire/handshake.js";
 import {
-  type Answer,
   decodeAnswer,
   encodeInquiry,
   type Inquiry,
   MAX_ANSWER_BYTES,
+  type Reply,
 } from "../../wire/newcomer.js";
 import { lookUpPeer } from "./peer-names.js";
 import { SecureLinks } from "./secure-links.js";
@@ -20,9 +20,6 @@ import { SecureLinks } from "./secure-links.js";
 /** How long to wait for the answer. */
 const ANSWER_MS = 2000;
 const NOT_A_MEMBER = "it is not the peer port of a member with this release";
-
-/** `silence`: why there was no answer, such as an error code. */
-export type Reply = Answer | { readonly silence: string };
 
 /** `members` are given as `host:port`. Rejects with a `CertificateError`. `stopped` ends the waiting. */
 export async function askMembers(

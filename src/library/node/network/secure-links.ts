@@ -145,16 +145,23 @@ export class SecureLinks {
       hosts: allowedHosts,
       commonNames: allowedCommonNames,
     });
-    return fault ?? (host === null ? null : hostFault(socket, host));
+    return fault ?? (host === null ? null : this.#hostFault(socket, host));
   }
 
   /** For incoming connections whose other side claims to be the replica at one of `hosts`. Null if there are none. */
   hostFaultOf({ secureSocket }: Link, hosts: readonly string[]): string | null {
     const { ca, skipAddressCheck } = this.#options.tls;
     if (secureSocket === null || ca === null || skipAddressCheck === true) return null;
-    const faults = hosts.map((host) => hostFault(secureSocket, host));
+    const faults = hosts.map((host) => this.#hostFault(secureSocket, host));
     if (faults.length === 0 || faults.includes(null)) return null;
     return `${faults[0]}. To accept any certificate of the CA, set skipAddressCheck (--peer-skip-client-san-verification)`;
+  }
+
+  #hostFault(socket: TLSSocket, host: string): string | null {
+    const certificate = shownBy(socket);
+    const hosts = [...new Set([host, ...(this.#options.tls.sharedHosts ?? [])])];
+    const fault = certificate === null ? null : nameFaultOf(certificate, { hosts });
+    return fault === null ? null : `its certificate ${fault}`;
   }
 
   /** Closes all connections that are not links yet. */
@@ -163,10 +170,4 @@ export class SecureLinks {
     for (const socket of this.#undecided) socket.destroy();
     this.#listener.close();
   }
-}
-
-function hostFault(socket: TLSSocket, host: string): string | null {
-  const certificate = shownBy(socket);
-  const fault = certificate === null ? null : nameFaultOf(certificate, { hosts: [host] });
-  return fault === null ? null : `its certificate ${fault}`;
 }

@@ -75,7 +75,7 @@ export interface TcpNetworkOptions {
   /** A link is also closed if nothing was received for this long, not even answers to pings. Default: 5 s. */
   readonly silenceMs?: number;
   /** Without it, links do not use TLS. */
-  readonly tls?: PeerTls | undefined;
+  readonly tls?: PeerTls | Promise<PeerTls> | undefined;
 }
 
 export class TcpNetwork implements Network {
@@ -169,11 +169,11 @@ export class TcpNetwork implements Network {
     for (const peer of this.#peers.values()) peer.dial();
   }
 
-  #openSecure(): Promise<SecureLinks> | null {
+  async #openSecure(): Promise<SecureLinks | null> {
     const { tls, handshakeMs = HANDSHAKE_MS } = this.#options;
     if (tls === undefined) return null;
     return SecureLinks.open({
-      tls,
+      tls: await tls,
       handshakeMs,
       tell: (text) => this.#reception.faults.tell(0, text),
       onConnection: (socket, fault) => this.#greet(this.#open(socket, 0), fault),

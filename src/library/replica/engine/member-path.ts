@@ -1,7 +1,7 @@
 // What happens to a change of the members, from top to bottom:
 //   1. `addMember`, ...  any replica takes the call, and checks its arguments
 //   2. `ask`             it asks the leader, and the next one if that dies
-//   3. `#answer`         the leader checks the request, saves it as a goal in the roster, and answers
+//   3. `answer`          the leader checks the request, saves it as a goal in the roster, and answers
 //   4. `reconcile`       whoever leads takes one step after the other towards the goals
 //   5. `saveRoster`, `changeMembers`  each step goes through the core, as one value in the log
 //   6. `untilDone`       the caller gets its result when the change shows in its own replica's state
@@ -181,7 +181,7 @@ export class MembershipReconciler<C, R, Q, A> {
     this.#path = path;
     this.#clock = clock;
     this.#progress = new Progress();
-    this.#introductions = new Introductions(cluster.members);
+    this.#introductions = new Introductions(cluster.members, options.placeFinder === undefined);
     this.#saving = new InFlight(
       clock,
       "whether the members have changed is unknown: list them before you try again",
@@ -207,14 +207,14 @@ export class MembershipReconciler<C, R, Q, A> {
     this.#isStopped = false;
     this.#timer = null;
     questions.answerWith(Topic.members, async (bytes) =>
-      encodeAnswer(await this.#answer(decodeRequest(bytes))),
+      encodeAnswer(await this.answer(decodeRequest(bytes))),
     );
     path.subscribe(() => this.#onExecuted());
   }
 
   // 3. The leader checks the request and saves the goal. The rules are in `members/goals.ts`.
 
-  async #answer(request: MemberRequest): Promise<MemberAnswer> {
+  async answer(request: MemberRequest): Promise<MemberAnswer> {
     if (request.kind === "introduce") return this.#hear(request.member);
     const end = this.#clock.now() + REQUEST_WAIT_MS;
     for (;;) {

@@ -3,7 +3,7 @@ import { hostPortText, parseHostPort } from "../../../base/host-port.js";
 import { synodCommand } from "../../../base/shell-words.js";
 import { type ClusterMember, encodeGenesis, type Genesis } from "../../../paxos/cluster/genesis.js";
 import type { Member, Roster } from "../../../paxos/cluster/roster.js";
-import type { Answer, Inquiry } from "../../wire/newcomer.js";
+import type { Inquiry, Place, PlaceRefusal } from "../../wire/newcomer.js";
 import { completed } from "../members/member-status.js";
 import { nameHolder, nameTakenText } from "../members/names.js";
 
@@ -17,7 +17,7 @@ export interface KnownCluster {
   readonly settings: readonly ClusterMember[];
 }
 
-export function answerTo(inquiry: Inquiry, known: KnownCluster): Answer {
+export function answerTo(inquiry: Inquiry, known: KnownCluster): { readonly place: Place } | PlaceRefusal {
   const { address, diskId } = inquiry;
   const { clusterId, genesis, roster, settings } = known;
   if (genesis === null || roster === null) {

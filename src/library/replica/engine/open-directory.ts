@@ -286,7 +286,7 @@ export async function open<C, R, Q, A>(
     recovered: recoveredState(recovered, executor.appliedUpTo, restored?.above),
     rebuildUpTo: wal.syncedChosenUpTo,
     faults: [...faults, ...snapshotFaults],
-    bootstrap: new Bootstrap(id, diskId, cluster, directory.genesis, hasVoted),
+    bootstrap: new Bootstrap(id, diskId, cluster, directory.genesis, hasVoted || options.isFormed === true),
     space,
     listen: (told) => {
       listener = told;

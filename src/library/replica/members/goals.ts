@@ -13,7 +13,7 @@ import {
 import { type QuorumSizes, sizesRefusal } from "../../../paxos/terms/quorum-sizes.js";
 import { MemberError } from "./member-error.js";
 import { nameHolder, nameTakenText } from "./names.js";
-import type { ChangeRequest, NewMember } from "./requests.js";
+import type { ChangeRequest, Entrant, NewMember } from "./requests.js";
 
 export interface Outcome {
   /** The same object if nothing changes. */
@@ -55,6 +55,8 @@ export function afterRequest(given: GoalsView, request: GoalRequest): Outcome {
   switch (request.kind) {
     case "add":
       return added(view, request.member, request.again);
+    case "enter":
+      return entered(view, request.entrant);
     case "promote":
       return promoted(view, request.id, request.again !== undefined);
     case "remove":
@@ -97,6 +99,38 @@ function added(view: GoalsView, asked: NewMember, again: ReplicaId | undefined):
   const after = { ...roster, nextId: id + 1, members: [...roster.members, member] };
   if (!learner) checkVote({ ...view, roster: after }, member);
   return { roster: after, id };
+}
+
+/**
+ * It takes the place of the member with its name, which must have lost its disk (G7). An address says nothing about
+ * that: a member that is down may come back at another one.
+ */
+function entered(view: GoalsView, { address, name, diskId, peerUrls }: Entrant): Outcome {
+  const { roster, voters } = view;
+  const known = roster.members.find((member) => member.diskId === diskId);
+  if (known !== undefined) return { roster, id: known.id };
+  const staying = roster.members.filter(({ goal }) => goal !== "gone");
+  const namesakes = staying.filter((member) => member.name === name);
+  const holders = staying.filter((one) => namesakes.some(({ id }) => id === one.id || id === one.replaces));
+  const running = [...holders, ...staying.filter((member) => member.address === address)].find(({ id }) =>
+    isConnected(view, id),
+  );
+  if (running !== undefined) {
+    const what = holders.includes(running) ? `the name ${JSON.stringify(name)}` : `the address ${address}`;
+    throw new MemberError("MEMBER_EXISTS", `a running member has ${what} already: give each member its own`);
+  }
+  // Those without a vote make way at once, and the new member takes over their task.
+  const dropped = holders.filter(({ id }) => !voters.includes(id));
+  const inherited = dropped.map((member) => predecessorOf(view, member));
+  const old = [...holders, ...inherited].find((member) => member !== undefined && voters.includes(member.id));
+  const member: Member = {
+    ...{ id: roster.nextId, diskId, name, address, goal: dropped.at(-1)?.goal ?? "voter" },
+    ...(old === undefined ? {} : { replaces: old.id }),
+    ...(old?.isWitness === true ? { isWitness: true } : {}),
+    ...(peerUrls === undefined ? {} : { peerUrls }),
+  };
+  const members = [...roster.members.filter((one) => !dropped.includes(one)), member];
+  return { roster: { ...roster, nextId: member.id + 1, members }, id: member.id };
 }
 
 const NEVER = Number.POSITIVE_INFINITY;

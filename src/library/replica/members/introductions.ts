@@ -13,12 +13,15 @@ const TOGETHER_MS = 200;
 
 export class Introductions {
   readonly #settings: readonly ClusterMember[];
+  readonly #shared: readonly ClusterMember[];
   readonly #pending: Map<ReplicaId, Introduction>;
   /** When to save them. */
   dueAt: number;
 
-  constructor(settings: readonly ClusterMember[]) {
+  /** `areShared`: whether all members were given these settings, so that what they say is no news. */
+  constructor(settings: readonly ClusterMember[], areShared: boolean) {
     this.#settings = settings;
+    this.#shared = areShared ? settings : [];
     this.#pending = new Map();
     this.dueAt = Number.POSITIVE_INFINITY;
   }
@@ -61,7 +64,7 @@ export class Introductions {
   }
 
   #isNews(member: Member, introduction: Introduction): boolean {
-    const known = completed(member, this.#settings);
+    const known = completed(member, this.#shared);
     // The id belongs to the first disk.
     if (known.diskId !== undefined && known.diskId !== introduction.diskId) return false;
     const told = Object.entries(introduction) as [keyof Introduction, unknown][];

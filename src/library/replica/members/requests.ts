@@ -24,6 +24,12 @@ export interface NewMember {
   readonly peerUrls?: readonly string[] | undefined;
 }
 
+/** A member that has found its cluster by discovery, and asks for a place. */
+export interface Entrant extends NewAddress {
+  readonly name: string;
+  readonly diskId: string;
+}
+
 export interface NewAddress {
   readonly address: string;
   readonly peerUrls?: readonly string[] | undefined;
@@ -40,6 +46,8 @@ export type About = Omit<Introduction, "id" | "diskId">;
  */
 export type ChangeRequest =
   | { readonly kind: "add"; readonly member: NewMember; readonly again?: ReplicaId }
+  /** Never sent to another member. */
+  | { readonly kind: "enter"; readonly entrant: Entrant }
   | { readonly kind: "promote"; readonly id: ReplicaId; readonly again?: ReplicaId }
   | { readonly kind: "remove"; readonly id: ReplicaId; readonly again?: ReplicaId }
   | { readonly kind: "update"; readonly id: ReplicaId; readonly to: NewAddress }

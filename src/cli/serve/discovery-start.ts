@@ -1,0 +1,117 @@
+// Completes the settings of a member that uses discovery with what differs between members: its name and addresses.
+import { hostname } from "node:os";
+import { type HostPort, hostPortText, parseHostPort } from "../../base/host-port.js";
+import type { DiscoverOptions } from "../../library/create-replica.js";
+import { MAX_CLUSTER_SIZE } from "../../library/node/discover-options.js";
+import { listenPlaceFor, ownPlace } from "../../library/node/discovery-ports.js";
+import { UsageError } from "../failures.js";
+import { parseDuration } from "../format/go-duration.js";
+import { splitList } from "../format/lists.js";
+import { residentOrNull } from "./later-start.js";
+import { parsePeerUrls } from "./peer-urls.js";
+import { planServe, quorumsOf, type ServePlan } from "./serve-plan.js";
+import type { Given, SettingName } from "./settings.js";
+import type { AllSettings } from "./settings-sources.js";
+import { type HostUrl, isWildcard, parseClientUrl, parseUrls } from "./urls.js";
+
+const STANDARD_PORT = 2380;
+
+/** Whether the member uses discovery. Throws `UsageError` if only some of the settings say so. */
+export function usesDiscovery(settings: AllSettings): boolean {
+  if (settings.has("discover")) return true;
+  const stray = settings.get("cluster-size") ?? settings.get("replace-after");
+  if (stray === undefined) return false;
+  throw new UsageError(`${stray.source} needs --discover, the DNS name or the addresses of the members`);
+}
+
+/** Throws `UsageError`. */
+export async function planDiscovery(given: AllSettings): Promise<ServePlan> {
+  const listed = given.get("initial-cluster");
+  if (listed !== undefined)
+    throw new UsageError(`with --discover, the members find each other: remove ${listed.source}`);
+  const settings = new Map(given);
+  const fill = (name: SettingName, text: string): void => {
+    if (!settings.has(name)) settings.set(name, { text, source: `the default of --${name}` });
+  };
+  const [advertised, listen] = ["initial-advertise-peer-urls", "listen-peer-urls"].map((name) => {
+    const urls = given.get(name);
+    return urls && parsePeerUrls(urls)[0]!;
+  });
+  const own = advertised ?? listen;
+  const hosts = hostsOf(given.get("discover")!, own?.port ?? STANDARD_PORT);
+  const place = advertised ?? (await ownPlace(hosts, listen ?? { host: "0.0.0.0", port: hosts[0]!.port }));
+  const scheme = own?.isSecure === false ? "http" : "https";
+  fill("initial-advertise-peer-urls", `${scheme}://${hostPortText(place)}`);
+  fill("listen-peer-urls", `${scheme}://${hostPortText(listenPlaceFor(place))}`);
+  // A container that is created anew has another host name, but may have the same data.
+  fill("data-dir", `${given.get("name")?.text ?? hostname()}.synod`);
+  fill("name", (await residentOrNull(settings.get("data-dir")!.text))?.own.name ?? hostname());
+  const clients = given.get("listen-client-urls");
+  const clientUrls = clients === undefined ? [] : parseUrls(clients.text, clients.source, parseClientUrl);
+  if (clientUrls.some(isWildcard))
+    fill("advertise-client-urls", clientUrls.flatMap((url) => reachableAt(url, place.host)).join(","));
+  const size = sizeOf(given);
+  const witness = given.get("witness");
+  if (witness !== undefined && size < 3)
+    throw new UsageError(`${witness.source}: a witness needs at least two other members`);
+  for (const name of ["witness", "quorum-accept", "quorum-prepare", "initial-cluster-state"])
+    settings.delete(name);
+  checkTrust(given);
+  const plan = planServe(settings);
+  if (plan.tls.peers === null)
+    throw new UsageError(`${own!.text} does not use the certificate for other members; use https://`);
+  if (plan.tls.peers.allowPlaintext === true)
+    throw new UsageError("with --discover, anyone could join without TLS: remove --peer-allow-plaintext");
+  const discover: DiscoverOptions = {
+    ...{ hosts: hosts.map(hostPortText), size, witness: witness?.text },
+    replaceAfterMs: replaceAfterOf(given.get("replace-after")),
+  };
+  return { ...plan, quorums: quorumsOf(given, size), discover };
+}
+
+function hostsOf({ text, source }: Given, port: number): HostPort[] {
+  const hosts = splitList(text).map((part) => {
+    const bare = part.replace(/^https?:\/\/(.*?)\/*$/i, "$1");
+    const place = [bare, `${bare}:${port}`, `[${bare}]:${port}`]
+      .map(parseHostPort)
+      .find((one) => one !== null);
+    if (place && place.port !== 0 && !bare.includes("=")) return place;
+    throw new UsageError(`${source}: "${part}" is not a DNS name or an address; use host or host:port`);
+  });
+  if (hosts.length > 0) return hosts;
+  throw new UsageError(`${source} is empty; give a DNS name or the addresses of the members`);
+}
+
+function reachableAt(url: HostUrl, host: string): string[] {
+  if (url.path !== undefined) return [];
+  return [
+    isWildcard(url) ? `${url.isSecure ? "https" : "http"}://${hostPortText({ ...url, host })}` : url.text,
+  ];
+}
+
+function sizeOf(settings: AllSettings): number {
+  const given = settings.get("cluster-size");
+  if (given === undefined)
+    throw new UsageError("--discover needs --cluster-size, the number of members, such as 3");
+  const size = Number(given.text);
+  if (/^\d+$/.test(given.text) && size >= 1 && size <= MAX_CLUSTER_SIZE) return size;
+  throw new UsageError(
+    `${given.source}: "${given.text}" is not a valid number of members; use one from 1 to ${MAX_CLUSTER_SIZE}`,
+  );
+}
+
+function replaceAfterOf(given: Given | undefined): number | undefined {
+  const ms = given === undefined ? 0 : parseDuration(given.text);
+  if (ms === 0) return undefined;
+  if (ms !== null && ms >= 1000) return ms;
+  throw new UsageError(`${given!.source} is "${given!.text}"; use a duration of at least 1s, such as 30m`);
+}
+
+/** Whoever can connect is admitted, and gets all data. */
+function checkTrust(settings: AllSettings): void {
+  if (["peer-secret", "peer-secret-file", "peer-trusted-ca-file"].some((name) => settings.has(name))) return;
+  throw new UsageError(
+    "--discover admits whoever can connect, so members must prove who they are: give all the same --peer-secret-file " +
+      '(create it with "openssl rand -hex 32 > peer.secret"), or --peer-cert-file, --peer-key-file and --peer-trusted-ca-file',
+  );
+}

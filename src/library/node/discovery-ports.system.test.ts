@@ -1,0 +1,78 @@
+// Replicas with the option `discover`, over TCP and TLS.
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { freePorts } from "../../../test/support/free-port.js";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
+import { until } from "../../../test/support/until.js";
+import { createReplica, jsonMachine } from "../../index.js";
+import { CertificateFolder, makeAuthority } from "../../transport/tls/certificates-for-tests.js";
+
+const counter = () =>
+  jsonMachine({
+    initial: { total: 0 },
+    commands: { add: (state, amount: number) => (state.total += amount) },
+    queries: { total: (state) => state.total },
+  });
+
+function replicaIn(t: TestContext, dataDir: string, options: object) {
+  const replica = createReplica({ dataDir, machine: counter(), ...options });
+  const faults: string[] = [];
+  replica.on("fault", ({ text }) => faults.push(text));
+  t.after(() => replica.close());
+  const says = (pattern: RegExp) =>
+    until(
+      () => faults.some((text) => pattern.test(text)),
+      () => faults.join("\n"),
+    );
+  return { replica, says };
+}
+
+test("replicas whose certificate has only the shared name form a cluster, keep others out, and find each other after all have moved", async (t) => {
+  const scratch = scratchFolder();
+  const folder = await CertificateFolder.make(t);
+  const tls = { ...(await folder.issueFiles("shop", { hosts: ["localhost"] })), ca: folder.caFile };
+  const port = await freePorts([0, 1, 2, 3, 4, 5, 6]);
+  const start = (dir: string, at: number, first: number, more: object = {}) => {
+    const discover = { hosts: [0, 1, 2].map((i) => `localhost:${port + first + i}`), size: 3 };
+    return replicaIn(t, join(scratch, dir), { discover, listen: `127.0.0.1:${port + at}`, tls, ...more });
+  };
+  const names = ["a", "b", "c"];
+  const first = names.map((name, i) => start(name, i, 0, { name }).replica);
+  assert.equal(await first[0]!.ready().then(() => first[0]!.commands.add(5)), 5);
+
+  const forged = await folder.issueFiles("forged", { issuer: await makeAuthority("another CA") });
+  const stranger = start("stranger", 6, 0, { name: "d", tls: { ...tls, ...forged } });
+  await stranger.says(/signed by an untrusted CA \(CN=another CA\)/);
+  await stranger.replica.close();
+  const twin = start("twin", 6, 0, { name: "b" });
+  await twin.says(/waiting to be admitted: a running member has the name "b" already/);
+  await assert.rejects(
+    twin.replica.ready({ signal: AbortSignal.abort() }),
+    /not ready yet: waiting to be admitted/,
+  );
+  await twin.replica.close();
+  assert.equal(first[0]!.members().length, 3);
+
+  await Promise.all(first.map((replica) => replica.close()));
+  // Without the option, each has the name that its directory knows.
+  const moved = names.map((name, i) => start(name, 3 + i, 3).replica);
+  assert.equal(await moved[2]!.ready().then(() => moved[2]!.queries.total()), 5);
+  const places = () => String(moved[0]!.members().map(({ name, address }) => `${name} ${address}`));
+  await until(() => places() === String(names.map((name, i) => `${name} 127.0.0.1:${port + 3 + i}`)), places);
+});
+
+test("replicas accept each other while their secret is being changed, and a directory that was waiting can be used without discovery", async (t) => {
+  const scratch = scratchFolder();
+  const port = await freePorts([0, 1]);
+  const members = { 1: `127.0.0.1:${port}`, 2: `127.0.0.1:${port + 1}` };
+  const secrets = ["the secret of last year", "the secret of this year"];
+  const discover = { hosts: Object.values(members), size: 2 };
+  const waiting = replicaIn(t, join(scratch, "1"), { discover, address: members[1], secret: secrets[0] });
+  await waiting.says(/waiting for an answer from 127\.0\.0\.1:\d+ \(ECONNREFUSED\)/);
+  await waiting.replica.close();
+  const [one] = [secrets, secrets.toReversed()].map((secret, i) => {
+    return replicaIn(t, join(scratch, `${i + 1}`), { id: i + 1, members, secret }).replica;
+  });
+  assert.equal(await one!.ready().then(() => one!.commands.add(2)), 2);
+});

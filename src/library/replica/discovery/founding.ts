@@ -1,0 +1,204 @@
+// What a member without a place does next, given the cards of the others (G5 to G7). Rule: it joins a cluster if it has
+// ever seen one. Otherwise it pledges its disk to one genesis, and only if everybody who is listed has answered.
+import {
+  decodeGenesis,
+  defaultConfig,
+  encodeGenesis,
+  genesisIdOf,
+  makeGenesis,
+} from "../../../paxos/cluster/genesis.js";
+import type { Card, Place, Pledge } from "../../wire/newcomer.js";
+import type { DiscoverySettings } from "./settings.js";
+import { type Asked, cardsIn } from "./survey.js";
+
+export type Step =
+  | { readonly kind: "start"; readonly place: Place }
+  | { readonly kind: "pledge"; readonly pledge: Pledge }
+  /** It asks the leader of this cluster for a place. */
+  | { readonly kind: "enter"; readonly clusterId: string; readonly reason: string }
+  | { readonly kind: "wait"; readonly reason: string };
+
+export interface View {
+  readonly settings: DiscoverySettings;
+  readonly own: Card;
+  readonly asked: readonly Asked[];
+  /** Whether the members of an existing cluster have had time to find this one. */
+  readonly hasWaited: boolean;
+}
+
+/** One of the members of a pledge. */
+interface Founder {
+  readonly id: number;
+  readonly name: string;
+  readonly address: string;
+  readonly diskId: string;
+  /** `lost`: a member with its name has another disk. `missing`: it is down, or has not pledged to this genesis. */
+  readonly state: "pledged" | "lost" | "missing";
+}
+
+const MAJORITY_LOST =
+  "If a majority of its members have lost their data, it will not recover by itself: stop all members, restore a " +
+  'snapshot on one of them, and start the others with empty data directories (docs/operations.md, "A majority is lost")';
+
+export function nextStep(view: View): Step {
+  const { own, asked } = view;
+  // A member that is behind may know an earlier place.
+  const places = asked.flatMap(({ reply }) => ("place" in reply ? [reply.place] : []));
+  const [place] = places.sort((a, b) => b.replica - a.replica);
+  if (place !== undefined) return { kind: "start", place };
+  const all = cardsIn(asked).filter(({ diskId }) => diskId !== own.diskId);
+  const others = all.filter(({ token }) => token === own.token);
+  const running = others.filter((card) => card.running !== undefined);
+  if (running.length > 0) return entering(running);
+  const obstacle = clusterSign(view, all);
+  if (obstacle !== null) return wait(obstacle);
+  if (own.pledge !== undefined) return completing(own.pledge, own, others);
+  const silence = silenceIn(asked);
+  if (silence !== null) return wait(silence);
+  if (!view.hasWaited) return wait("looking for the other members");
+  return others.some(({ pledge }) => pledge !== undefined) ? following(own, others) : proposing(view, others);
+}
+
+function entering(running: readonly Card[]): Step {
+  const clusterId = running[0]!.clusterId!;
+  const stranger = running.find((card) => card.clusterId !== clusterId);
+  if (stranger !== undefined) {
+    return wait(
+      `${named([running[0]!])} belongs to cluster ${clusterId}, but ${named([stranger])} to cluster ${stranger.clusterId}: ` +
+        "stop the members of the cluster that is no longer used",
+    );
+  }
+  const leader = running.find((card) => card.running!.leader === card.running!.replica);
+  const cluster = `cluster ${clusterId}, of ${named(running)},`;
+  let reason = `${cluster} has no leader that could admit this member: start its other members. ${MAJORITY_LOST}`;
+  if (leader !== undefined)
+    reason = `waiting to be admitted: ${leader.running!.refusal ?? "the leader was asked"}`;
+  else if (running.some((card) => card.running!.leader !== 0))
+    reason = `${cluster} has a leader that does not answer: check the network, and that all members use discovery`;
+  return { kind: "enter", clusterId, reason };
+}
+
+/** Why there may be a cluster although none of its members answers with a card; null if nothing says so. */
+function clusterSign({ own, asked }: View, others: readonly Card[]): string | null {
+  for (const { address, reply } of asked) {
+    if ("refusal" in reply && reply.isFinal === true)
+      return `the member at ${address} has a cluster, but does not use discovery: ${reply.refusal}`;
+  }
+  const knowsAnother = ({ clusterId }: Card) =>
+    clusterId !== undefined && clusterId !== own.pledge?.clusterId;
+  const knower = [own, ...others].find((card) => card.token === own.token && knowsAnother(card));
+  if (knower !== undefined) {
+    return (
+      `cluster ${knower.clusterId} exists, but none of its members answers: start them. ${MAJORITY_LOST}. To begin a ` +
+      "new, empty cluster instead, stop all members and start them with empty data directories"
+    );
+  }
+  const foreign = others.filter(({ token }) => token !== own.token);
+  if (foreign.length === 0) return null;
+  return `the cluster token of ${named(foreign)} differs: give all members the same one, and list no members of other clusters`;
+}
+
+/** Whoever is listed and does not answer may be the last one with the data of a cluster. */
+function silenceIn(asked: readonly Asked[]): string | null {
+  const silent = asked.flatMap(({ address, isListed, reply }) => {
+    if (!isListed || "card" in reply || "place" in reply) return [];
+    return [`${address} (${"silence" in reply ? reply.silence : reply.refusal})`];
+  });
+  if (silent.length === 0) return null;
+  return (
+    `waiting for an answer from ${silent.join(", ")}: a new cluster is formed only when every listed address has ` +
+    "answered, because any of them may have the data of an existing one. Start a member there, or take it off the list"
+  );
+}
+
+/** The first in the order of names proposes the genesis, by being the first to pledge. */
+function proposing({ own, settings }: View, others: readonly Card[]): Step {
+  const { token, size, quorum, witness } = settings;
+  const differing = others.find(({ plan }) => plan !== own.plan);
+  if (differing !== undefined)
+    return wait(
+      `${named([differing])} has ${differing.plan}, but this member has ${own.plan}: give all the same`,
+    );
+  const all = [own, ...others].sort(byName);
+  const twin = all.find(({ name }, i) => name === all[i + 1]?.name);
+  if (twin !== undefined)
+    return wait(
+      `${named(all.filter(({ name }) => name === twin.name))} have the same name: give each its own`,
+    );
+  const witnesses = all.filter(({ name }) => name === witness);
+  if (witness !== undefined && witnesses.length === 0) return wait(`waiting for the witness, ${witness}`);
+  if (all.length < size) return wait(`${all.length} of ${size} first members have met: ${named(all)}`);
+  const founders = [...new Set([...witnesses, ...all])].slice(0, size).sort(byName);
+  if (founders[0] !== own) return wait(`waiting for ${named([founders[0]!])} to form the cluster`);
+  const members = founders.map(({ name, address }, i) => ({ id: i + 1, name, address }));
+  const config = defaultConfig(token, members, quorum, members.find(({ name }) => name === witness)?.id);
+  const disks = new Map(founders.map(({ diskId }, i) => [i + 1, diskId]));
+  const genesis = encodeGenesis(makeGenesis(config, disks));
+  return { kind: "pledge", pledge: { clusterId: genesisIdOf(genesis), genesis, members } };
+}
+
+/** Founders pledge in the order of their names, so that two proposals cannot wait for each other. */
+function following(own: Card, others: readonly Card[]): Step {
+  const pledged = others.filter(({ pledge }) => pledge !== undefined);
+  for (const { pledge } of pledged) {
+    const founders = foundersOf(pledge!, [own, ...others]);
+    const next = founders.find(({ state }) => state === "missing");
+    if (next?.diskId === own.diskId) return { kind: "pledge", pledge: pledge! };
+  }
+  return wait(`a cluster is being formed by ${named(pledged)}`);
+}
+
+function completing(pledge: Pledge, own: Card, others: readonly Card[]): Step {
+  const founders = foundersOf(pledge, [own, ...others]);
+  const those = (state: Founder["state"]) => founders.filter((founder) => founder.state === state);
+  if (2 * those("lost").length >= founders.length) {
+    return wait(
+      `the data of ${named(those("lost"))} was lost while the cluster was being formed: stop all members, and start ` +
+        "them with empty data directories",
+    );
+  }
+  if (those("missing").length > 0) {
+    return wait(
+      `waiting for ${named(those("missing"))} to confirm the new cluster. If a first member is gone for good, start ` +
+        "another one with its name",
+    );
+  }
+  const members = founders.map(({ id, name, address }) => ({ id, name, address }));
+  return { kind: "start", place: placeIn({ ...pledge, members }, own.diskId) };
+}
+
+/** The place of the founder with this disk. */
+export function placeIn({ clusterId, genesis, members }: Pledge, diskId: string): Place {
+  const decoded = decodeGenesis(genesis)!;
+  const replica = decoded.members.find((member) => member.diskId === diskId)!.id;
+  return { replica, clusterId, genesis, members, isWitness: replica === decoded.witness };
+}
+
+/** With their present addresses. */
+function foundersOf({ clusterId, genesis, members }: Pledge, cards: readonly Card[]): Founder[] {
+  return decodeGenesis(genesis)!.members.map(({ id, diskId }) => {
+    const { name = "", address = "" } = members.find((member) => member.id === id) ?? {};
+    const card = cards.find((one) => one.diskId === diskId);
+    let state: Founder["state"] = card?.pledge?.clusterId === clusterId ? "pledged" : "missing";
+    if (card === undefined && cards.some((one) => one.name === name)) state = "lost";
+    return { id, name, address: card?.address ?? address, diskId, state };
+  });
+}
+
+/** The settings for a new cluster in words. Its first members must agree on them. */
+export function planOf({ size, quorum, witness }: DiscoverySettings): string {
+  const sizes = quorum === "majority" ? "" : `, quorums of ${quorum.accept} and ${quorum.prepare}`;
+  return `a cluster size of ${size}${sizes}${witness === undefined ? "" : `, the witness ${witness}`}`;
+}
+
+function byName(a: Card, b: Card): number {
+  return a.name < b.name ? -1 : Number(a.name > b.name);
+}
+
+function named(members: readonly { readonly name: string; readonly address: string }[]): string {
+  return members.map(({ name, address }) => `${name} (${address})`).join(", ");
+}
+
+function wait(reason: string): Step {
+  return { kind: "wait", reason };
+}

@@ -1,0 +1,78 @@
+// Wrong readings of the rules of discovery (G5 to G8).
+import type { Mutant } from "./mutant.js";
+
+const FOUNDING = "src/library/replica/discovery/founding.ts";
+const SEEKER = "src/library/replica/discovery/seeker.ts";
+const UPKEEP = "src/library/replica/discovery/upkeep.ts";
+const GOALS = "src/library/replica/members/goals.ts";
+
+const BUGS: readonly Mutant[] = [
+  {
+    name: "G5 silent",
+    what: "a cluster is formed although a listed address has not answered",
+    file: FOUNDING,
+    find: "if (silence !== null)",
+    replace: "if (false)",
+  },
+  {
+    name: "G5 majority",
+    what: "a majority of the size is enough to form a cluster",
+    file: FOUNDING,
+    find: "if (all.length < size)",
+    replace: "if (2 * all.length <= size)",
+  },
+  {
+    name: "G6 alone",
+    what: "a founder starts without waiting for the pledges of the others",
+    file: FOUNDING,
+    find: 'if (those("missing").length > 0)',
+    replace: "if (false)",
+  },
+  {
+    name: "G6 lost",
+    what: "a founder waits for a disk that is lost",
+    file: FOUNDING,
+    find: "if (card === undefined && cards.some((one) => one.name === name))",
+    replace: "if (false)",
+  },
+  {
+    name: "G6 forgotten",
+    what: "a restart forgets the pledge",
+    file: SEEKER,
+    find: "if (genesisCrc === 0)",
+    replace: "if (true)",
+  },
+  {
+    name: "G7 address",
+    what: "a new member takes the place of whoever had its address",
+    file: GOALS,
+    find: "staying.filter((member) => member.name === name)",
+    replace: "staying.filter((member) => member.name === name || member.address === address)",
+  },
+  {
+    name: "G7 added",
+    what: "a member that has lost its disk is added, and its old vote stays",
+    file: GOALS,
+    find: "...(old === undefined ? {} : { replaces: old.id }),",
+    replace: "",
+  },
+  {
+    name: "G8 moved",
+    what: "members are looked for only where the roster has them",
+    file: UPKEEP,
+    find: "void this.#search();",
+    replace: ";",
+  },
+  {
+    name: "G8 size",
+    what: "a member that stays away is removed before another one has come",
+    file: UPKEEP,
+    find: "isVoter ? hasSpare :",
+    replace: "isVoter ? true :",
+  },
+];
+
+export const DISCOVERY_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
+  ...bug,
+  program: "verify/discovery/main.ts",
+}));
