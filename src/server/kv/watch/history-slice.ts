@@ -55,7 +55,8 @@ export class HistorySlice {
     this.#group = group;
     this.#part = part;
     this.#at = { main: part.from, sub: 0 };
-    this.#main = part.from - 1;
+    // What is left of the compacted revision itself may be any of its parts, or none.
+    this.#main = Math.max(part.from - 1, part.oldest);
     this.#sub = 0;
   }
 
@@ -88,7 +89,7 @@ export class HistorySlice {
       }
     });
     const { limit } = this.#part;
-    if (!isFound || (this.#at.main > limit && this.#main < limit)) throw missing(this.#main, this.#sub + 1);
+    if ((!isFound || this.#at.main > limit) && this.#main < limit) throw missing(this.#main, this.#sub + 1);
     for (const one of found) {
       const { modRevision } = one.kv;
       // Previous values can make the events far larger than the records that were read.
@@ -100,13 +101,14 @@ export class HistorySlice {
       this.#lastAdded = modRevision;
     }
     if (this.#main < limit && this.#bytes < SLICE_BYTES) return false;
+    if (this.#at.main === this.#part.oldest) return !isFound;
     return this.#at.main > this.#main || !this.#continues();
   }
 
-  /** Since the last compaction, every revision has a record, and the parts of a revision are numbered. */
+  /** After the compacted one, every revision has a record, and the parts of a revision are numbered. */
   #follow(main: number, sub: number): void {
     const isNext = main === this.#main ? sub === this.#sub + 1 : main === this.#main + 1 && sub === 0;
-    if (!isNext) throw missing(this.#main, this.#sub + 1);
+    if (!isNext && main !== this.#part.oldest) throw missing(this.#main, this.#sub + 1);
     this.#main = main;
     this.#sub = sub;
   }
