@@ -112,6 +112,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./snapshot/snapshot-commands.js")).snapshot(),
   },
   {
+    name: "migrate",
+    description: "Moves a running etcd to this cluster, with its revisions, leases and users",
+    programFlags: "all",
+    load: async () => (await import("./migrate/migrate-command.js")).migrate(),
+  },
+  {
     name: "auth",
     description: "Turns authentication on and off",
     programFlags: "all",

@@ -9,6 +9,7 @@ import { runClientCases } from "./client.js";
 import { compareClients, compareServers } from "./compare.js";
 import { runEtcd3Cases } from "./etcd3.js";
 import { compareGateways } from "./gateway.js";
+import { testMigration } from "./migration.js";
 import { Tally } from "./tally.js";
 import { testTools } from "./tools.js";
 import { compareUsers } from "./users.js";
@@ -38,6 +39,11 @@ const PARTS: readonly Part[] = [
     what: "etcd's Go client, with members that are killed",
     isSlow: true,
     run: () => runGoClient(null),
+  },
+  {
+    name: "migration",
+    what: "`synod migrate` and `synod snapshot restore` with the data of etcd",
+    run: testMigration,
   },
   { name: "client", what: "`synod/client` with etcd", run: runClientCases },
   { name: "etcdctl", what: "etcdctl against Synod, compared with etcd", run: compareServers },

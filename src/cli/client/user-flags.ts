@@ -6,6 +6,8 @@ export interface UserFlags {
   readonly user?: string;
   readonly password?: string;
   readonly authJwtToken?: string;
+  /** The name of the cluster, if a command uses a second one. */
+  readonly clusterName?: string;
 }
 
 /** `name:password` in its parts. The password is null if there is no colon. */
@@ -15,19 +17,26 @@ export function splitUser(text: string): { readonly name: string; readonly passw
   return { name: text.slice(0, colon), password: text.slice(colon + 1) };
 }
 
-let login: Promise<Login | undefined> | undefined;
+const logins = new Map<string | undefined, Promise<Login | undefined>>();
 
-/** The same for all connections of a command, so that it asks for the password and logs in only once. */
+/** The same for all connections to a cluster, so that a command asks for the password and logs in only once. */
 export function loginOf(flags: UserFlags): Promise<Login | undefined> {
-  login ??= newLogin(flags);
+  const login = logins.get(flags.clusterName) ?? newLogin(flags);
+  logins.set(flags.clusterName, login);
   return login;
 }
 
-async function newLogin({ user, password, authJwtToken }: UserFlags): Promise<Login | undefined> {
+async function newLogin({
+  user,
+  password,
+  authJwtToken,
+  clusterName,
+}: UserFlags): Promise<Login | undefined> {
   if (authJwtToken) return new Login(authJwtToken);
   if (!user) return undefined;
   const given = password ? { name: user, password } : splitUser(user);
-  const secret = given.password ?? (await (await import("./password-input.js")).askPassword("Password: "));
+  const prompt = clusterName === undefined ? "Password: " : `Password for ${clusterName}: `;
+  const secret = given.password ?? (await (await import("./password-input.js")).askPassword(prompt));
   // As in etcdctl, the client's certificate then says who it is.
   if (given.name === "" || secret === "") return undefined;
   return new Login({ username: given.name, password: secret });

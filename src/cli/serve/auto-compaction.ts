@@ -47,6 +47,8 @@ async function compactIfDue(
   const revision = schedule.due(current, role === "leader");
   if (revision === null) return;
   const result = await replica.propose({ kind: "compact", request: { revision, physical: false }, caller });
+  // A migration repeats the compactions of etcd instead.
+  if (result.kind === "refused" && result.refusal === "migrating") return;
   // "compacted" means that somebody else has already done it.
   if (result.kind === "refused" && result.refusal !== "compacted") {
     throw new Error(`revision ${revision} was refused: ${result.refusal}`);

@@ -6,13 +6,12 @@ import { setTimeout } from "node:timers/promises";
 import type { Logger } from "pino";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
 import { Closed } from "../../library/replica/calls/errors.js";
-import { BCRYPT_HASH } from "../../server/etcd/auth/passwords.js";
 import { failureOf } from "../../server/etcd/calls/errors.js";
 import type { KvReplica } from "../../server/etcd/calls/kv-replica.js";
 import type { AuthOptions } from "../../server/etcd/server.js";
 import { accountCommand } from "../../server/kv/requests/account-orders.js";
 import type { Access } from "../../server/kv/requests/authorize.js";
-import { MEMBER, ROOT } from "../../server/kv/state/accounts.js";
+import { BCRYPT_HASH, MEMBER, ROOT } from "../../server/kv/state/accounts.js";
 
 const FILE = "new-root-password";
 const RETRY_MS = 1_000;

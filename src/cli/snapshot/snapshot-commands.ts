@@ -1,7 +1,7 @@
-// `snapshot save`, `snapshot status` and `snapshot restore`, with etcdctl's flags and output, for Synod's backups; and
-// `snapshot extract` for those of `synod/sqlite`.
+// `snapshot save`, `snapshot status` and `snapshot restore`, with etcdctl's flags and output, for Synod's backups and
+// etcd's snapshots; and `snapshot extract` for the backups of `synod/sqlite`.
 import { existsSync, statSync } from "node:fs";
-import { resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { Command } from "commander";
 import { unreachable } from "../../base/assert.js";
 import { hostPortText } from "../../base/host-port.js";
@@ -11,8 +11,10 @@ import { fileErrorIn, fileSentence } from "../../library/node/directory/file-err
 import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type MemberBackup, withMemberBackup } from "../../server/backup/back-up-member.js";
-import { type Backup, checkBackup } from "../../server/backup/backup-file.js";
+import { checkBackup } from "../../server/backup/backup-file.js";
+import { isOfEtcd } from "../../server/backup/etcd-snapshot.js";
 import { restoreBackup } from "../../server/backup/restore-backup.js";
+import { checkSource, type RestoreSource } from "../../server/backup/restore-source.js";
 import { extractDatabase } from "../../sqlite/extract-database.js";
 import { integerFlag } from "../client/request-commands.js";
 import { type ClientFlags, print } from "../client/session.js";
@@ -73,15 +75,45 @@ function acceptedText({ slot, chosenUpTo }: MemberBackup): string {
 
 function status(): Command {
   const command = new Command("status")
-    .description("Verifies a backup file and summarizes its contents")
+    .description("Verifies a backup file, or a snapshot of etcd, and summarizes its contents")
     .usage("<filename>")
     .argument("[filename]")
     .allowExcessArguments();
   return command.action(async () => {
-    const path = oneFile("snapshot status", command.args);
+    const path = orEtcdFile(oneFile("snapshot status", command.args));
     const { writeOut } = command.optsWithGlobals<ClientFlags>();
-    print([backupText(writeOut, await mended(path, () => checkBackup(path)))]);
+    print([backupText(writeOut, await mended(path, () => summaryOf(path)))]);
   });
+}
+
+interface Summary {
+  readonly hash: number;
+  readonly revision: number;
+  readonly keys: number;
+  readonly bytes: number;
+}
+
+async function summaryOf(path: string): Promise<Summary> {
+  if (!(await isOfEtcd(path))) {
+    const backup = await checkBackup(path);
+    return { ...backup, hash: backup.snapshot.sum };
+  }
+  const source = await checkSource({ file: path });
+  warnOfMemberFile(source);
+  return { ...source, hash: source.etcd!.statusHash(), bytes: source.etcd!.bytes };
+}
+
+/** A data directory of etcd stands for the file in it that has the data. */
+function orEtcdFile(path: string): string {
+  const file = join(path, "member", "snap", "db");
+  return existsSync(file) ? file : path;
+}
+
+function warnOfMemberFile({ path, etcd }: RestoreSource): void {
+  if (etcd?.hasHash !== false) return;
+  console.error(
+    `Warning: ${path} has no checksum, and the log of its etcd may hold later writes. If that etcd can be started, use etcdctl snapshot save instead`,
+  );
 }
 
 const RESTORE_FLAGS: readonly [SettingName, string, string][] = [
@@ -107,11 +139,16 @@ different bumps, belong to different clusters and do not talk to each other.
 Keys keep their revisions. Add ${BUMP_FLAGS}, so that the new cluster does not repeat
 revisions that clients have seen since the backup, and their watches are told to read the keys again.
 
-Instead of a file, you can give the data directory of a stopped member, as with snapshot save --data-dir.`;
+Instead of a file, you can give the data directory of a stopped member, as with snapshot save --data-dir.
+A snapshot of etcd 3.4 to 3.7, or the data directory of a stopped etcd, is restored in the same way.
+
+With --revision, the keys are as they were then. Leases, users and roles are those of the backup.`;
 
 function restore(): Command {
   const command = new Command("restore")
-    .description("Creates the data directory of a new cluster's member from a backup file")
+    .description(
+      "Creates the data directory of a new cluster's member from a backup file, or a snapshot of etcd",
+    )
     .usage("<filename> --data-dir <dir> [options]")
     .argument("[filename]")
     .allowExcessArguments()
@@ -124,9 +161,19 @@ function restore(): Command {
       integerFlag("--bump-revision"),
       0,
     )
-    .option("--mark-compacted", "compact the history at the new revision; requires --bump-revision");
+    .option("--mark-compacted", "compact the history at the new revision; requires --bump-revision")
+    .option(
+      "--revision <number>",
+      "restore the keys as they were at this revision (default: the last one of the backup)",
+      integerFlag("--revision"),
+    )
+    .option("--skip-hash-check", "accept a file whose SHA-256 checksum is missing or wrong");
   return command.action(async () => {
-    const path = oneFile("snapshot restore", command.args);
+    const path = orEtcdFile(oneFile("snapshot restore", command.args));
+    const { revision, skipHashCheck: skipsHashCheck } = command.opts<{
+      revision?: number;
+      skipHashCheck?: true;
+    }>();
     const bumpRevision = bumpOf(command.opts());
     const settings = givenSettings(command);
     // Not the whole plan of a start, which needs certificates if a URL has https.
@@ -140,11 +187,22 @@ function restore(): Command {
     const witnessName = witnessOf(settings.get("witness"), peers);
     const witness = members.find((member) => member.name === witnessName)?.id;
     const restore = (file: string) =>
-      restoreBackup({ file, dataDir, token, members, replica, witness, bumpRevision });
+      restoreBackup({
+        file,
+        dataDir,
+        token,
+        members,
+        replica,
+        witness,
+        bumpRevision,
+        revision,
+        skipsHashCheck,
+      });
     const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
     const { backup, clusterId } = await mended(dataDir, () =>
       isDirectory ? withMemberBackup(path, restore) : restore(path),
     );
+    warnOfMemberFile(backup);
     if (bumpRevision === 0) console.error(repeatWarning(backup));
     const who = `member ${name}`;
     console.log(
@@ -185,16 +243,17 @@ function bumpOf(flags: { readonly bumpRevision: number; readonly markCompacted?:
   );
 }
 
-function repeatWarning({ revision }: Backup): string {
+function repeatWarning({ revision }: RestoreSource): string {
   return (
     `Warning: the new cluster continues from revision ${revision}. If clients have seen later ones, their watches can ` +
     `miss changes, and fencing tokens go back. To prevent that, restore every member with ${BUMP_FLAGS}`
   );
 }
 
-function restoredText({ revision, keys, snapshot: { slot } }: Backup, bump: number): string {
-  const bumped = bump === 0 ? "" : `, bumped to ${revision + bump},`;
-  return `restored ${keys} ${keys === 1 ? "key" : "keys"} at revision ${revision} (slot ${slot})${bumped} for`;
+function restoredText({ revision, lastRevision, keys, slot, etcd }: RestoreSource, bump: number): string {
+  const bumped = bump === 0 ? "" : `, bumped to ${lastRevision + bump},`;
+  const origin = etcd === null ? `slot ${slot}` : "from etcd";
+  return `restored ${keys} ${keys === 1 ? "key" : "keys"} at revision ${revision} (${origin})${bumped} for`;
 }
 
 function startText({ dataDir, peers }: Identity, settings: Settings): string {
@@ -239,17 +298,17 @@ async function mended<T>(file: string, work: () => Promise<T>): Promise<T> {
 const HEAD = ["hash", "revision", "total keys", "total size"];
 
 /** Like etcdctl's `snapshot status`. */
-function backupText(format: Format, { snapshot, revision, keys, bytes }: Backup): string {
-  const row = [snapshot.sum.toString(16), String(revision), String(keys), formatSize(bytes)];
+function backupText(format: Format, { hash, revision, keys, bytes }: Summary): string {
+  const row = [hash.toString(16), String(revision), String(keys), formatSize(bytes)];
   switch (format) {
     case "simple":
       return `${row.join(", ")}\n`;
     case "table":
       return renderTable(HEAD, [row]);
     case "json":
-      return `${JSON.stringify({ hash: snapshot.sum, revision, totalKey: keys, totalSize: bytes })}\n`;
+      return `${JSON.stringify({ hash, revision, totalKey: keys, totalSize: bytes })}\n`;
     case "fields":
-      return `"Hash" : ${snapshot.sum}\n"Revision" : ${revision}\n"Keys" : ${keys}\n"Size" : ${bytes}\n`;
+      return `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${keys}\n"Size" : ${bytes}\n`;
     default:
       return unreachable(format);
   }

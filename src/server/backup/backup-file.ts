@@ -15,6 +15,7 @@ import {
   type SnapshotInfo,
 } from "../../library/replica/snapshots/format.js";
 import type { DiskFile } from "../../library/wal/disk.js";
+import type { KeyValue } from "../../transport/proto/gen/kv.js";
 import {
   BACKUP_FORMAT,
   type BackupTrailer,
@@ -24,15 +25,18 @@ import {
   TRAILER_BYTES,
 } from "../kv/persistence/backup-format.js";
 import { loadSnapshot } from "../kv/persistence/loader.js";
-import { BadSnapshot } from "../kv/persistence/snapshot.js";
+import { BadSnapshot, framesOf as stateFramesOf } from "../kv/persistence/snapshot.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";
 import { recordsIn } from "../kv/records/pack.js";
-import { recordName, type StoredEntry, unseal } from "../kv/records/record-store.js";
+import { recordName, SEAL_BYTES, type StoredEntry, unseal } from "../kv/records/record-store.js";
+import type { LimitValues } from "../kv/state/cluster-limits.js";
+import type { MvccStore } from "../kv/state/mvcc-store.js";
+import { decodePut, deletedAt, isTombstone, outlinesOf } from "../kv/state/record.js";
+import { isBolt } from "./bolt-file.js";
+import { damaged } from "./etcd-snapshot.js";
+import type { History } from "./history.js";
 
 const READ_BYTES = 1 << 20;
-/** etcd's own snapshots have this number here, in their first page. */
-const BOLT_MAGIC = 0xed0cdaed;
-const BOLT_MAGIC_AT = 16;
 
 export interface Backup {
   readonly path: string;
@@ -47,16 +51,16 @@ export interface Backup {
 }
 
 /** Checks the whole file. Rejects with `BadBackup`, or with the system's error. */
-export async function checkBackup(path: string): Promise<Backup> {
+export async function checkBackup(path: string, skipsHashCheck = false): Promise<Backup> {
   try {
-    return await checkFile(path);
+    return await checkFile(path, skipsHashCheck);
   } catch (error) {
     // The error must come from this file, because nothing else is read.
-    throw isIoError(error) ? bad(path, "the disk cannot read all of it (EIO)") : error;
+    throw isIoError(error) ? damaged(path, "the disk cannot read all of it (EIO)") : error;
   }
 }
 
-async function checkFile(path: string): Promise<Backup> {
+async function checkFile(path: string, skipsHashCheck: boolean): Promise<Backup> {
   const kind = await stat(path);
   if (kind.isDirectory()) {
     throw new BadBackup(
@@ -65,21 +69,25 @@ async function checkFile(path: string): Promise<Backup> {
   }
   if (!kind.isFile()) throw new BadBackup(`${path} is not a file`);
   return withFile(path, async (file) => {
-    const { trailer, sum, bytes } = await checkWhole(path, file);
+    const { trailer, sum, bytes } = await checkWhole(path, file, skipsHashCheck);
     const first = decodeFirstSector(await file.read(0, SECTOR));
     if (first === null || first.slot !== trailer.slot || first.bytes !== trailer.snapshotBytes) {
-      throw bad(path, "it does not contain the snapshot that its trailer describes");
+      throw damaged(path, "it does not contain the snapshot that its trailer describes");
     }
     if (first.format !== FORMAT) throw unknown(`the snapshot in ${path}`, first.format, FORMAT);
     const snapshot = { slot: first.slot, bytes: first.bytes, sum: first.sum };
-    const { revision, keys } = await checkState(path, file, snapshot);
+    const { revision, liveKeys: keys } = await checkState(path, file, snapshot);
     return { path, bytes, sum, clusterId: trailer.clusterId, snapshot, revision, keys };
   });
 }
 
-async function withFile<T>(path: string, use: (file: DiskFile) => Promise<T>): Promise<T> {
+function openFile(path: string): Promise<DiskFile> {
   const full = resolve(path);
-  const file = await NodeDisk.forReading(dirname(full)).open(basename(full), false);
+  return NodeDisk.forReading(dirname(full)).open(basename(full), false);
+}
+
+async function withFile<T>(path: string, use: (file: DiskFile) => Promise<T>): Promise<T> {
+  const file = await openFile(path);
   try {
     return await use(file);
   } finally {
@@ -91,6 +99,7 @@ async function withFile<T>(path: string, use: (file: DiskFile) => Promise<T>): P
 async function checkWhole(
   path: string,
   file: DiskFile,
+  skipsHashCheck: boolean,
 ): Promise<{ readonly trailer: BackupTrailer; readonly sum: string; readonly bytes: number }> {
   const bytes = await file.size();
   const hashAt = bytes - HASH_BYTES;
@@ -99,21 +108,19 @@ async function checkWhole(
   if (trailer === null) throw await noBackup(path, file);
   if (trailer.format !== BACKUP_FORMAT) throw unknown(path, trailer.format, BACKUP_FORMAT);
   if (backupBytes(trailer.snapshotBytes) !== bytes)
-    throw bad(path, `its length, ${bytes} bytes, does not match its trailer`);
+    throw damaged(path, `its length, ${bytes} bytes, does not match its trailer`);
   const hash = createHash("sha256");
   for (let at = 0; at < hashAt; at += READ_BYTES)
     hash.update(await file.read(at, Math.min(READ_BYTES, hashAt - at)));
   const sum = hash.digest("hex");
   const said = Buffer.from(await file.read(hashAt, HASH_BYTES)).toString("hex");
-  if (sum !== said) throw bad(path, "its SHA-256 checksum is wrong");
+  if (sum !== said && !skipsHashCheck) throw damaged(path, "its SHA-256 checksum is wrong");
   return { trailer, sum, bytes };
 }
 
 async function noBackup(path: string, file: DiskFile): Promise<BadBackup> {
   const head = Buffer.from(await file.read(0, SECTOR));
-  if (head.length >= BOLT_MAGIC_AT + 4 && head.readUInt32LE(BOLT_MAGIC_AT) === BOLT_MAGIC) {
-    return new BadBackup(`${path} is a snapshot of etcd, which Synod cannot read`);
-  }
+  if (isBolt(head)) return new BadBackup(`${path} is a snapshot of etcd: save it with etcdctl snapshot save`);
   const first = decodeFirstSector(head);
   if (first === null)
     return new BadBackup(`${path} is not a snapshot of Synod: create one with synod snapshot save`);
@@ -125,32 +132,23 @@ async function noBackup(path: string, file: DiskFile): Promise<BadBackup> {
   );
 }
 
-function bad(path: string, what: string): BadBackup {
-  return new BadBackup(`${path} is damaged: ${what}; use another copy, or save it again`);
-}
-
 function unknown(what: string, format: number, known: number): BadBackup {
   return new BadBackup(
     `${what} has format ${format}, but this version supports ${known}: use a version that supports it`,
   );
 }
 
-/** Checks every frame, and every record in it. */
-async function checkState(
-  path: string,
-  file: DiskFile,
-  info: SnapshotInfo,
-): Promise<{ readonly revision: number; readonly keys: number }> {
+/** Checks every frame, and every record in it. The state is returned without its records. */
+async function checkState(path: string, file: DiskFile, info: SnapshotInfo): Promise<MvccStore> {
   const load = async (entries: readonly StoredEntry[]): Promise<void> => {
     for (const { main, sub, sealed } of entries.flatMap(recordsIn)) unseal(sealed, main, sub, recordName);
   };
   const nowhere = { load, abandon: async () => {} };
   try {
-    const { store } = await loadSnapshot(framesOf(path, file, info), new MemoryRecordStore(), nowhere);
-    return { revision: store.revision, keys: store.index.live };
+    return (await loadSnapshot(framesOf(path, file, info), new MemoryRecordStore(), nowhere)).store;
   } catch (error) {
     if (!(error instanceof BadSnapshot)) throw error;
-    throw bad(path, error.message);
+    throw damaged(path, error.message);
   }
 }
 
@@ -159,10 +157,10 @@ async function* framesOf(path: string, file: DiskFile, info: SnapshotInfo): Asyn
   while (walk.position < info.bytes) {
     const { position } = walk;
     const frame = await walk.next();
-    if (frame === null) throw bad(path, `the frame at byte ${position} is damaged`);
+    if (frame === null) throw damaged(path, `the frame at byte ${position} is damaged`);
     if (frame.kind !== META) yield payloadOf(frame);
   }
-  if (!walk.isAt(info)) throw bad(path, "its frames belong to another snapshot");
+  if (!walk.isAt(info)) throw damaged(path, "its frames belong to another snapshot");
 }
 
 /** Passes the state to `use`, and checks it again while it is read. */
@@ -171,4 +169,36 @@ export function withState(
   use: (chunks: AsyncIterable<Uint8Array>) => Promise<void>,
 ): Promise<void> {
   return withFile(path, (file) => use(framesOf(path, file, snapshot)));
+}
+
+/** Also has the limits that an operator has set. */
+export async function historyOf(backup: Backup): Promise<History & { readonly overrides: LimitValues }> {
+  const { path, snapshot } = backup;
+  const store = await withFile(path, (file) => checkState(path, file, snapshot));
+  return {
+    revision: store.revision,
+    compactRevision: store.compactRevision,
+    leases: [...store.leases.values()],
+    accounts: store.accounts.all(),
+    overrides: store.limits.state.overrides,
+    changes: () => changesOf(backup),
+  };
+}
+
+async function* changesOf({ path, snapshot }: Backup): AsyncGenerator<KeyValue> {
+  const file = await openFile(path);
+  try {
+    for await (const frame of stateFramesOf(framesOf(path, file, snapshot))) {
+      if (frame.kind !== "records" && frame.kind !== "entries") continue;
+      const records = frame.kind === "records" ? frame.records : frame.entries.flatMap(recordsIn);
+      for (const { main, sub, sealed } of records) {
+        // A copy, because the frame's memory is used again.
+        const body = new Uint8Array(sealed.subarray(SEAL_BYTES));
+        if (!isTombstone(body)) yield decodePut(body, main, sub);
+        else for (const { key } of outlinesOf(body, main, sub)) yield deletedAt(key, main);
+      }
+    }
+  } finally {
+    await file.close();
+  }
 }

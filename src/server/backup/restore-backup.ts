@@ -33,8 +33,9 @@ import {
 import { Sessions } from "../../paxos/cluster/sessions.js";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
 import { KvMachine } from "../kv/machine.js";
+import { MAX_IMPORTED_REVISION } from "../kv/requests/migration.js";
 import { LmdbRecordStore } from "../lmdb/record-store.js";
-import { type Backup, checkBackup, withState } from "./backup-file.js";
+import { checkSource, isEtcdMemberFile, type RestoreSource, type SourceOptions } from "./restore-source.js";
 
 /**
  * In the order in which they are moved. The identity says that no member has used the store yet; the promise comes
@@ -47,26 +48,27 @@ const WITNESS_PLACES = PLACES.map((name) => (name === STORE_NAME ? WITNESS_NAME 
 /** Everything that a restore creates. */
 const MADE = [...PLACES, WITNESS_NAME, `${IDENTITY_NAME}.new`, WORKSHOP];
 
-/** Revisions must stay below 2^53. This leaves half of them to the new cluster. */
-const MAX_BUMPED_REVISION = 2 ** 52;
-
-export interface RestoreOptions {
-  readonly file: string;
+export interface RestoreOptions extends SourceOptions {
   readonly dataDir: string;
   readonly token: string;
   readonly members: readonly ClusterMember[];
   readonly replica: ReplicaId;
   /** The member that gets no data, but only votes. */
   readonly witness?: ReplicaId | undefined;
-  /** Added to the revision, at which the history is then compacted. Default: 0, which does neither. */
+  /** Added to the last revision of the file, where the history is then compacted. Default: 0, which does neither. */
   readonly bumpRevision?: number | undefined;
 }
 
 /** Rejects with `BadBackup` or `DataDirectoryError`. Then the directory contains nothing from the backup. */
 export async function restoreBackup(
   options: RestoreOptions,
-): Promise<{ readonly backup: Backup; readonly clusterId: string }> {
-  const backup = await checkBackup(options.file);
+): Promise<{ readonly backup: RestoreSource; readonly clusterId: string }> {
+  const backup = await checkSource(options);
+  if (backup.etcd?.hasHash === false && !options.skipsHashCheck && !isEtcdMemberFile(backup.path)) {
+    throw new BadBackup(
+      `${backup.path} has no checksum at its end: if it is a copy of etcd's member/snap/db, add --skip-hash-check`,
+    );
+  }
   const { witness, replica } = options;
   const isWitness = witness === replica;
   const cluster = defaultConfig(options.token, options.members, "majority", witness);
@@ -88,9 +90,9 @@ export async function restoreBackup(
   return { backup, clusterId };
 }
 
-function sourceOf({ path, sum, revision, snapshot: { slot } }: Backup, by: number): RestoredFrom {
+function sourceOf({ path, sum, lastRevision: revision, slot }: RestoreSource, by: number): RestoredFrom {
   if (by === 0) return { slot, sum };
-  const most = Math.max(0, MAX_BUMPED_REVISION - revision);
+  const most = Math.max(0, MAX_IMPORTED_REVISION - revision);
   if (by > most) {
     throw new BadBackup(`${path} is at revision ${revision}, so --bump-revision can be at most ${most}`);
   }
@@ -149,7 +151,7 @@ async function buildOrClear(...work: Parameters<typeof build>): Promise<void> {
 
 async function build(
   path: string,
-  backup: Backup,
+  backup: RestoreSource,
   source: RestoredFrom,
   owner: Claim,
   isWitness: boolean,
@@ -166,16 +168,19 @@ async function build(
 
 async function buildStore(
   path: string,
-  backup: Backup,
+  backup: RestoreSource,
   { slot, bumped }: RestoredFrom,
   meta: Uint8Array,
 ): Promise<void> {
   const machine = await KvMachine.open(await LmdbRecordStore.open(join(path, STORE_NAME)));
-  await withState(backup, (chunks) => machine.restore(chunks));
-  machine.forgetLeaders();
-  if (bumped !== undefined) machine.bumpRevision(bumped.by);
-  await machine.commit(slot, meta);
-  await machine.close();
+  try {
+    await backup.fill(machine, () => machine.commit(slot, meta));
+    machine.forgetLeaders();
+    if (bumped !== undefined) machine.bumpRevision(backup.lastRevision - backup.revision + bumped.by);
+    await machine.commit(slot, meta);
+  } finally {
+    await machine.close();
+  }
   await NodeDisk.forReading(join(path, STORE_NAME)).syncDirectory();
 }
 

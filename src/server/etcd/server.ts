@@ -37,6 +37,7 @@ import { LimitsKeeper, type LimitsPorts } from "./services/limits-keeper.js";
 import { limitsMethods } from "./services/limits-service.js";
 import { lockMethods } from "./services/lock-service.js";
 import { maintenanceMethods } from "./services/maintenance-service.js";
+import { migrationMethods } from "./services/migration-service.js";
 import { quorumsMethods } from "./services/quorums-service.js";
 import { SessionKeeper } from "./services/session-keeper.js";
 import { sessionMethods } from "./services/session-service.js";
@@ -159,6 +160,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
     ...sessionMethods(replica),
     ...quorumsMethods(replica),
     ...limitsMethods(replica, store, keeper),
+    ...migrationMethods(replica, store),
     ...leases.methods(),
     ...lockMethods(store, queue),
     ...new ElectionService(store, queue, watches).methods(),

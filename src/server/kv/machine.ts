@@ -10,6 +10,7 @@ import {
   StateClosed,
   type StateMachine,
 } from "../../library/machine/machine.js";
+import type { MigrationStep } from "../../transport/proto/gen/migration.js";
 import { type LoadedSnapshot, loadSnapshot, loadStore } from "./persistence/loader.js";
 import { type CheckpointPace, RecordCommitter } from "./persistence/record-committer.js";
 import { Scrub } from "./persistence/scrub.js";
@@ -34,6 +35,7 @@ import { Access, authorize } from "./requests/authorize.js";
 import { checkQuery, growsState } from "./requests/check.js";
 import { decodeCommand, encodeCommand } from "./requests/codec.js";
 import { listKeys } from "./requests/lease-steps.js";
+import { importStep } from "./requests/migration.js";
 import { type PresentState, readAtOnce, readInSteps, readTxn } from "./requests/reading.js";
 import type { ClusterLimits } from "./state/cluster-limits.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "./state/commands.js";
@@ -112,6 +114,10 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     return this.#store.limits;
   }
 
+  get isMigrating(): boolean {
+    return this.#store.limits.isMigrating;
+  }
+
   encode(command: KvCommand): Uint8Array {
     return encodeCommand(command);
   }
@@ -124,8 +130,14 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   apply(command: KvCommand): KvResult {
     this.watches.wake();
     const result = applyCommand(this.#store, command);
-    if (result.kind === "accounts") this.access.changed();
+    this.#announce(result);
     return result;
+  }
+
+  #announce({ kind }: KvResult): void {
+    if (kind === "accounts" || kind === "migration") this.access.changed();
+    // It may have skipped revisions that the watches would look for.
+    if (kind === "migration") this.watches.replaced();
   }
 
   /**
@@ -146,7 +158,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   }
 
   #finished(value: KvResult): Iterator<undefined, KvResult, undefined> {
-    if (value.kind === "accounts") this.access.changed();
+    this.#announce(value);
     this.watches.wake();
     return { next: () => ({ done: true, value }) };
   }
@@ -360,6 +372,11 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   /** Like `forgetLeaders`. Skips `count` revisions, and compacts at the new one. */
   bumpRevision(count: number): void {
     this.#store.bumpRevision(count);
+  }
+
+  /** Builds the state of a new cluster. Returns what is wrong with the step, or null. */
+  importStep(step: MigrationStep): string | null {
+    return importStep(this.#store, step);
   }
 
   /** Throws `BadSnapshot`, and then nothing has changed. The restored state is durable after the next `commit`. */

@@ -2,6 +2,7 @@
 // same flags. Starting a new, empty cluster there would look as if all keys were lost.
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
+import { shellWord } from "../../../base/shell-words.js";
 
 interface OtherStore {
   readonly name: string;
@@ -28,15 +29,16 @@ export async function otherStoreIn(path: string): Promise<string | null> {
   for (const other of OTHERS) {
     for (const mark of other.marks) {
       if (await isThere(join(path, mark)))
-        return `contains data of ${other.name} (${mark}), ${adviceFor(other)}`;
+        return `contains data of ${other.name} (${mark}), ${adviceFor(other, path)}`;
     }
   }
   return null;
 }
 
-function adviceFor(other: OtherStore): string {
+function adviceFor(other: OtherStore, path: string): string {
+  const file = shellWord(join(path, "member", "snap", "db"));
   return other === ETCD
-    ? "which Synod cannot read: use another directory for Synod, and copy the keys with etcdctl make-mirror while etcd runs"
+    ? `which Synod does not use in place: move a running cluster with synod migrate, or convert a stopped one with: synod snapshot restore ${file} --data-dir NEW_DIR`
     : "which is not Synod's: use another directory for Synod";
 }
 

@@ -18,7 +18,7 @@ import {
   type TestUser,
 } from "./users-for-tests.js";
 
-const FOR_ANYONE = /Health\/|Watch\/Watch|Authenticate|AuthStatus/;
+const FOR_ANYONE = /Health\/|Watch\/Watch|Authenticate|AuthStatus|Progress/;
 const FOR_USERS =
   /\/(Range|RangeStream|Txn|Put|DeleteRange|Lease\w+|MemberList|Status|Alarm|Open|Get)$|v3lock|v3election/;
 /** Their first field is a key or a name. */

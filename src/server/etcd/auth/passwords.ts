@@ -6,7 +6,6 @@ import type { BcryptTask } from "./bcrypt-thread.js";
 
 /** bcrypt ignores the rest. */
 export const MAX_PASSWORD_BYTES = 72;
-export const BCRYPT_HASH = /^\$2[aby]\$(0[4-9]|[12]\d|3[01])\$[./A-Za-z\d]{53}$/;
 
 const IDLE_MS = 60_000;
 

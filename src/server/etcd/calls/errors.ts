@@ -47,6 +47,19 @@ export const REFUSALS: Readonly<Record<KvRefusal, Told>> = {
     code: GrpcCode.failedPrecondition,
     text: "synod: too many alarms are raised; disarm some",
   },
+  migrating: {
+    code: GrpcCode.failedPrecondition,
+    text: "synod: this cluster takes no writes until its migration ends; see synod migrate --cutover",
+  },
+  notEmpty: {
+    code: GrpcCode.failedPrecondition,
+    text: "synod: a migration needs an empty cluster, without keys or leases",
+  },
+  stepOutOfTurn: { code: GrpcCode.aborted, text: "synod: the migration is at another step" },
+  brokenHistory: {
+    code: GrpcCode.invalidArgument,
+    text: "synod: these changes do not continue those that were copied before",
+  },
   userEmpty: { code: GrpcCode.invalidArgument, text: "etcdserver: user name is empty" },
   invalidToken: { code: GrpcCode.unauthenticated, text: "etcdserver: invalid auth token" },
   permissionDenied: { code: GrpcCode.permissionDenied, text: "etcdserver: permission denied" },

@@ -99,6 +99,9 @@ const RULES = {
   "/synod.Quorums/Change": ROOT,
   "/synod.Limits/Get": USER,
   "/synod.Limits/Change": ROOT,
+  // The last step replaces the users, and whoever has sent it must still be able to learn its outcome.
+  "/synod.Migration/Progress": OPEN,
+  "/synod.Migration/Step": ROOT_HERE,
   "/grpc.health.v1.Health/Check": OPEN,
   "/grpc.health.v1.Health/Watch": OPEN,
 } satisfies Record<string, Rule | ((request: Uint8Array) => Rule)>;

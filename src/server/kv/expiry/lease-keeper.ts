@@ -54,6 +54,8 @@ export interface LeaseReplica {
 /** The part of the state that has the leases: `KvMachine`. */
 export interface LeaseState {
   readonly leases: Leases;
+  /** Their clients renew them in another cluster. The migration's last step grants them anew. */
+  readonly isMigrating: boolean;
   /** Called when a snapshot has replaced them. */
   onLeasesReplaced: () => void;
 }
@@ -292,7 +294,7 @@ class Term {
     const { clock } = this.#options;
     const now = clock.now();
     this.#deadlines.tidy(this.#leases.size, (lease) => !lease.hasEnded);
-    if (!this.#isEnding) void this.#endExpired();
+    if (!this.#isEnding && !this.#options.state.isMigrating) void this.#endExpired();
     this.#timer = clock.at(now + INTERVAL_MS, () => this.#look());
   }
 

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { describe, test } from "node:test";
 import { PassingTime } from "../../../testing/passing-time.js";
+import { MigrationStep } from "../../../transport/proto/gen/migration.js";
 import { KvMachine } from "../machine.js";
 import { MemoryRecordStore } from "../records/memory-record-store.js";
 import { put } from "../requests/requests-for-tests.js";
@@ -77,6 +78,9 @@ class Member {
       get leases() {
         return state.leases;
       },
+      get isMigrating() {
+        return state.isMigrating;
+      },
       onLeasesReplaced: () => {},
     };
     this.times = new LeaseTimes({ replica: this, clock, state: own, timeoutMs: 1_000, checkpointMs });
@@ -124,6 +128,19 @@ describe("leases in time", () => {
     assert.ok(!world.has(1n));
     const status = await world.state.query({ kind: "status" });
     assert.equal(status.kind === "status" && status.keys, 0);
+  });
+
+  test("no lease ends during a migration, and each has its whole TTL afterwards", async () => {
+    const world = await World.of(1);
+    const step = { source: 9n, after: 1, revision: 1, leases: { all: [{ id: 1n, ttl: 10 }] } };
+    await world.apply({ kind: "migration", step: MigrationStep.fromPartial(step) });
+    await world.clock.pass(60_000);
+    assert.ok(world.has(1n));
+    await world.apply({ kind: "migration", step: MigrationStep.fromPartial({ ...step, opens: true }) });
+    await world.clock.pass(9_999);
+    assert.ok(world.has(1n));
+    await world.clock.pass(300);
+    assert.ok(!world.has(1n));
   });
 
   test("a renewal through any member starts the time again", async () => {

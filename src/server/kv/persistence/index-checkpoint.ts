@@ -137,7 +137,8 @@ export class ChunkEncoder {
       // The key has not been created again since, so each later put has added one to its version. The lease does not
       // matter, because a restart reads the later records.
       const puts = index.changesAfter(id, this.#base) - (index.isLive(id) ? 0 : 1);
-      return { created, version: version - puts, lease: 0n };
+      // A migration may have copied a deletion without the put before it. That is compacted, so any version will do.
+      return { created, version: Math.max(1, version - puts), lease: 0n };
     }
     const record = this.#store.read(main, sub);
     this.#left -= RECORD_COST + record.value.length / BYTES_A_CHANGE;

@@ -1,5 +1,5 @@
 // Refuses what the quota or an alarm does not allow, as etcd does: without space whatever may add a key or a lease, and
-// under the alarm CORRUPT every command of a client.
+// under the alarm CORRUPT, or during a migration, every command of a client.
 import {
   AlarmType,
   type PutRequest,
@@ -10,7 +10,9 @@ import { CHANGE_BYTES, type ClusterLimits, LEASE_BYTES } from "../state/cluster-
 import type { KvCommand, KvRefusal } from "../state/commands.js";
 
 export function refusalByLimits(limits: ClusterLimits, command: KvCommand): KvRefusal | null {
-  if (!limits.areUsed || !("request" in command)) return null;
+  if (!limits.areUsed) return null;
+  if (limits.isMigrating && ("request" in command || command.kind === "sessionWrite")) return "migrating";
+  if (!("request" in command)) return null;
   if (limits.isRaised(AlarmType.CORRUPT)) return "corrupt";
   const bytes = mostBytesOf(command);
   return bytes === 0 || limits.hasRoomFor(bytes) ? null : "noSpace";

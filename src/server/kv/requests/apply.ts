@@ -15,6 +15,7 @@ import { answerToKeep, decodeAnswer } from "./answer-codec.js";
 import { authorize, ownerOf } from "./authorize.js";
 import { checkCommand } from "./check.js";
 import { endLeases } from "./lease-steps.js";
+import { executeStep } from "./migration.js";
 import { executeDelete, executePut, executeTxn } from "./txn.js";
 
 type Outcome = KvResult | KvRefusal;
@@ -149,6 +150,8 @@ function execute(store: MvccStore, command: ShortCommand, budget: Budget): Outco
       return { kind: "limits", revision: store.revision };
     case "accounts":
       return executeOrder(store, command.order) ?? { kind: "accounts", revision: store.revision };
+    case "migration":
+      return executeStep(store, command.step) ?? { kind: "migration", revision: store.revision };
     default:
       return unreachable(command);
   }

@@ -62,6 +62,7 @@ function needsOf(request: KvCommand | KvQuery): readonly Need[] {
       return ANY_USER;
     case "compact":
     case "accounts":
+    case "migration":
       return ROOT_ROLE;
     case "limits":
       return request.change.kind === "flags" || request.change.kind === "count" ? NOTHING : ROOT_ROLE;

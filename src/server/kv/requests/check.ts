@@ -20,13 +20,12 @@ import { DEFAULT_LIMIT_VALUES } from "../state/cluster-limits.js";
 import type { KvCommand, KvQuery, KvRefusal } from "../state/commands.js";
 import { KeyMap } from "../state/key-map.js";
 import { KeyRanges } from "../state/key-ranges.js";
+import { MAX_LEASE_TTL } from "../state/lease.js";
 import { checkOrder } from "./account-orders.js";
 
 const DEFAULT_TXN_OPS = DEFAULT_LIMIT_VALUES["max-txn-ops"];
 /** How deep transactions may be nested with any limit on operations. The answer to a deeper one may not decode. */
 const MAX_TXN_DEPTH = 128;
-/** In seconds; about 285 years. */
-const MAX_LEASE_TTL = 9_000_000_000;
 
 const SORT_ORDERS: ReadonlySet<number> = new Set(Object.values(SortOrder));
 const SORT_TARGETS: ReadonlySet<number> = new Set(Object.values(SortTarget));
@@ -55,6 +54,7 @@ export function checkCommand(command: KvCommand, maxTxnOps = DEFAULT_TXN_OPS): K
     case "leaseExpiry":
     case "leaseCheckpoint":
     case "limits":
+    case "migration":
     // The command in it is checked when it is executed.
     case "sessionWrite":
     case "sessionExpiry":
@@ -93,6 +93,7 @@ export function growsState(command: KvCommand): boolean {
     case "put":
     case "leaseGrant":
     case "sessionOpen":
+    case "migration":
       return true;
     case "txn":
       return hasPut(command.request);

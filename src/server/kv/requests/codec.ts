@@ -5,6 +5,7 @@ import { unreachable } from "../../../base/assert.js";
 import { ByteBlocks } from "../../../base/byte-blocks.js";
 import { ByteReader, ByteWriter, concatBytes } from "../../../base/bytes.js";
 import { encodeMessage } from "../../../transport/proto/encode.js";
+import { MigrationStep } from "../../../transport/proto/gen/migration.js";
 import {
   CompactionRequest,
   DeleteRangeRequest,
@@ -43,6 +44,7 @@ const KIND_LIMITS = 20;
 const KIND_ACCOUNTS = 21;
 /** A caller, followed by its command. */
 const KIND_CALLER = 22;
+const KIND_MIGRATION = 23;
 
 const PROOFS: readonly Caller["by"][] = ["token", "certificate", "member"];
 
@@ -61,6 +63,7 @@ const KINDS: Readonly<Record<KvCommand["kind"], number>> = {
   sessionExpiry: KIND_SESSION_EXPIRY,
   limits: KIND_LIMITS,
   accounts: KIND_ACCOUNTS,
+  migration: KIND_MIGRATION,
 };
 
 /** A command that cannot be encoded or decoded. */
@@ -147,6 +150,8 @@ function encodeFields(command: KvCommand): Uint8Array {
         writeOrder(writer, command.order);
         return writer.take();
       }
+      case "migration":
+        return encodeMessage(MigrationStep, command.step, KIND_MIGRATION);
       default:
         return unreachable(command);
     }
@@ -293,6 +298,8 @@ function decodeFrom(bytes: Uint8Array, at: number): KvCommand {
         return { kind: "limits", change: readWith(message, readLimitsChange) };
       case KIND_ACCOUNTS:
         return { kind: "accounts", order: readWith(message, readOrder) };
+      case KIND_MIGRATION:
+        return { kind: "migration", step: MigrationStep.decode(message) };
       case KIND_CALLER:
         return decodeWithCaller(bytes);
     }

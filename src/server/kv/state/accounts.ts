@@ -8,6 +8,8 @@ import { KeyRanges } from "./key-ranges.js";
 /** The user that must exist while authentication is on, and the role that may do everything. */
 export const ROOT = "root";
 
+export const BCRYPT_HASH = /^\$2[aby]\$(0[4-9]|[12]\d|3[01])\$[./A-Za-z\d]{53}$/;
+
 /** Who makes a request, according to the member that took it. */
 export interface Caller {
   /** A member acts on its own, and may do everything. */

@@ -1,6 +1,6 @@
-// The limits of the whole cluster, the bytes that count against its quota, and the alarms that clients have raised.
-// Rule: the count depends only on the log. Every write adds to it, and what a compaction frees is counted by one member
-// and proposed, because the replicas free compacted records at different times.
+// The limits of the whole cluster, the bytes that count against its quota, the alarms that clients have raised, and
+// whether a migration keeps them from writing. Rule: the count depends only on the log. Every write adds to it, and
+// what a compaction frees is counted by one member and proposed, because the replicas free records at different times.
 import { unreachable } from "../../../base/assert.js";
 import { AlarmType } from "../../../transport/proto/gen/rpc.js";
 
@@ -55,12 +55,19 @@ export type LimitsChange =
   | { readonly kind: "count"; readonly count: ByteCount }
   | { readonly kind: "raise" | "clear"; readonly alarm: RaisedAlarm };
 
+export interface Migration {
+  /** The id of the cluster whose data is copied. */
+  readonly source: bigint;
+  readonly isDone: boolean;
+}
+
 /** It is replaced, never changed. */
 export interface LimitsState {
   readonly flags: ReadonlyMap<number, LimitValues>;
   readonly overrides: LimitValues;
   readonly count: ByteCount;
   readonly raised: readonly RaisedAlarm[];
+  readonly migration?: Migration;
 }
 
 const FRESH_STATE: LimitsState = {
@@ -119,6 +126,15 @@ export class ClusterLimits {
   /** Also if it is full. */
   get isNearlyFull(): boolean {
     return this.quota > 0 && this.liveBytes >= this.quota * WARNING_SHARE;
+  }
+
+  /** Meanwhile clients cannot write, and no lease ends. */
+  get isMigrating(): boolean {
+    return this.#state.migration?.isDone === false;
+  }
+
+  setMigration(migration: Migration): void {
+    this.restore({ ...this.#state, migration }, this.written);
   }
 
   isRaised(alarm: AlarmType): boolean {

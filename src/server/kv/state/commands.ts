@@ -1,5 +1,6 @@
 // Commands, queries and results, as the KV state machine exchanges them with its callers. Requests and responses are
 // etcd's messages without their headers, which `etcd/` adds; the revision is passed beside the response.
+import type { MigrationStep } from "../../../transport/proto/gen/migration.js";
 import type { Permission } from "../../../transport/proto/gen/permission.js";
 import type {
   CompactionRequest,
@@ -57,9 +58,11 @@ export type KvCommand = (
   | { readonly kind: "limits"; readonly change: LimitsChange }
   /** Changes users or roles. Since protocol version 5. */
   | { readonly kind: "accounts"; readonly order: AccountOrder }
+  /** Copies a part of another cluster's data. Since protocol version 5. */
+  | { readonly kind: "migration"; readonly step: MigrationStep }
 ) &
   Asked & {
-    /** The bytes that `request` was decoded from, if any, so that it need not be encoded again. */
+    /** The bytes that `request` or `step` was decoded from, if any, so that it need not be encoded again. */
     readonly encoded?: Uint8Array;
   };
 
@@ -132,6 +135,10 @@ export type KvRefusal =
   | "corrupt"
   | "tooManyAlarms"
   | "tooManyLeases"
+  | "migrating"
+  | "notEmpty"
+  | "stepOutOfTurn"
+  | "brokenHistory"
   | Denial
   | AccountRefusal
   | SessionRefusal;
@@ -144,7 +151,10 @@ export type KvResult =
   | { readonly kind: "compact"; readonly revision: number; readonly response: CompactionResponse }
   | { readonly kind: "leaseGrant"; readonly revision: number; readonly response: LeaseGrantResponse }
   | { readonly kind: "leaseRevoke"; readonly revision: number; readonly response: LeaseRevokeResponse }
-  | { readonly kind: "leaseTimes" | "leaseCheckpoint" | "limits" | "accounts"; readonly revision: number }
+  | {
+      readonly kind: "leaseTimes" | "leaseCheckpoint" | "limits" | "accounts" | "migration";
+      readonly revision: number;
+    }
   /** `ended`: how many of the leases existed and are gone now. */
   | { readonly kind: "leaseExpiry"; readonly revision: number; readonly ended: number }
   | { readonly kind: "sessionOpen"; readonly revision: number; readonly id: number }

@@ -2,6 +2,9 @@
 // its text takes longer than deleting it.
 import { NO_KEY } from "./key-index.js";
 
+/** In seconds; about 285 years. */
+export const MAX_LEASE_TTL = 9_000_000_000;
+
 export class Lease {
   readonly id: bigint;
   /** In seconds, as granted. */

@@ -9,6 +9,7 @@ import {
   type LimitName,
   type LimitsChange,
   type LimitValues,
+  type Migration,
   NOT_COUNTED,
   type RaisedAlarm,
 } from "./cluster-limits.js";
@@ -33,6 +34,7 @@ export function encodeLimits({ areUsed, written, state }: ClusterLimits): Uint8A
   writeCount(writer, state.count);
   writer.varint(state.raised.length);
   for (const alarm of state.raised) writeAlarm(writer, alarm);
+  if (state.migration !== undefined) writeMigration(writer, state.migration);
   return writer.take();
 }
 
@@ -44,7 +46,8 @@ export function restoreLimits(limits: ClusterLimits, bytes: Uint8Array): boolean
   const flags = new Map(readList(reader, () => [reader.varint(), readValues(reader)] as const));
   const overrides = readValues(reader);
   const count = readCount(reader);
-  limits.restore({ flags, overrides, count, raised: readList(reader, () => readAlarm(reader)) }, written);
+  const state = { flags, overrides, count, raised: readList(reader, () => readAlarm(reader)) };
+  limits.restore(reader.atEnd ? state : { ...state, migration: readMigration(reader) }, written);
   return !reader.failed && reader.atEnd;
 }
 
@@ -126,6 +129,15 @@ function readCount(reader: ByteReader): ByteCount {
 function writeAlarm(writer: ByteWriter, { memberID, alarm }: RaisedAlarm): void {
   writeLeaseId(writer, BigInt.asIntN(64, memberID));
   writer.u8(alarm);
+}
+
+function writeMigration(writer: ByteWriter, { source, isDone }: Migration): void {
+  writeLeaseId(writer, BigInt.asIntN(64, source));
+  writer.u8(Number(isDone));
+}
+
+function readMigration(reader: ByteReader): Migration {
+  return { source: BigInt.asUintN(64, readLeaseId(reader)), isDone: reader.u8() === 1 };
 }
 
 function readAlarm(reader: ByteReader): RaisedAlarm {

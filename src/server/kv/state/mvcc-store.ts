@@ -30,7 +30,7 @@ export class MvccStore {
   readonly limits: ClusterLimits = new ClusterLimits(this);
   /** Filled by whoever loads the state. */
   readonly accounts = new Accounts();
-  overlay: Overlay;
+  readonly overlay: Overlay;
   /** Covers every change since the cluster was created. */
   readonly digest: RunningDigest;
   readonly #records: RecordStore;
@@ -136,6 +136,25 @@ export class MvccStore {
     return main;
   }
 
+  /** Adds a change of another store, which may have compacted the earlier ones of its key. Version 0 is a deletion. */
+  copy({ key, createRevision, version, lease, value }: KeyValue): void {
+    assert(this.#isChanging, "a copy is part of a change");
+    const main = this.revision + 1;
+    const sub = this.#parts;
+    const name = latin1OfBytes(key);
+    if (version === 0) {
+      this.leases.detach(this.index.find(name));
+      this.index.restoreDelete(name, main, sub);
+      this.#appendTombstone([name]);
+      return;
+    }
+    const id = this.index.restorePut(name, main, sub, createRevision, version);
+    this.index.setValueLength(id, value.length);
+    this.leases.attach(name, id, lease);
+    this.limits.add(key.length + value.length);
+    this.#append(main, sub, encodePut(this.#blocks, main, sub, key, createRevision, version, lease, value));
+  }
+
   /** Adds the deletion of a key that exists to the change in progress. `id` is its entry in the index. */
   delete(key: string, id: number): void {
     assert(this.#isChanging, "a delete is part of a change");
@@ -229,13 +248,15 @@ export class MvccStore {
 
   /** Skips `count` revisions, and compacts at the new one. For the state of a new cluster, before its first change. */
   bumpRevision(count: number): void {
-    assert(
-      count > 0 && this.overlay.bytes === 0,
-      "revisions are skipped only in a state that was just restored",
-    );
-    this.revision += count;
-    this.overlay = new Overlay(this.revision + 1);
+    this.skipTo(this.revision + count);
     this.compact(this.revision);
+  }
+
+  /** Goes on after `revision`. The same command must compact what it skips. */
+  skipTo(revision: number): void {
+    assert(!this.#isChanging, "revisions are skipped between two changes");
+    this.revision = revision;
+    this.overlay.skipTo(revision + 1);
   }
 
   /** Makes revisions below `revision` unreadable. Their records are freed later, which has no visible effect. */

@@ -1,0 +1,139 @@
+// Ends a migration. Rule: the two clusters never both take writes. etcd is frozen before anything is compared, and is
+// released only if the step that opens the new cluster has not been sent.
+import type { EtcdSnapshot } from "../../server/backup/etcd-snapshot.js";
+import { lastStepOf } from "../../server/backup/history.js";
+import { CommandFailed } from "../failures.js";
+import {
+  accountDifferences,
+  keyDifferences,
+  keyText,
+  leaseDifferences,
+  MAX_DIFFERENCES,
+} from "./differences.js";
+import type { Migration, Standing } from "./migration.js";
+import { SideFailed } from "./side.js";
+
+/** etcd must show no put for so long. Deletions do not count, because leases go on expiring without any client. */
+const QUIET_MS = 1_000;
+const QUIET_WITHIN_MS = 5_000;
+/** Clients are waiting, so a cluster that cannot be reached is given up after so long. */
+const PATIENCE_MS = 60_000;
+const KEYS_BETWEEN_UPDATES = 1_000;
+
+export interface Moved {
+  readonly revision: number;
+  readonly keys: number;
+  readonly leases: number;
+  readonly users: number;
+}
+
+export class Cutover {
+  readonly #migration: Migration;
+  /** It does not wait for the writers to stop. */
+  readonly #isForced: boolean;
+  #mayBeFrozen = false;
+  #mayBeOpen = false;
+
+  constructor(migration: Migration, isForced: boolean) {
+    this.#isForced = isForced;
+    this.#migration = migration;
+  }
+
+  /** Null if another command has opened the new cluster. After a failure, `giveUp` must be called. */
+  async run(): Promise<Moved | null> {
+    const migration = this.#migration;
+    const { etcd, synod } = migration.ports;
+    await this.#awaitQuiet();
+    if (migration.isDone) return null;
+    await this.#persist(() => {
+      this.#mayBeFrozen = true;
+      return etcd.setFrozen(true);
+    });
+    const snapshot = await this.#persist(() => this.#copyRest());
+    const keys = await this.#persist(() => this.#compare(snapshot));
+    const step = { ...lastStepOf(snapshot), opens: true };
+    await this.#persist(async () => {
+      this.#mayBeOpen = true;
+      if (!(await synod.send(step)) && !migration.isDone) throw writtenTo();
+    });
+    const users = snapshot.accounts.filter(({ kind }) => kind === "user").length;
+    return { revision: snapshot.revision, keys, leases: snapshot.leases.length, users };
+  }
+
+  /** Lets etcd take writes again if that is safe. Returns what the operator must know about its state. */
+  async giveUp(): Promise<string> {
+    const { etcd, synod } = this.#migration.ports;
+    if (!this.#mayBeFrozen) return "Nothing was opened";
+    if (this.#mayBeOpen || synod.progress.isDone)
+      return "The new cluster may be open, so etcd still refuses writes. To find out, run this command again";
+    try {
+      await etcd.setFrozen(false);
+      return "The new cluster is not open, and etcd takes writes again";
+    } catch (error) {
+      if (!(error instanceof SideFailed)) throw error;
+      return "The new cluster is not open, and etcd may still refuse writes. Run this command again, or: etcdctl alarm disarm";
+    }
+  }
+
+  #persist<T>(work: () => Promise<T>): Promise<T> {
+    return this.#migration.persist(work, performance.now() + PATIENCE_MS);
+  }
+
+  async #awaitQuiet(): Promise<void> {
+    const { show } = this.#migration.ports;
+    let deadline = Number.POSITIVE_INFINITY;
+    await this.#migration.follow(({ behind, hasCaughtUp, quietMs, lastKey }: Standing) => {
+      show({
+        text: hasCaughtUp || behind === 0 ? "checking that etcd is no longer written to" : "catching up",
+      });
+      if (!hasCaughtUp) return false;
+      if (quietMs >= QUIET_MS || this.#isForced) return true;
+      deadline = Math.min(deadline, performance.now() + QUIET_WITHIN_MS);
+      if (performance.now() < deadline || lastKey === null) return false;
+      throw new CommandFailed(
+        `etcd is still written to, last at the key ${keyText(lastKey)}; stop its clients first, or add --force`,
+      );
+    }, performance.now() + PATIENCE_MS);
+  }
+
+  /** Only a snapshot has the TTLs of all leases, and the hashes of the passwords. */
+  async #copyRest(): Promise<EtcdSnapshot> {
+    const { etcd, synod } = this.#migration.ports;
+    const { revision } = await etcd.header();
+    const snapshot = await this.#migration.copySnapshot(performance.now() + PATIENCE_MS);
+    if (snapshot.revision < revision) throw new SideFailed(`${etcd.name}: one of its members lags`, true);
+    if (snapshot.accounts.length > 0 && !snapshot.needsLogin && (await synod.hasAuthentication())) {
+      throw new CommandFailed(
+        "etcd's users would replace those of the new cluster, and turn its authentication off; turn it on in etcd, or run: synod auth disable",
+      );
+    }
+    if (!(await synod.send({ ...lastStepOf(snapshot), accounts: [] }))) throw writtenTo();
+    return snapshot;
+  }
+
+  /** Returns the number of keys. */
+  async #compare({ revision, accounts }: EtcdSnapshot): Promise<number> {
+    const { etcd, synod, show } = this.#migration.ports;
+    const total = await etcd.countKeys();
+    const onKey = (count: number): void => {
+      if (count % KEYS_BETWEEN_UPDATES === 1)
+        show({
+          text: `comparing at revision ${revision}`,
+          percent: Math.min(100, Math.floor((100 * count) / total)),
+        });
+    };
+    const differences = [
+      ...(await keyDifferences(etcd, synod, revision, onKey)),
+      ...(await leaseDifferences(etcd, synod)),
+      ...(await accountDifferences(etcd, accounts)),
+    ];
+    if (!(await etcd.isFrozen()) || (await etcd.header()).revision !== revision) throw writtenTo();
+    if (differences.length === 0) return total;
+    const lines = differences.slice(0, MAX_DIFFERENCES).map((line) => `\n  ${line}`);
+    throw new CommandFailed(`the clusters differ at revision ${revision}:${lines.join("")}`);
+  }
+}
+
+function writtenTo(): CommandFailed {
+  return new CommandFailed("etcd's alarm was disarmed during the cutover, or another cutover is running");
+}

@@ -1,0 +1,340 @@
+// Moves the data of a real etcd to Synod, from snapshots and while it is written to. Synod must then answer like etcd.
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { withConnection } from "../../src/cli/client/session.js";
+import { SynodSide } from "../../src/cli/migrate/synod-side.js";
+import { stepWith } from "../../src/server/backup/history.js";
+import { addUser, callGateway, enableAuth, logIn, postToGateway, ROOT } from "../support/gateway-calls.js";
+import { etcdProgram } from "../support/go-programs.js";
+import { type Running, start, startSynod } from "../support/process.js";
+import { type ClusterOptions, RealCluster } from "../support/real-cluster.js";
+import { until } from "../support/until.js";
+import { Tally } from "./tally.js";
+
+const APP = { name: "app", password: "first" };
+const ALL = { key: btoa("\0"), range_end: btoa("\0") };
+const FLAGS = ["--bcrypt-cost=4"];
+
+/** One member of either system, through its JSON gateway. */
+class Store {
+  readonly endpoint: string;
+  token = "";
+
+  constructor(endpoint: string) {
+    this.endpoint = endpoint;
+  }
+
+  async logIn(): Promise<this> {
+    this.token = await logIn(this.endpoint, ROOT);
+    return this;
+  }
+
+  /** Returns the revision. */
+  async call(method: string, request: object = {}): Promise<number> {
+    return Number((await callGateway(this.endpoint, method, request, this.token)).header.revision);
+  }
+
+  put(key: string, value = "", lease = "0"): Promise<number> {
+    return this.call("kv/put", { key: btoa(key), value: btoa(value), lease });
+  }
+
+  delete(prefix: string): Promise<number> {
+    return this.call("kv/deleterange", { key: btoa(prefix), range_end: btoa(`${prefix}\xff`) });
+  }
+
+  /** In one revision, and in this order. */
+  putAll(keys: readonly string[], value = ""): Promise<number> {
+    const success = keys.map((key) => ({ request_put: { key: btoa(key), value: btoa(value) } }));
+    return this.call("kv/txn", { success });
+  }
+
+  /** The response without its header, or the text of the error. */
+  async answer(method: string, request: object = {}): Promise<Record<string, unknown>> {
+    const response = await postToGateway(this.endpoint, method, request, this.token);
+    const { header: _, message, ...rest } = (await response.json()) as Record<string, unknown>;
+    return response.ok ? rest : { message };
+  }
+
+  /** The events of all keys from one revision up to another. */
+  async events(from: number, to: number): Promise<unknown[]> {
+    const request = { create_request: { ...ALL, start_revision: from } };
+    const events: { kv: { mod_revision: string } }[] = [];
+    let text = "";
+    for await (const piece of (await postToGateway(this.endpoint, "watch", request, this.token)).body!) {
+      const lines = (text + Buffer.from(piece).toString()).split("\n");
+      text = lines.pop()!;
+      for (const { result } of lines.map((line) => JSON.parse(line))) {
+        assert.ok(!result.canceled, JSON.stringify(result));
+        events.push(...(result.events ?? []));
+      }
+      if (Number(events.at(-1)?.kv.mod_revision) >= to) break;
+    }
+    return events;
+  }
+
+  /** All that a client can see of the data, which is compacted at `compacted`. */
+  async contents(compacted: number): Promise<unknown> {
+    const revision = await this.call("kv/range", { key: btoa("a") });
+    const { leases = [] } = (await this.answer("lease/leases")) as { leases?: { ID: string }[] };
+    const ids = leases.map(({ ID }) => ID).sort();
+    const leaseOf = async (ID: string): Promise<unknown> => {
+      const { grantedTTL, keys = [] } = await this.answer("lease/timetolive", { ID, keys: true });
+      return [ID, grantedTTL, (keys as string[]).sort()];
+    };
+    const revisions = [compacted - 1, compacted, compacted + 1, revision];
+    return {
+      revision,
+      keys: await Promise.all(revisions.map((revision) => this.answer("kv/range", { ...ALL, revision }))),
+      events: await this.events(compacted + 1, revision),
+      leases: await Promise.all(ids.map(leaseOf)),
+      users: [await this.answer("auth/user/list"), await this.answer("auth/user/get", { name: APP.name })],
+      roles: [await this.answer("auth/role/list"), await this.answer("auth/role/get", { role: APP.name })],
+    };
+  }
+}
+
+async function withCluster(
+  count: number,
+  options: ClusterOptions,
+  use: (cluster: RealCluster) => Promise<void>,
+): Promise<void> {
+  const cluster = await RealCluster.start(count, { flags: FLAGS, ...options });
+  try {
+    await use(cluster);
+  } finally {
+    await cluster.close();
+  }
+}
+
+function withEtcd(use: (cluster: RealCluster) => Promise<void>): Promise<void> {
+  return withCluster(1, { command: [etcdProgram("etcd")] }, use);
+}
+
+/** Returns the compacted revision. It has only deletions, which older releases of etcd drop. */
+async function fill(etcd: Store): Promise<number> {
+  for (const ID of ["1", "2", "-3"]) await etcd.call("lease/grant", { ID, TTL: 900 });
+  for (let i = 0; i < 20; i += 1) await etcd.put(`app/${i % 12}`, `value ${i}`, i % 5 === 0 ? "1" : "0");
+  const compacted = await etcd.delete("app/1");
+  await etcd.putAll(["z", "m", "a"]);
+  await etcd.put("large", "x".repeat(1_400_000), "-3");
+  await etcd.put("brief", "", "2");
+  await etcd.call("lease/revoke", { ID: "2" });
+  await etcd.call("lease/grant", { ID: "4", TTL: 800 });
+  await etcd.call("kv/compaction", { revision: compacted, physical: true });
+  await addUser(etcd.endpoint, APP, "app/");
+  await enableAuth(etcd.endpoint);
+  await etcd.logIn();
+  return compacted;
+}
+
+/** Restores one member, and runs `check` with it. Returns what the restore has printed. */
+async function restored(args: readonly string[], check: (synod: Store) => Promise<void>): Promise<string> {
+  const cluster = await RealCluster.create(1);
+  try {
+    const place = [
+      "--name=replica-1",
+      `--data-dir=${cluster.dataDir(0)}`,
+      `--initial-cluster=${cluster.initialCluster()}`,
+    ];
+    const output = await startSynod(["snapshot", "restore", ...args, ...place]).succeeded();
+    cluster.launch(0);
+    await cluster.ready();
+    await check(await new Store(cluster.endpoint(0)).logIn());
+    return output;
+  } finally {
+    await cluster.close();
+  }
+}
+
+async function restoresSnapshots(cluster: RealCluster): Promise<void> {
+  const etcd = new Store(cluster.endpoint(0));
+  const compacted = await fill(etcd);
+  const [file, backup] = [join(cluster.folder, "etcd.db"), join(cluster.folder, "synod.snap")];
+  const save = (store: Store): string[] => [
+    `--endpoints=${store.endpoint}`,
+    `--user=root:${ROOT.password}`,
+    "snapshot",
+    "save",
+  ];
+  await start(etcdProgram("etcdctl"), [...save(etcd), file]).succeeded();
+  const contents = await etcd.contents(compacted);
+  const last = await etcd.call("kv/range", ALL);
+  const earlier = await etcd.answer("kv/range", { ...ALL, revision: last - 1 });
+  await cluster.signal(0, "SIGTERM");
+
+  const output = await restored([cluster.dataDir(0)], async (synod) => {
+    assert.deepEqual(await synod.contents(compacted), contents);
+    await startSynod([...save(synod), backup]).succeeded();
+  });
+  assert.match(
+    output,
+    /^Warning: .*member.snap.db has no checksum, and the log of its etcd may hold later writes/,
+  );
+  await restored([file, `--revision=${last - 1}`], async (synod) => {
+    assert.deepEqual(await synod.answer("kv/range", ALL), earlier);
+    assert.equal(await synod.put("next"), last);
+  });
+  await restored(
+    [backup, `--revision=${last - 1}`, "--bump-revision=1000", "--mark-compacted"],
+    async (synod) => {
+      assert.deepEqual(await synod.answer("kv/range", ALL), earlier);
+      assert.equal(await synod.put("next"), last + 1001);
+      // The lease of this key had been revoked, and exists again.
+      await synod.call("lease/revoke", { ID: "2" });
+      assert.deepEqual(await synod.answer("kv/range", { key: btoa("brief") }), {});
+    },
+  );
+}
+
+function migrate(from: RealCluster, to: RealCluster, ...more: string[]): Running {
+  const endpoints = to.endpoints.filter((_, i) => i !== to.witness).join();
+  return startSynod([
+    "migrate",
+    `--from=${from.endpoint(0)}`,
+    `--endpoints=${endpoints}`,
+    "--dial-timeout=20s",
+    ...more,
+  ]);
+}
+
+async function assertFails(running: Running, pattern: RegExp): Promise<void> {
+  assert.equal(await running.ended, 1, running.output);
+  assert.match(running.output, pattern);
+}
+
+async function movesThroughFaults(from: RealCluster, to: RealCluster): Promise<void> {
+  const [etcd, synod] = [new Store(from.endpoint(0)), new Store(to.endpoint(0))];
+  await fill(etcd);
+  await assertFails(migrate(from, to), /^Error: etcd: user name is empty; use --from-user/m);
+  const login = `--from-user=root:${ROOT.password}`;
+  const first = migrate(from, to, login);
+  await first.line("Caught up with etcd");
+  assert.match(first.output, /Warning: .*anyone who reaches the new cluster can read all keys/);
+  assert.match(String((await synod.answer("kv/put", { key: btoa("a") })).message), /takes no writes/);
+  assert.equal(await first.stop("SIGINT"), 1);
+
+  // etcd forgets what happens while nobody follows it.
+  await etcd.delete("app/2");
+  await etcd.delete("app/3");
+  await etcd.put("app/4", "changed");
+  await etcd.call("kv/compaction", { revision: await etcd.put("app/4", "changed again"), physical: true });
+  await etcd.put("app/3", "created again");
+  const second = migrate(from, to, login);
+  await second.line("Caught up with etcd");
+  const hasArrived = (revision: number): Promise<unknown> =>
+    until(
+      async () => (await synod.call("kv/range", { key: btoa("a"), serializable: true })) >= revision,
+      () => second.output,
+    );
+
+  const leader = await to.leader();
+  await to.signal(leader, "SIGKILL");
+  // Their deletion is one revision, and longer than a message.
+  const longKeys = (at: number): string[] =>
+    Array.from({ length: 100 }, (_, i) => `long/${at}/${i}`.padEnd(10_000, "-"));
+  for (const at of [1, 2, 3]) await etcd.putAll(longKeys(at));
+  to.launch(leader);
+  await to.ready();
+  await from.signal(0, "SIGKILL");
+  await from.restart(0);
+  await etcd.logIn();
+  const compacted = await etcd.delete("long/");
+  await hasArrived(await etcd.putAll(["y", "b", "n"]));
+  await etcd.call("kv/compaction", { revision: compacted });
+  await until(async () => "message" in (await synod.answer("kv/range", { ...ALL, revision: compacted - 1 })));
+
+  await etcd.call("lease/revoke", { ID: "1" });
+  await etcd.call("lease/grant", { ID: "1", TTL: 700 });
+  await etcd.call("lease/grant", { ID: "5", TTL: 600 });
+  await etcd.call("auth/user/changepw", { ...APP, password: "second" });
+  await etcd.logIn();
+  const revision = await etcd.put("lock", "holder", "1");
+  const contents = await etcd.contents(compacted);
+  assert.match(
+    await migrate(from, to, login, "--cutover").succeeded(),
+    new RegExp(`4 leases and 2 users at revision ${revision}`),
+  );
+  assert.match(await second.succeeded(), /The migration is done/);
+
+  assert.deepEqual(await etcd.answer("kv/put", { key: btoa("a") }), {
+    message: "etcdserver: corrupt cluster",
+  });
+  await synod.logIn();
+  await logIn(synod.endpoint, { ...APP, password: "second" });
+  assert.deepEqual(await synod.contents(compacted), contents);
+  assert.equal(await synod.put("next"), revision + 1);
+  assert.equal((await synod.events(revision, revision + 1)).length, 2);
+  assert.match(await migrate(from, to, login, "--cutover").succeeded(), /^The migration is done/);
+
+  // The way back.
+  await start(etcdProgram("etcdctl"), [
+    `--endpoints=${etcd.endpoint}`,
+    `--user=root:${ROOT.password}`,
+    "alarm",
+    "disarm",
+  ]).succeeded();
+  assert.equal(await etcd.put("next"), revision + 1);
+}
+
+/** Gives the new cluster a revision that etcd does not have. */
+async function forge(to: RealCluster, key: string): Promise<void> {
+  const flags = {
+    endpoints: to.endpoints,
+    commandTimeout: 60_000,
+    dialTimeout: 60_000,
+    writeOut: "simple",
+  } as const;
+  await withConnection(flags, async ({ calls }) => {
+    const side = new SynodSide("Synod", calls, "--user");
+    const { source, revision: after } = await side.refresh();
+    const revision = after + 1;
+    const bytes = Buffer.from(key);
+    const change = {
+      key: bytes,
+      value: bytes,
+      createRevision: revision,
+      modRevision: revision,
+      version: 1,
+      lease: 9n,
+    };
+    side.source = source;
+    assert.ok(await side.send(stepWith({ after, revision, changes: [change] })));
+  });
+}
+
+async function opensNothing(from: RealCluster, to: RealCluster): Promise<void> {
+  const [etcd, synod] = [new Store(from.endpoint(0)), new Store(to.endpoint(0))];
+  await assertFails(migrate(to, to), /--from names a cluster of Synod/);
+  await assertFails(migrate(from, from), /--endpoints must name the new cluster/);
+
+  // If this process is starved for a second, the cutover is right to go on. So the writes come from another one.
+  const writes = `for (;;) await fetch("http://${etcd.endpoint}/v3/kv/put", { method: "POST", body: '{"key":"YnVzeQ=="}' }).then((r) => r.text()).then(() => new Promise((go) => setTimeout(go, 20)))`;
+  const writer = start(process.execPath, ["--input-type=module", "--eval", writes]);
+  await until(async () => (await etcd.call("kv/range", ALL)) > 1);
+  await assertFails(migrate(from, to, "--cutover"), /etcd is still written to, last at the key "busy"/);
+  await writer.stop();
+
+  const follower = migrate(from, to);
+  await follower.line("Caught up with etcd");
+  await follower.stop();
+  await etcd.put("real");
+  await forge(to, "forged");
+  await assertFails(
+    migrate(from, to, "--cutover"),
+    /differ at revision \d+:\n {2}key "forged" is only in Synod\n {2}key "real" is only in etcd\n {2}lease 9 is only in Synod\n.*etcd takes writes again/,
+  );
+  await etcd.put("again");
+  assert.match(String((await synod.answer("kv/put", { key: btoa("a") })).message), /takes no writes/);
+}
+
+export async function testMigration(): Promise<Tally> {
+  const tally = new Tally();
+  await tally.run("snapshots are restored, also to an earlier revision", () => withEtcd(restoresSnapshots));
+  await tally.run("a migration outlasts an interruption, compactions, and restarts of both clusters", () =>
+    withEtcd((from) => withCluster(3, { witness: 2 }, (to) => movesThroughFaults(from, to))),
+  );
+  await tally.run("the cutover opens nothing while etcd is written to, or if the clusters differ", () =>
+    withEtcd((from) => withCluster(1, {}, (to) => opensNothing(from, to))),
+  );
+  return tally;
+}
