@@ -7,6 +7,8 @@ interface CommandEntry {
   readonly description: string;
   /** Which of the program's global flags (such as --endpoints) the command accepts: all client flags, or only these. */
   readonly programFlags: "all" | readonly string[];
+  /** Its subcommands that accept all client flags nonetheless. */
+  readonly clientCommands?: readonly string[];
   load(): Promise<Command>;
 }
 
@@ -106,6 +108,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./client/move-leader-command.js")).moveLeader(),
   },
   {
+    name: "make-mirror",
+    description: "Copies keys, and then their changes, to another cluster",
+    programFlags: "all",
+    load: async () => (await import("./client/mirror-command.js")).makeMirror(),
+  },
+  {
     name: "snapshot",
     description: "Saves and verifies backups, and creates new clusters from them",
     programFlags: "all",
@@ -142,6 +150,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => new Command("version").action(() => console.log(versionText())),
   },
   {
+    name: "completion",
+    description: "Prints a script that completes commands and flags in a shell",
+    programFlags: [],
+    load: async () => (await import("./completion.js")).completionCommand(),
+  },
+  {
     name: "serve",
     description: "Runs one member of a cluster",
     programFlags: [],
@@ -161,8 +175,9 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "check",
-    description: "Verifies the data directory of a stopped member",
+    description: "Verifies the data directory of a stopped member, or the speed of a cluster",
     programFlags: [],
+    clientCommands: ["perf"],
     load: async () => (await import("./offline/check-command.js")).checkCommand(),
   },
   {

@@ -1,13 +1,13 @@
 // The program `synod`: finds and runs the command, and turns errors into a message and exit status 1 or 2.
-import { Command, CommanderError } from "commander";
+import { Command, CommanderError, type Option } from "commander";
 import { withoutBooleanValues } from "./client/boolean-flags.js";
-import { addClientFlags } from "./client/session.js";
+import { addClientFlags, applyClientFlags } from "./client/session.js";
 import { COMMANDS, versionText } from "./commands.js";
 import { CommandFailed, explained, UsageError } from "./failures.js";
 import { CLIENT_SETTINGS, strayVariables } from "./variables.js";
 
 /** Loads the commands that `args` names. The others are only listed. */
-async function buildProgram(args: readonly string[]): Promise<Command> {
+export async function buildProgram(args: readonly string[]): Promise<Command> {
   const program = new Command("synod")
     .description("A linearizable key-value store on Multi-Paxos, compatible with etcd's v3 API")
     .usage("<command> [options]")
@@ -16,25 +16,57 @@ async function buildProgram(args: readonly string[]): Promise<Command> {
     .helpCommand(true)
     .version(versionText(), "--version", "prints the version of synod");
   addClientFlags(program);
-  for (const { name, description, programFlags, load } of COMMANDS) {
+  for (const { name, description, load } of COMMANDS) {
     const command = args.includes(name) ? await load() : new Command(name);
     command.description(description);
-    if (programFlags !== "all") command.hook("preAction", () => refuseOtherFlags(program, programFlags));
     program.addCommand(command);
   }
   quieten(program);
-  program.hook("preAction", (_, command) => {
+  program.hook("preAction", async (_, command) => {
     if (command.name() !== "serve") warnOfMisspelledVariables();
+    refuseOtherFlags(program, programFlagsOf(command));
+    await applyClientFlags(program);
   });
   return program;
 }
 
+/** Those of the program's global flags that `command` accepts. */
+export function programFlagsOf(command: Command): readonly Option[] {
+  const [, first, second = ""] = pathOf(command).split(" ");
+  const { programFlags = "all", clientCommands } = COMMANDS.find(({ name }) => name === first) ?? {};
+  const { options } = rootOf(command);
+  if (programFlags === "all" || clientCommands?.includes(second)) return options;
+  return options.filter(({ long }) => programFlags.includes(long!));
+}
+
+function rootOf(command: Command): Command {
+  return command.parent === null ? command : rootOf(command.parent);
+}
+
 /** Rejects global flags that the command does not use, because commander accepts them with every command. */
-function refuseOtherFlags(program: Command, taken: readonly string[]): void {
+function refuseOtherFlags(program: Command, taken: readonly Option[]): void {
   for (const option of program.options) {
     const isGiven = program.getOptionValueSource(option.attributeName()) === "cli";
-    if (isGiven && !taken.includes(option.long ?? "")) throw new UsageError(`unknown flag: ${option.long}`);
+    if (isGiven && !taken.includes(option)) throw new UsageError(`unknown flag: ${option.long}`);
   }
+}
+
+/** Commander gives a flag to the program if both have it, but `serve --debug` is not the client's `--debug`. */
+function leaveOwnFlagsTo(command: Command, program: Command): void {
+  const taken = programFlagsOf(command);
+  const isOwn = (flag: Option) =>
+    !taken.includes(flag) && command.options.some(({ long }) => long === flag.long);
+  Object.assign(program, { options: program.options.filter((flag) => !isOwn(flag)) });
+}
+
+/** Answers the scripts of `synod completion`. */
+async function complete(words: readonly string[]): Promise<number> {
+  const before = words.slice(0, -1);
+  const command = commandOf(await buildProgram(before), before);
+  const flags = new Set([...command.options, ...programFlagsOf(command)].filter(({ hidden }) => !hidden));
+  const { candidatesFor } = await import("./completion.js");
+  for (const line of candidatesFor(words, command, [...flags])) console.log(line);
+  return 0;
 }
 
 /** Only warns about variables that resemble those of client commands, because a server's may be set too. */
@@ -59,7 +91,9 @@ function quieten(command: Command): void {
 
 /** Returns the exit status. Errors have been printed to standard error. */
 export async function runProgram(args: readonly string[]): Promise<number> {
+  if (args[0] === "__complete") return complete(args.slice(1));
   const program = await buildProgram(args);
+  leaveOwnFlagsTo(commandOf(program, args), program);
   try {
     const words = withTwoDashes(program, args);
     await program.parseAsync(withoutBooleanValues(commandOf(program, words), words), { from: "user" });
@@ -128,7 +162,9 @@ function listHint(error: CommanderError, args: readonly string[]): string {
 function commandOf(program: Command, args: readonly string[]): Command {
   let command = program;
   for (const [i, arg] of args.entries()) {
-    const isValue = program.options.some(({ long, required }) => required && long === args[i - 1]);
+    const isValue = program.options.some(
+      ({ long, short, required }) => required && i > 0 && [long, short].includes(args[i - 1]),
+    );
     if (isValue) continue;
     const below = command.commands.find((one) => one.name() === arg);
     if (below !== undefined) command = below;
@@ -136,6 +172,6 @@ function commandOf(program: Command, args: readonly string[]): Command {
   return command;
 }
 
-function pathOf(command: Command): string {
+export function pathOf(command: Command): string {
   return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
 }

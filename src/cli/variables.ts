@@ -20,6 +20,9 @@ export const CLIENT_SETTINGS: readonly string[] = [
   "auth-jwt-token",
   "insecure-skip-tls-verify",
   "insecure-transport",
+  "keepalive-time",
+  "keepalive-timeout",
+  "max-recv-bytes",
 ];
 
 export function variableName(prefix: Prefix, setting: string): string {

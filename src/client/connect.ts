@@ -106,8 +106,12 @@ export function connect(options: ConnectOptions): Client {
     connectTimeoutMs: options.timeoutMs ?? connectTimeoutMs,
     login: auth && new Login(auth),
   });
-  const { open } = SessionDefinition.methods;
-  calls.sessions = new WriteSessions(() => calls.repeatable(SessionDefinition, open, {}, { isQuick: true }));
+  calls.sessions = writeSessionsOf(calls);
   const parts: StoreParts = { calls, watches: new WatchStream(calls), timeoutMs, namespace: NO_NAMESPACE };
   return new ClusterClient(parts);
+}
+
+export function writeSessionsOf(calls: Calls): WriteSessions {
+  const { open } = SessionDefinition.methods;
+  return new WriteSessions(() => calls.repeatable(SessionDefinition, open, {}, { isQuick: true }));
 }

@@ -9,10 +9,11 @@ import { patroni } from "./patroni/patroni.js";
 import { grpcio } from "./python/grpcio.js";
 import { openstack } from "./python/openstack.js";
 import { robustness } from "./robustness.js";
+import { shells } from "./shells.js";
 import { type Program, Trial, type TrialOptions } from "./trial.js";
 
 /** `robustness` is first, because its build blocks this process. */
-const PROGRAMS: readonly Program[] = [robustness, kubernetes, patroni, openstack, grpcio, haproxy];
+const PROGRAMS: readonly Program[] = [robustness, kubernetes, patroni, openstack, grpcio, haproxy, shells];
 
 const USAGE = `npm run test:programs -- [--quick] [--etcd] [PROGRAM...]
 

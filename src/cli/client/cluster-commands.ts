@@ -1,5 +1,5 @@
 // `endpoint status|health|hashkv` and `defrag`: the commands that go to each of the endpoints.
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import {
   KVDefinition,
   MaintenanceDefinition,
@@ -22,6 +22,7 @@ interface EndpointFlags extends ClientFlags {
 export function endpoint(): Command {
   return new Command("endpoint")
     .usage("<subcommand> [options]")
+    .addOption(new Option(...CLUSTER_FLAG).hideHelp())
     .addCommand(endpointStatus())
     .addCommand(endpointHealth())
     .addCommand(endpointHashKv());
@@ -146,21 +147,26 @@ export function defrag(): Command {
     .allowExcessArguments();
   return command.action(async () => {
     const flags = command.optsWithGlobals<EndpointFlags>();
-    const method = MaintenanceDefinition.methods.defragment;
-    for (const endpoint of endpointsOf(flags, await clusterOf(flags))) {
-      const start = process.hrtime.bigint();
-      const outcome = await orFailure(
-        withConnection(flags, (to) => to.read(MaintenanceDefinition, method, {}), [endpoint]),
-      );
-      const member = `etcd member[${endpoint}]. took ${formatDuration(process.hrtime.bigint() - start)}`;
-      if (outcome instanceof CommandFailed) {
-        print([`Failed to defragment ${member}. (${outcome.message})\n`], process.stderr);
-        process.exitCode = 1;
-      } else {
-        print([`Finished defragmenting ${member}\n`]);
-      }
-    }
+    await defragmentEach(flags, endpointsOf(flags, await clusterOf(flags)));
   });
+}
+
+/** Prints the outcome for each endpoint. A failure sets the exit status. */
+export async function defragmentEach(flags: ClientFlags, endpoints: readonly string[]): Promise<void> {
+  const method = MaintenanceDefinition.methods.defragment;
+  for (const endpoint of endpoints) {
+    const start = process.hrtime.bigint();
+    const outcome = await orFailure(
+      withConnection(flags, (to) => to.read(MaintenanceDefinition, method, {}), [endpoint]),
+    );
+    const member = `etcd member[${endpoint}]. took ${formatDuration(process.hrtime.bigint() - start)}`;
+    if (outcome instanceof CommandFailed) {
+      print([`Failed to defragment ${member}. (${outcome.message})\n`], process.stderr);
+      process.exitCode = 1;
+    } else {
+      print([`Finished defragmenting ${member}\n`]);
+    }
+  }
 }
 
 /** Null without `--cluster`. */

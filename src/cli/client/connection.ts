@@ -6,10 +6,11 @@ import { Calls, type Method, type Service } from "../../client/calls/calls.js";
 import type { Login } from "../../client/calls/login.js";
 import { Connections } from "../../client/connection/connections.js";
 import { parseEndpoint } from "../../client/connection/endpoint.js";
+import { type LinkOptions, PINGS } from "../../client/connection/link.js";
 import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
 import { CommandFailed, UsageError } from "../failures.js";
 
-export interface ConnectionOptions {
+export interface ConnectionOptions extends Pick<LinkOptions, "maxResponseBytes" | "serverName" | "trace"> {
   /** As the user wrote them: "host:port", "http://host:port" or "https://host:port". */
   readonly endpoints: readonly string[];
   readonly commandTimeoutMs: number;
@@ -19,6 +20,10 @@ export interface ConnectionOptions {
   /** Whether endpoints without a scheme use TLS. */
   readonly usesTls: boolean;
   readonly login?: Login | undefined;
+  /** 0: no pings. */
+  readonly keepaliveMs?: number | undefined;
+  readonly keepaliveTimeoutMs?: number | undefined;
+  readonly maxRequestBytes?: number | undefined;
 }
 
 /** As in etcdctl, a server without a leader waits for one instead of refusing the call. */
@@ -27,9 +32,12 @@ const HANDLING = { needsLeader: false };
 export class Connection {
   readonly calls: Calls;
   readonly #commandTimeoutMs: number;
+  readonly #maxRequestBytes: number | undefined;
 
   /** Throws `UsageError`. */
-  constructor({ endpoints, commandTimeoutMs, dialTimeoutMs, tls, usesTls, login }: ConnectionOptions) {
+  constructor(options: ConnectionOptions) {
+    const { endpoints, commandTimeoutMs, dialTimeoutMs, tls, usesTls, login } = options;
+    const { maxResponseBytes, serverName, trace } = options;
     if (endpoints.length === 0) throw new UsageError("--endpoints is empty");
     if ((tls.cert === undefined) !== (tls.key === undefined)) {
       throw new UsageError("--cert and --key must be used together");
@@ -38,7 +46,8 @@ export class Connection {
       endpoints: endpoints.map((endpoint) => orUsageError(() => parseEndpoint(endpoint, usesTls))),
       keepsSpares: false,
       timeoutMs: dialTimeoutMs,
-      tls,
+      ...{ tls, maxResponseBytes, serverName, trace },
+      pings: pingsOf(options),
       advice:
         tls.cert === undefined
           ? "if it requires a client certificate, use --cert and --key"
@@ -50,23 +59,26 @@ export class Connection {
       login,
     });
     this.#commandTimeoutMs = commandTimeoutMs;
+    this.#maxRequestBytes = options.maxRequestBytes;
   }
 
   /** Fails with `CommandFailed` and etcd's error text. */
-  read<Request, Response>(
+  async read<Request, Response>(
     service: Service,
     method: Method<Request, Response>,
     request: Request,
   ): Promise<Response> {
+    this.#checkSize(method, request);
     return this.calls.repeatable(service, method, request, HANDLING).catch(fail);
   }
 
   /** Like `read`, but executes the request at most once. */
-  write<Request, Response>(
+  async write<Request, Response>(
     service: Service,
     method: Method<Request, Response>,
     request: Request,
   ): Promise<Response> {
+    this.#checkSize(method, request);
     return this.calls.once(service, method, request, HANDLING).catch(fail);
   }
 
@@ -81,6 +93,7 @@ export class Connection {
     limited: "all" | "each" | "nothing",
     take: (message: Response) => Promise<void>,
   ): Promise<void> {
+    this.#checkSize(method, request);
     const timeoutMs = limited === "all" ? this.#commandTimeoutMs : Number.POSITIVE_INFINITY;
     const { call } = await this.calls.stream(service, method, { ...HANDLING, timeoutMs }).catch(fail);
     void call.send(method.requestType.encode(request).finish());
@@ -101,9 +114,30 @@ export class Connection {
     }
   }
 
+  #checkSize<Request>({ requestType }: Method<Request, unknown>, request: Request): void {
+    if (this.#maxRequestBytes === undefined) return;
+    const bytes = requestType.encode(request).finish().length;
+    if (bytes <= this.#maxRequestBytes) return;
+    throw new CommandFailed(
+      `the request has ${bytes} bytes, but --max-request-bytes is ${this.#maxRequestBytes}`,
+    );
+  }
+
   close(): void {
     this.calls.close();
   }
+}
+
+/** As in etcdctl, a time for which servers would close the connection is raised. */
+function pingsOf({
+  keepaliveMs = PINGS.pingIntervalMs,
+  keepaliveTimeoutMs,
+}: ConnectionOptions): typeof PINGS {
+  return {
+    pingIntervalMs:
+      keepaliveMs === 0 ? Number.POSITIVE_INFINITY : Math.max(keepaliveMs, PINGS.pingIntervalMs),
+    pingTimeoutMs: keepaliveTimeoutMs || PINGS.pingTimeoutMs,
+  };
 }
 
 function orUsageError<T>(work: () => T): T {

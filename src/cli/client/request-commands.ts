@@ -25,6 +25,26 @@ export function getCommand(): Command {
     .option("--from-key", "Get keys that are greater than or equal to the given key using byte compare")
     .option("--keys-only", "Get only the keys")
     .option("--limit <count>", "Maximum number of results", integerFlag("--limit"), 0)
+    .option(
+      "--max-create-rev <revision>",
+      "Get only keys that were created at this revision or before",
+      integerFlag("--max-create-rev"),
+    )
+    .option(
+      "--max-mod-rev <revision>",
+      "Get only keys that were last modified at this revision or before",
+      integerFlag("--max-mod-rev"),
+    )
+    .option(
+      "--min-create-rev <revision>",
+      "Get only keys that were created at this revision or later",
+      integerFlag("--min-create-rev"),
+    )
+    .option(
+      "--min-mod-rev <revision>",
+      "Get only keys that were last modified at this revision or later",
+      integerFlag("--min-mod-rev"),
+    )
     .option("--order <order>", "Order of results; ASCEND or DESCEND (ASCEND by default)", "")
     .option("--prefix", "Get keys with matching prefix")
     .option("--print-value-only", 'Only write values when using the "simple" output format')

@@ -31,6 +31,10 @@ export interface GetFlags {
   readonly countOnly?: boolean;
   readonly printValueOnly?: boolean;
   readonly consistency: string;
+  readonly minCreateRev?: number;
+  readonly maxCreateRev?: number;
+  readonly minModRev?: number;
+  readonly maxModRev?: number;
 }
 
 export interface DelFlags {
@@ -83,6 +87,12 @@ export function getRequest(args: readonly string[], flags: GetFlags): RangeReque
   }
   const sortTarget = sortTargetOf(flags.sortBy);
   const order = sortOrderOf(flags.order);
+  const [minModRevision, maxModRevision] = revisionBounds("mod", flags.minModRev, flags.maxModRev);
+  const [minCreateRevision, maxCreateRevision] = revisionBounds(
+    "create",
+    flags.minCreateRev,
+    flags.maxCreateRev,
+  );
   const isDefaultOrder =
     sortTarget === RangeRequest_SortTarget.KEY && order === RangeRequest_SortOrder.ASCEND;
   return {
@@ -95,11 +105,16 @@ export function getRequest(args: readonly string[], flags: GetFlags): RangeReque
     serializable: flags.consistency === "s",
     keysOnly: flags.keysOnly === true,
     countOnly: flags.countOnly === true,
-    minModRevision: 0,
-    maxModRevision: 0,
-    minCreateRevision: 0,
-    maxCreateRevision: 0,
+    ...{ minModRevision, maxModRevision, minCreateRevision, maxCreateRevision },
   };
+}
+
+/** 0 stands for no bound. */
+function revisionBounds(kind: string, min = 0, max = 0): [number, number] {
+  if (max > 0 && min > max) {
+    throw new UsageError(`--min-${kind}-rev is ${min}, above --max-${kind}-rev ${max}, so no key can match`);
+  }
+  return [Math.max(min, 0), Math.max(max, 0)];
 }
 
 function sortTargetOf(name: string): RangeRequest_SortTarget {

@@ -9,7 +9,8 @@ import { type Format, formatOf } from "../print/formats.js";
 import type { Output } from "../print/printer.js";
 import { variableName } from "../variables.js";
 import type { Connection, ConnectionOptions } from "./connection.js";
-import { loginOf, type UserFlags } from "./user-flags.js";
+import { integerFlag } from "./request-commands.js";
+import { loginOf, splitUser, type UserFlags } from "./user-flags.js";
 
 export interface ClientFlags extends UserFlags {
   readonly endpoints: readonly string[];
@@ -22,6 +23,14 @@ export interface ClientFlags extends UserFlags {
   readonly key?: string;
   readonly insecureSkipTlsVerify?: boolean;
   readonly insecureTransport?: boolean;
+  readonly discoverySrv?: string;
+  readonly discoverySrvName?: string;
+  readonly insecureDiscovery?: boolean;
+  readonly keepaliveTime?: number;
+  readonly keepaliveTimeout?: number;
+  readonly maxRecvBytes?: number;
+  readonly maxRequestBytes?: number;
+  readonly debug?: boolean;
 }
 
 export const STANDARD_ENDPOINT = "127.0.0.1:2379";
@@ -55,7 +64,73 @@ export function addClientFlags(program: Command): void {
     .option("--insecure-skip-tls-verify", "accept any server certificate")
     .option("--insecure-transport", "connect without TLS to endpoints that have no scheme (default: true)")
     .addOption(new Option("--no-insecure-transport").hideHelp())
-    .option("--hex", "print keys and values in hexadecimal (simple format only)");
+    .option("--hex", "print keys and values in hexadecimal (simple format only)")
+    .option(
+      "-d, --discovery-srv <domain>",
+      "take the endpoints from the SRV records _etcd-client-ssl._tcp and _etcd-client._tcp of this domain",
+    )
+    .option("--discovery-srv-name <name>", "suffix of these records, as in _etcd-client-NAME._tcp")
+    .option(
+      "--insecure-discovery",
+      "if false, use only records for TLS, and require certificates for the domain itself (default: true)",
+    )
+    .addOption(new Option("--no-insecure-discovery").hideHelp())
+    .addOption(
+      durationOption(
+        "--keepalive-time",
+        "silence after which a server is pinged, at least 6s; 0 sends no pings",
+        6_000,
+      ),
+    )
+    .addOption(
+      durationOption(
+        "--keepalive-timeout",
+        "how long to wait for the reply to a ping before reconnecting",
+        4_000,
+      ),
+    )
+    .addOption(variableToo(sizeOption("--max-recv-bytes", "largest response to accept")))
+    .addOption(sizeOption("--max-request-bytes", "largest request to send"))
+    .option("--debug", "print the settings, connections and calls on standard error");
+}
+
+function sizeOption(flag: string, description: string): Option {
+  return new Option(`${flag} <bytes>`, `${description} (default: no limit)`).argParser((text) => {
+    const bytes = integerFlag(flag)(text);
+    if (bytes >= 0) return bytes;
+    throw new UsageError(`${flag} is ${bytes}; use a number of bytes, or 0 for no limit`);
+  });
+}
+
+/** Acts on the flags that take effect before a command runs. */
+export async function applyClientFlags(program: Command): Promise<void> {
+  const {
+    discoverySrv: domain,
+    discoverySrvName: name = "",
+    insecureDiscovery,
+    debug,
+  } = program.opts<ClientFlags>();
+  if (domain) {
+    const { discoverEndpoints } = await import("./discovery-srv.js");
+    const endpoints = await discoverEndpoints({ domain, name, allowsPlain: insecureDiscovery !== false });
+    program.setOptionValueWithSource("endpoints", endpoints, "cli");
+  } else if (name !== "") throw new UsageError("--discovery-srv-name requires --discovery-srv");
+  if (!debug) return;
+  for (const option of program.options) {
+    const value: unknown = program.getOptionValue(option.attributeName());
+    if (value !== undefined && !option.negate) trace(`${option.long}=${shownValue(option, value)}`);
+  }
+}
+
+/** Without secrets, because such output is often passed on. */
+function shownValue({ long, flags }: Option, value: unknown): string {
+  if (long === "--password" || long === "--auth-jwt-token") return "(hidden)";
+  if (long === "--user") return splitUser(String(value)).name;
+  return flags.endsWith("<duration>") ? `${value}ms` : String(value);
+}
+
+function trace(text: string): void {
+  console.error(`debug ${new Date().toISOString()} ${text}`);
 }
 
 /** Also reads the option from a variable. An empty variable counts as not set. */
@@ -78,13 +153,18 @@ function variableSwitch(setting: string, standard: boolean): boolean {
 function durationOption(flag: string, description: string, standardMs: number): Option {
   return variableToo(new Option(`${flag} <duration>`, description))
     .default(standardMs, `${standardMs / 1000}s`)
-    .argParser((text) => {
-      const duration = parseDuration(text);
-      if (duration !== null && duration >= 0) return duration;
-      throw new UsageError(
-        `invalid argument ${JSON.stringify(text)} for "${flag}" flag: use a duration such as 5s or 500ms`,
-      );
-    });
+    .argParser(durationFlag(flag));
+}
+
+/** Parses a duration, and returns milliseconds. */
+export function durationFlag(flag: string): (text: string) => number {
+  return (text) => {
+    const duration = parseDuration(text);
+    if (duration !== null && duration >= 0) return duration;
+    throw new UsageError(
+      `invalid argument ${JSON.stringify(text)} for "${flag}" flag: use a duration such as 5s or 500ms`,
+    );
+  };
 }
 
 /**
@@ -107,21 +187,37 @@ function tlsOf({ cacert, cert, key, ...flags }: ClientFlags): Pick<ConnectionOpt
   };
 }
 
+/** The caller must close it. `changes` take precedence over the flags. */
+export async function connectionOf(
+  flags: ClientFlags,
+  changes: Partial<ConnectionOptions>,
+): Promise<Connection> {
+  // Loaded only here, because gRPC takes longer to load than everything else, and help and usage errors do not need it.
+  const { Connection } = await import("./connection.js");
+  return new Connection({
+    endpoints: flags.endpoints,
+    commandTimeoutMs: flags.commandTimeout,
+    dialTimeoutMs: flags.dialTimeout,
+    ...tlsOf(flags),
+    // Anybody who can forge SRV records could otherwise name a host for which they have a certificate.
+    serverName: (flags.insecureDiscovery === false && flags.discoverySrv) || undefined,
+    login: await loginOf(flags),
+    keepaliveMs: flags.keepaliveTime,
+    keepaliveTimeoutMs: flags.keepaliveTimeout,
+    maxRequestBytes: flags.maxRequestBytes || undefined,
+    maxResponseBytes: flags.maxRecvBytes || undefined,
+    trace: flags.debug ? trace : undefined,
+    ...changes,
+  });
+}
+
 /** Runs `work` with a connection, and closes it afterwards. */
 export async function withConnection<T>(
   flags: ClientFlags,
   work: (connection: Connection) => Promise<T>,
   endpoints: readonly string[] = flags.endpoints,
 ): Promise<T> {
-  // Loaded only here, because gRPC takes longer to load than everything else, and help and usage errors do not need it.
-  const { Connection } = await import("./connection.js");
-  const connection = new Connection({
-    endpoints,
-    commandTimeoutMs: flags.commandTimeout,
-    dialTimeoutMs: flags.dialTimeout,
-    ...tlsOf(flags),
-    login: await loginOf(flags),
-  });
+  const connection = await connectionOf(flags, { endpoints });
   try {
     return await work(connection);
   } finally {

@@ -3,8 +3,8 @@ import { Login } from "../../client/calls/login.js";
 
 export interface UserFlags {
   /** `name` or `name:password`. */
-  readonly user?: string;
-  readonly password?: string;
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
   readonly authJwtToken?: string;
   /** The name of the cluster, if a command uses a second one. */
   readonly clusterName?: string;

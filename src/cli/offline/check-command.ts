@@ -1,7 +1,9 @@
 // `synod check DIR`: reports everything that is wrong with a data directory, without changing it.
+import { existsSync } from "node:fs";
 import { Command } from "commander";
 import type { Finding } from "../../server/inspect/inspect-directory.js";
 import type { Inspection } from "../../server/inspect/inspection.js";
+import { perfCommand } from "../client/perf-command.js";
 import { reworded } from "../serve/member-names.js";
 import { inspected, onlyArgument } from "./directory-argument.js";
 
@@ -12,10 +14,13 @@ does not exist. The store is checked in a temporary copy, which needs as much sp
 
 export function checkCommand(): Command {
   const command = new Command("check")
-    .usage("<dir>")
+    .usage("<dir> | perf [options]")
     .argument("[dir]")
     .allowExcessArguments()
     .addHelpText("after", HELP);
+  // `check perf` has always checked a data directory of that name.
+  const isDirectory = process.argv.slice(2).join(" ") === "check perf" && existsSync("perf/identity");
+  if (!isDirectory) command.addCommand(perfCommand());
   return command.action(async () => {
     const found = await inspected(onlyArgument(command.args), true);
     for (const note of found.notes) console.log(`note: ${lineOf(note, found)}`);

@@ -151,11 +151,13 @@ export class Calls {
       const metadata = await this.#metadata(exchange);
       const link = this.#connections.current() ?? (await this.#connect(exchange));
       const leftMs = deadline - performance.now();
+      link.trace(exchange.path);
       try {
         if (!isQuick && attemptMs < leftMs) return await askAndProbe(link, exchange, metadata, attemptMs);
         return await ask(link, exchange, { ...metadata, ...write?.metadata }, Math.min(attemptMs, leftMs));
       } catch (error) {
         if (!(error instanceof GrpcError)) throw error;
+        link.trace(`${exchange.path} failed with code ${error.code}: ${error.message}`);
         if (loginsLeft > 0 && isLoggedOut(error.message) && this.#options.login?.forget(metadata.token)) {
           loginsLeft -= 1;
           await sleep(pauseMs, signal);
@@ -237,6 +239,7 @@ export class Calls {
     const end = { deadline, timeoutMs, hasOwnTimeout: false };
     const metadata = await this.#metadata({ ...handling, ...end });
     const link = this.#connections.current() ?? (await this.#connect(end));
+    link.trace(pathOf(service, method));
     const channel = link.channel!;
     const isOnly = this.#connections.size === 1;
     const call = channel.client.open(pathOf(service, method), {

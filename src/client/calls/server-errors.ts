@@ -53,6 +53,11 @@ export function isPassing(error: GrpcError): boolean {
   return isOfServer || isHarmless(error) || isLate(error);
 }
 
+/** A message exceeds the limit of the server or of this client, and would do so again. */
+export function isTooLarge({ code, message }: GrpcError): boolean {
+  return code === GrpcCode.resourceExhausted && message.includes("larger than max");
+}
+
 /** The login has expired, or users have changed since. Logging in again may help. */
 export function isLoggedOut(text: string): boolean {
   return /invalid auth token|revision of auth store is old|user name is empty/.test(text);

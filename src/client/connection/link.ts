@@ -8,7 +8,7 @@ import type { Refusal } from "./refusal.js";
 
 const USER_AGENT = "synod";
 /** etcd closes connections that ping it more often than every five seconds. */
-const PINGS = { pingIntervalMs: 6_000, pingTimeoutMs: 4_000 };
+export const PINGS = { pingIntervalMs: 6_000, pingTimeoutMs: 4_000 };
 
 export interface LinkOptions {
   /** For each attempt. */
@@ -16,6 +16,12 @@ export interface LinkOptions {
   readonly tls: TlsOptions;
   /** What users should check if a server closes a TLS connection. */
   readonly advice: string;
+  readonly pings?: typeof PINGS | undefined;
+  readonly maxResponseBytes?: number | undefined;
+  /** The name for which the certificates of all servers must be valid, in place of their hosts. */
+  readonly serverName?: string | undefined;
+  /** Is told about connections and calls, for debugging. */
+  readonly trace?: ((text: string) => void) | undefined;
 }
 
 export class Link {
@@ -58,9 +64,13 @@ export class Link {
     return this.#opening;
   }
 
+  trace(text: string): void {
+    this.#options.trace?.(`${this.endpoint.text}: ${text}`);
+  }
+
   async #connect(): Promise<boolean> {
     const { endpoint } = this;
-    const { timeoutMs, advice } = this.#options;
+    const { timeoutMs, advice, pings = PINGS, maxResponseBytes } = this.#options;
     const secure = endpoint.isSecure ? await this.#openSecuring() : null;
     try {
       const { authority, host, port, path, proxy } = endpoint;
@@ -71,14 +81,20 @@ export class Link {
         authority,
         timeoutMs,
         userAgent: USER_AGENT,
-        pings: PINGS,
+        pings,
+        maxMessageBytes: maxResponseBytes,
       });
       if (this.#isClosed) channel.close();
-      socket.once("close", () => this.onEnd());
+      this.trace("connected");
+      socket.once("close", () => {
+        this.trace("disconnected");
+        this.onEnd();
+      });
       this.#channel = channel;
       this.refusal = null;
       return true;
     } catch (error) {
+      this.trace(`cannot connect: ${(error as Error).message}`);
       // A timeout tells less than the reason of the attempt before it.
       if ((error as Error).message !== NO_ANSWER || this.refusal === null) {
         const { refusalOf } = await import("./refusal.js");
@@ -92,11 +108,11 @@ export class Link {
   async #openSecuring(): Promise<(socket: Socket | null) => Socket> {
     // Loaded only here, because many clients connect without TLS.
     const { connectSecurely, openCredentials } = await import("./secure-connection.js");
-    const { tls } = this.#options;
+    const { tls, serverName } = this.#options;
     this.#credentials ??= await openCredentials(tls);
     const { current } = this.#credentials;
     const { host, port } = this.endpoint;
-    return (socket) => connectSecurely({ host, port, socket }, current, tls.skipVerify ?? false);
+    return (socket) => connectSecurely({ host, port, socket, serverName }, current, tls.skipVerify ?? false);
   }
 
   /** Requests in flight fail. */

@@ -19,14 +19,16 @@ export interface SecureTarget {
   readonly port: number;
   /** A connection through a proxy or to a Unix socket; null if a new one must be opened. */
   readonly socket: Socket | null;
+  /** Default: the host. */
+  readonly serverName?: string | undefined;
 }
 
 /** If the server's certificate is not valid, the socket closes with an error. */
 export function connectSecurely(target: SecureTarget, material: Material, skipsVerify: boolean): TLSSocket {
-  const { host, port } = target;
+  const { host, port, serverName = host } = target;
   const socket = connect({
     ...(target.socket === null ? { host, port } : { socket: target.socket }),
-    ...serverNameOf(host),
+    ...serverNameOf(serverName),
     secureContext: material.context,
     ALPNProtocols: ["h2"],
     // It is checked below, with clearer errors.
@@ -34,7 +36,7 @@ export function connectSecurely(target: SecureTarget, material: Material, skipsV
     checkServerIdentity: () => undefined,
   });
   socket.once("secureConnect", () => {
-    const fault = skipsVerify ? null : faultOfShown(socket, "server", material, { hosts: [host] });
+    const fault = skipsVerify ? null : faultOfShown(socket, "server", material, { hosts: [serverName] });
     if (fault !== null) socket.destroy(new Untrusted(`cannot trust the server: ${fault}`));
   });
   return socket;

@@ -13,7 +13,7 @@ import { Closed, Compacted, Unavailable } from "../api/errors.js";
 import type { Calls, StreamingCall } from "../calls/calls.js";
 import { MAX_LOGINS } from "../calls/login.js";
 import { FIRST_ATTEMPT_MS } from "../calls/probe.js";
-import { isLoggedOut, isWorthRepeating, refusalIn, refusalOf } from "../calls/server-errors.js";
+import { isLoggedOut, isTooLarge, isWorthRepeating, refusalIn, refusalOf } from "../calls/server-errors.js";
 import { sleep } from "../connection/waiting.js";
 
 /** A watch that uses the stream. */
@@ -211,6 +211,8 @@ export class WatchStream {
     if (stream !== null && this.#logsInAgain(stream, (error as Error).message)) return;
     const refusal = error instanceof GrpcError ? refusalIn(error) : (error as Error);
     if (refusal !== null) this.#endAll(refusal);
+    else if (error instanceof GrpcError && isTooLarge(error))
+      this.#endAll(refusalOf(error.message, error.code, error));
   }
 
   #logsInAgain(stream: StreamingCall, reason: string): boolean {

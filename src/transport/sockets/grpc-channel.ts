@@ -22,6 +22,8 @@ export interface ChannelOptions {
   readonly userAgent: string;
   /** When a server that is silent during a call is sent a ping, and when the connection ends without an answer. */
   readonly pings?: Pick<ConnectionLimits, "pingIntervalMs" | "pingTimeoutMs">;
+  /** A larger message of the server fails its call. Default: no limit. */
+  readonly maxMessageBytes?: number | undefined;
 }
 
 export interface GrpcChannel {
@@ -73,7 +75,7 @@ export function connectGrpc(socket: Socket, options: ChannelOptions): Promise<Gr
   });
 }
 
-function join(socket: Socket, { authority, userAgent, pings }: ChannelOptions) {
+function join(socket: Socket, { authority, userAgent, pings, maxMessageBytes }: ChannelOptions) {
   const limits = { ...LIMITS, ...pings };
   const connection = new Http2Connection<null>(
     { role: "client", limits, varyingField: "", onOutput: () => joined.wake(), accept: () => null },
@@ -86,7 +88,7 @@ function join(socket: Socket, { authority, userAgent, pings }: ChannelOptions) {
     userAgent,
     deadlines: runDeadlines(),
     now: () => performance.now(),
-    maxMessageBytes: Number.POSITIVE_INFINITY,
+    maxMessageBytes: maxMessageBytes ?? Number.POSITIVE_INFINITY,
     unpack,
   });
   const channel: GrpcChannel = {
