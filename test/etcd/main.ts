@@ -13,6 +13,7 @@ import { testMigration } from "./migration.js";
 import { Tally } from "./tally.js";
 import { testTools } from "./tools.js";
 import { compareUsers } from "./users.js";
+import { compareVerbs } from "./verbs.js";
 import { testWatches } from "./watches.js";
 
 interface Part {
@@ -62,6 +63,11 @@ const PARTS: readonly Part[] = [
     name: "users",
     what: "random users, roles and requests of these users, compared with etcd; SEED chooses others",
     run: (isQuick) => compareUsers(isQuick ? 1_500 : 15_000),
+  },
+  {
+    name: "verbs",
+    what: "the commands and flags of `synod`, compared with etcdctl and etcdutl",
+    run: compareVerbs,
   },
   { name: "etcd3", what: "the npm package etcd3", run: runEtcd3Cases },
   {
@@ -115,6 +121,7 @@ async function run({ parts, isQuick }: Choice): Promise<number> {
   // A build would hold up the parts that are running.
   etcdProgram("etcd");
   etcdProgram("etcdctl");
+  etcdProgram("etcdutl");
   const all = new Tally();
   const waiting = [...parts];
   const work = async (): Promise<void> => {

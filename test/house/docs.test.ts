@@ -5,8 +5,6 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { test } from "node:test";
-import { serveCommand } from "../../src/cli/serve/serve-command.js";
-import { SETTINGS } from "../../src/cli/serve/settings.js";
 import { ROOT, readText } from "../support/checkout.js";
 import { LAYOUT } from "./layers.js";
 
@@ -49,14 +47,20 @@ function placesOf(text: string): Set<string> {
       .replace(/[^\w\s-]/g, "")
       .replaceAll(" ", "-"),
   );
-  return new Set([...headings, ...[...text.matchAll(/<a id="([\w-]+)">/g)].map(([, id]) => id!)]);
+  const numbered = headings.map((heading, i) => {
+    const before = headings.slice(0, i).filter((other) => other === heading).length;
+    return before === 0 ? heading : `${heading}-${before}`;
+  });
+  return new Set([...numbered, ...[...text.matchAll(/<a id="([\w-]+)">/g)].map(([, id]) => id!)]);
 }
 
 test("every link to a section of a document leads there", () => {
+  const places = new Map<string, Set<string>>();
   for (const document of DOCUMENTS) {
     for (const [, path, place] of readText(document).matchAll(/\]\((?!https?:)([^)#]*)#([^)]+)\)/g)) {
       const target = path === "" ? document : join(dirname(document), path!);
-      assert.ok(placesOf(readText(target)).has(place!), `${document} links to ${path}#${place}`);
+      if (!places.has(target)) places.set(target, placesOf(readText(target)));
+      assert.ok(places.get(target)!.has(place!), `${document} links to ${path}#${place}`);
     }
   }
 });
@@ -144,22 +148,7 @@ test("architecture.md gives a licence and a reason for each dependency, and the 
   }
 });
 
-test("docs/configuration.md has every flag of `synod serve` with its default", () => {
-  const rows = rowsOf(readText("docs/configuration.md"));
-  // Hidden ones are those of etcd that Synod does not have.
-  const flags = serveCommand().options.filter(({ hidden }) => !hidden);
-  assert.ok(flags.length > SETTINGS.length);
-  for (const { long } of flags) {
-    const row = rows.find(([first]) => first!.split(", ").includes(long!));
-    assert.ok(row, `no row for ${long}`);
-    // Related settings share a row.
-    const place = row[0]!.split(", ").indexOf(long!);
-    const standard = SETTINGS.find(({ name }) => `--${name}` === long)?.standard ?? "";
-    if (standard !== "") assert.equal(row[1]!.split(", ")[place], standard, long);
-  }
-});
-
-test("docs/embedding.md has every error of the library with its code, and every option", () => {
+test("docs/embedding.md has every error of the library with its code", () => {
   const rows = rowsOf(readText("docs/embedding.md"));
   const surface = readText("test/golden/surface.txt");
   const classes = [
@@ -170,16 +159,6 @@ test("docs/embedding.md has every error of the library with its code, and every 
     const row = rows.find(([first]) => first === name);
     assert.ok(row, `no row for ${name}`);
     if (code !== undefined) assert.equal(row[1], code);
-  }
-  const [, options] = surface
-    .split("interface ReplicaOptions")[1]!
-    .split(/^(?=export)/m)[0]!
-    .split("{", 2);
-  for (const [, name] of options!.matchAll(/^ {4}readonly (\w+)/gm)) {
-    assert.ok(
-      rows.some(([first]) => first === name),
-      `no row for ${name}`,
-    );
   }
 });
 

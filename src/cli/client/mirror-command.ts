@@ -105,7 +105,11 @@ async function destinationOf(flags: MirrorFlags, endpoints: readonly string[]): 
     throw new UsageError("--dest-cert and --dest-key must be used together");
   }
   const usesTls = flags.destInsecureTransport === false || (tls.ca ?? tls.cert) !== undefined;
-  const login = await loginOf({ user: flags.destUser, password: flags.destPassword, clusterName: "the destination" });
+  const login = await loginOf({
+    user: flags.destUser,
+    password: flags.destPassword,
+    clusterName: "the destination",
+  });
   const destination = await connectionOf(flags, { endpoints, tls, usesTls, login, serverName: undefined });
   // A write that is repeated without a session could take effect after a later one.
   destination.calls.sessions = writeSessionsOf(destination.calls);

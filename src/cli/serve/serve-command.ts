@@ -30,15 +30,35 @@ SIGTERM and SIGINT shut the member down gracefully: it hands over leadership and
 progress. A second SIGINT stops it immediately. Closing the terminal (SIGHUP) also shuts it down, unless its
 output goes elsewhere, as with nohup. https:// URLs need certificates; see TLS in docs/configuration.md.`;
 
+/** The headings of the help. A setting is under the last one that matches its name. */
+const GROUPS: readonly (readonly [heading: string, names: RegExp])[] = [
+  ["General:", /./],
+  [
+    "Cluster:",
+    /^(initial|quorum|witness|discover|cluster|replace|heartbeat|election|leader|listen-peer|peer)/,
+  ],
+  ["Clients:", /client.*urls|^(listen-metrics|enable|grpc|watch)/],
+  ["Limits:", /^(max|quota)-/],
+  ["History and backups:", /^(auto-compaction|backup)-/],
+  ["Users:", /^(auth|bcrypt|audit)-/],
+  ["TLS for clients:", /^(cert|key|trusted|client-(cert|crl)|auto-tls)/],
+  ["TLS between members:", /^peer-.*(cert|key|ca-|crl|san-|tls|plaintext|secret)/],
+  ["TLS in general:", /^(tls|cipher)-/],
+];
+
+const groupOf = ({ name }: { readonly name: string }): number =>
+  GROUPS.map(([, names]) => names.test(name)).lastIndexOf(true);
+
 export function serveCommand(): Command {
   const command = new Command("serve").usage("[options]");
-  for (const setting of SETTINGS) {
+  command.optionsGroup(GROUPS[0]![0]).helpOption(true);
+  command.option("--config-file <file>", "YAML or JSON file with these settings");
+  for (const setting of [...SETTINGS].sort((a, b) => groupOf(a) - groupOf(b))) {
     const { name, placeholder, description, standard } = setting;
     const suffix = standard === "" ? "" : ` (default: ${standard})`;
     const value = "isSwitch" in setting ? `[${placeholder}]` : `<${placeholder}>`;
-    command.option(`--${name} ${value}`, description + suffix);
+    command.optionsGroup(GROUPS[groupOf(setting)]![0]).option(`--${name} ${value}`, description + suffix);
   }
-  command.option("--config-file <file>", "YAML or JSON file with these settings");
   for (const [name, setting] of ETCD_SETTINGS) {
     const value = isSwitch(setting) ? "[value]" : "<value>";
     command.addOption(command.createOption(`--${name} ${value}`).hideHelp());

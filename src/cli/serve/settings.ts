@@ -127,7 +127,8 @@ export const SETTINGS = [
   {
     name: "election-timeout",
     placeholder: "ms",
-    description: "milliseconds without a heartbeat before another member may become leader",
+    description:
+      "milliseconds without a heartbeat before another member may become leader; at least five heartbeats",
     standard: "500",
     isNumber: true,
   },
@@ -153,7 +154,7 @@ export const SETTINGS = [
   {
     name: "backup-interval",
     placeholder: "duration",
-    description: "time between scheduled backups",
+    description: "time between scheduled backups, at least 1s",
     standard: "1h",
   },
   {
@@ -186,7 +187,7 @@ export const SETTINGS = [
   {
     name: "max-request-bytes",
     placeholder: "bytes",
-    description: "largest request to accept, in bytes",
+    description: "largest request to accept, in bytes, up to 10 MiB",
     standard: "1572864",
     isNumber: true,
   },
@@ -200,7 +201,8 @@ export const SETTINGS = [
   {
     name: "max-txn-ops",
     placeholder: "number",
-    description: "for the whole cluster: most operations in a transaction",
+    description:
+      "for the whole cluster: most comparisons, and most operations in each branch, of a transaction",
     standard: "128",
     isNumber: true,
   },

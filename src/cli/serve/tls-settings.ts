@@ -6,7 +6,7 @@ export const TLS_SETTINGS = [
   {
     name: "cert-file",
     placeholder: file,
-    description: "certificate to present to clients; required for https:// URLs",
+    description: "certificate to present to clients, with its intermediate CAs; required for https:// URLs",
     standard: "",
   },
   { name: "key-file", placeholder: file, description: "private key of --cert-file", standard: "" },
@@ -19,14 +19,14 @@ export const TLS_SETTINGS = [
   {
     name: "client-cert-auth",
     placeholder: "value",
-    description: "require client certificates; needs --trusted-ca-file, which already implies it",
+    description: "take a certificate's common name as its user; needs --trusted-ca-file",
     standard: "",
     isSwitch: true,
   },
   {
     name: "client-crl-file",
     placeholder: file,
-    description: "revocation list (CRL) for client certificates",
+    description: "revocation list (CRL) for client certificates, PEM or DER",
     standard: "",
   },
   {
@@ -45,7 +45,8 @@ export const TLS_SETTINGS = [
   {
     name: "peer-cert-file",
     placeholder: file,
-    description: "certificate to present to other members; required for https:// URLs",
+    description:
+      "certificate to present to other members, valid for this member's host; required for https:// URLs",
     standard: "",
   },
   { name: "peer-key-file", placeholder: file, description: "private key of --peer-cert-file", standard: "" },
@@ -141,7 +142,8 @@ export const TLS_SETTINGS = [
   {
     name: "cipher-suites",
     placeholder: "names",
-    description: "allowed cipher suites, such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
+    description:
+      "allowed cipher suites by their Go or IANA names, such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
     standard: "",
   },
 ] as const;
