@@ -10,9 +10,9 @@ import { type Dns, nameOf, Site } from "./site.js";
 const SIZES = [1, 2, 3, 3, 3, 3, 5];
 const DNS: readonly Dns[] = ["true", "true", "any", "split", "split"];
 const STEP_MS = 100;
-const FAULTS_MS = 16_000;
+const FAULTS_MS = 10_000;
 const HEALING_MS = 60_000;
-/** How long a cluster without a majority is watched. */
+/** How long a cluster without a majority must stay as it is. */
 const WAITING_MS = 8000;
 const REPLACE_AFTER_MS = 3000;
 const ADVICE = /start (?:the others|them) with empty data directories/;
@@ -36,8 +36,11 @@ export interface Outcome {
 
 export async function runDiscovery(seed: number, trace?: (line: string) => void): Promise<Outcome> {
   const run = new Run(new Random(seed), trace);
-  await run.disturb();
-  if (run.site.violation === null) await run.heal();
+  await run.form();
+  if ((await run.heal()) && run.site.violation === null) {
+    await run.disturb();
+    await run.heal();
+  }
   for (const machine of run.site.machines) machine.stop(false);
   return { violation: run.site.violation, reached: run.reached };
 }
@@ -47,6 +50,7 @@ class Run {
   readonly reached = new Set<(typeof SITUATIONS)[number]>();
   readonly #random: Random;
   readonly #size: number;
+  readonly #dns: Dns;
   /** Whether more disks may be lost than the cluster survives. */
   readonly #isReckless: boolean;
   readonly #acknowledged: number[] = [];
@@ -55,7 +59,8 @@ class Run {
   /** Machines without the cluster's data: beyond its first members, and since it was last whole. */
   #spare: number;
   #lost = 0;
-  #isHealed = false;
+  /** Counts the times that the faults have ended. */
+  #healings = 0;
   #commands = 0;
 
   constructor(random: Random, trace?: (line: string) => void) {
@@ -71,8 +76,7 @@ class Run {
     const names = { token: "sim", name: undefined, hostName: "", peerUrls: undefined };
     const site = new Site(random, { ...names, size, quorum: "majority", witness, replaceAfterMs }, trace);
     this.site = site;
-    site.dns = dns;
-    site.noise = this.#chance(0.5) ? { loss: 0.02, delayMs: 300 } : site.noise;
+    this.#dns = dns;
     for (let i = 0; i < size + this.#spare; i += 1) site.add();
     if (this.#spare >= size) this.reached.add("twice as many machines start as a cluster needs");
     this.#kept = site.machines[random.below(size)]!;
@@ -93,7 +97,8 @@ class Run {
 
   /** Within `ms`, unless the faults have ended by then. */
   #later(ms: number, task: () => void): void {
-    this.site.time.after(this.#random.next() * ms, () => this.#isHealed || task());
+    const healings = this.#healings;
+    this.site.time.after(this.#random.next() * ms, () => healings === this.#healings && task());
   }
 
   #takeSides(): void {
@@ -101,7 +106,8 @@ class Run {
     this.site.rewire();
   }
 
-  async disturb(): Promise<void> {
+  /** The machines start, and some faults aim at the moment of the first pledge. */
+  async form(): Promise<void> {
     const { site } = this;
     if (this.#chance(0.3)) this.#partition(6000);
     for (const machine of site.machines) this.#later(this.#chance(0.1) ? 8000 : 1500, () => machine.start());
@@ -110,12 +116,17 @@ class Run {
       for (let i = this.#random.below(4); i > 0; i -= 1)
         this.#later(this.#pick([50, 600]), () => this.#fault());
     };
-    for (let i = this.#random.below(12); i > 0; i -= 1) this.#later(FAULTS_MS, () => this.#fault());
+    await this.disturb();
+  }
+
+  async disturb(): Promise<void> {
+    const { site } = this;
+    site.dns = this.#dns;
+    if (this.#chance(0.4)) site.noise = { loss: 0.02, delayMs: 300 };
     // These need a cluster that is whole, and so would be rare.
-    site.time.after(FAULTS_MS / 2, () => {
-      this.#later(FAULTS_MS / 4, () => this.#abandon(this.#pick(site.machines)));
-      if (this.#chance(0.5)) this.#later(FAULTS_MS / 4, () => this.#wipeMost());
-    });
+    if (this.#isWhole) this.#abandon(this.#pick(site.machines));
+    if (this.#isWhole && this.#chance(0.5)) this.#wipeMost();
+    for (let i = this.#random.below(7); i > 0; i -= 1) this.#later(FAULTS_MS, () => this.#fault());
     await this.#watch(FAULTS_MS, () => {
       if (this.#chance(0.2)) this.#propose();
       return false;
@@ -267,22 +278,29 @@ class Run {
     }
   }
 
-  async heal(): Promise<void> {
+  /** Resolves with whether the cluster is whole. */
+  async heal(): Promise<boolean> {
     const { site } = this;
-    this.#isHealed = true;
+    this.#healings += 1;
+    site.onPledge = () => {};
     Object.assign(site, { dns: "true", isPartitioned: false, noise: { loss: 0, delayMs: 1 } });
     for (const machine of site.machines) machine.start();
     site.rewire();
     const mayBeLost = 2 * this.#lost >= this.#size;
     let waitedMs = 0;
+    let before: string | null = null;
     await this.#watch(HEALING_MS, () => {
-      waitedMs = mayBeLost && this.#leaders.length === 0 ? waitedMs + STEP_MS : 0;
+      const states = mayBeLost && this.#leaders.length === 0 ? String(this.#states) : null;
+      waitedMs = states !== null && states === before ? waitedMs + STEP_MS : 0;
+      before = states;
       return this.#isWhole || waitedMs >= WAITING_MS;
     });
-    if (site.violation !== null) return;
-    if (this.#isWhole) await this.#checkCommands();
+    if (site.violation !== null) return false;
+    const isWhole = this.#isWhole;
+    if (isWhole) await this.#checkCommands();
     else if (waitedMs >= WAITING_MS) this.#checkAdvice();
     else site.violate(`progress: the cluster is not whole: ${this.#states.join("; ")}`);
+    return isWhole;
   }
 
   get #states(): string[] {

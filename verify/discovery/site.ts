@@ -72,7 +72,9 @@ export class Site implements Surroundings {
 
   lookUp(asker: Machine): string[] {
     const { dns, random, side, machines } = this;
-    if (dns === "any") return this.#addresses.filter(() => random.next() < 0.4);
+    const isUsed = (address: string): boolean => machines.some((one) => one.address === address);
+    if (dns === "any")
+      return this.#addresses.filter((address) => random.next() < (isUsed(address) ? 0.5 : 0.05));
     const seen = machines.filter((other) => dns === "true" || side.has(other) === side.has(asker));
     return seen.map(({ address }) => address);
   }

@@ -45,7 +45,10 @@ export class Survey {
     const cards = cardsIn(asked);
     this.met = cards.map(({ address }) => address);
     for (const address of [...this.met, ...cards.flatMap(({ knows }) => knows)]) this.hear(address);
-    for (const { address } of cardsIn(asked.filter(({ isListed }) => isListed))) this.#heard.delete(address);
+    // A member that is listed under another address need not be asked twice.
+    for (const { address } of cardsIn(asked.filter(({ isListed }) => isListed))) {
+      if (!listed.includes(address)) this.#heard.delete(address);
+    }
     return asked;
   }
 
