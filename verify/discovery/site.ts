@@ -98,6 +98,10 @@ export class Site implements Surroundings {
         if (process === null) reply({ silence: "ECONNREFUSED" });
         process?.life.run(() => {
           const answer = process.port?.onInquiry(inquiry);
+          if (answer !== undefined && "place" in answer && answer.place.replica > HIGHEST_ID / 2) {
+            this.violate("progress: members are replaced again and again");
+            return;
+          }
           if (answer !== undefined && "card" in answer && answer.card.pledge !== undefined) this.onPledge();
           reply(
             answer

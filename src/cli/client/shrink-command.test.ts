@@ -17,9 +17,10 @@ test("the highest numbers leave: those that are down first, and the one that is 
   assert.deepEqual(leaving(5, members), []);
 });
 
-test("a witness stays among three, and nothing is removed if one that would stay cannot vote", () => {
-  const members = { a: {}, b: {}, c: {}, w: { isWitness: true } };
-  assert.deepEqual([leaving(3, members), leaving(2, members)], [["c"], ["w", "c"]]);
+test("nothing is removed if a member that would stay cannot vote, or is a witness without two others", () => {
+  const members = { a: { isWitness: true }, b: {}, c: {}, d: {} };
+  assert.deepEqual(leaving(3, members), ["d"]);
+  assert.throws(() => leaving(2, members), /a witness needs two other members/);
   assert.throws(
     () => leaving(3, { ...members, b: { isDisconnected: true } }),
     /member b would stay, but is down/,

@@ -8,8 +8,8 @@ import { change, membersToChange } from "./member-change.js";
 import { type ClientFlags, print } from "./session.js";
 
 const HELP = `
-Numbers in names count as numbers, so synod-10 comes after synod-9. A witness stays if at least three members do. Each
-removed member exits with status 3. If the members use --discover, lower their --cluster-size afterwards.`;
+Numbers in names count as numbers, so synod-10 comes after synod-9. Each removed member exits with status 3.
+If the members use --discover, lower their --cluster-size afterwards.`;
 
 export function memberShrink(): Command {
   const command = new Command("shrink")
@@ -42,10 +42,7 @@ export function shrunk(
   size: number,
   asked: bigint | undefined,
 ): { staying: Member[]; leaving: Member[] } {
-  const rank = (member: Member): number => {
-    if (member.isWitness) return size >= 3 ? 0 : 2;
-    return nameOf(member) === "" ? 2 : 1;
-  };
+  const rank = (member: Member): number => Number(nameOf(member) === "");
   const sorted = members.toSorted(
     (a, b) => rank(a) - rank(b) || nameOf(a).localeCompare(nameOf(b), "en", { numeric: true }),
   );
@@ -57,6 +54,8 @@ export function shrunk(
         'and votes, or choose the members with "synod member remove". Nothing was changed',
     );
   }
+  if (size < 3 && leaving.length > 0 && staying.some(({ isWitness }) => isWitness))
+    throw new CommandFailed('a witness needs two other members: remove it first, with "synod member remove"');
   const turn = ({ ID, isDisconnected }: Member): number => (ID === asked ? 2 : Number(!isDisconnected));
   return { staying, leaving: leaving.sort((a, b) => turn(a) - turn(b)) };
 }

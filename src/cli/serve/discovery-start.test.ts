@@ -23,6 +23,8 @@ test("a member has the name and the address of its machine, and advertises that 
     [plan.name, plan.members[0]!.peerUrl.text, plan.advertiseClientUrls[0]!.text],
     [hostname(), "https://127.0.0.1:2380", "http://127.0.0.1:2379"],
   );
+  // The host name of a container changes, and other members may know this one by another of its addresses.
+  assert.deepEqual([plan.dataDir, plan.listenPeerUrl.text], ["default.synod", "https://0.0.0.0:2380"]);
 });
 
 test("hosts have the member's own port unless they have another, and a name is not listened at", async () => {

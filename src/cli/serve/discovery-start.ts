@@ -4,7 +4,8 @@ import { type HostPort, hostPortText, parseHostPort } from "../../base/host-port
 import type { DiscoverOptions } from "../../library/create-replica.js";
 import { MAX_CLUSTER_SIZE } from "../../library/node/discover-options.js";
 import { listenPlaceFor, ownPlace } from "../../library/node/discovery-ports.js";
-import { UsageError } from "../failures.js";
+import { Unavailable } from "../../library/replica/calls/errors.js";
+import { CommandFailed, UsageError } from "../failures.js";
 import { parseDuration } from "../format/go-duration.js";
 import { splitList } from "../format/lists.js";
 import { residentOrNull } from "./later-start.js";
@@ -39,12 +40,16 @@ export async function planDiscovery(given: AllSettings): Promise<ServePlan> {
   });
   const own = advertised ?? listen;
   const hosts = hostsOf(given.get("discover")!, own?.port ?? STANDARD_PORT);
-  const place = advertised ?? (await ownPlace(hosts, listen ?? { host: "0.0.0.0", port: hosts[0]!.port }));
+  const everywhere = { host: "0.0.0.0", port: hosts[0]!.port };
+  const place = advertised ?? (await ownPlace(hosts, listen ?? everywhere).catch(asFailure));
   const scheme = own?.isSecure === false ? "http" : "https";
   fill("initial-advertise-peer-urls", `${scheme}://${hostPortText(place)}`);
-  fill("listen-peer-urls", `${scheme}://${hostPortText(listenPlaceFor(place))}`);
+  fill(
+    "listen-peer-urls",
+    `${scheme}://${hostPortText(advertised === undefined ? everywhere : listenPlaceFor(place))}`,
+  );
   // A container that is created anew has another host name, but may have the same data.
-  fill("data-dir", `${given.get("name")?.text ?? hostname()}.synod`);
+  fill("data-dir", `${given.get("name")?.text ?? "default"}.synod`);
   fill("name", (await residentOrNull(settings.get("data-dir")!.text))?.own.name ?? hostname());
   const clients = given.get("listen-client-urls");
   const clientUrls = clients === undefined ? [] : parseUrls(clients.text, clients.source, parseClientUrl);
@@ -67,6 +72,10 @@ export async function planDiscovery(given: AllSettings): Promise<ServePlan> {
     replaceAfterMs: replaceAfterOf(given.get("replace-after")),
   };
   return { ...plan, quorums: quorumsOf(given, size), discover };
+}
+
+function asFailure(error: unknown): never {
+  throw error instanceof Unavailable ? new CommandFailed(error.message) : error;
 }
 
 function hostsOf({ text, source }: Given, port: number): HostPort[] {

@@ -46,15 +46,23 @@ test("replicas whose certificate has only the shared name form a cluster, keep o
   await stranger.says(/signed by an untrusted CA \(CN=another CA\)/);
   await stranger.replica.close();
   const twin = start("twin", 6, 0, { name: "b" });
-  await twin.says(/waiting to be admitted: a running member has the name "b" already/);
+  await twin.says(/^b \(.*\) has the name of this member: choose another one/);
   await assert.rejects(
     twin.replica.ready({ signal: AbortSignal.abort() }),
-    /not ready yet: waiting to be admitted/,
+    /not ready yet: b .* has the name/,
   );
   await twin.replica.close();
   assert.equal(first[0]!.members().length, 3);
 
   await Promise.all(first.map((replica) => replica.close()));
+  await assert.rejects(
+    start("a", 3, 3, { name: "b" }).replica.started(),
+    /belongs to member a, not to member b/,
+  );
+  await assert.rejects(
+    start("b", 4, 3, { token: "other" }).replica.started(),
+    /has the cluster token "synod", not "other"/,
+  );
   // Without the option, each has the name that its directory knows.
   const moved = names.map((name, i) => start(name, 3 + i, 3).replica);
   assert.equal(await moved[2]!.ready().then(() => moved[2]!.queries.total()), 5);
@@ -75,4 +83,20 @@ test("replicas accept each other while their secret is being changed, and a dire
     return replicaIn(t, join(scratch, `${i + 1}`), { id: i + 1, members, secret }).replica;
   });
   assert.equal(await one!.ready().then(() => one!.commands.add(2)), 2);
+});
+
+test("replicas that each have a cluster of their own say so, and a new one joins neither", async (t) => {
+  const scratch = scratchFolder();
+  const port = await freePorts([0, 1, 2]);
+  const hosts = [0, 1, 2].map((i) => `127.0.0.1:${port + i}`);
+  for (const i of [0, 1]) {
+    const { replica } = replicaIn(t, join(scratch, `${i}`), { id: 1, members: { 1: hosts[0] } });
+    await replica.ready();
+    await replica.close();
+  }
+  const shared = { discover: { hosts, size: 3 }, secret: "the secret of this year" };
+  const all = hosts.map((address, i) =>
+    replicaIn(t, join(scratch, `${i}`), { ...shared, address, name: `n${i}` }),
+  );
+  for (const { says } of all) await says(/have the same settings, but belong to different clusters/);
 });

@@ -8,7 +8,7 @@ import type { DiscoveryPorts } from "../replica/discovery/settings.js";
 import type { Reply } from "../wire/newcomer.js";
 import { askMembers } from "./network/ask-members.js";
 import { openInquiryPort } from "./network/inquiry-port.js";
-import { ofOneFamily, ownHostAmong } from "./network/own-host.js";
+import { isRemote, ofOneFamily, ownHostAmong } from "./network/own-host.js";
 import { lookUpPeer } from "./network/peer-names.js";
 import { randomHex } from "./random-hex.js";
 
@@ -28,10 +28,14 @@ export function discoveryPorts({
   clock,
   report,
 }: DiscoveryPlaces): DiscoveryPorts {
+  let own: HostPort | null = null;
   return {
     ...{ clock, report, randomHex },
-    ownAddress: async () => address ?? hostPortText(await ownPlace(hosts, listen[0]!)),
-    lookUp: async () => (await Promise.all(hosts.map(addressesOf))).flat(),
+    ownAddress: async () => {
+      own = address === undefined ? await ownPlace(hosts, listen[0]!) : parseHostPort(address)!;
+      return hostPortText(own);
+    },
+    lookUp: async () => (await Promise.all(hosts.map((one) => addressesOf(one, own!.host)))).flat(),
     listen: async (handlers) => openInquiryPort(listen, await tls, handlers),
     ask: async (addresses, inquiry, stopped) => {
       // The roster has no address for a member that has not told it yet.
@@ -58,12 +62,17 @@ export function listenPlaceFor(address: HostPort): ListenPlace {
   return isOwn ? address : { host: "0.0.0.0", port: address.port, isDualStack: true };
 }
 
-function addressesOf({ host, port }: HostPort): Promise<string[]> {
+/** Debian gives a machine's own name a loopback address, at which a member with a real one may not listen. */
+function addressesOf({ host, port }: HostPort, own: string): Promise<string[]> {
   if (isIP(host) !== 0) return Promise.resolve([hostPortText({ host, port })]);
   return new Promise((resolve) => {
     lookUpPeer(host, { all: true }, (error, found) => {
       const all = error === null ? ofOneFamily(found as LookupAddress[]).map((one) => one.address) : [host];
-      resolve(all.map((one) => hostPortText({ host: one, port })));
+      resolve(
+        all.map((one) =>
+          hostPortText({ host: isRemote(own) && isIP(one) !== 0 && !isRemote(one) ? own : one, port }),
+        ),
+      );
     });
   });
 }

@@ -35,6 +35,24 @@ async function wipe(cluster: RealCluster, i: number): Promise<void> {
   rmSync(cluster.dataDir(i), { recursive: true });
 }
 
+/** The recovery of the manual. Member `i` is stopped, and the others have no data. */
+async function restoreOn(cluster: RealCluster, i: number): Promise<void> {
+  const file = join(cluster.folder, "last.snap");
+  const dataDir = ["--data-dir", cluster.dataDir(i)];
+  await startSynod(["snapshot", "save", file, ...dataDir]).succeeded();
+  rmSync(cluster.dataDir(i), { recursive: true });
+  const flags = [
+    "--name",
+    cluster.members[i]!.name,
+    ...dataDir,
+    "--bump-revision",
+    "1000",
+    "--mark-compacted",
+  ];
+  await startSynod(["snapshot", "restore", file, ...flags]).succeeded();
+  for (const each of [0, 1, 2]) cluster.launch(each);
+}
+
 test("a cluster forms, grows, heals and shrinks; without its majority it waits, and begins again from a snapshot", async (t) => {
   const cluster = await RealCluster.start(3, { ...DISCOVERING, spares: 1 });
   t.after(() => cluster.close());
@@ -68,20 +86,7 @@ test("a cluster forms, grows, heals and shrinks; without its majority it waits, 
     );
   for (const i of [0, 1]) await wipe(cluster, i);
   await cluster.signal(2, "SIGTERM");
-  const file = join(cluster.folder, "last.snap");
-  await startSynod(["snapshot", "save", file, "--data-dir", cluster.dataDir(2)]).succeeded();
-  rmSync(cluster.dataDir(2), { recursive: true });
-  const restore = [
-    "--name",
-    "replica-3",
-    "--data-dir",
-    cluster.dataDir(2),
-    "--bump-revision",
-    "1000",
-    "--mark-compacted",
-  ];
-  await startSynod(["snapshot", "restore", file, ...restore]).succeeded();
-  for (const i of [0, 1, 2]) cluster.launch(i);
+  await restoreOn(cluster, 2);
   await voters(cluster, 0, [0, 1, 2]);
   assert.equal(await synod(cluster, 0, "get", "color"), "color\nblue");
 });
@@ -108,7 +113,15 @@ test("a cluster of the last release, with a witness, changes to discovery while 
     assert.notEqual(now[i], ids[i]);
     ids = now;
   }
-  assert.equal(await synod(cluster, 0, "get", "color"), "color\nblue");
+  for (const i of [1, 2]) await wipe(cluster, i);
+  await cluster.signal(0, "SIGKILL");
+  await restoreOn(cluster, 0);
+  await cluster.ready();
+  await voters(cluster, 0, [0, 1, 2]);
+  await cluster.members[2]!.running!.line("ready: replica-3 is a witness");
+  await cluster.signal(0, "SIGKILL");
+  await synod(cluster, 1, "put", "shape", "round");
+  assert.equal(await synod(cluster, 1, "get", "color"), "color\nblue");
 });
 
 test("discovery without a proof of membership, or with a short secret, is refused before anything is written", async () => {

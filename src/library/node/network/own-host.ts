@@ -1,18 +1,30 @@
 // Finds out by which IP address the other members reach this machine, so that all can have the same settings.
 import { createSocket } from "node:dgram";
 import type { LookupAddress } from "node:dns";
+import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
+import { Unavailable } from "../../replica/calls/errors.js";
 import { lookUpHere } from "./lookup-process.js";
 
-/** `hosts`: names or addresses of members, perhaps including this one. */
+/** `hosts`: names or addresses of members, perhaps including this one. Rejects with `Unavailable`. */
 export async function ownHostAmong(hosts: readonly string[]): Promise<string> {
   const found = await Promise.all(hosts.map((host) => lookUpHere(host, 0)));
   const addresses = found.flatMap((one) => (typeof one === "string" ? [] : ofOneFamily(one)));
   // Debian gives a machine's own name a loopback address, so these count only if all members have one.
-  const remote = addresses.filter(({ address }) => !/^(?:127\.|::1$)/.test(address));
+  const remote = addresses.filter(({ address }) => isRemote(address));
   if (remote.length === 0 && found.every((one) => typeof one !== "string"))
     return addresses[0]?.family === 6 ? "::1" : "127.0.0.1";
-  return (remote[0] && (await sourceFor(remote[0]))) ?? firstExternal() ?? "127.0.0.1";
+  const own = (remote[0] && (await sourceFor(remote[0]))) ?? firstExternal();
+  if (own !== undefined) return own;
+  throw new Unavailable(
+    `this machine has no IP address from which it could reach ${hosts.join(", ")}: correct the names, start this member when ` +
+      "the network is up, or give it an address (--initial-advertise-peer-urls; in programs: address)",
+  );
+}
+
+/** Whether it is an IP address that other machines can use. */
+export function isRemote(host: string): boolean {
+  return isIP(host) !== 0 && !/^(?:127\.|::1$)/.test(host);
 }
 
 /** A member with both kinds of address may listen only at the IPv4 one. */

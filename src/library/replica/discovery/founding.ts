@@ -24,6 +24,8 @@ export interface View {
   readonly asked: readonly Asked[];
   /** Whether the members of an existing cluster have had time to find this one. */
   readonly hasWaited: boolean;
+  /** A member with its name that was running at the same time. So this one is not that member without its disk. */
+  readonly twin: Card | undefined;
 }
 
 /** One of the members of a pledge. */
@@ -37,8 +39,8 @@ interface Founder {
 }
 
 const MAJORITY_LOST =
-  "If a majority of its members have lost their data, it will not recover by itself: stop all members, restore a " +
-  'snapshot on one of them, and start the others with empty data directories (docs/operations.md, "A majority is lost")';
+  "Only if a majority of its disks is lost for good: stop all members, restore a snapshot on one, and start the others " +
+  "with empty data directories, as docs/discovery.md describes";
 
 export function nextStep(view: View): Step {
   const { own, asked } = view;
@@ -49,6 +51,12 @@ export function nextStep(view: View): Step {
   const all = cardsIn(asked).filter(({ diskId }) => diskId !== own.diskId);
   const others = all.filter(({ token }) => token === own.token);
   const running = others.filter((card) => card.running !== undefined);
+  if (view.twin !== undefined) {
+    return wait(
+      `${named([view.twin])} has the name of this member: choose another one. To take its place instead, stop it, and ` +
+        "then restart this member",
+    );
+  }
   if (running.length > 0) return entering(running);
   const obstacle = clusterSign(view, all);
   if (obstacle !== null) return wait(obstacle);
@@ -61,12 +69,9 @@ export function nextStep(view: View): Step {
 
 function entering(running: readonly Card[]): Step {
   const clusterId = running[0]!.clusterId!;
-  const stranger = running.find((card) => card.clusterId !== clusterId);
-  if (stranger !== undefined) {
-    return wait(
-      `${named([running[0]!])} belongs to cluster ${clusterId}, but ${named([stranger])} to cluster ${stranger.clusterId}: ` +
-        "stop the members of the cluster that is no longer used",
-    );
+  for (const card of running) {
+    const rival = running.find((other) => areRivals(card, other));
+    if (rival !== undefined) return wait(rivalsText(card, rival));
   }
   const leader = running.find((card) => card.running!.leader === card.running!.replica);
   const cluster = `cluster ${clusterId}, of ${named(running)},`;
@@ -76,6 +81,18 @@ function entering(running: readonly Card[]): Step {
   else if (running.some((card) => card.running!.leader !== 0))
     reason = `${cluster} has a leader that does not answer: check the network, and that all members use discovery`;
   return { kind: "enter", clusterId, reason };
+}
+
+/** Whether two running members have different clusters. Those restored from one file can have the same id. */
+export function areRivals(a: Card, b: Card): boolean {
+  return a.clusterId !== b.clusterId || (a.running?.replica === b.running?.replica && a.diskId !== b.diskId);
+}
+
+export function rivalsText(a: Card, b: Card): string {
+  return (
+    `${named([a])} and ${named([b])} have the same settings, but belong to different clusters: keep the cluster with ` +
+    "the right data, and start the members of the other with empty data directories"
+  );
 }
 
 /** Why there may be a cluster although none of its members answers with a card; null if nothing says so. */
@@ -107,7 +124,8 @@ function silenceIn(asked: readonly Asked[]): string | null {
   if (silent.length === 0) return null;
   return (
     `waiting for an answer from ${silent.join(", ")}: a new cluster is formed only when every listed address has ` +
-    "answered, because any of them may have the data of an existing one. Start a member there, or take it off the list"
+    "answered, because any of them may have the data of an existing one. Start the member there, or correct its settings; " +
+    "take it off the list only if it has no data"
   );
 }
 

@@ -4,6 +4,7 @@ import { decodeGenesis, defaultConfig } from "../../../paxos/cluster/genesis.js"
 import type { Disk } from "../../wal/disk.js";
 import {
   DataDirectory,
+  DataDirectoryError,
   handOver,
   type IdentityFile,
   readGenesis,
@@ -76,7 +77,10 @@ export class Seeker implements PlaceFinder {
     }
   }
 
-  #resumed({ replica, clusterId, cluster }: IdentityFile, { name, address, token }: Who): OwnPlace {
+  #resumed(old: IdentityFile, who: Who): OwnPlace {
+    const refusal = mixUpOf(old, who);
+    if (refusal !== null) throw new DataDirectoryError(refusal);
+    const [{ replica, clusterId, cluster }, { name, address, token }] = [old, who];
     const { size, quorum, witness } = this.#settings;
     const members = [
       ...(cluster?.members ?? []).filter(({ id }) => id !== replica),
@@ -119,6 +123,7 @@ export class Seeker implements PlaceFinder {
     const { address, name, diskId, token } = this.#card;
     const begun = clock.now();
     let enters: string | undefined;
+    let twin: Card | undefined;
     for (;;) {
       const hasWaited = clock.now() - begun >= PATIENCE_MS;
       for (const member of this.#card.pledge?.members ?? []) this.#survey.hear(member.address);
@@ -130,9 +135,10 @@ export class Seeker implements PlaceFinder {
       };
       const asked = await this.#survey.round(inquiry);
       if (this.#isStopped) throw new Closed("this replica was closed before it had found its cluster");
-      const running = cardsIn(asked).find((card) => card.running !== undefined && card.token === token);
-      if (running !== undefined) this.#card = { ...this.#card, clusterId: running.clusterId! };
-      const step = nextStep({ settings, own: this.#card, asked, hasWaited });
+      const running = cardsIn(asked).filter((card) => card.running !== undefined && card.token === token);
+      if (running.length > 0) this.#card = { ...this.#card, clusterId: running[0]!.clusterId! };
+      twin ??= running.find((card) => card.name === name);
+      const step = nextStep({ settings, own: this.#card, asked, hasWaited, twin });
       if (step.kind === "start") return step.place;
       if (step.kind === "pledge") {
         await this.#take(disk, placeIn(step.pledge, diskId));
@@ -183,4 +189,16 @@ export class Seeker implements PlaceFinder {
     this.#survey.stop();
     this.#wake();
   }
+}
+
+/** Why the directory is probably another member's; null if nothing says so. Only a restore changes the token. */
+function mixUpOf({ replica, cluster, restored }: IdentityFile, { name, token }: Who): string | null {
+  if (cluster === undefined) return null;
+  if (cluster.token !== token && restored === undefined) {
+    const [theirs, ours] = [cluster.token, token].map((text) => JSON.stringify(text));
+    return `this data directory has the cluster token ${theirs}, not ${ours}: correct the token or the directory`;
+  }
+  const own = cluster.members.find(({ id }) => id === replica)?.name ?? name;
+  if (own === name || !cluster.members.some((member) => member.name === name)) return null;
+  return `this data directory belongs to member ${own}, not to member ${name}: give each member its own`;
 }

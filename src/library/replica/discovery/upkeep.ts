@@ -9,10 +9,12 @@ import type { Entrant, MemberAnswer, MemberRequest } from "../members/requests.j
 import type { OwnPlace } from "../own-place.js";
 import type { Identity } from "../ports.js";
 import type { Replica } from "../replica.js";
+import { areRivals, rivalsText } from "./founding.js";
 import type { DiscoveryPorts, DiscoverySettings } from "./settings.js";
 import { cardsIn, Survey } from "./survey.js";
 
 const TICK_MS = 500;
+const REPORT_AGAIN_MS = 60_000;
 /** With a leader, the roster soon has the address of a member that has moved. */
 const TICKS_WITH_LEADER = 10;
 /** A member that was just admitted has this long to connect. */
@@ -49,7 +51,7 @@ export class Upkeep {
   #outgrownMs = 0;
   #isSearching = false;
   #isChanging = false;
-  #isRivalTold = false;
+  #quietUntil = 0;
   #isStopped = false;
   #timer: unknown = null;
 
@@ -71,25 +73,29 @@ export class Upkeep {
     if (discovery.token === settings.token && name !== undefined && diskId !== undefined) {
       if ("place" in usual) return usual;
       if (discovery.enters === identity.clusterId && replica.leader === identity.replica)
-        this.#admit({ address, name, diskId, peerUrls: discovery.peerUrls });
+        this.#admit({
+          address,
+          name,
+          diskId,
+          peerUrls: discovery.peerUrls,
+          isWitness: name === settings.witness,
+        });
     }
     const refusal = this.#refused?.diskId === diskId ? this.#refused?.text : undefined;
     // Asking at a dead address takes long.
     const { connected } = replica.status();
     const here = replica.members().filter(({ id }) => connected.includes(id));
-    const card: Card = {
-      ...this.#own,
-      ...{ diskId: identity.diskId, token: settings.token, clusterId: identity.clusterId },
-      knows: [...new Set([...here.map((member) => member.address), ...this.#survey.met])],
-      running: { replica: identity.replica, leader: replica.leader, refusal },
-    };
-    return { card };
+    const card = this.#card;
+    const knows = [...new Set([...here.map((member) => member.address), ...this.#survey.met])];
+    return { card: { ...card, knows, running: { ...card.running!, refusal } } };
   }
 
-  get #own(): { readonly name: string; readonly address: string } {
-    const { id, cluster } = this.#options.replica.options;
-    const { name = "", address } = cluster.members.find((member) => member.id === id)!;
-    return { name, address };
+  get #card(): Card {
+    const { replica, identity, settings } = this.#options;
+    const { diskId, clusterId, replica: id } = identity;
+    const { name = "", address } = replica.options.cluster.members.find((member) => member.id === id)!;
+    const running = { replica: id, leader: replica.leader };
+    return { name, address, diskId, clusterId, token: settings.token, knows: [], running };
   }
 
   /** The new member asks again and again, so nothing is repeated here. */
@@ -125,8 +131,9 @@ export class Upkeep {
     const passed = replica.leader === 0 ? 0 : TICK_MS;
     this.#awayMs = new Map(away.map(({ id }) => [id, (this.#awayMs.get(id) ?? 0) + passed]));
     this.#ticks += 1;
-    if (replica.leader === 0 || (away.length > 0 && this.#ticks % TICKS_WITH_LEADER === 0))
-      void this.#search();
+    // The members that it lacks may have been restored as clusters of their own.
+    const isIncomplete = away.length > 0 || members.length < this.#options.settings.size;
+    if (replica.leader === 0 || (isIncomplete && this.#ticks % TICKS_WITH_LEADER === 0)) void this.#search();
     if (replica.leader === identity.replica) this.#retire(members);
     this.#checkSize(members.filter(({ id, isVoter }) => isVoter && here.includes(id)).length);
     this.begin();
@@ -137,20 +144,17 @@ export class Upkeep {
     const { identity, settings, ports, onFound } = this.#options;
     const { token } = settings;
     this.#isSearching = true;
-    const asked = await this.#survey.round({ address: this.#own.address, discovery: { token } });
+    const asked = await this.#survey.round({ address: this.#card.address, discovery: { token } });
     this.#isSearching = false;
     if (this.#isStopped) return;
     const running = cardsIn(asked).filter((card) => card.running !== undefined && card.token === token);
-    const ours = running.filter(({ clusterId }) => clusterId === identity.clusterId);
+    const ours = running.filter((card) => !areRivals(card, this.#card));
     const others = ours.filter((card) => card.running!.replica !== identity.replica);
     onFound(new Map(others.map((card) => [card.running!.replica, card.address])));
     const rival = running.find((card) => !ours.includes(card));
-    if (rival === undefined || this.#isRivalTold) return;
-    this.#isRivalTold = true;
-    ports.report(
-      `${rival.name} (${rival.address}) has the same settings, but belongs to another cluster, ${rival.clusterId}: stop ` +
-        "the members of the cluster that is no longer used",
-    );
+    if (rival === undefined || ports.clock.now() < this.#quietUntil) return;
+    this.#quietUntil = ports.clock.now() + REPORT_AGAIN_MS;
+    ports.report(rivalsText(this.#card, rival));
   }
 
   /** A voter goes only when another one has come, so the cluster never shrinks below its size. */

@@ -105,7 +105,8 @@ function added(view: GoalsView, asked: NewMember, again: ReplicaId | undefined):
  * It takes the place of the member with its name, which must have lost its disk (G7). An address says nothing about
  * that: a member that is down may come back at another one.
  */
-function entered(view: GoalsView, { address, name, diskId, peerUrls }: Entrant): Outcome {
+function entered(view: GoalsView, entrant: Entrant): Outcome {
+  const { address, name, diskId, peerUrls } = entrant;
   const { roster, voters } = view;
   const known = roster.members.find((member) => member.diskId === diskId);
   if (known !== undefined) return { roster, id: known.id };
@@ -123,13 +124,18 @@ function entered(view: GoalsView, { address, name, diskId, peerUrls }: Entrant):
   const dropped = holders.filter(({ id }) => !voters.includes(id));
   const inherited = dropped.map((member) => predecessorOf(view, member));
   const old = [...holders, ...inherited].find((member) => member !== undefined && voters.includes(member.id));
+  const kept = roster.members.filter((one) => !dropped.includes(one));
+  const isWitness =
+    old === undefined ? entrant.isWitness && !kept.some((one) => one.isWitness) : old.isWitness;
+  if (isWitness && voters.length < 2)
+    throw new MemberError("MEMBER_NEEDED", "a witness can join only when two other members have a vote");
   const member: Member = {
     ...{ id: roster.nextId, diskId, name, address, goal: dropped.at(-1)?.goal ?? "voter" },
     ...(old === undefined ? {} : { replaces: old.id }),
-    ...(old?.isWitness === true ? { isWitness: true } : {}),
+    ...(isWitness ? { isWitness } : {}),
     ...(peerUrls === undefined ? {} : { peerUrls }),
   };
-  const members = [...roster.members.filter((one) => !dropped.includes(one)), member];
+  const members = [...kept, member];
   return { roster: { ...roster, nextId: member.id + 1, members }, id: member.id };
 }
 

@@ -28,6 +28,8 @@ export interface NewMember {
 export interface Entrant extends NewAddress {
   readonly name: string;
   readonly diskId: string;
+  /** The settings name it as the witness. That counts if it replaces no member, and the cluster has no witness. */
+  readonly isWitness: boolean;
 }
 
 export interface NewAddress {
