@@ -232,12 +232,9 @@ export const COMPARISONS: readonly Comparison[] = [
     command(`get '' --from-key --sort-by=${target} --order=ascend --limit=3 -w fields`),
   ]),
   command("get a --consistency=s"),
-  ...[
-    "min-create-rev=4",
-    "max-create-rev=4",
-    "min-mod-rev=6",
-    "min-mod-rev=-1 --max-mod-rev=6 --limit=1",
-  ].map((filter) => command(`get '' --from-key --${filter} -w json`)),
+  ...["min-create-rev=3 --max-create-rev=5", "min-mod-rev=6", "min-mod-rev=-1 --max-mod-rev=6 --limit=1"].map(
+    (filter) => command(`get '' --from-key --${filter} -w json`),
+  ),
   command("get a --hex"),
   command("get '' --prefix --print-value-only"),
   command("get '' --prefix --hex --print-value-only"),

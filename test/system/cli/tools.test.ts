@@ -5,13 +5,20 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { connect } from "../../../src/client/index.js";
 import { CertificateFolder } from "../../../src/transport/tls/certificates-for-tests.js";
-import { startSynod } from "../../support/process.js";
+import { type Running, startSynod } from "../../support/process.js";
 import { RealCluster } from "../../support/real-cluster.js";
 import { startSrvServer } from "../../support/srv-server.js";
 import { until } from "../../support/until.js";
 
+const timeoutMs = 60_000;
+
+/** With timeouts for a busy machine. */
+function synod(args: readonly string[], env: NodeJS.ProcessEnv = {}): Running {
+  return startSynod(args, { env: { SYNOD_DIAL_TIMEOUT: "60s", SYNOD_COMMAND_TIMEOUT: "60s", ...env } });
+}
+
 async function told(args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<string> {
-  const running = startSynod(args, { env });
+  const running = synod(args, env);
   return `${await running.ended} ${running.output}`;
 }
 
@@ -29,10 +36,14 @@ test("tools of the command line", async (t) => {
   ]);
   t.after(() => Promise.all([plain.close(), secure.close()]));
   const at = `--endpoints=${plain.endpoint(0)}`;
-  await startSynod(["user", "add", "root:secret", "--endpoints", secure.endpoint(0)]).succeeded();
-  await startSynod(["auth", "enable", "--endpoints", secure.endpoint(0)]).succeeded();
-  const source = connect({ endpoints: plain.endpoints });
-  const copy = connect({ endpoints: secure.endpoints, auth: { username: "root", password: "secret" } });
+  await synod(["user", "add", "root:secret", "--endpoints", secure.endpoint(0)]).succeeded();
+  await synod(["auth", "enable", "--endpoints", secure.endpoint(0)]).succeeded();
+  const source = connect({ endpoints: plain.endpoints, timeoutMs });
+  const copy = connect({
+    endpoints: secure.endpoints,
+    timeoutMs,
+    auth: { username: "root", password: "secret" },
+  });
   t.after(() => [source.close(), copy.close()]);
 
   await t.test("make-mirror copies keys and changes, across restarts of both clusters", async () => {
@@ -40,11 +51,14 @@ test("tools of the command line", async (t) => {
       (await client.namespace(prefix).list({ prefix: "" })).kvs
         .map(({ key, value }) => `${key}=${value}`)
         .join();
-    await Promise.all(Array.from({ length: 1_100 }, (_, i) => source.put(`from/${i}`, `${i}`)));
+    // More than one page.
+    for (let i = 0; i < 11; i += 1) {
+      await Promise.all(Array.from({ length: 100 }, (_, j) => source.put(`from/${i}-${j}`, `${j}`)));
+    }
     for (const name of ["a", "b", "c"]) await source.put(`from/large-${name}`, name.repeat(600_000));
     await source.put("other", "1");
     const to = [secure.secureEndpoint(0), "--dest-cacert", folder.caFile, "--dest-user", "root:secret"];
-    const mirror = startSynod([at, "make-mirror", "--prefix=from/", "--dest-prefix=to/", ...to]);
+    const mirror = synod([at, "make-mirror", "--prefix=from/", "--dest-prefix=to/", ...to]);
     t.after(() => mirror.stop());
     const isCopied = async () => (await pairs(source, "from/")) === (await pairs(copy, "to/"));
     await mirror.line("copied 1103 keys");
@@ -56,7 +70,7 @@ test("tools of the command line", async (t) => {
     await mirror.stop();
 
     await source.put("from/later", "2");
-    const later = startSynod([at, "make-mirror", "--prefix=from/", `--rev=${revision + 1}`, ...to]);
+    const later = synod([at, "make-mirror", "--prefix=from/", `--rev=${revision + 1}`, ...to]);
     t.after(() => later.stop());
     await until(
       async () => (await pairs(copy, "")) === "from/later=2,to/new=1",
@@ -83,7 +97,7 @@ test("tools of the command line", async (t) => {
       assert.doesNotMatch(verdict, /error/i);
       assert.ok((await source.put("after", "1")).revision > revision + 2);
       assert.equal(await count(), 0);
-      const running = startSynod([at, "check", "perf", "--duration=1h"]);
+      const running = synod([at, "check", "perf", "--duration=1h"]);
       await until(async () => (await count()) > 0);
       assert.equal(await running.stop("SIGINT"), 1);
       assert.equal(await count(), 0);
