@@ -11,7 +11,13 @@ import type { Message } from "../paxos/terms/message.js";
 import type { Outbox } from "../paxos/terms/outbox.js";
 import { commandsOf, encodeBatch, isNoop, type Value } from "../paxos/terms/value.js";
 import type { RecordedRun } from "../playground/model/recorded-run.js";
-import type { Cell, Flight, ReplicaView, WorldView } from "../playground/model/view.js";
+import {
+  type Cell,
+  type Flight,
+  type ReplicaView,
+  voteOf,
+  type WorldView,
+} from "../playground/model/view.js";
 import type { Cause } from "../playground/model/world.js";
 import { commandOf, type Execution } from "./executions.js";
 import { literalOf } from "./literal.js";
@@ -219,7 +225,9 @@ export class Recorder implements NetworkWatch {
       ...accepted.map(({ slot, value, ballot }) => [slot, cell("accepted", value, ballot)] as const),
       ...learned.map(({ slot, value }) => [slot, cell("chosen", value, 0)] as const),
     ]);
-    return { ...this.#replicas[id - 1]!, ...status, life: "up", open, executedUpTo };
+    const before = this.#replicas[id - 1]!;
+    const vote = voteOf(accepted.slice(-1), (value) => this.#textOf(value)) ?? before.vote;
+    return { ...before, ...status, life: "up", open, executedUpTo, ...(vote === undefined ? {} : { vote }) };
   }
 
   /** The latest slots up to `upTo`, with the results on this replica. */

@@ -1,7 +1,7 @@
 // Drives Chromium through its own debugging protocol, over two pipes: no package, no port.
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
@@ -167,6 +167,22 @@ export class Browser {
 
   async type(text: string): Promise<void> {
     await this.#send("Input.insertText", { text });
+  }
+
+  /** The file that the page saves in answer to `action`. */
+  async download(action: () => Promise<void>): Promise<{ name: string; text: string }> {
+    const downloadPath = mkdtempSync(join(this.#profile, "download-"));
+    await this.#send("Browser.setDownloadBehavior", { behavior: "allow", downloadPath });
+    await action();
+    const saved = (): string | undefined =>
+      readdirSync(downloadPath).find((name) => /^[^.]+\.(?!crdownload)\w+$/.test(name));
+    await until(
+      () => saved() !== undefined,
+      () => "a file is saved",
+      { timeoutMs: TIMEOUT_MS, everyMs: POLL_MS },
+    );
+    const name = saved()!;
+    return { name, text: readFileSync(join(downloadPath, name), "utf8") };
   }
 
   /** A picture of what is on the screen, as PNG. */

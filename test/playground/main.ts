@@ -15,10 +15,11 @@ import { ROOT } from "../support/checkout.js";
 import { start, startSynod } from "../support/process.js";
 import { Browser } from "./browser.js";
 import { KeyboardStudent, MouseStudent, SCENES } from "./scenes.js";
+import { faultsOnScreen } from "./screen.js";
 
 const FILE = join(ROOT, "dist/program/playground.html");
 const PAGE = pathToFileURL(FILE).href;
-const DESKTOP = { width: 1280, height: 800 };
+const DESKTOP = { width: 1366, height: 768 };
 /** A run of the simulator takes seconds, and much longer on a busy machine. */
 const SIMULATION_MS = 200_000;
 const PHONE = { width: 390, height: 844, isPhone: true };
@@ -50,9 +51,9 @@ describe("by hand", () => {
     );
     await browser.click(card(2));
     await browser.click(".actions input");
-    await browser.type("<b>x</b>");
+    await browser.type("<b>x");
     await browser.press("Enter");
-    await browser.until(everyone("value <b>x</b>"));
+    await browser.until(everyone("executed state<b>x"));
     const leader = await browser.value<number>(
       `Number(document.querySelector(".card.leader .number").textContent)`,
     );
@@ -87,7 +88,7 @@ describe("by hand", () => {
 
   test("changing the past replaces what came after, and this can be undone", async () => {
     await browser.open(`${PAGE}#seed=1&moves=1.lead-1,8.propose-1-x&at=31`);
-    await browser.until(everyone("value x"));
+    await browser.until(everyone("executed statex"));
     for (let i = 0; i < 6; i += 1) await browser.press("ArrowLeft");
     await browser.click(card(1));
     await browser.click(".actions button", "Crash");
@@ -110,11 +111,11 @@ describe("by hand", () => {
     for (const id of [2, 3, 4]) await student.tell(id, "Full", "Disk");
     await student.until(/The disk of replica 4 is full/);
     await student.send(1, "x");
-    await student.until(/Replica 4 accepts “x”/);
+    await student.until(/Acceptor 4 accepts “x”/);
     for (let i = 0; i < 10; i += 1) await browser.press("ArrowRight");
     assert.match(await labelOf(1), /waits: x/);
     await student.tell(4, "OK", "Disk");
-    await student.until(/Replica 1: .*value x/);
+    await student.until(/Replica 1: .*executed state x/);
     await browser.resize(DESKTOP);
   });
 
@@ -132,7 +133,7 @@ describe("by hand", () => {
     assert.equal(await textOf(".invariant"), "");
     await browser.click(".bug :checked");
     await browser.click(".undo button");
-    assert.match(await labelOf(5), /value mine/);
+    assert.match(await labelOf(5), /executed state mine/);
     await browser.resize(DESKTOP);
   });
 
@@ -153,7 +154,7 @@ describe("by hand", () => {
     );
     assert.match(titles, /“b” is accepted at ballot 1.1 by replica 1. Nothing is chosen in this slot yet/);
     assert.match(titles, /“d” was chosen at \d+ ms, by replicas \d, \d and \d at ballot 1.1/);
-    await browser.click(".earlier button", "Show slots 1 to 132");
+    await browser.click(".earlier button", "Show slots 1 to 133");
     assert.equal(await textOf(".earlier + tr th"), "1");
   });
 
@@ -162,25 +163,29 @@ describe("by hand", () => {
     await browser.click(".lecture summary");
     assert.equal(await browser.value(`document.querySelectorAll(".lecture dd:has(button)").length`), 13);
     await browser.click(".lecture dl div:nth-child(9) button");
-    assert.equal(await textOf(".tour h2"), "The leader dies and leaves a gap");
+    assert.equal(await textOf(".tour h2"), "The leader dies and leaves a gap 1 of 6");
   });
 
-  test("in a race, messages that go the same way do not cover each other", async () => {
+  test("in a race of seven replicas, no message covers another", async () => {
     await browser.resize({ ...DESKTOP, isStill: true });
-    await browser.open(`${PAGE}#seed=1&moves=1.lead-1,2.lead-5&at=2`);
-    const boxes = `[...document.querySelectorAll('[aria-label^="Message from 5 to 1"] rect')]
-      .map((pill) => pill.getBoundingClientRect().toJSON())`;
-    let pairs = 0;
+    await browser.open(`${PAGE}#seed=1&replicas=7&moves=1.lead-1,2.lead-5&at=2`);
+    assert.equal(await browser.value(`document.querySelectorAll(".flight").length`), 12);
     for (let step = 0; step < 10; step += 1) {
-      const [a, b] = await browser.value<Record<"left" | "right" | "top" | "bottom", number>[]>(boxes);
-      if (a !== undefined && b !== undefined) {
-        assert.ok(a.right <= b.left || b.right <= a.left || a.bottom <= b.top || b.bottom <= a.top);
-        pairs += 1;
-      }
+      assert.deepEqual(await faultsOnScreen(browser), []);
       await browser.press("ArrowRight");
     }
-    assert.ok(pairs > 0);
     await browser.resize(DESKTOP);
+  });
+
+  test("a box shows the promise and the vote, and the log tells a vote from an empty cell", async () => {
+    await browser.open(`${PAGE}#tour=gap.4`);
+    assert.equal(
+      await labelOf(2),
+      "Replica 2: waits for 3, promised 2.3, accepted 1.1: d, executed state 134",
+    );
+    const borderOf = (cell: string) =>
+      browser.value(`getComputedStyle(document.querySelector("${cell}")).borderStyle`);
+    assert.deepEqual([await borderOf("td.accepted"), await borderOf("td.empty")], ["solid", "none"]);
   });
 
   test("nothing is wider than a phone", async () => {
@@ -202,20 +207,76 @@ for (const [tool, Person] of Object.entries({ mouse: MouseStudent, keyboard: Key
   });
 }
 
+describe("the space-time diagram", () => {
+  const count = (selector: string): Promise<number> =>
+    browser.value(`document.querySelectorAll(${JSON.stringify(selector)}).length`);
+  before(() => browser.resize({ ...DESKTOP, isStill: true }));
+
+  test("it follows the slider, and so do its counters", async () => {
+    await browser.open(`${PAGE}#tour=cost.3`);
+    assert.match(await textOf(".diagram header"), /phase 1: 4phase 2: 4.*disk writes: 6/);
+    assert.equal(await count(".sheet .write"), 6);
+    await browser.value(`{ const slider = document.querySelector("[type=range]");
+      slider.value = 1; slider.dispatchEvent(new Event("input")); }`);
+    assert.match(await textOf(".diagram header"), /phase 1: 2phase 2: 0.*disk writes: 1/);
+    assert.deepEqual(
+      [await count(".arrow"), await count(".arrow.flying"), await count(".sheet .write")],
+      [2, 2, 1],
+    );
+  });
+
+  test("a click or a key explains an arrow, until the next step", async () => {
+    await browser.open(`${PAGE}#tour=passed-on.4`);
+    await browser.click('[aria-label^="Arrow from 3 to 5: promise"]');
+    assert.match(await textOf(".what"), /^Promise from 3 to 5: .*I have accepted ‘x’ in slot 1 at 1.1/);
+    assert.match(await textOf(".why"), /^Proposer 5 has/);
+    await browser.press("ArrowUp");
+    assert.equal(await textOf(".what"), "Acceptor 3 writes its promise of ballot 1.5 to its disk.");
+    await browser.press("ArrowLeft");
+    assert.equal(await count(".explained"), 0);
+  });
+
+  test("it is saved as a picture that needs nothing from the page", async () => {
+    await browser.open(`${PAGE}#tour=cost.3`);
+    const file = await browser.download(() => browser.click(".diagram button", "Save as SVG"));
+    assert.equal(file.name, "paxos-cost.svg");
+    assert.doesNotMatch(file.text, /var\(|<style|NaN|undefined/);
+    const picture = `new DOMParser().parseFromString(${JSON.stringify(file.text)}, "image/svg+xml")`;
+    assert.equal(await browser.value(`${picture}.documentElement instanceof SVGSVGElement`), true);
+    assert.equal(await browser.value(`${picture}.querySelectorAll(".arrow").length`), await count(".arrow"));
+    assert.match(file.text, />prepare 1\.1<.*>phase 1: 4 messages</);
+  });
+});
+
 describe("guided tours", () => {
   for (const tour of TOURS) {
-    test(tour.title, async () => {
+    test(`${tour.title}: all is in view, and a wrong answer shows the right one`, async () => {
       await browser.resize({ ...DESKTOP, isStill: true });
       await browser.open(PAGE);
       await browser.click(".tours button", tour.title);
-      for (const [i, { question, answers = [], after }] of tour.stops.entries()) {
-        if (question === undefined) await browser.click(".tour button", "Show me");
-        else await browser.click(".answers button", answers.find(({ isRight }) => isRight)!.text);
+      for (const [i, { answers, after }] of tour.stops.entries()) {
+        assert.equal(await textOf(".tour .right"), "");
+        if (answers === undefined) await browser.click(".tour button", "Show me");
+        else {
+          await browser.click(
+            `.answers li:nth-child(${answers.findIndex(({ isRight }) => !isRight) + 1}) button`,
+          );
+          assert.equal(await textOf(".answers .right"), answers.find(({ isRight }) => isRight)!.text);
+        }
         assert.equal(await textOf(".tour .after"), after);
+        const slots = [...after.matchAll(/slot (\d+)/gi)].map(([, slot]) => slot!);
+        assert.deepEqual(await faultsOnScreen(browser, slots), [], `stop ${i + 1}`);
         if (i + 1 < tour.stops.length) await browser.click(".tour button", "Next");
       }
     });
   }
+
+  test("the keyboard alone leads through a tour", async () => {
+    await browser.open(`${PAGE}#tour=chosen.1`);
+    await browser.value(`document.querySelector(".onward").focus()`);
+    for (const key of ["Enter", "Enter", "Tab", "Tab", "Enter"]) await browser.press(key);
+    assert.match(await textOf(".reply"), /^Right\. Three are a majority/);
+  });
 });
 
 test("the end of a simulated run, as `npm run sim` suggests for a seed that fails", async (t) => {
@@ -277,7 +338,7 @@ test("a failing run of `simulate`, with the machine that failed", async (t) => {
 // README shows the page as it is: `UPDATE=1 npm run test:playground` takes the picture again.
 if (process.env.UPDATE === "1") {
   test("the picture for README", async () => {
-    await browser.resize({ width: 1280, height: 800, isStill: true });
+    await browser.resize({ ...DESKTOP, isStill: true });
     await browser.open(`${PAGE}#tour=gap.5`);
     for (let i = 0; i < 2; i += 1) await browser.press("ArrowRight");
     await browser.until(`document.querySelector(".flight.answer") !== null`);

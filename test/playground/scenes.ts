@@ -175,9 +175,9 @@ export const SCENES: readonly Scene[] = [
       await student.tell(1, "Let it lead");
       await student.until(/Replica 1: leads/);
       await student.send(1, "x");
-      await student.until(/Replica 5: .*value x/);
+      await student.until(/Replica 5: .*executed state x/);
       await student.tell(2, "Wake up");
-      await student.until(/Replica 2: .*value x/);
+      await student.until(/Replica 2: .*executed state x/);
     },
   },
   {
@@ -189,7 +189,7 @@ export const SCENES: readonly Scene[] = [
       await student.until(/Replica 1: leads/);
       await student.send(1, "x");
       await student.handle("Lose it", ...accepts(2, 4, 5));
-      await student.until(/Replica 3 accepts “x”/);
+      await student.until(/Acceptor 3 accepts “x”/);
       for (const id of [1, 2]) await student.tell(id, "Crash");
       await student.send(5, "y");
       await student.tell(5, "Let it lead");
@@ -208,7 +208,7 @@ export const SCENES: readonly Scene[] = [
       await student.send(1, "x");
       await student.send(5, "y");
       await student.tell(5, "Let it lead");
-      await student.until(/refuses to accept at ballot 1.1/);
+      await student.until(/rejects the accept with ballot 1.1/);
       await student.until(/row 1: y/);
     },
   },
@@ -222,7 +222,7 @@ export const SCENES: readonly Scene[] = [
       await student.send(1, "x");
       await student.tell(5, "Let it lead");
       await student.handle("Deliver now", ...prepares(5, 1, 2, 3, 4));
-      await student.until(/refuses to accept at ballot 1.1/);
+      await student.until(/rejects the accept with ballot 1.1/);
       await student.tell(1, "Let it lead");
       await student.handle("Deliver now", ...prepares(1, 2, 3, 4, 5));
       await student.until(/row 1: $/m);
@@ -239,7 +239,7 @@ export const SCENES: readonly Scene[] = [
       await student.send(2, "+1");
       await student.send(3, "*2");
       await student.send(4, "+3");
-      await student.until(/^(?:Replica \d: .*value 5\n){5}/m);
+      await student.until(/^(?:Replica \d: .*executed state 5\n){5}/m);
     },
   },
   {
@@ -251,7 +251,7 @@ export const SCENES: readonly Scene[] = [
       await student.until(/Replica 1: leads/);
       await student.send(1, "a");
       await student.handle("Lose it", ...accepts(3, 4, 5));
-      await student.until(/Replica 2 accepts “a”/);
+      await student.until(/Acceptor 2 accepts “a”/);
       for (const command of ["b", "c"]) {
         await student.send(1, command);
         await student.handle("Lose it", ...accepts(2, 3, 4, 5));
@@ -260,7 +260,7 @@ export const SCENES: readonly Scene[] = [
       await student.until(/“d” is chosen in slot 4/);
       await student.tell(1, "Crash");
       await student.tell(3, "Let it lead");
-      await student.until(/It asks for promises at ballot 2.3, for every slot from 1 on/);
+      await student.until(/sends a prepare with ballot 2.3, for all slots from 1 on/);
       await student.until(/row 1: a\nrow 2: no-op\nrow 3: no-op\nrow 4: d/);
     },
   },
@@ -273,7 +273,7 @@ export const SCENES: readonly Scene[] = [
       await student.until(/Replica 1: leads/);
       await student.send(1, "x");
       await student.until(/one round of messages is enough/);
-      await student.until(/Replica 1 has counted 2 votes/);
+      await student.until(/Learner 1 has counted 2 votes/);
     },
   },
   {
@@ -288,7 +288,7 @@ export const SCENES: readonly Scene[] = [
       await student.tell(1, "Wake up");
       await student.send(1, "x");
       await student.until(/Replica 1: follows/);
-      await student.until(/^(?:Replica \d: .*value x\n){5}/m);
+      await student.until(/^(?:Replica \d: .*executed state x\n){5}/m);
     },
   },
   {
@@ -311,7 +311,7 @@ export const SCENES: readonly Scene[] = [
       await student.until(/Replica 1: leads/);
       await student.tell(3, "Cut", "Links");
       await student.send(1, "x");
-      await student.until(/Replica 1: .*value x/);
+      await student.until(/Replica 1: .*executed state x/);
       for (const id of [1, 2]) await student.tell(id, "Crash");
       for (const id of [1, 2]) await student.tell(id, "Restart");
       await student.tell(3, "OK", "Links");

@@ -8,7 +8,7 @@ export interface CoreStatus {
   readonly role: "follower" | "candidate" | "leader";
   /** The ballot that it leads or prepares; 0 for a follower. */
   readonly ballot: Ballot;
-  /** Whom it follows or is itself; 0 if it knows no leader. */
+  /** Whom it follows or is itself; 0 if it knows no leader, or has promised a higher ballot than that leader's. */
   readonly leader: ReplicaId;
   readonly promised: Ballot;
   /** Who has promised its ballot to this candidate or leader. */
@@ -23,13 +23,13 @@ export interface CoreStatus {
 export const NO_VOTES: CoreStatus["votes"] = new Map();
 
 export function statusOf(state: PaxosState): CoreStatus {
-  const { acceptor, learner, proposer, isLeading, noticedLeader } = state;
+  const { acceptor, election, learner, proposer, isLeading, noticedLeader } = state;
   const isCandidate = proposer.phase === "preparing";
   const isActive = isLeading || isCandidate;
   return {
     role: isLeading ? "leader" : isCandidate ? "candidate" : "follower",
     ballot: isActive ? proposer.ballot : 0,
-    leader: noticedLeader,
+    leader: acceptor.promised > election.leaderBallot ? 0 : noticedLeader,
     promised: acceptor.promised,
     promises: isActive ? proposer.phaseOne.reports.map(({ replica }) => replica) : [],
     votes: isLeading

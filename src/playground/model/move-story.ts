@@ -3,10 +3,10 @@ import type { ReplicaId } from "../../paxos/terms/ballot.js";
 import type { AcceptMessage } from "../../paxos/terms/message.js";
 import type { Bug, DiskState, Move } from "./moves.js";
 import { ALPHA, type WorldView } from "./view.js";
-import { ballotText, type Change, listOf, quoted, refusal, type Story, story } from "./wording.js";
+import { ballotText, type Change, listOf, quoted, refusal, type Story, slotsText, story } from "./wording.js";
 
 export const BUG_NAMES: Readonly<Record<Bug, string>> = {
-  ignoresVotes: "Candidates ignore the votes in promises",
+  ignoresVotes: "Proposers ignore the votes in promises",
   breaksPromises: "Acceptors break their promises",
   answersEarly: "Replicas answer before the disk has saved anything",
 };
@@ -19,19 +19,19 @@ export function tellMove(move: Move, before: WorldView, changeAt: (id: ReplicaId
       return tellCandidacy(`Replica ${move.at} wants to lead`, changeAt(move.at));
     case "crash":
       return story(
-        `The power of replica ${move.at} fails.`,
+        `Replica ${move.at} loses power.`,
         "Only what is on its disk survives: its promise, its votes, and what it knows to be chosen.",
         "A6",
       );
     case "restart": {
       const { promised, open, executedUpTo } = changeAt(move.at).before;
-      const votes =
-        open.size === 0
-          ? "no open votes"
-          : `votes in ${open.size === 1 ? "one open slot" : `${open.size} open slots`}`;
-      const memory = `promised ${ballotText(promised)}, ${votes}, executed up to slot ${executedUpTo}`;
+      const found = [
+        ...(promised === 0 ? [] : [`its promise of ballot ${ballotText(promised)}`]),
+        ...(open.size === 0 ? [] : [open.size === 1 ? "one vote" : `${open.size} votes`]),
+        ...(executedUpTo === 0 ? [] : [`what is chosen in ${slotsText(1, executedUpTo)}`]),
+      ];
       return story(
-        `Replica ${move.at} starts again. Its disk remembers: ${memory}.`,
+        `Replica ${move.at} restarts. On its disk it finds ${listOf(found) || "nothing"}.`,
         "An acceptor must never forget a promise or a vote.",
         "A3",
         "A6",
@@ -39,11 +39,11 @@ export function tellMove(move: Move, before: WorldView, changeAt: (id: ReplicaId
     }
     case "pause":
       return story(
-        `Replica ${move.at} freezes, and so does its clock.`,
-        "Virtual machines do that. It will not know how much time has passed.",
+        `Replica ${move.at} freezes.`,
+        "A long garbage collection does that, or an overloaded machine. Messages for it have to wait.",
       );
     case "resume":
-      return story(`Replica ${move.at} goes on as if nothing had happened.`);
+      return story(`Replica ${move.at} wakes up, and goes on where it had stopped.`);
     case "disk":
       return tellDisk(move.at, move.state, changeAt(move.at));
     case "link": {
@@ -65,7 +65,7 @@ export function tellMove(move: Move, before: WorldView, changeAt: (id: ReplicaId
     case "bug":
       return move.isOn
         ? { ...story(`A bug is planted: ${lowerFirst(BUG_NAMES[move.bug])}.`), tone: "refused" }
-        : story(`The bug is gone: ${lowerFirst(BUG_NAMES[move.bug])} no longer.`);
+        : story(`The bug “${BUG_NAMES[move.bug]}” is removed.`);
     case "deliver":
     case "lose":
       return story("That message has already arrived.");
@@ -124,12 +124,12 @@ function tellDisk(id: ReplicaId, state: DiskState, { before, after, sent }: Chan
 function tellProposal(id: ReplicaId, text: string, { before, after, sent }: Change): Story {
   const client = `A client sends ${quoted(text)} to replica ${id}`;
   if (after.life !== "up")
-    return refusal(`${client}, which does not run. The client has to try another one.`, "");
+    return refusal(`${client}, which is not running. The client has to try another one.`, "");
   if (after.executedUpTo > before.executedUpTo) return story(`${client}, which needs nobody else.`, "", "P4");
   const accept = sent.find(({ message }) => message.kind === "accept")?.message as AcceptMessage | undefined;
   if (accept !== undefined) {
     return story(
-      `${client}. It leads, so it proposes the command in slot ${accept.firstSlot} at once.`,
+      `${client}. As the leader, it sends an accept for slot ${accept.firstSlot} at once.`,
       "Its ballot is already promised, so one round of messages is enough.",
       "P4",
       "P8",
@@ -137,7 +137,7 @@ function tellProposal(id: ReplicaId, text: string, { before, after, sent }: Chan
   }
   const forward = sent.find(({ message }) => message.kind === "forward");
   if (forward !== undefined) {
-    return story(`${client}, which passes it on to the leader, replica ${forward.to}.`, "", "X1");
+    return story(`${client}, which forwards it to the leader, replica ${forward.to}.`, "", "X1");
   }
   if (after.role === "leader") {
     return story(`${client}. It leads, and will propose it as soon as there is room.`, "", "P5");
@@ -160,8 +160,8 @@ export function tellCandidacy(start: string, { before, after, sent }: Change): S
     );
   }
   return story(
-    `${start}. It asks for promises at ballot ${ballotText(after.ballot)}, for every slot from ${prepare.fromSlot} on.`,
-    "The ballot is higher than any it has seen, and one prepare covers all slots to come.",
+    `${start}. As a proposer, it sends a prepare with ballot ${ballotText(after.ballot)}, for all slots from ${prepare.fromSlot} on.`,
+    "This is phase 1. The ballot is higher than any that the proposer has seen.",
     "P1",
     "P2",
   );

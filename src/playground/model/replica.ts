@@ -13,7 +13,7 @@ import type { ChosenEntry, Message } from "../../paxos/terms/message.js";
 import type { Outbox } from "../../paxos/terms/outbox.js";
 import { commandsOf, isNoop, type Value } from "../../paxos/terms/value.js";
 import type { Bug, DiskState } from "./moves.js";
-import type { Cell, Pending, ReplicaView } from "./view.js";
+import { type Cell, type Pending, type ReplicaView, type Vote, voteOf, type Write } from "./view.js";
 
 const SLOW_DISK_MS = 40;
 /** With the bug `answersEarly`, what is written stays in memory for this long. */
@@ -25,6 +25,7 @@ export interface Surroundings {
   send(from: ReplicaId, to: readonly ReplicaId[], message: Message): void;
   /** A vote that `id` answers for: the others may count it from now on. */
   voted(id: ReplicaId, slot: Slot, ballot: Ballot, value: Value): void;
+  wrote(write: Write): void;
   hasBug(bug: Bug): boolean;
 }
 
@@ -34,6 +35,14 @@ export function textOf(value: Value): string {
   return commandsOf(value)
     .map(({ payload }) => decodeUtf8(payload) ?? "?")
     .join(", ");
+}
+
+function voteIn(turns: readonly Outbox[]): Vote | undefined {
+  const records = turns.flatMap(({ records }) => records);
+  return voteOf(
+    records.filter((record) => record.kind === "accepted"),
+    textOf,
+  );
 }
 
 /**
@@ -69,6 +78,9 @@ export class Replica extends Host {
   #cells: readonly Cell[] = [];
   /** The ballot of the latest vote in each slot, to show it even after the core has forgotten it. */
   #ballots = new Map<Slot, Ballot>();
+  #vote: Vote | undefined;
+  /** The latest vote that is on the disk. */
+  #savedVote: Vote | undefined;
   readonly #pending = new Map<number, Pending>();
 
   /** `filled`: chosen values that are on the disk before the first start. */
@@ -111,6 +123,7 @@ export class Replica extends Host {
   /** Forgets everything that is not on the disk, and executes the chosen commands there again. */
   #restore(): void {
     this.#ballots = new Map(this.disk.recover().accepted.map(({ slot, ballot }) => [slot, ballot]));
+    this.#vote = this.#savedVote;
     this.#sessions = new Sessions();
     this.#register = "";
     this.#cells = [];
@@ -177,6 +190,7 @@ export class Replica extends Host {
       return;
     }
     this.#unflushed.push(outbox);
+    this.#vote = voteIn([outbox]) ?? this.#vote;
     for (const record of outbox.records) {
       if (record.kind === "accepted") this.#ballots.set(record.slot, record.ballot);
       else if (record.kind === "learned") this.#ballots.delete(record.slot);
@@ -202,7 +216,14 @@ export class Replica extends Host {
 
   flush(): void {
     this.flushAt = NEVER;
-    for (const outbox of this.#unflushed.splice(0)) this.disk.write(outbox);
+    const turns = this.#unflushed.splice(0);
+    for (const outbox of turns) this.disk.write(outbox);
+    // A note of what is chosen goes to the disk with the next write.
+    if (!turns.some(({ promise, records }) => promise !== 0 || records.some(({ kind }) => kind !== "chosen")))
+      return;
+    const vote = voteIn(turns);
+    this.#savedVote = vote ?? this.#savedVote;
+    this.#around.wrote({ at: this.id, promise: Math.max(...turns.map(({ promise }) => promise)), vote });
   }
 
   protected execute({ slot, value }: ChosenEntry): void {
@@ -231,6 +252,7 @@ export class Replica extends Host {
       life: this.life,
       ...status,
       open,
+      vote: this.#vote,
       executedUpTo: this.#cells.length,
       executed: this.#cells,
       register: this.#register,

@@ -3,12 +3,13 @@
 import { assert } from "../../base/assert.js";
 import { delayIn } from "./delay.js";
 import type { Move } from "./moves.js";
-import type { Flight, ReplicaView, WorldView } from "./view.js";
+import type { Flight, ReplicaView, WorldView, Write } from "./view.js";
 import { type Cause, type Setup, World } from "./world.js";
 
 export interface Step {
   readonly cause: Cause;
   readonly sent: readonly Flight[];
+  readonly writes: readonly Write[];
   readonly view: WorldView;
   /** The longest time that a command has had to wait so far: see `delay.ts`. */
   readonly delay: number;
@@ -35,8 +36,10 @@ export class Run {
     this.setup = setup;
     this.#world = new World(setup);
     this.#moves = [];
-    const sent = this.#world.takeSent();
-    this.#steps = [{ cause: { kind: "start" }, sent, view: this.#world.view(), delay: 0, isQuiet: false }];
+    const output = this.#world.takeOutput();
+    this.#steps = [
+      { cause: { kind: "start" }, ...output, view: this.#world.view(), delay: 0, isQuiet: false },
+    ];
   }
 
   /** Repeats a run up to step `last`. */
@@ -93,10 +96,17 @@ export class Run {
 
   #add(cause: Cause): void {
     const { view: before, delay } = this.#steps[this.last]!;
-    const sent = this.#world.takeSent();
+    const { sent, writes } = this.#world.takeOutput();
     const view = this.#world.view();
-    const isRoutine = isQuiet(cause, before, view, sent);
-    this.#steps.push({ cause, sent, view, delay: Math.max(delay, delayIn(view)), isQuiet: isRoutine });
+    const isRoutine = writes.length === 0 && isQuiet(cause, before, view, sent);
+    this.#steps.push({
+      cause,
+      sent,
+      writes,
+      view,
+      delay: Math.max(delay, delayIn(view)),
+      isQuiet: isRoutine,
+    });
   }
 }
 
@@ -105,7 +115,7 @@ export const ROUTINE: ReadonlySet<string> = new Set(["heartbeat", "heartbeatAck"
 
 export function isQuiet(cause: Cause, before: WorldView, after: WorldView, sent: readonly Flight[]): boolean {
   if (cause.kind === "move" || cause.kind === "note") return false;
-  if (cause.kind === "lost") return !cause.isAsked;
+  if (cause.kind === "lost") return !cause.isAsked || ROUTINE.has(cause.flight.message.kind);
   if (sent.some(({ message }) => !ROUTINE.has(message.kind))) return false;
   if (before.decisions !== after.decisions || before.contradiction !== after.contradiction) return false;
   return after.replicas.every((replica, i) => looksAlike(before.replicas[i]!, replica));

@@ -6,8 +6,9 @@ import type { Bug } from "./moves.js";
 import type { Step } from "./run.js";
 import { type Flight, linkOf, type WorldView } from "./view.js";
 import {
-  ballotText,
   type Change,
+  capitalized,
+  chosenText,
   FEW,
   kindName,
   listOf,
@@ -28,7 +29,7 @@ export function tell(before: WorldView, step: Step): Story {
   const { contradiction, decisions, replicas } = step.view;
   if (contradiction !== null && before.contradiction === null) {
     const [first, second] = contradiction.texts;
-    const what = `Slot ${contradiction.slot} now has two values: a majority voted for ${quoted(first)}, and another one for ${quoted(second)}.`;
+    const what = `Slot ${contradiction.slot} now has two values: one majority has accepted ${quoted(first)}, and another ${quoted(second)}.`;
     return {
       what,
       why: `${told.what} ${blameFor(step.view)}`,
@@ -49,9 +50,9 @@ export function tell(before: WorldView, step: Step): Story {
     fresh.length > FEW
       ? `${slotsText(fresh[0]![0], fresh.at(-1)![0])} are chosen`
       : listOf(fresh.map(([slot, { text }]) => `${quoted(text)} is chosen in slot ${slot}`));
-  const { voters, ballot } = fresh[0]![1];
-  const who = voters.length === 1 ? `Replica ${voters[0]} has` : `Replicas ${listOf(voters)} have`;
-  const votes = `${who} now accepted at ballot ${ballotText(ballot)}`;
+  const { voters } = fresh[0]![1];
+  const votes =
+    voters.length === 1 ? "Its own vote is a majority" : `The votes of ${listOf(voters)} are a majority`;
   return {
     what: `${told.what} ${votes}, so ${chosen}.`,
     why: "A value is chosen as soon as a majority has accepted it at one ballot, even if nobody knows it yet.",
@@ -82,7 +83,7 @@ function tellCause(before: WorldView, { cause, sent, view }: Step): Story {
     case "lost":
       return tellLost(cause.flight, view);
     case "waits":
-      return story(`A message from ${cause.flight.from} waits until replica ${cause.flight.to} goes on.`);
+      return story(`A message from ${cause.flight.from} waits until replica ${cause.flight.to} wakes up.`);
     case "disk":
       return story(
         `The disk of replica ${cause.at} has saved what was written.${sent.length > 0 ? " Now it answers." : ""}`,
@@ -100,12 +101,13 @@ function tellStart({ replicas }: WorldView): Story {
   const filled = replicas[0]!.executedUpTo;
   if (filled > 0) {
     return story(
-      `${slotsText(1, filled)} are chosen, and every replica has executed them.`.replace(/^s/, "S"),
+      `${capitalized(slotsText(1, filled))} are chosen, and every replica has executed them.`,
+      `Each holds the command “+1”, which adds 1 to the state. So the state is ${filled}.`,
     );
   }
   return story(
-    `${replicas.length === 1 ? "One replica" : `${replicas.length} replicas`}, and nobody leads yet.`,
-    "Press play, or send a command to any replica.",
+    `There ${replicas.length === 1 ? "is one replica" : `are ${replicas.length} replicas`}, and nobody leads yet.`,
+    "Every replica has three roles: proposer, acceptor and learner.",
   );
 }
 
@@ -131,7 +133,7 @@ function tellTimer(change: Change): Story {
   const kinds = new Set(sent.map(({ message }) => message.kind));
   if (kinds.has("prepare")) {
     if (before.ballot === after.ballot) {
-      return story(`Replica ${id} asks again for the promises that are missing.`, "", "P7");
+      return story(`Proposer ${id} sends its prepare again to those who have not promised.`, "", "P7");
     }
     return tellCandidacy(`Replica ${id} tries to lead`, change);
   }
@@ -155,17 +157,22 @@ function tellTimer(change: Change): Story {
   }
   const accept = sent.find(({ message }) => message.kind === "accept");
   if (accept !== undefined) {
-    return story(`Replica ${id} sends its proposals again to replica ${accept.to}.`, "", "P7");
+    return story(
+      `Proposer ${id} has no vote from acceptor ${accept.to}, and sends its accept again.`,
+      "",
+      "P7",
+    );
   }
   if (kinds.has("forwarded")) {
     return story(
-      `Replica ${id} tells the others that everything up to slot ${after.executedUpTo} is chosen.`,
-      "They have accepted the value, but only the leader has counted the votes.",
+      `Replica ${id} tells the other learners that ${chosenText(after.executedUpTo)}.`,
+      "An acceptor knows only its own vote. The leader has counted them all.",
       "L2",
     );
   }
-  if (kinds.has("learn")) return story(`Replica ${id} asks for chosen values that it has missed.`, "", "L4");
-  if (kinds.has("forward")) return story(`Replica ${id} passes its client’s command on again.`, "", "X1");
+  if (kinds.has("learn"))
+    return story(`Learner ${id} asks for the chosen values that it has missed.`, "", "L4");
+  if (kinds.has("forward")) return story(`Replica ${id} forwards its client’s command again.`, "", "X1");
   if (kinds.has("heartbeat")) return story(`Replica ${id} says that it still leads.`, "", "E1");
   return story(`Time passes at replica ${id}.`);
 }

@@ -16,10 +16,13 @@ export type Action =
 
 export interface Answer {
   readonly text: string;
-  /** What to tell someone who picks it. */
+  /** Why it is right or wrong. */
   readonly reply: string;
-  readonly isRight?: true;
+  readonly isRight: boolean;
 }
+
+export const right = (text: string, reply: string): Answer => ({ text, reply, isRight: true });
+export const wrong = (text: string, reply: string): Answer => ({ text, reply, isRight: false });
 
 export interface Stop {
   /** A new cluster takes the place of the one before. */
@@ -126,7 +129,16 @@ export const each =
 
 export const until = (condition: (view: WorldView) => boolean): Action => ({ until: condition });
 export const isFlying = (which: Which): Action => until(({ flights }) => flights.some(matches(which)));
+export const haveArrived = (kind: MessageKind): Action =>
+  until(({ flights }) => !flights.some(matches({ kind })));
 export const leads = (id: ReplicaId): Action => until(({ replicas }) => replicas[id - 1]!.role === "leader");
+/** Phase 1 up to its last promise, so that the diagram shows it apart from what follows. */
+export const phaseOne = (id: ReplicaId): Action[] => [lead(id), ...endOfPhaseOne(id)];
+export const endOfPhaseOne = (id: ReplicaId): Action[] => [
+  leads(id),
+  haveArrived("promise"),
+  each("deliver", { kind: "heartbeat" }),
+];
 export const isChosen = (slot: number): Action => until(({ decisions }) => decisions.has(slot));
 export const hasExecuted = (slot: number, ...ids: readonly ReplicaId[]): Action =>
   until(({ replicas }) => ids.every((id) => replicas[id - 1]!.executedUpTo >= slot));

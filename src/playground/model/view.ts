@@ -3,7 +3,8 @@
 
 import type { CoreStatus } from "../../paxos/teaching/core-status.js";
 import type { Ballot, ReplicaId, Slot } from "../../paxos/terms/ballot.js";
-import type { Message } from "../../paxos/terms/message.js";
+import type { Accepted, Message } from "../../paxos/terms/message.js";
+import type { Value } from "../../paxos/terms/value.js";
 import type { Bug, DiskState, LinkState } from "./moves.js";
 
 /**
@@ -28,6 +29,29 @@ export interface Pending {
   readonly since: number;
 }
 
+/** What an acceptor has accepted in one go. */
+export interface Vote {
+  readonly ballot: Ballot;
+  readonly slots: readonly Slot[];
+  readonly texts: readonly string[];
+}
+
+/** The latest of these votes, with those that were cast at the same ballot. */
+export function voteOf(votes: readonly Accepted[], textOf: (value: Value) => string): Vote | undefined {
+  const ballot = votes.at(-1)?.ballot;
+  if (ballot === undefined) return undefined;
+  const latest = votes.filter((vote) => vote.ballot === ballot);
+  return { ballot, slots: latest.map(({ slot }) => slot), texts: latest.map(({ value }) => textOf(value)) };
+}
+
+/** A write that has reached a disk, and that somebody has waited for. */
+export interface Write {
+  readonly at: ReplicaId;
+  /** 0 if it has no new promise. */
+  readonly promise: Ballot;
+  readonly vote: Vote | undefined;
+}
+
 export interface ReplicaView extends Omit<CoreStatus, "accepted" | "learned"> {
   readonly id: ReplicaId;
   readonly life: "up" | "paused" | "down";
@@ -35,7 +59,9 @@ export interface ReplicaView extends Omit<CoreStatus, "accepted" | "learned"> {
   /** The slots from 1 on. */
   readonly executed: readonly Cell[];
   readonly open: ReadonlyMap<Slot, Cell>;
-  /** The value of the state machine. */
+  /** What it has accepted last; missing if nothing. */
+  readonly vote?: Vote | undefined;
+  /** The state that the executed commands have led to. */
   readonly register: string;
   readonly disk: DiskState;
   /** Something waits for the disk. */

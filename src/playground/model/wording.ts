@@ -44,14 +44,25 @@ export function listOf(items: readonly (string | number)[]): string {
   return `${items.slice(0, -1).join(", ")} and ${items.at(-1)}`;
 }
 
+export const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
 /** More values than this are not listed one by one. */
 export const FEW = 2;
 
 export const slotsText = (from: Slot, to: Slot): string =>
   from === to ? `slot ${from}` : `slots ${from} to ${to}`;
 
+export const chosenText = (upTo: Slot): string =>
+  upTo === 1 ? "slot 1 is chosen" : `all slots up to ${upTo} are chosen`;
+
 export function kindName(message: Message): string {
-  if (message.kind === "forwarded") return "news";
+  if (message.kind === "forwarded") return "news of what is chosen";
+  if (message.kind === "accepted") return "vote";
+  if (message.kind === "reject") return "rejection";
+  if (message.kind === "forward") return "forwarded command";
+  if (message.kind === "learn") return "request for chosen values";
+  if (message.kind === "learned") return "list of chosen values";
+  if (message.kind === "transfer") return "request to take over";
   if (message.kind === "heartbeatAck") return "answer to a heartbeat";
   if (message.kind === "canvassReply") return "answer to a canvass";
   return message.kind;

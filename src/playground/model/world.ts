@@ -19,6 +19,7 @@ import {
   type Period,
   type ReplicaView,
   type WorldView,
+  type Write,
 } from "./view.js";
 
 export interface Setup {
@@ -89,7 +90,8 @@ export class World {
   #periods: readonly Period[];
   #contradiction: Contradiction | null = null;
   #bugs: readonly Bug[] = [];
-  #sent: Flight[] = [];
+  readonly #sent: Flight[] = [];
+  readonly #writes: Write[] = [];
   #ticks = 0;
 
   constructor({ replicas, seed, filled, voters = replicas }: Setup) {
@@ -104,6 +106,7 @@ export class World {
       send: (from: ReplicaId, to: readonly ReplicaId[], message: Message) => this.#send(from, to, message),
       voted: (id: ReplicaId, slot: Slot, ballot: Ballot, value: Value) =>
         this.#countVote(id, slot, ballot, value),
+      wrote: (write: Write) => this.#writes.push(write),
       hasBug: (bug: Bug) => this.#bugs.includes(bug),
     };
     const entries = Array.from({ length: filled }, (_, i) => ({ slot: i + 1, value: commandNumber(i + 1) }));
@@ -126,11 +129,9 @@ export class World {
     };
   }
 
-  /** The messages sent since the last call. */
-  takeSent(): readonly Flight[] {
-    const sent = this.#sent;
-    this.#sent = [];
-    return sent;
+  /** The messages sent and the writes to disks since the last call. */
+  takeOutput(): { readonly sent: readonly Flight[]; readonly writes: readonly Write[] } {
+    return { sent: this.#sent.splice(0), writes: this.#writes.splice(0) };
   }
 
   #replica(id: ReplicaId): Replica {

@@ -3,6 +3,7 @@ import { signal } from "@preact/signals";
 import { ActionBar } from "./action-bar.js";
 import { mode, notice, share } from "./address.js";
 import { ChallengeCard } from "./challenge-card.js";
+import { Diagram, explainNext } from "./diagram.js";
 import { leave, startAgain, tour } from "./guide.js";
 import { LivePage } from "./live-page.js";
 import { LogTable } from "./log-table.js";
@@ -10,7 +11,7 @@ import { panel, toggle } from "./panel.js";
 import { isPlaying, pause, play, seen, shared, stepBack, stepForward, view } from "./player.js";
 import { RecordedPage } from "./recorded-page.js";
 import { pickNextFlight, Ring } from "./ring.js";
-import { focusActions, pick } from "./selection.js";
+import { areActionsShown, focusActions, pick } from "./selection.js";
 import { onSimKey, SimPage } from "./sim-page.js";
 import { StoryCard } from "./story-card.js";
 import { TimeBar } from "./time-bar.js";
@@ -77,35 +78,39 @@ function PlayHeader() {
 
 function FreePlay() {
   return (
-    <main>
-      <div class="stage">
-        <Ring />
-        <ActionBar />
-      </div>
+    <main class="playing">
+      <Cluster />
       <div class="side">
-        <StoryCard />
         {panel.value === "tours" && <TourList />}
         {panel.value === "challenge" && <ChallengeCard />}
-        {seen.value > 0 && <LogTable />}
+        <ActionBar />
+        {(seen.value > 0 || panel.value === "none") && <Diagram />}
+        <StoryCard />
       </div>
     </main>
   );
 }
 
-/** In a tour, what happens is told below the ring, as in a film. */
 function Touring() {
   return (
-    <main class="touring">
-      <div class="stage">
-        <Ring />
-        <StoryCard />
-      </div>
+    <main class="playing touring">
+      <Cluster />
       <div class="side">
         <TourCard />
-        <LogTable />
-        <ActionBar />
+        {areActionsShown.value && <ActionBar />}
+        <Diagram />
+        <StoryCard />
       </div>
     </main>
+  );
+}
+
+function Cluster() {
+  return (
+    <div class="stage">
+      <Ring />
+      <LogTable />
+    </div>
   );
 }
 
@@ -138,6 +143,8 @@ export function onKey(event: KeyboardEvent): void {
   if (isField && !(isEmptyText && /^(?:Arrow(?:Left|Right)| )$/.test(key))) return;
   if (key === "ArrowRight") stepForward();
   else if (key === "ArrowLeft") stepBack();
+  else if ((key === "ArrowUp" || key === "ArrowDown") && mode.value === "play")
+    explainNext(key === "ArrowUp" ? -1 : 1);
   else if (key === " " && !(target instanceof HTMLButtonElement)) {
     if (isPlaying.value) pause();
     else play();

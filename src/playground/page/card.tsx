@@ -1,6 +1,6 @@
 // What all drawings of a cluster share: the frame, a replica, the lines between replicas, and a message.
 import type { ComponentChildren, ComponentProps } from "preact";
-import { CARD, PILL_HEIGHT, pillWidth, placeOf, placeOnWay, shape, type Trip } from "./places.js";
+import { CARD, PILL_HEIGHT, type Placed, pillWidth, placeOf, shape } from "./places.js";
 
 interface DrawingProps {
   readonly label: string;
@@ -22,7 +22,8 @@ interface CardProps extends Omit<ComponentProps<"g">, "id" | "class"> {
   readonly replicas: number;
   /** What the replica does, at the top right. */
   readonly task: string;
-  readonly details: readonly string[];
+  /** Up to three rows, each with a name and a value. */
+  readonly details: readonly (readonly [string, string])[];
   readonly children?: ComponentChildren;
 }
 
@@ -34,18 +35,23 @@ export function Card({ id, replicas, task, details, class: classes, children, ..
       class={`card ${classes}`}
       transform={`translate(${x - CARD.width / 2} ${y - CARD.height / 2})`}
     >
-      <rect class="halo" x="-6" y="-6" width={CARD.width + 12} height={CARD.height + 12} rx="17" />
-      <rect class="face" width={CARD.width} height={CARD.height} rx="12" />
-      <text class="number" x="14" y="34">
+      <rect class="halo" x="-5" y="-5" width={CARD.width + 10} height={CARD.height + 10} rx="14" />
+      <rect class="face" width={CARD.width} height={CARD.height} rx="10" />
+      <text class="number" x="10" y="25">
         {id}
       </text>
-      <text class="role" x={CARD.width - 12} y="31">
+      <text class="role" x={CARD.width - 10} y="22">
         {task}
       </text>
-      {details.map((detail, i) => (
-        <text key={detail} class="detail" x="14" y={58 + 21 * i}>
-          {detail}
-        </text>
+      {details.map(([name, value], i) => (
+        <g key={name} transform={`translate(0 ${44 + 17.5 * i})`}>
+          <text class="detail" x="10">
+            {name}
+          </text>
+          <text class="amount" x={CARD.width - 10}>
+            {value}
+          </text>
+        </g>
       ))}
       {children}
     </g>
@@ -68,18 +74,16 @@ export function Wires({ replicas }: { readonly replicas: number }) {
 
 interface PillProps extends Omit<ComponentProps<"g">, "class"> {
   readonly class: string;
-  readonly trip: Trip;
-  readonly label: string;
+  readonly place: Placed;
 }
 
 /** A message on its way. */
-export function Pill({ trip, label, class: classes, ...rest }: PillProps) {
+export function Pill({ place: { x, y, label }, class: classes, ...rest }: PillProps) {
   const width = pillWidth(label);
-  const { x, y } = placeOnWay(trip, width);
   return (
     <g {...rest} class={`flight ${classes}`} transform={`translate(${x.toFixed(1)} ${y.toFixed(1)})`}>
       <rect x={-width / 2} y={-PILL_HEIGHT / 2} width={width} height={PILL_HEIGHT} rx={PILL_HEIGHT / 2} />
-      <text class="label" y="4.5">
+      <text class="label" y="4.2">
         {label}
       </text>
     </g>

@@ -12,6 +12,10 @@ export const stopNumber = signal(0);
 export const picked = signal(-1);
 /** Whether what happens at this stop has been started. */
 export const isShown = signal(false);
+/** The step at which this stop begins. */
+export const firstStep = signal(0);
+/** Whether the person has picked something in the ring at this stop. */
+export const isHandsOn = signal(false);
 
 export const stop = computed(() => tour.value?.stops[stopNumber.value]);
 
@@ -23,8 +27,10 @@ export function visit(chosen: Tour, number: number): void {
     stopNumber.value = number;
     picked.value = -1;
     isShown.value = false;
+    firstStep.value = run.last;
+    isHandsOn.value = false;
+    open(run, run.last);
   });
-  open(run, run.last);
 }
 
 /** Plays what happens at this stop. */

@@ -1,9 +1,10 @@
 // Short names for messages in flight, and the phase that gives them their colour.
 import type { Message } from "../../paxos/terms/message.js";
 import { textOf } from "../model/replica.js";
+import { type Phase, phaseOf } from "../model/space-time.js";
 import { ballotText } from "../model/wording.js";
 
-export type Tint = "phase1" | "phase2" | "refusal" | "news";
+export type Tint = Phase | "refusal";
 
 const LONGEST = 12;
 
@@ -14,44 +15,46 @@ export function shortened(text: string, longest = LONGEST): string {
   return text.length <= longest ? text : `${text.slice(0, longest - 1)}…`;
 }
 
+export function valuesText(texts: readonly string[], longest = LONGEST): string {
+  const all = texts.join(", ");
+  return all.length <= longest || texts.length === 1 ? shortened(all, longest) : `${texts.length} slots`;
+}
+
 export function labelOf(message: Message): string {
   switch (message.kind) {
     case "prepare":
       return `prepare ${ballotText(message.ballot)}`;
     case "promise": {
       const votes = message.accepted.map((vote) => textOf(vote.value)).join(", ");
-      return `promise ${ballotText(message.ballot)}${votes === "" ? "" : ` · ${shortened(votes)}`}`;
+      return `promise ${ballotText(message.ballot)}${votes === "" ? "" : `: has ${shortened(votes)}`}`;
     }
     case "accept": {
-      const [first, ...more] = message.values;
-      const values = more.length === 0 ? shortened(textOf(first!)) : `${more.length + 1} slots`;
-      return `accept ${ballotText(message.ballot)} · ${values}`;
+      const values = valuesText(message.values.map(textOf));
+      return `accept ${ballotText(message.ballot)}: ${values}`;
     }
     case "accepted":
       return `accepted ${ballotText(message.ballot)}`;
     case "reject":
-      return `no: ${ballotText(message.promised)}`;
+      return `reject ${ballotText(message.ballot)}`;
     case "canvassReply":
-      return message.willing ? "yes" : "no";
+      return message.willing ? "would follow" : "would not";
     case "heartbeatAck":
       return "ok";
     case "learn":
-      return `from ${message.fromSlot}?`;
+      return `asks for slot ${message.fromSlot}`;
     case "learned":
-      return `learned ${shortened(message.entries.map((entry) => textOf(entry.value)).join(", "))}`;
+      return `chosen: ${valuesText(message.entries.map(({ value }) => textOf(value)))}`;
     case "forward":
-      return `for the leader`;
+      return "forward";
     case "forwarded":
-      return message.chosenUpTo === 1 ? "chosen: 1" : `chosen: 1 to ${message.chosenUpTo}`;
+      return message.chosenUpTo === 1 ? "slot 1 is chosen" : `chosen up to ${message.chosenUpTo}`;
     default:
       return message.kind;
   }
 }
 
-export function tintOf({ kind }: Message): Tint {
-  if (kind === "prepare" || kind === "promise") return "phase1";
-  if (kind === "accept" || kind === "accepted") return "phase2";
-  return kind === "reject" ? "refusal" : "news";
+export function tintOf(message: Message): Tint {
+  return message.kind === "reject" ? "refusal" : phaseOf(message);
 }
 
 /** Answers have an outline, requests are filled. */

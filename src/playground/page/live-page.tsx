@@ -140,7 +140,11 @@ function LiveCard({
       replicas={replicas}
       class={isLeader ? "leader" : "follower"}
       task={isLeader ? "leads" : "follows"}
-      details={[`round ${round}`, problems.length > 0 ? "has a problem" : `slot ${appliedUpTo}`]}
+      details={[
+        ["round", String(round)],
+        ["executed", `slot ${appliedUpTo}`],
+        ...(problems.length > 0 ? [["problems", String(problems.length)] as const] : []),
+      ]}
     />
   );
 }

@@ -5,23 +5,34 @@ import type { ReplicaId, Slot } from "../../paxos/terms/ballot.js";
 import { type Cell, cellAt, type Decision, lastSlot, type ReplicaView } from "../model/view.js";
 import { ballotText, listOf, quoted, slotsText } from "../model/wording.js";
 import { SIGNS, shortened } from "./labels.js";
-import { view } from "./player.js";
+import { shared, view } from "./player.js";
 
 /** Earlier slots are summed up in one row, which can be opened. */
-const MOST_ROWS = 6;
+const ROWS = 5;
 
 export function LogTable() {
   const { replicas, periods } = view.value;
-  const last = Math.max(lastSlot(view.value), 3, periods.length > 1 ? periods.at(-1)!.from : 0);
+  // Of the slots that were chosen before the run, one is enough.
+  const { filled } = shared().setup;
+  const last = Math.max(
+    lastSlot(view.value),
+    ROWS,
+    filled + ROWS - 1,
+    periods.length > 1 ? periods.at(-1)!.from : 0,
+  );
   const isOpen = useSignal(false);
-  const earlier = Math.max(0, last - MOST_ROWS);
+  const earlier = Math.max(0, last - ROWS);
   const first = isOpen.value ? 1 : earlier + 1;
   const slots = Array.from({ length: last - first + 1 }, (_, i) => first + i);
   return (
     <section class="log" aria-labelledby="log-title">
-      <h2 id="log-title">
-        The log <span>of each replica</span>
-      </h2>
+      <header>
+        <h2 id="log-title">The log</h2>
+        <p class="legend">
+          <span class="cell accepted">○ accepted</span> <span class="cell chosen">● known to be chosen</span>{" "}
+          <span class="cell executed">✓ executed</span>
+        </p>
+      </header>
       <table>
         <thead>
           <tr>
@@ -30,7 +41,7 @@ export function LogTable() {
             </th>
             {replicas.map(({ id }) => (
               <th scope="col" key={id}>
-                <span class="unseen">replica </span>
+                <span class={replicas.length > 5 ? "unseen" : "word"}>replica </span>
                 {id}
               </th>
             ))}
@@ -61,10 +72,6 @@ export function LogTable() {
           ))}
         </tbody>
       </table>
-      <p class="legend">
-        <span class="cell accepted">○ accepted</span> <span class="cell chosen">● known to be chosen</span>{" "}
-        <span class="cell executed">✓ executed</span>
-      </p>
     </section>
   );
 }
@@ -128,7 +135,7 @@ function LogCell({ replica, slot }: { readonly replica: ReplicaView; readonly sl
     const isGap = [...replica.open.keys()].some((other) => other > slot);
     return <td class={`empty${isDown}`}>{isGap ? "gap" : <span class="unseen">nothing</span>}</td>;
   }
-  const ballot = cell.ballot === 0 || cell.isNoop ? "" : ballotText(cell.ballot);
+  const ballot = cell.ballot === 0 || cell.text.length > 3 ? "" : ballotText(cell.ballot);
   return (
     <td class={`cell ${cell.state}${cell.isNoop ? " noop" : ""}${isDown}`} title={historyOf(cell, slot)}>
       <span class="unseen">{cell.state}</span>

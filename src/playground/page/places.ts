@@ -15,9 +15,19 @@ export interface Point {
   readonly y: number;
 }
 
-const WIDE: Shape = { width: 680, height: 560, across: 256, roundness: 0.85 };
+/** A rectangle around a point. */
+export interface Box extends Point {
+  readonly width: number;
+  readonly height: number;
+}
+
+export function overlap(a: Box, b: Box): boolean {
+  return Math.abs(a.x - b.x) < (a.width + b.width) / 2 && Math.abs(a.y - b.y) < (a.height + b.height) / 2;
+}
+
+const WIDE: Shape = { width: 600, height: 440, across: 207, roundness: 0.5 };
 /** On a phone, text keeps its size. */
-const NARROW: Shape = { width: 470, height: 480, across: 155, roundness: 0.25 };
+const NARROW: Shape = { width: 500, height: 560, across: 156, roundness: 0.25 };
 
 const phone = matchMedia("(max-width: 600px)");
 export const shape = signal(phone.matches ? NARROW : WIDE);
@@ -25,26 +35,19 @@ phone.addEventListener("change", () => {
   shape.value = phone.matches ? NARROW : WIDE;
 });
 
-export const CARD = { width: 152, height: 92 } as const;
+export const CARD = { width: 176, height: 88 } as const;
 /** Above and below the ring. */
-const MARGIN = 9;
-export const PILL_HEIGHT = 24;
-/** Between a card and a message. */
+const MARGIN = 14;
+export const PILL_HEIGHT = 21;
+/** Around a message. */
 const GAP = 4;
-/** Messages of both directions pass each other this far above and below a line; less if that is too far beside it. */
-const ASIDE = 13;
-const MOST_ASIDE = 18;
-/**
- * Messages start and end at least this far from the middle of a card. Those to or from neighbours keep different
- * distances, and so do those on long and on short ways. So a broadcast does not cover itself.
- */
-const DISTANCE = 116;
-const FARTHER = 29;
-const LONG_WAY = 350;
-/** Even between close cards, a message moves a little. */
-const LEAST_WAY = 24;
-/** More messages than this do not lie beside each other, but on top. */
-const MOST_BESIDE = 4;
+/** Messages keep to the right of a line, so that both directions pass each other. */
+const ASIDE = 14;
+/** A message begins and ends its way this far from the middle of a card, at least, and at most this part of the way. */
+const CLEARANCE = 135;
+const MOST_CLEARANCE = 0.42;
+/** More messages than this find no room with their labels. */
+const MOST_LABELS = 20;
 
 /** Replica 1 is at the top, and the others follow clockwise. */
 export function placeOf(id: number, replicas: number): Point {
@@ -63,13 +66,11 @@ export function placeOf(id: number, replicas: number): Point {
 }
 
 /** A message between two replicas: `passed` is the part of its way that lies behind it. */
-export interface Trip {
+interface Trip {
   readonly from: number;
   readonly to: number;
   readonly replicas: number;
   readonly passed: number;
-  /** How many messages beside it take the same way at the same time. */
-  readonly rank?: number;
 }
 
 export interface Labelled {
@@ -77,57 +78,66 @@ export interface Labelled {
   readonly label: string;
 }
 
-export function pillWidth(label: string): number {
-  return label.length * 7.4 + 18;
+export interface Placed extends Point {
+  readonly label: string;
 }
 
+export function pillWidth(label: string): number {
+  return label.length * 7 + 12;
+}
+
+/** Where a message may go instead, nearest first. */
+const DETOURS: readonly Point[] = Array.from({ length: 41 * 61 }, (_, i) => ({
+  x: ((i % 41) - 20) * 12,
+  y: (Math.floor(i / 41) - 30) * 7,
+})).sort((a, b) => Math.hypot(a.x, a.y) - Math.hypot(b.x, b.y));
+
 /**
- * The trip with the lowest rank at which the message covers none of the `others` that go the same way. Messages on
- * different ways cross only for a moment, and would jump around if they avoided each other.
+ * The middle of each message: as near to its way as it can be without covering a replica or another message. Earlier
+ * ones keep their places. In a crowd, the older ones only say from where to where they go.
  */
-export function besideOthers({ trip, label }: Labelled, others: readonly Labelled[]): Trip {
-  const companions = others.filter((other) => other.trip.from === trip.from && other.trip.to === trip.to);
-  for (let rank = 0; ; rank += 1) {
-    const tried = { trip: { ...trip, rank }, label };
-    if (rank === MOST_BESIDE - 1 || !companions.some((other) => overlap(tried, other))) return tried.trip;
+export function placeAll(messages: readonly Labelled[]): Placed[] {
+  const wayOf = ({ trip }: Labelled): string => `${trip.from}→${trip.to}`;
+  for (let full = Math.min(messages.length, MOST_LABELS); ; full = Math.floor(full * 0.7)) {
+    const labelled = messages.map((each, i) => ({
+      ...each,
+      label: i >= messages.length - full ? `${wayOf(each)} ${each.label}` : wayOf(each),
+    }));
+    const { places, isApart } = placeApart(labelled);
+    if (isApart || full === 0) return places;
   }
 }
 
-function overlap(one: Labelled, other: Labelled): boolean {
-  const widths = [pillWidth(one.label), pillWidth(other.label)] as const;
-  const a = placeOnWay(one.trip, widths[0]);
-  const b = placeOnWay(other.trip, widths[1]);
-  return Math.abs(a.x - b.x) < (widths[0] + widths[1]) / 2 && Math.abs(a.y - b.y) < PILL_HEIGHT;
+function placeApart(messages: readonly Labelled[]): { places: Placed[]; isApart: boolean } {
+  let isApart = true;
+  const replicas = messages[0]?.trip.replicas ?? 0;
+  const taken: Box[] = Array.from({ length: replicas }, (_, i) => {
+    return { ...placeOf(i + 1, replicas), width: CARD.width + GAP, height: CARD.height + 4 * GAP };
+  });
+  const places = messages.map(({ trip, label }) => {
+    const wanted = placeOnWay(trip);
+    const size = { width: pillWidth(label) + GAP, height: PILL_HEIGHT + GAP };
+    const moved = ({ x, y }: Point): Box => ({ x: wanted.x + x, y: wanted.y + y, ...size });
+    const isFree = (box: Box): boolean => isInside(box) && !taken.some((other) => overlap(box, other));
+    const detour = isApart ? DETOURS.find((each) => isFree(moved(each))) : undefined;
+    isApart = detour !== undefined;
+    taken.push(moved(detour ?? DETOURS[0]!));
+    return { ...taken.at(-1)!, label };
+  });
+  return { places, isApart };
 }
 
-/** Where the middle of a message is. It never covers the cards at both ends, if there is room between them. */
-export function placeOnWay({ from, to, replicas, passed, rank = 0 }: Trip, width: number): Point {
+function isInside({ x, y, width, height }: Box): boolean {
+  const all = shape.value;
+  return x >= width / 2 && x <= all.width - width / 2 && y >= height / 2 && y <= all.height - height / 2;
+}
+
+function placeOnWay({ from, to, replicas, passed }: Trip): Point {
   const a = placeOf(from, replicas);
   const b = placeOf(to, replicas);
   const length = Math.hypot(b.x - a.x, b.y - a.y);
   const way = { x: (b.x - a.x) / length, y: (b.y - a.y) / length };
-  // Messages are much wider than high, so on a steep way they queue up instead of travelling side by side.
-  const isSteep = Math.abs(way.y) > Math.abs(way.x);
-  const apart = (rank * (PILL_HEIGHT + 2)) / Math.abs(isSteep ? way.y : way.x);
-  const aside = Math.min(ASIDE / Math.abs(way.x), MOST_ASIDE) + (isSteep ? 0 : apart);
-  const shift = { x: -way.y * aside, y: way.x * aside };
-  const middle = length / 2;
-  const back = { x: -way.x, y: -way.y };
-  const least = DISTANCE + (length > LONG_WAY ? FARTHER : 0);
-  const start = Math.max(distanceFromCard(way, shift, width), least + (to % 2) * FARTHER);
-  const end = length - Math.max(distanceFromCard(back, shift, width), least + (from % 2) * FARTHER);
-  const first = Math.min(start, middle - LEAST_WAY / 2);
-  const last = Math.max(end, middle + LEAST_WAY / 2);
-  const at = first + (last - first) * passed - (isSteep ? apart : 0);
-  return { x: a.x + way.x * at + shift.x, y: a.y + way.y * at + shift.y };
-}
-
-/** How far a message of this width must be from the middle of a card in this direction, so as not to cover it. */
-function distanceFromCard(direction: Point, shift: Point, width: number): number {
-  const along = (size: number, toward: number, aside: number): number =>
-    toward === 0 ? Number.POSITIVE_INFINITY : (size / 2 + GAP - Math.sign(toward) * aside) / Math.abs(toward);
-  return Math.min(
-    along(CARD.width + width, direction.x, shift.x),
-    along(CARD.height + PILL_HEIGHT, direction.y, shift.y),
-  );
+  const clearance = Math.min(CLEARANCE, length * MOST_CLEARANCE);
+  const at = clearance + (length - 2 * clearance) * passed;
+  return { x: a.x + way.x * at - way.y * ASIDE, y: a.y + way.y * at + way.x * ASIDE };
 }

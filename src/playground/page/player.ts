@@ -76,6 +76,11 @@ export const step = computed<Step>(() => {
   version.value;
   return film.steps[at.value]!;
 });
+/** All steps up to the one that is shown. */
+export const past = computed<readonly Step[]>(() => {
+  version.value;
+  return film.steps.slice(0, at.value + 1);
+});
 export const view = computed(() => step.value.view);
 
 /** The latest step that is worth telling; what is quiet does not push it away. */
@@ -105,16 +110,6 @@ export const stops = computed<readonly number[]>(() => {
   version.value;
   const found: number[] = [];
   for (let number = 0; number <= seen.value; number += 1) if (isStop(number)) found.push(number);
-  return found;
-});
-
-/** What was told at the last few stops, latest first. */
-export const recent = computed<readonly { readonly number: number; readonly story: Story }[]>(() => {
-  version.value;
-  const found: { number: number; story: Story }[] = [];
-  for (let number = at.value; number >= 0 && found.length < 5; number -= 1) {
-    if (isStop(number)) found.push({ number, story: tellStep(number) });
-  }
   return found;
 });
 
@@ -295,14 +290,16 @@ export function openRecorded(steps: readonly Step[]): void {
 
 /** Shows another run, at its beginning or at `number`. */
 export function open(other: Run, number = 0): void {
-  pause();
-  curtain = Number.POSITIVE_INFINITY;
-  take(other);
-  undo.value = null;
-  isIdle.value = false;
-  seen.value = 0;
-  version.value += 1;
-  show(Math.min(number, run.last));
+  batch(() => {
+    pause();
+    curtain = Number.POSITIVE_INFINITY;
+    take(other);
+    undo.value = null;
+    isIdle.value = false;
+    seen.value = 0;
+    version.value += 1;
+    show(Math.min(number, run.last));
+  });
 }
 
 /** Shows another run, which goes on as soon as there is something to see. */

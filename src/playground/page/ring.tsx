@@ -1,25 +1,18 @@
 // The cluster as a ring: replicas, the links between them, and the messages on their way.
-import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import { type ReplicaId, replicaOf } from "../../paxos/terms/ballot.js";
 import type { DiskState } from "../model/moves.js";
 import { ROUTINE } from "../model/run.js";
-import {
-  type Flight,
-  linkKey,
-  linkOf,
-  type Pending,
-  type ReplicaView,
-  votersAt,
-  type WorldView,
-} from "../model/view.js";
+import { type Flight, linkKey, linkOf, type ReplicaView, votersAt, type WorldView } from "../model/view.js";
 import { ballotText } from "../model/wording.js";
 import { Card, Drawing, Pill } from "./card.js";
-import { isAnswer, labelOf, shortened, tintOf } from "./labels.js";
-import { besideOthers, type Labelled, placeOf } from "./places.js";
+import { isAnswer, labelOf, shortened, tintOf, valuesText } from "./labels.js";
+import { CARD, type Labelled, type Placed, pillWidth, placeAll, placeOf } from "./places.js";
 import { isPlaying, isRecorded, pause, showsAll, time, toldStep, view } from "./player.js";
-import { focusActions, pick, type Selection, selection } from "./selection.js";
+import { areActionsShown, focusActions, pick, type Selection, selection } from "./selection.js";
 
-/** The longest value that fits on a card. */
-const LONGEST_VALUE = 8;
+/** The longest values that fit on a card. */
+const LONGEST_VOTE = 7;
+const LONGEST_STATE = 6;
 
 /** Makes a part of the drawing work like a button. */
 function picks(target: Selection, label: string) {
@@ -46,7 +39,7 @@ function choose(target: Selection): void {
 }
 
 function isSelected(target: Selection): boolean {
-  return JSON.stringify(selection.value) === JSON.stringify(target);
+  return areActionsShown.value && JSON.stringify(selection.value) === JSON.stringify(target);
 }
 
 /** The messages that are shown: all but those that only keep the cluster together. */
@@ -101,39 +94,72 @@ function roleText(replica: ReplicaView): string {
   if (replica.complaint !== "") return "has stopped";
   if (replica.life === "down") return "no power";
   if (replica.life === "paused") return "frozen";
-  if (replica.role === "leader") return `leads ${ballotText(replica.ballot)}`;
+  if (replica.role === "leader") return "leads";
   if (replica.role === "candidate") return "prepares";
   if (!votersAt(view.value, replica.executedUpTo + 1).includes(replica.id)) return "only learns";
-  return replica.leader === 0 ? "no leader" : `follows ${replica.leader}`;
+  if (replica.leader !== 0) return `follows ${replica.leader}`;
+  const proposer = replicaOf(replica.promised);
+  return replica.promised === 0 || proposer === replica.id ? "no leader" : `waits for ${proposer}`;
 }
 
 function ReplicaCard({ replica, replicas }: { readonly replica: ReplicaView; readonly replicas: number }) {
-  const { id, life, role, register, pending, disk, isWriting, executedUpTo } = replica;
+  const { id, life, role, pending, disk, isWriting } = replica;
   const { cause } = toldStep.value;
   const isActive =
     (cause.kind === "message" && cause.flight.to === id) ||
     ((cause.kind === "timer" || cause.kind === "disk") && cause.at === id) ||
     (cause.kind === "move" && "at" in cause.move && cause.move.at === id);
-  const promised = replica.promised === 0 ? "no promise" : `promised ${ballotText(replica.promised)}`;
-  const state = isRecorded.value ? `executed ${executedUpTo}` : valueText(register, pending);
-  const label = `Replica ${id}: ${roleText(replica)}, ${promised}, ${state}`;
+  const details = detailsOf(replica);
+  const client =
+    pending.length === 0
+      ? ""
+      : `client waits: ${valuesText(
+          pending.map(({ text }) => text),
+          LONGEST_VOTE,
+        )}`;
+  const label = [
+    roleText(replica),
+    ...details.map((row) => row.join(" ")),
+    client,
+    disk === "quick" ? "" : `disk ${disk}`,
+  ];
   return (
     <Card
       id={id}
       replicas={replicas}
       class={[role, life, isActive ? "active" : ""].join(" ")}
       task={roleText(replica)}
-      details={[promised, state]}
-      {...picks({ kind: "replica", id }, disk === "quick" ? label : `${label}, disk ${disk}`)}
+      details={details}
+      {...picks({ kind: "replica", id }, `Replica ${id}: ${label.filter((part) => part !== "").join(", ")}`)}
     >
       <DiskSign disk={disk} isWriting={isWriting} />
+      {client !== "" && life !== "down" && <Tag text={client} y={CARD.height + 6} />}
     </Card>
   );
 }
 
-function valueText(register: string, [first]: readonly Pending[]): string {
-  if (register !== "") return `value ${shortened(register, LONGEST_VALUE)}`;
-  return first === undefined ? "no value" : `waits: ${shortened(first.text, LONGEST_VALUE)}`;
+/** What the acceptor has promised and accepted, and what the learner has made of the chosen commands. */
+function detailsOf({ promised, vote, register, executedUpTo }: ReplicaView): [string, string][] {
+  const accepted =
+    vote === undefined ? "none" : `${ballotText(vote.ballot)}: ${valuesText(vote.texts, LONGEST_VOTE)}`;
+  return [
+    ["promised", ballotText(promised)],
+    ["accepted", accepted],
+    isRecorded.value
+      ? ["executed", executedUpTo === 0 ? "none" : `slot ${executedUpTo}`]
+      : ["executed state", register === "" ? "none" : shortened(register, LONGEST_STATE)],
+  ];
+}
+
+/** A note on the edge of a card. */
+function Tag({ text, y }: { readonly text: string; readonly y: number }) {
+  const width = pillWidth(text) - 14;
+  return (
+    <g class="tag" transform={`translate(${CARD.width / 2} ${y})`}>
+      <rect x={-width / 2} y="-7.5" width={width} height="15" rx="7.5" />
+      <text y="3.8">{text}</text>
+    </g>
+  );
 }
 
 const DISK_TEXTS: Readonly<Record<DiskState, string>> = {
@@ -144,7 +170,7 @@ const DISK_TEXTS: Readonly<Record<DiskState, string>> = {
 
 function DiskSign({ disk, isWriting }: { readonly disk: DiskState; readonly isWriting: boolean }) {
   return (
-    <g class={`disk ${disk}${isWriting ? " writing" : ""}`} transform="translate(124 44)">
+    <g class={`disk ${disk}${isWriting ? " writing" : ""}`} transform="translate(33 9)">
       <title>
         {DISK_TEXTS[disk]}
         {isWriting ? ", and something waits for it" : ""}
@@ -167,29 +193,35 @@ function passedOf(flight: Flight): number {
 
 function Flights() {
   const replicas = view.value.replicas.length;
-  const placed: Labelled[] = [];
+  const messages = shownFlights(view.value).map((flight) => {
+    const { from, to, message } = flight;
+    return {
+      flight,
+      trip: { from, to, replicas, passed: passedOf(flight) },
+      label: labelOf(message),
+    };
+  });
+  const places = placeAll(messages);
   return (
     <g class="flights">
-      {shownFlights(view.value).map((flight) => {
-        const { id, from, to, message } = flight;
-        const label = labelOf(message);
-        const trip = besideOthers({ trip: { from, to, replicas, passed: passedOf(flight) }, label }, placed);
-        placed.push({ trip, label });
-        return <FlightPill key={id} flight={flight} trip={trip} label={label} />;
-      })}
+      {messages.map((message, i) => (
+        <FlightPill key={message.flight.id} {...message} place={places[i]!} />
+      ))}
     </g>
   );
 }
 
-function FlightPill({ flight, trip, label }: Labelled & { readonly flight: Flight }) {
+function FlightPill({
+  flight,
+  label,
+  place,
+}: Labelled & { readonly flight: Flight; readonly place: Placed }) {
   const { id, from, to, message } = flight;
   const isLost = linkOf(view.value, from, to) === "cut";
   return (
     <Pill
       class={[tintOf(message), isAnswer(message) ? "answer" : "", isLost ? "lost" : ""].join(" ")}
-      trip={trip}
-      label={label}
-      style={{ opacity: isLost ? 1 - trip.passed * 1.6 : 1 }}
+      place={place}
       {...picks({ kind: "flight", id }, `Message from ${from} to ${to}: ${label}`)}
     />
   );

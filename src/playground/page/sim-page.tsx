@@ -2,6 +2,7 @@
 import { computed, signal } from "@preact/signals";
 import { flightsOf, replicasAt, type SimTrace } from "../model/trace.js";
 import { Card, Drawing, Pill, Wires } from "./card.js";
+import { placeAll } from "./places.js";
 
 const ROUTINE = /^[<>] \S+ (?:heartbeat|canvass)/;
 const NEAR = 9;
@@ -53,18 +54,20 @@ export function SimPage() {
   }
   const { seed, replicas, violation, lines } = shown;
   const [at = 0] = lines[line.value] ?? [];
+  const pills = flights.value
+    .filter(({ sent, arrived }) => sent <= line.value && line.value <= arrived)
+    .filter(({ text }) => showsRoutine.value || !ROUTINE.test(`> 1 ${text}`))
+    .map((flight) => pillOf(flight, replicas));
+  const places = placeAll(pills);
   return (
     <>
       <main>
         <div class="stage">
           <Drawing label="The replicas, and messages on their way">
             <Wires replicas={replicas} />
-            {flights.value
-              .filter(({ sent, arrived }) => sent <= line.value && line.value <= arrived)
-              .filter(({ text }) => showsRoutine.value || !ROUTINE.test(`> 1 ${text}`))
-              .map((flight) => (
-                <TracedPill key={`${flight.sent}-${flight.arrived}`} {...flight} replicas={replicas} />
-              ))}
+            {pills.map(({ key, tint }, i) => (
+              <Pill key={key} class={tint} place={places[i]!} />
+            ))}
             {replicasAt(shown, line.value).map(({ life, isLeader, ballot }, i) => (
               <Card
                 key={`replica ${i + 1}`}
@@ -74,7 +77,7 @@ export function SimPage() {
                 task={
                   life === "up" ? (isLeader ? "leads" : "follows") : life === "down" ? "is down" : "frozen"
                 }
-                details={ballot === "" ? [] : [`ballot ${ballot}`]}
+                details={ballot === "" ? [] : [["ballot", ballot]]}
               />
             ))}
           </Drawing>
@@ -136,20 +139,19 @@ export function SimPage() {
   );
 }
 
-interface PillProps {
+interface TracedFlight {
   readonly from: number;
   readonly to: number;
   readonly text: string;
   readonly sent: number;
   readonly arrived: number;
-  readonly replicas: number;
 }
 
-function TracedPill({ from, to, text, sent, arrived, replicas }: PillProps) {
+function pillOf({ from, to, text, sent, arrived }: TracedFlight, replicas: number) {
   const passed = (line.value - sent) / Math.max(1, arrived - sent);
   const [, kind = text, ballot = ""] = /^(\w+)(?:.*? b([\d.]+))?/s.exec(text) ?? [];
   const label = `${kind} ${ballot}`.trim();
   const isVote = /^accept/.test(label);
-  const tint = /^reject/.test(label) ? "refusal" : isVote ? "phase2" : /^pr/.test(label) ? "phase1" : "news";
-  return <Pill class={tint} trip={{ from, to, replicas, passed }} label={label} />;
+  const tint = /^reject/.test(label) ? "refusal" : isVote ? "phase2" : /^pr/.test(label) ? "phase1" : "other";
+  return { key: `${sent}-${arrived}`, tint, trip: { from, to, replicas, passed }, label };
 }

@@ -1,9 +1,9 @@
 // What has just happened, in words, with the rules of the protocol that it follows.
 import { useSignal } from "@preact/signals";
 import { Choice } from "./choice.js";
+import { explanation } from "./diagram.js";
 import { startAgain, tour } from "./guide.js";
-import { panel } from "./panel.js";
-import { isFull, isIdle, isPlaying, isRecorded, jump, recent, seen, shared, story, view } from "./player.js";
+import { isFull, isIdle, isPlaying, isRecorded, seen, shared, story, view } from "./player.js";
 
 /** The rules of docs/internals/protocol.md, by name. The build puts them here. */
 declare const PROTOCOL_RULES: Readonly<Record<string, string>>;
@@ -14,14 +14,20 @@ declare const RULE_CODE: Readonly<
 >;
 
 export function StoryCard() {
-  const { what, why, rules, tone } = story.value;
+  const { what, why, rules, tone } = explanation.value ?? story.value;
   const opened = useSignal("");
   const rule = rules.includes(opened.value) ? opened.value : "";
   return (
-    <section class={`story ${tone}`} aria-label="What happens">
+    <section
+      class={`story ${explanation.value === undefined ? tone : "explained"}`}
+      aria-label="What happens"
+    >
       <div class="said" aria-live={isPlaying.value ? "off" : "polite"}>
         <p class="what">{what}</p>
         {why !== "" && <p class="why">{why}</p>}
+        {tour.value === null && seen.value === 0 && (
+          <p class="idle">Press Play, or send a command to any replica.</p>
+        )}
         {isIdle.value && !isRecorded.value && (
           <p class="idle">
             {isFull.value
@@ -48,9 +54,7 @@ export function StoryCard() {
         </p>
       )}
       {rule !== "" && <RuleText name={rule} />}
-      {tour.value === null &&
-        !isRecorded.value &&
-        (seen.value === 0 ? <Size /> : panel.value === "none" && <Earlier />)}
+      {tour.value === null && !isRecorded.value && seen.value === 0 && <Size />}
     </section>
   );
 }
@@ -88,21 +92,5 @@ function RuleText({ name }: { readonly name: string }) {
         </details>
       )}
     </div>
-  );
-}
-
-function Earlier() {
-  const before = recent.value.slice(1);
-  if (before.length === 0) return null;
-  return (
-    <ol class="before" aria-label="Before that">
-      {before.map(({ number, story: { what } }) => (
-        <li key={number}>
-          <button type="button" onClick={() => jump(number)}>
-            {what}
-          </button>
-        </li>
-      ))}
-    </ol>
   );
 }

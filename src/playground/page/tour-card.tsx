@@ -1,4 +1,5 @@
 // A stop of a guided tour: a text, a question before the answer, and a button that shows what happens.
+import type { Answer } from "../model/tour.js";
 import { TOURS } from "../model/tours/all.js";
 import { following, isShown, leave, next, picked, showStop, stop, stopNumber, tour, visit } from "./guide.js";
 import { LectureIndex } from "./lecture-index.js";
@@ -9,75 +10,84 @@ export function TourCard() {
   if (current === null || stop.value === undefined) return null;
   const { text, question, answers = [], after } = stop.value;
   const { title, stops } = current;
-  const reply = answers[picked.value]?.reply;
-  const isLast = stopNumber.value === stops.length - 1;
   const isOver = isShown.value && !isPlaying.value;
+  const [label, onClick] = wayOn(stopNumber.value === stops.length - 1);
+  const isMain = isShown.value ? isOver : question === undefined;
   return (
     <section class="tour" aria-label={`Tour: ${title}`}>
       <header>
-        <h2>{title}</h2>
-        <span>
-          {stopNumber.value + 1} of {stops.length}
-        </span>
+        <h2>
+          {title} <span>{`${stopNumber.value + 1} of ${stops.length}`}</span>
+        </h2>
         <button type="button" onClick={leave}>
           Leave
+        </button>
+        <button type="button" disabled={!isOver} onClick={showStop}>
+          Replay
+        </button>
+        {/* Always the same button, so that it keeps the keyboard's focus. */}
+        <button type="button" class={isMain ? "onward main" : "onward"} onClick={onClick}>
+          {label}
         </button>
       </header>
       <div aria-live="polite">
         <p>{text}</p>
         {question !== undefined && <p class="question">{question}</p>}
       </div>
-      {question !== undefined && (
-        <ul class="answers">
-          {answers.map((answer, i) => (
-            <li
-              hidden={isOver && picked.value !== i}
-              key={answer.text}
-              class={picked.value === i ? (answer.isRight ? "right" : "wrong") : ""}
-            >
-              <button
-                type="button"
-                aria-pressed={picked.value === i}
-                onClick={() => {
-                  picked.value = i;
-                  if (!isShown.value) showStop();
-                }}
-              >
-                {answer.text}
-              </button>
-            </li>
-          ))}
-        </ul>
-      )}
-      {reply !== undefined && <p role="status">{reply}</p>}
-      {isOver && (
-        <p class="after" role="status">
-          {after}
-        </p>
-      )}
-      <div class="buttons">
-        {!isShown.value && (
-          <button type="button" class={question === undefined ? "main" : ""} onClick={showStop}>
-            Show me
-          </button>
-        )}
-        {isShown.value && !isLast && (
-          <button type="button" class={isOver ? "main" : ""} onClick={next}>
-            Next
-          </button>
-        )}
-        {isShown.value && isLast && following.value !== undefined && (
-          <button type="button" class={isOver ? "main" : ""} onClick={() => visit(following.value!, 0)}>
-            Next tour: {following.value.title}
-          </button>
-        )}
-        {isOver && (
-          <button type="button" onClick={showStop}>
-            Once more
-          </button>
-        )}
-      </div>
+      {question !== undefined && <Answers answers={answers} />}
+      <p class="after" role="status">
+        {isOver ? after : ""}
+      </p>
     </section>
+  );
+}
+
+function wayOn(isLast: boolean): readonly [string, () => void] {
+  if (!isShown.value) return ["Show me", showStop];
+  if (!isLast) return ["Next", next];
+  const other = following.value;
+  return other === undefined ? ["Finish", leave] : ["Next tour", () => visit(other, 0)];
+}
+
+/** Once the person has answered, or has asked to be shown, the right answer is marked. */
+function Answers({ answers }: { readonly answers: readonly Answer[] }) {
+  const own = answers[picked.value];
+  const right = answers.find(({ isRight }) => isRight)!;
+  const verdictOf = (answer: Answer) => {
+    if (isShown.value && answer === right) return "right";
+    return answer === own ? "wrong" : "";
+  };
+  return (
+    <>
+      <ul class="answers">
+        {answers.map((answer, i) => (
+          <li key={answer.text} class={verdictOf(answer)}>
+            <button
+              type="button"
+              aria-pressed={answer === own}
+              onClick={() => {
+                picked.value = i;
+                if (!isShown.value) showStop();
+              }}
+            >
+              {answer.text}
+            </button>
+          </li>
+        ))}
+      </ul>
+      <p class="reply" role="status">
+        {own !== undefined && (
+          <>
+            <strong class={verdictOf(own)}>{own.isRight ? "Right." : "Not quite."}</strong> {own.reply}{" "}
+          </>
+        )}
+        {isShown.value && own !== right && (
+          <>
+            The answer is: <strong class="right">{right.text}.</strong> {own === undefined && right.reply}
+          </>
+        )}
+      </p>
+    </>
   );
 }
 
@@ -105,7 +115,7 @@ export function TourList() {
       <LectureIndex />
       <p class="shortcuts">
         <kbd>space</kbd> plays, <kbd>←</kbd> <kbd>→</kbd> step, <kbd>1</kbd> to <kbd>5</kbd> pick a replica,{" "}
-        <kbd>m</kbd> a message
+        <kbd>m</kbd> a message, <kbd>↑</kbd> <kbd>↓</kbd> an arrow
       </p>
     </section>
   );

@@ -5,17 +5,20 @@ import {
   crash,
   each,
   hasExecuted,
+  haveArrived,
   isChosen,
-  isFlying,
   lead,
   leads,
   link,
+  phaseOne,
   restart,
+  right,
   send,
   type Tour,
   until,
+  wrong,
 } from "../tour.js";
-import type { Cell, WorldView } from "../view.js";
+import type { Cell } from "../view.js";
 import { cellAt } from "../view.js";
 
 const FRESH = { replicas: 5, seed: 1, filled: 0 };
@@ -24,61 +27,56 @@ const THREE = { replicas: 3, seed: 1, filled: 0 };
 const has = (id: number, slot: number, state: Cell["state"]) =>
   until(({ replicas }) => cellAt(replicas[id - 1]!, slot)?.state === state);
 
+const anotherLeads = until(({ replicas }) => replicas.some(({ id, role }) => id !== 1 && role === "leader"));
+
 export const COUNTER: Tour = {
   name: "counter",
   title: "One log, one result",
   claims: ["S5"],
-  setup: FRESH,
+  setup: THREE,
   stops: [
     {
-      text: "Now the replicas do not only agree on a value: they calculate. Replica 1 leads.",
-      actions: [lead(1), leads(1)],
-      after: "Each slot of the log holds one command, and each slot is chosen like the single value before.",
+      text: "Now the values are commands for a calculator. Its state is a number, at first 0: “+1” adds 1 to it, and “*2” doubles it. Proposer 1 becomes the leader.",
+      actions: phaseOne(1),
+      after:
+        "Each slot of the log will hold one command, and is chosen just like the single value before. Learners execute the slots in order.",
     },
     {
-      text: "Three clients send +1, *2 and +3, each to another replica, at the same time.",
-      question: "Will all replicas end with the same number?",
+      text: "At the same moment, one client sends “*2” to replica 2, another “+3” to replica 3, and a third “+1” to replica 1.",
+      question: "Will all replicas end up in the same state?",
       answers: [
-        { text: "Yes", reply: "Right: everyone executes the same slots in the same order.", isRight: true },
-        {
-          text: "Only if the commands arrive in order",
-          reply: "Whatever the order of arrival is, the log has only one order.",
-        },
+        wrong("Only if the commands arrive in order", "In whatever order they arrive, the log has only one."),
+        right("Yes, always", "Every learner executes the same slots in the same order."),
       ],
-      actions: [send(2, "+1"), send(3, "*2"), send(4, "+3"), hasExecuted(3, 1, 2, 3, 4, 5)],
-      after: "The leader has put them into slots 1 to 3. All five have the same number now.",
+      actions: [send(2, "*2"), send(3, "+3"), send(1, "+1"), hasExecuted(3, 1, 2, 3)],
+      after:
+        "Replicas 2 and 3 have forwarded their commands, and the leader has given each a slot. All three have the same state.",
     },
     {
-      text: "The leader proposes +1 in slot 4, but those messages get lost. +1 in slot 5 gets through.",
+      text: "The leader proposes “+1” in slot 4, but those accepts are lost. Then it proposes “*2” in slot 5, and these arrive.",
       question: "Slot 5 is chosen first. May the leader execute it?",
       answers: [
-        { text: "No, slot 4 comes first", reply: "Right: the result depends on the order.", isRight: true },
-        { text: "Yes", reply: "Then another replica, which knows slot 4, would get a different result." },
+        right("No, slot 4 comes first", "The result depends on the order."),
+        wrong("Yes, it is chosen", "Then a learner that executes slot 4 first would get a different result."),
       ],
       actions: [send(1, "+1"), each("lose", { kind: "accept" }), send(1, "*2"), has(1, 5, "chosen")],
-      after: "Slot 5 is known to be chosen, and waits.",
+      after: "The leader knows that slot 5 is chosen, but its state has not changed.",
     },
     {
-      text: "The leader has had no answer for slot 4, so it sends the value again.",
-      actions: [hasExecuted(5, 1, 2, 3, 4, 5)],
-      after: "As soon as slot 4 is chosen, both are executed, in order.",
+      text: "The leader has had no votes for slot 4, so it sends the accept again.",
+      actions: [hasExecuted(5, 1, 2, 3)],
+      after: "As soon as slot 4 is chosen, both commands are executed, in order.",
     },
     {
-      text: "Replica 5 loses its power, and comes back. Its number was only in memory.",
-      question: "How does it find out the number?",
+      text: "Replica 3 loses power, and restarts. Its state was only in memory.",
+      question: "How does it get its state back?",
       answers: [
-        {
-          text: "It executes its log again",
-          reply: "Right: the same commands in the same order give the same number.",
-          isRight: true,
-        },
-        {
-          text: "It asks the leader",
-          reply: "It need not: its log is on its disk, and the same commands give the same number.",
-        },
+        right("It executes its log again", "The same commands in the same order lead to the same state."),
+        wrong("It copies the leader’s state", "It does not have to: its log is on its disk."),
+        wrong("It cannot", "Its log is on its disk, and that is enough."),
       ],
-      actions: [crash(5), restart(5)],
-      after: "The log is all that has to survive.",
+      actions: [crash(3), restart(3)],
+      after: "Only the log has to survive a crash. The state follows from it.",
     },
   ],
 };
@@ -93,88 +91,76 @@ export const GAP: Tour = {
   setup: { ...FRESH, filled: FILLED },
   stops: [
     {
-      text: "Slots 1 to 134 are chosen, and everyone has executed them. Replica 1 leads.",
-      actions: [lead(1), leads(1)],
-      after: "The next command will go into slot 135.",
+      text: "This cluster has been running for a while. Slots 1 to 134 are chosen, and each holds the command “+1”, which adds 1 to the state. So every replica’s state is 134.",
+      actions: phaseOne(1),
+      after: "Replica 1 leads. The next command will go into slot 135.",
     },
     {
-      text: "Four clients send commands. The messages for slots 136 and 137 get lost, and the one for 135 reaches only replica 2.",
+      text: "Clients send “a”, “b”, “c” and “d”, for slots 135 to 138. The accept for 135 reaches only acceptor 2, those for 136 and 137 are lost, and the one for 138 gets through.",
       actions: [
         send(1, "a"),
         each("lose", { kind: "accept", to: 3 }),
         each("lose", { kind: "accept", to: 4 }),
         each("lose", { kind: "accept", to: 5 }),
         has(2, FILLED + 1, "accepted"),
+        haveArrived("accepted"),
         send(1, "b"),
         each("lose", { kind: "accept" }),
         send(1, "c"),
         each("lose", { kind: "accept" }),
         send(1, "d"),
         isChosen(FILLED + 4),
+        haveArrived("accepted"),
       ],
-      after: "138 is chosen. 135 has two votes, and 136 and 137 have only that of the leader.",
+      after:
+        "Slot 138 is chosen. Slot 135 has two votes, and 136 and 137 have only the leader’s own. The log shows all votes, a replica’s box only its latest.",
     },
     {
-      text: "Now the leader loses its power. Replica 3 wants to take over, and asks the others about all slots at once.",
-      question: "From which slot on does it ask?",
+      text: "Now the leader loses power. Proposer 3 wants to take over, and sends one prepare for many slots. It reaches acceptors 2 and 5.",
+      question: "At which slot does its prepare begin?",
       answers: [
-        {
-          text: "From 135 on",
-          reply: "Right: everything before is known to be chosen. One prepare covers all the rest.",
-          isRight: true,
-        },
-        {
-          text: "From 1 on",
-          reply: "It knows what is in slots 1 to 134. It asks from 135 on, with one prepare for all.",
-        },
-        { text: "From 139 on", reply: "Then 135 to 138 would stay open, and nobody could execute 139." },
+        wrong("At slot 1", "It already knows what is chosen in slots 1 to 134."),
+        right("At slot 135", "It knows all slots before that. One prepare covers all the rest."),
+        wrong("At slot 139", "Then 135 to 138 would stay open, and nobody could execute 139."),
       ],
-      actions: [crash(1), lead(3), isFlying({ kind: "promise" })],
-      after:
-        "The promises list only votes above slot 134. A replica that has none there answers in a few bytes.",
+      actions: [crash(1), lead(3), each("lose", { kind: "prepare", to: 4 }), haveArrived("prepare")],
+      after: "A promise reports only the votes from slot 135 on. So it is short, however long the log is.",
     },
     {
       text: "The promises report “a” in slot 135 and “d” in slot 138, and nothing in between.",
-      question: "What must replica 3 do with slots 136 and 137?",
+      question: "What must proposer 3 do with slots 136 and 137?",
       answers: [
-        {
-          text: "Fill them with commands that do nothing",
-          reply: "Right. Such a command is called a no-op.",
-          isRight: true,
-        },
-        { text: "Leave them empty", reply: "Then 138 could never be executed, because the order counts." },
-        { text: "Wait for replica 1", reply: "It may never come back. Nobody else has seen these commands." },
+        wrong("Leave them empty", "Then 138 could never be executed, because slots are executed in order."),
+        wrong("Wait for replica 1", "It may never come back."),
+        right("Fill them with commands that do nothing", "Such a command is called a no-op."),
       ],
       actions: [leads(3)],
-      after: "135 and 138 are proposed again, because they may be chosen. 136 and 137 become no-ops.",
+      after: "It proposes “a” and “d” again, because they may be chosen, and no-ops for 136 and 137.",
     },
     {
-      text: "The others accept all four.",
+      text: "One accept carries the values for all four slots.",
       actions: [hasExecuted(FILLED + 4, 2, 3, 4, 5)],
-      after: "The gap is closed, and 138 is executed at last.",
+      after:
+        "The gap is closed, and the learners can execute slot 138 at last. A letter replaces the state, so the state is now “d”.",
     },
     {
-      text: "Replica 1 comes back. It has votes for “b” and “c” on its disk.",
+      text: "Replica 1 restarts. Its votes for “b” and “c” are still on its disk.",
       question: "Will “b” and “c” ever be executed?",
       answers: [
-        {
-          text: "No, unless their clients try again",
-          reply: "Right: nobody was told that they had succeeded.",
-          isRight: true,
-        },
-        {
-          text: "Yes, replica 1 still has them",
-          reply: "Their slots are taken. Replica 1 learns the no-ops and forgets its votes.",
-        },
+        right("No, unless their clients try again", "Nobody was told that they had succeeded."),
+        wrong("Yes, replica 1 still has them", "No-ops are chosen in their slots, and that is final."),
       ],
       actions: [restart(1), hasExecuted(FILLED + 4, 1)],
-      after: "It learns what was chosen. Its own votes there no longer matter.",
+      after: "Learner 1 is told what was chosen. Its own votes in those slots no longer matter.",
     },
   ],
 };
 
-const countAccepts = ({ flights }: WorldView): boolean =>
-  !flights.some(({ message }) => message.kind === "accepted");
+const oneCommand = (text: string, slot: number) => [
+  send(1, text),
+  hasExecuted(slot, 1),
+  haveArrived("accepted"),
+];
 
 export const COST: Tour = {
   name: "cost",
@@ -183,70 +169,59 @@ export const COST: Tour = {
   setup: THREE,
   stops: [
     {
-      text: "Three replicas. Replica 1 asks for promises, once and for all slots.",
-      actions: [lead(1), leads(1)],
-      after: "Phase 1 is over. Count the messages from now on.",
+      text: "There are three replicas. Proposer 1 goes through phase 1, once for all slots. The counters above the diagram count the messages and the disk writes.",
+      actions: phaseOne(1),
+      after:
+        "Phase 1 has cost two prepares, two promises, and one write to each disk. Keep an eye on its counter.",
     },
     {
       text: "A client sends “x”.",
-      question: "How many messages are needed until the leader can answer its client?",
+      question: "Which messages must arrive before the leader can answer its client?",
       answers: [
-        {
-          text: "Two accepts and one answer",
-          reply:
-            "Right: with its own vote, one answer makes a majority of three. The second one comes anyway.",
-          isRight: true,
-        },
-        {
-          text: "Eight: both phases",
-          reply: "Phase 1 is done for all slots. Two accepts and the first answer are enough.",
-        },
+        wrong("All eight of both phases", "Phase 1 is already done, for all slots."),
+        right("One accept and one vote", "With the leader’s own vote, that makes two of three."),
+        wrong(
+          "Two accepts and two votes",
+          "All four are sent, but the leader does not wait for the second vote.",
+        ),
       ],
-      actions: [send(1, "x"), hasExecuted(1, 1)],
-      after: "One round trip, and one write to each disk at the same time.",
+      actions: oneCommand("x", 1),
+      after:
+        "Count them: a command costs two accepts, two votes (“accepted”), and one write to each disk. That is a single round trip.",
     },
     {
-      text: "Two more commands.",
+      text: "Two more commands follow, one after the other.",
       question: "How often will you see phase 1 again?",
       answers: [
-        {
-          text: "Never, while this leader is left alone",
-          reply: "Right. It comes back only when somebody objects.",
-          isRight: true,
-        },
-        {
-          text: "Once for each command",
-          reply: "That would be Paxos without a leader. Here one prepare covers all slots.",
-        },
+        wrong(
+          "Once for each command",
+          "That would be plain Paxos. In Multi-Paxos, one prepare covers all slots.",
+        ),
+        right("Not while this leader lasts", "It comes back only when another proposer takes over."),
       ],
-      actions: [send(1, "y"), send(1, "z"), hasExecuted(3, 1, 2, 3), until(countAccepts)],
-      after: "Only accept and accepted, and in the end the news of what is chosen.",
+      actions: [...oneCommand("y", 2), ...oneCommand("z", 3)],
+      after: "The counter of phase 1 still says 4. Only phase 2 repeats: this is what Multi-Paxos saves.",
     },
     {
-      text: "Replica 3 loses its power.",
-      question: "How many answers does the leader need now?",
+      text: "Replica 3 loses power, and a client sends “u”.",
+      question: "How many votes from others does the leader need now?",
       answers: [
-        { text: "Still one", reply: "Right: with its own vote, that is a majority of three.", isRight: true },
-        {
-          text: "Two",
-          reply: "There is only one other replica left, and it is enough: two of three have voted.",
-        },
+        right("One", "With its own vote, that is still a majority of three."),
+        wrong("Two", "Only one other acceptor is left, and that is enough."),
       ],
       actions: [crash(3), send(1, "u"), hasExecuted(4, 1)],
-      after: "A command costs the same as before.",
+      after: "The command takes one round trip, as before.",
     },
     {
-      text: "Replica 2 loses its power as well.",
-      question: "What happens to the next command?",
+      text: "Replica 2 loses power as well, and a client sends “v”.",
+      question: "What happens to this command?",
       answers: [
-        { text: "It waits", reply: "Right: one of three is no majority.", isRight: true },
-        {
-          text: "The leader chooses it alone",
-          reply: "The other two could do the same when they come back, and choose something else.",
-        },
+        wrong("The leader chooses it alone", "The other two could come back and choose something else."),
+        right("It has to wait", "One acceptor of three is not a majority."),
       ],
       actions: [crash(2), send(1, "v"), until(({ replicas }) => replicas[0]!.role !== "leader")],
-      after: "After a while the leader gives up. Nothing can be chosen now, and nothing wrong either.",
+      after:
+        "The leader gets no answer, and after a while it gives up. Without a majority Paxos stops, but it never chooses wrongly.",
     },
   ],
 };
@@ -258,53 +233,55 @@ export const FROZEN: Tour = {
   setup: FRESH,
   stops: [
     {
-      text: "Replica 1 leads, and a client sends “5”.",
-      actions: [lead(1), leads(1), send(1, "5"), hasExecuted(1, 1, 2, 3, 4, 5)],
-      after: "Everyone has the value 5.",
+      text: "Replica 1 leads, and a client sends the command “5”, which sets the state to 5.",
+      actions: [...phaseOne(1), send(1, "5"), hasExecuted(1, 1, 2, 3, 4, 5)],
+      after: "Every learner has executed it.",
     },
     {
-      text: "Now replica 1 freezes, with its clock, as virtual machines sometimes do.",
+      text: "Now replica 1 freezes, as a process does during a long garbage collection.",
       actions: [{ kind: "pause", at: 1 }],
-      after: "It does not know that it is frozen.",
+      after: "It cannot notice that it is frozen, and the others cannot tell it from a crashed replica.",
     },
     {
-      text: "The others wait for a while, and elect another leader.",
-      actions: [until(({ replicas }) => replicas.some(({ id, role }) => id !== 1 && role === "leader"))],
-      after: "Replica 1 still believes that it leads, too.",
-    },
-    {
-      text: "Replica 1 wakes up. Before it reads any message, a client sends “+1” to it.",
-      question: "There are two leaders now. What stops the old one?",
-      answers: [
-        {
-          text: "The others refuse its proposals",
-          reply: "Right: they have promised a higher ballot.",
-          isRight: true,
-        },
-        {
-          text: "Its clock",
-          reply: "Its clock stood still. But the others have promised a higher ballot, and refuse.",
-        },
-        { text: "Nothing", reply: "The others do: they have promised a higher ballot." },
+      text: "The others hear no more heartbeats from it. After a while, one of them sends a prepare. Whatever is sent to replica 1 meanwhile is lost.",
+      actions: [
+        anotherLeads,
+        haveArrived("promise"),
+        each("lose", { kind: "prepare", to: 1 }),
+        each("lose", { kind: "heartbeat", to: 1 }),
+        each("deliver", { kind: "heartbeat" }),
       ],
-      actions: [{ kind: "resume", at: 1 }, send(1, "+1"), isFlying({ kind: "reject", to: 1 })],
-      after:
-        "A refusal names the higher ballot. It is the only way in which a leader can lose its office, and it is enough.",
+      after: "There is a new leader. But replica 1 still believes that it leads, too.",
     },
     {
-      text: "Replica 1 follows the new leader.",
-      question: "What becomes of its command?",
+      text: "Replica 1 wakes up, and proposes its client’s command “+1”, which adds 1 to the state.",
+      question: "There are two leaders now. What stops the old one from doing harm?",
       answers: [
-        {
-          text: "It is passed on to the new leader",
-          reply: "Right. Each command has a number, so it takes effect only once.",
-          isRight: true,
-        },
-        { text: "It is lost", reply: "Replica 1 still has it, and passes it on." },
+        right("The acceptors reject its accepts", "They have promised a higher ballot."),
+        wrong("Its clock", "Paxos needs no clocks to be safe."),
+        wrong("Nothing", "The acceptors do: they have promised a higher ballot."),
       ],
-      actions: [until(({ replicas }) => replicas.every(({ executedUpTo }) => executedUpTo === 3))],
+      actions: [
+        { kind: "resume", at: 1 },
+        send(1, "+1"),
+        each("lose", { kind: "heartbeat", from: 1 }),
+        until(({ replicas }) => replicas[0]!.role !== "leader"),
+      ],
       after:
-        "It was even chosen twice, in slots 2 and 3. But 5 + 1 is 6 everywhere: it has taken effect once.",
+        "A rejection names the higher ballot. A leader may skip phase 1 until it hears of one, because the acceptors keep their promises.",
+    },
+    {
+      text: "Replica 1 no longer leads.",
+      question: "What becomes of its client’s command?",
+      answers: [
+        right(
+          "It is forwarded to the new leader",
+          "Each command has a number, so it takes effect only once, even if it is chosen twice.",
+        ),
+        wrong("It is lost", "Replica 1 still has it, and forwards it."),
+      ],
+      actions: [hasExecuted(2, 1, 2, 3, 4, 5)],
+      after: "The new leader gets it chosen in slot 2, and the state is 6 everywhere.",
     },
   ],
 };
@@ -316,78 +293,52 @@ export const ROLES: Tour = {
   setup: { replicas: 1, seed: 1, filled: 0 },
   stops: [
     {
-      text: "Paxos has proposers, acceptors and learners. Here is a single replica.",
+      text: "Paxos has proposers, acceptors and learners. Here is a cluster of one replica.",
       question: "Can it choose a value all by itself?",
       answers: [
-        { text: "Yes", reply: "Right: one of one is a majority.", isRight: true },
-        {
-          text: "No, it needs two others",
-          reply: "It needs a majority of all replicas, and it is the only one.",
-        },
+        right("Yes", "One acceptor of one is a majority."),
+        wrong("No, it needs two others", "It needs a majority of all acceptors, and it is the only one."),
       ],
       actions: [lead(1), send(1, "x")],
-      after: "It has proposed, accepted and learned, without a single message.",
+      after:
+        "It has proposed, accepted and learned “x” without a single message, but with two writes to its disk.",
     },
     {
-      text: "Now its power fails.",
-      question: "Which of its roles must remember something?",
+      text: "Now it loses power, and restarts.",
+      question: "Which of its roles must not forget anything?",
       answers: [
-        {
-          text: "The acceptor",
-          reply: "Right: its promise and its votes. A proposer takes a new ballot, and a learner can ask.",
-          isRight: true,
-        },
-        {
-          text: "The proposer",
-          reply: "It just takes a new ballot. But an acceptor must not forget its promise and its votes.",
-        },
-        {
-          text: "The learner",
-          reply: "It can ask again. But an acceptor must not forget its promise and its votes.",
-        },
+        wrong("The proposer", "A proposer can start again with a higher ballot."),
+        right("The acceptor", "Others rely on its promise and its votes."),
+        wrong("The learner", "A learner can find out again what the acceptors have chosen."),
       ],
       actions: [crash(1), restart(1), lead(1)],
-      after: "It has found “x” on its disk.",
+      after: "The acceptor has found its vote for “x” on the disk, so “x” is still in slot 1.",
     },
     {
       newCluster: THREE,
-      text: "Now there are three replicas, and replica 1 wants to lead.",
+      text: "Now there are three replicas, and proposer 1 sends a prepare.",
       question: "How many acceptors are there?",
       answers: [
-        {
-          text: "Three",
-          reply: "Right: replica 1 is one of them, and promises its own ballot.",
-          isRight: true,
-        },
-        {
-          text: "Two: all but the proposer",
-          reply: "Replica 1 is an acceptor as well, and promises its own ballot. There are three.",
-        },
+        wrong("Two: all but the proposer", "Replica 1 is an acceptor as well."),
+        right("Three", "Replica 1 is one of them, and promises its own ballot."),
       ],
-      actions: [lead(1), leads(1)],
-      after: "With its own promise, one more is enough.",
+      actions: phaseOne(1),
+      after: "A replica needs no message to reach its own acceptor. With that promise, one more is enough.",
     },
     {
       text: "A client sends “x”.",
       actions: [send(1, "x"), hasExecuted(1, 1, 2, 3)],
-      after: "All three have learned it, and have executed it.",
+      after: "All three have accepted it as acceptors, and executed it as learners.",
     },
     {
-      text: "The proposer loses its power.",
+      text: "The proposer loses power.",
       question: "Who can be the next proposer?",
       answers: [
-        {
-          text: "Any replica",
-          reply: "Right: everyone has all roles, and only needs a majority.",
-          isRight: true,
-        },
-        {
-          text: "Nobody, until replica 1 is back",
-          reply: "Then one crash would stop everything. Any replica can take over.",
-        },
+        right("Any replica", "Every replica has all three roles, and only needs a majority."),
+        wrong("Nobody, until replica 1 is back", "Then one crash would stop everything."),
       ],
       actions: [crash(1), lead(2), leads(2)],
-      after: "Replica 2 leads. It was an acceptor and a learner all the time.",
+      after: "Replica 2 leads now. It has been an acceptor and a learner all along.",
     },
   ],
 };
@@ -401,96 +352,69 @@ export const VOTERS: Tour = {
   setup: { replicas: 4, seed: 1, filled: 0, voters: 3 },
   stops: [
     {
-      text: "Four replicas, but only 1, 2 and 3 vote. Replica 4 is new: it only learns what is chosen.",
-      actions: [lead(1), leads(1), send(1, "x"), hasExecuted(1, 1, 2, 3, 4)],
-      after: "Two votes were enough, and replica 4 knows “x”, too.",
+      text: "There are four replicas, but only 1, 2 and 3 are acceptors. Replica 4 is new: it is only a learner, and has no vote.",
+      actions: [...phaseOne(1), send(1, "x"), hasExecuted(1, 1, 2, 3, 4)],
+      after: "Two votes were enough to choose “x”, and learner 4 knows it, too.",
     },
     {
-      text: "Now replica 4 shall vote. From some moment on, a majority must be three of four instead of two of three.",
+      text: "Replica 4 is to become an acceptor. From some moment on, a majority must be three of four instead of two of three.",
       question: "How do all replicas agree on that moment?",
       answers: [
-        {
-          text: "It is in the log",
-          reply: "Right: a change of the voters is a value like any other, in a slot of its own.",
-          isRight: true,
-        },
-        {
-          text: "The leader tells them",
-          reply: "Some might hear it late, and count with the old majority. So it is a value in the log.",
-        },
+        wrong("The leader announces it", "Some might hear it late, and still count with the old majority."),
+        right(
+          "They choose it in the log",
+          "A change of the voters is a value like any other, in a slot of its own.",
+        ),
       ],
       actions: [vote(1, 2, 3, 4), isChosen(2)],
-      after: "The old voters have chosen the change in slot 2. It does not apply at once.",
+      after: "The old acceptors have chosen the change in slot 2. It does not apply at once.",
     },
     {
-      text: "Here a leader may propose up to four slots ahead of what it knows. So the proposals for slots 3, 4 and 5 may be on their way already.",
+      text: "Here a leader may propose up to four slots ahead of what it knows to be chosen. So accepts for slots 3, 4 and 5 might already be on their way.",
       question: "From which slot on does replica 4 vote?",
       answers: [
-        {
-          text: "From 6 on",
-          reply: "Right: nobody proposes in slot 6 without knowing slot 2, and so who votes there.",
-          isRight: true,
-        },
-        {
-          text: "From 3 on",
-          reply:
-            "Somebody may have proposed in slot 3 before the change was chosen. It applies from slot 6 on.",
-        },
+        wrong("From slot 2", "Slot 2 was chosen by the old acceptors."),
+        wrong("From slot 3", "A proposer may have used slot 3 before it knew of the change."),
+        right("From slot 6", "Nobody proposes in slot 6 without knowing slot 2, and so who votes."),
       ],
       actions: [hasExecuted(5, 1, 2, 3, 4)],
-      after: "The leader has filled slots 3 to 5 with no-ops, so that the new voters need not wait.",
+      after:
+        "The leader has filled slots 3 to 5 with no-ops, so that the change need not wait for more commands. Replica 4 gets these accepts too, but its vote does not count yet.",
     },
     {
-      text: "A client sends “y”. It goes into slot 6.",
+      text: "A client sends “y”, which goes into slot 6.",
       question: "How many votes does it need?",
       answers: [
-        { text: "Three", reply: "Right: three of four are a majority.", isRight: true },
-        { text: "Two", reply: "Two of four are only half. Another half could choose something else." },
+        wrong("Two", "Two of four are only half. The other half could choose something else."),
+        right("Three", "Three of four are a majority."),
+        wrong("Four", "A majority is still enough."),
       ],
       actions: [send(1, "y"), isChosen(6)],
-      after: "From here on, replica 4 counts like everyone else.",
+      after: "From here on, the vote of acceptor 4 counts like any other.",
     },
     {
-      text: "At last, replica 1 shall vote no longer, although it leads.",
-      question: "Who leads until the change applies?",
+      text: "Finally, replica 1 is to lose its vote, although it leads.",
+      question: "Who leads until this change applies?",
       answers: [
-        {
-          text: "Replica 1",
-          reply: "Right: it goes on until the new voters have everything before their first slot.",
-          isRight: true,
-        },
-        {
-          text: "Nobody",
-          reply: "That would only cost time. Replica 1 leads until the new voters have everything.",
-        },
+        right("Replica 1", "It goes on until the new acceptors have everything before their first slot."),
+        wrong("Nobody", "That would only cost time."),
       ],
-      actions: [
-        hasExecuted(6, 1, 2, 3, 4),
-        vote(2, 3, 4),
-        until(({ replicas }) => replicas.some(({ id, role }) => id !== 1 && role === "leader")),
-      ],
-      after: "Then it has handed over, and now it only learns.",
+      actions: [hasExecuted(6, 1, 2, 3, 4), vote(2, 3, 4), anotherLeads],
+      after:
+        "Replica 1 has led up to slot 10, and has then handed over to another proposer. Now it is only a learner.",
     },
   ],
 };
 
 const hastyChoice = [
-  lead(1),
-  leads(1),
+  ...phaseOne(1),
   link(1, 3, "cut"),
   link(2, 3, "cut"),
   send(1, "x"),
   hasExecuted(1, 1, 2),
+  haveArrived("forwarded"),
 ];
-const blackout = [
-  crash(1),
-  crash(2),
-  restart(1),
-  restart(2),
-  link(1, 3, "up"),
-  link(2, 3, "up"),
-  link(1, 2, "cut"),
-];
+const blackout = [crash(1), crash(2), restart(1), restart(2), link(1, 3, "up"), link(2, 3, "up")];
 
 export const DISK: Tour = {
   name: "disk",
@@ -499,51 +423,51 @@ export const DISK: Tour = {
   setup: THREE,
   stops: [
     {
-      text: "Three replicas, and a bug: they answer before their disks have saved anything. That is quicker.",
+      text: "There are three replicas, and a planted bug: acceptors answer before their disks have saved anything. That is quicker.",
       actions: [{ kind: "bug", bug: "answersEarly", isOn: true }, ...hastyChoice],
-      after: "“x” is chosen by 1 and 2, while 3 is cut off. The client has been told.",
+      after:
+        "“x” is chosen by 1 and 2 while 3 is cut off, and the client has been told. But the diagram shows no disk write yet.",
     },
     {
-      text: "The power fails in the whole building, and comes back. Now 3 can reach the others, and a client sends “y” to it.",
-      question: "What will replica 3 find?",
+      text: "Replicas 1 and 2 lose power, and restart. Now proposer 3 can reach them. It sends a prepare, and its client wants “y”.",
+      question: "What will the promises report?",
       answers: [
-        { text: "Nothing", reply: "Right: “x” was only in memory.", isRight: true },
-        { text: "“x”", reply: "It was never written to a disk, so nobody remembers it." },
+        wrong("“x”", "It was never written to a disk, so no acceptor remembers it."),
+        right("Nothing", "The votes for “x” were only in memory."),
       ],
-      actions: [...blackout, send(3, "y"), lead(3), until(({ contradiction }) => contradiction !== null)],
+      actions: [...blackout, lead(3), send(3, "y"), until(({ contradiction }) => contradiction !== null)],
       after: "The chosen value has vanished, and another one has taken its slot.",
     },
     {
-      text: "A client was told that “x” is in slot 1, and another one that “y” is.",
+      text: "One client was told that “x” is in slot 1, and another will be told that “y” is.",
       question: "What would have prevented this?",
       answers: [
-        {
-          text: "Saving promises and votes before answering",
-          reply: "Right. That costs a disk write for each command, and it is what Synod does.",
-          isRight: true,
-        },
-        {
-          text: "More replicas",
-          reply: "If the power fails everywhere, they all forget. They must save before they answer.",
-        },
+        right(
+          "Saving promises and votes before answering",
+          "That costs a disk write for each command, and it is what Synod does.",
+        ),
+        wrong("More replicas", "If the power fails everywhere, they all forget."),
       ],
       actions: [hasExecuted(1, 3)],
-      after: "So let us play the same scene without the bug.",
+      after: "Let us play the same scene without the bug.",
     },
     {
       newCluster: THREE,
-      text: "The same scene, and each replica waits for its disk before it answers.",
+      text: "This time each acceptor waits for its disk before it answers.",
       actions: hastyChoice,
-      after: "“x” is chosen by 1 and 2, and it is on both disks.",
+      after: "“x” is chosen by 1 and 2. In the diagram, every promise and every vote starts at a disk write.",
     },
     {
-      text: "The power fails in the whole building and comes back. A client sends “y” to replica 3.",
-      question: "What will replica 3 find this time?",
+      text: "Again 1 and 2 lose power and restart, and proposer 3 sends a prepare for its client’s “y”.",
+      question: "What will the promises report this time?",
       answers: [
-        { text: "“x”", reply: "Right: the promise of replica 1 or 2 reports it.", isRight: true },
-        { text: "Nothing", reply: "1 and 2 have “x” on their disks, and one of them is in every majority." },
+        wrong(
+          "Nothing",
+          "Acceptors 1 and 2 have “x” on their disks, and every majority includes one of them.",
+        ),
+        right("“x”", "Acceptors 1 and 2 have it on their disks, and every majority includes one of them."),
       ],
-      actions: [...blackout, send(3, "y"), lead(3), hasExecuted(2, 3)],
+      actions: [...blackout, lead(3), send(3, "y"), hasExecuted(2, 3)],
       after: "“x” is still in slot 1, and “y” comes after it.",
     },
   ],

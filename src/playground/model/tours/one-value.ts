@@ -1,8 +1,10 @@
 // Tours about a single value: how it is chosen, passed on and learned (S1 to S3).
 import {
+  type Action,
   connectOnly,
   crash,
   each,
+  endOfPhaseOne,
   hasExecuted,
   haveExecuted,
   isChosen,
@@ -10,9 +12,12 @@ import {
   lead,
   leads,
   link,
+  phaseOne,
+  right,
   send,
   type Tour,
   until,
+  wrong,
 } from "../tour.js";
 
 const FRESH = { replicas: 5, seed: 1, filled: 0 };
@@ -24,70 +29,52 @@ export const CHOSEN: Tour = {
   setup: FRESH,
   stops: [
     {
-      text: "Five replicas have to agree on one value. Replica 1 will suggest one. Before it may, it has to ask the others for a promise, under a number that is called a ballot.",
+      text: "Five replicas must agree on one value. Each has three roles: a proposer suggests a value, acceptors vote on it, and learners find out the result. Proposer 1 begins by sending a prepare.",
       actions: [lead(1), isFlying({ kind: "promise" })],
       after:
-        "The ballot is 1.1: round 1 of replica 1. Whoever promises it will accept nothing with a lower ballot from now on.",
+        "The prepare carries a number, the ballot: 1.1 is round 1 of replica 1. An acceptor answers with a promise to reject all lower ballots from now on.",
     },
     {
-      text: "The first promises are on their way back.",
-      question: "How many of the five replicas must promise?",
+      text: "The first promise is on its way back. In the diagram, time runs to the right, each arrow is a message, and each square a write to a disk. Click on one to have it explained.",
+      question: "How many of the five acceptors must promise?",
       answers: [
-        {
-          text: "Three",
-          reply: "Right: three are a majority, and replica 1 itself is one of them.",
-          isRight: true,
-        },
-        {
-          text: "All five",
-          reply: "Then a single crash would stop everything. A majority is enough: three.",
-        },
-        {
-          text: "One",
-          reply:
-            "Another replica could ask the other four, and neither would hear of the other. It takes a majority: three.",
-        },
+        wrong("One", "Another proposer could ask the other four, and neither would hear of the other."),
+        right("Three", "Three are a majority, and replica 1 itself is one of them."),
+        wrong("All five", "Then a single crash would stop everything. A majority is enough."),
       ],
-      actions: [leads(1)],
-      after: "Replica 1 leads. That was phase 1.",
+      actions: endOfPhaseOne(1),
+      after:
+        "That was phase 1: prepare and promise. A proposer that has promises from a majority is called the leader.",
     },
     {
-      text: "A client sends “x” to replica 1. Phase 2 begins: it asks everyone to accept “x” in slot 1.",
+      text: "A client sends the value “x” to replica 1. Phase 2 begins: the proposer sends an accept, which asks every acceptor to vote for “x”.",
       actions: [send(1, "x"), isFlying({ kind: "accepted" })],
-      after: "Accepting is voting. The log on this page shows who has voted: a dashed cell is a vote.",
+      after:
+        "To accept a value is to vote for it. The log at the bottom left shows the votes. It has a slot for each decision, and for now we need only slot 1.",
     },
     {
-      text: "Replica 1 has voted for its own value, and one other replica too.",
+      text: "Two acceptors have accepted “x”: replica 1 itself, and one other.",
       question: "When exactly will “x” be chosen?",
       answers: [
-        {
-          text: "When a third replica accepts it",
-          reply: "Right: three votes at one ballot, and it is chosen.",
-          isRight: true,
-        },
-        {
-          text: "When replica 1 has received three votes",
-          reply: "That is when replica 1 knows. It is chosen earlier: when the third replica accepts it.",
-        },
-        {
-          text: "When all five have accepted it",
-          reply: "A majority is enough: it is chosen when the third replica accepts it.",
-        },
+        wrong("When all accept it", "A majority is enough."),
+        wrong("When replica 1 counts three votes", "That is when replica 1 learns it. It is chosen earlier."),
+        right("When a third one accepts it", "Three votes at the same ballot are a majority."),
       ],
       actions: [isChosen(1)],
       after:
-        "“x” is chosen, and nobody knows it yet: the votes are still on their way. Even if all these messages were lost, it would stay chosen.",
+        "“x” is chosen, and nobody knows it yet: the votes are still on their way. Even if they were all lost, it would stay chosen.",
     },
     {
-      text: "Replica 1 counts the votes. Then it tells the others.",
+      text: "Now the learners have to find out. Replica 1 counts the votes, and then tells the others.",
       actions: [hasExecuted(1, 1, 2, 3, 4, 5)],
-      after: "Now everyone knows, and has executed the command. Go back with ← and look at any step again.",
+      after:
+        "Every learner knows that “x” is chosen, and has executed it: its state is now “x”. Use the slider or ← to look at any step again.",
     },
   ],
 };
 
 /** “x” gets a majority of 1, 2 and 3, while 4 and 5 hear nothing; then 1 and 2 lose their power. */
-const hiddenChoice = [connectOnly(1, 2, 3), lead(1), leads(1), send(1, "x"), isChosen(1)];
+const hiddenChoice = [connectOnly(1, 2, 3), ...phaseOne(1), send(1, "x"), isChosen(1)];
 const otherSide = [crash(1), crash(2), connectOnly(3, 4, 5), send(5, "y")];
 
 export const PASSED_ON: Tour = {
@@ -97,65 +84,58 @@ export const PASSED_ON: Tour = {
   setup: FRESH,
   stops: [
     {
-      text: "Replicas 4 and 5 are cut off. The other three go on without them.",
+      text: "Replicas 4 and 5 are cut off. Proposer 1 goes through both phases with acceptors 1, 2 and 3.",
       actions: hiddenChoice,
-      after: "“x” is chosen by 1, 2 and 3. Replicas 4 and 5 have no idea.",
+      after: "“x” is chosen: 1, 2 and 3 have accepted it. Replicas 4 and 5 know nothing about it.",
     },
     {
-      text: "Now 1 and 2 lose their power, and 3, 4 and 5 can talk to each other. A client sends “y” to replica 5, which wants to lead.",
-      question: "Can replica 5 find a majority in which nobody has heard of “x”?",
+      text: "Now 1 and 2 lose power, and 3, 4 and 5 can reach each other. A client sends “y” to replica 5, which becomes a proposer and sends a prepare.",
+      question: "Can proposer 5 find a majority in which nobody has accepted “x”?",
       answers: [
-        {
-          text: "No",
-          reply: "Right: any two majorities have a replica in common. Here it is replica 3.",
-          isRight: true,
-        },
-        {
-          text: "Yes: 4 and 5 have not",
-          reply: "Two are no majority. It needs a third, and everyone else has accepted “x”.",
-        },
+        wrong(
+          "Yes: 4 and 5 have not",
+          "Two are not a majority. It needs a third acceptor, and all the others have accepted “x”.",
+        ),
+        right("No", "Any two majorities have an acceptor in common. Here it is acceptor 3."),
       ],
       actions: [...otherSide, lead(5), isFlying({ kind: "promise", from: 3 })],
-      after: "The promise of replica 3 carries its vote: “x” at ballot 1.1.",
+      after:
+        "The promise of acceptor 3 reports its vote: “x” at ballot 1.1. (In the same round, the higher replica has the higher ballot: 1.5 beats 1.1.)",
     },
     {
-      text: "The client of replica 5 wants “y”.",
-      question: "What will replica 5 propose in slot 1?",
+      text: "The client of proposer 5 wants “y”, but a promise reports “x”.",
+      question: "What will proposer 5 propose in slot 1?",
       answers: [
-        { text: "“x”", reply: "Right: “x” may be chosen, so it has to be proposed again.", isRight: true },
-        { text: "“y”", reply: "Then slot 1 would have two values. It has to propose “x”." },
-        { text: "Nothing", reply: "Then nobody could ever execute slot 1. It proposes “x”." },
+        right("“x”", "“x” may be chosen, so it has to be proposed again."),
+        wrong("“y”", "Then slot 1 would have two values."),
+        wrong("Nothing", "Then no learner could ever execute slot 1."),
       ],
       actions: [leads(5)],
-      after: "It proposes “x” in slot 1 at its own ballot. “y” is not lost: it gets slot 2.",
+      after: "It proposes “x” in slot 1, at its own ballot. “y” is not lost: it gets slot 2.",
     },
     {
-      text: "3, 4 and 5 vote again.",
+      text: "The accept reaches acceptors 3 and 4.",
       actions: [hasExecuted(2, 3, 4, 5)],
-      after: "“x” has been chosen twice, at two ballots, and that is fine: it is the same value.",
+      after: "“x” has been chosen twice, at two ballots. That does no harm, because it is the same value.",
     },
     {
       newCluster: FRESH,
-      text: "What if replica 5 insisted on “y”? The same scene once more, with a bug: candidates ignore the votes in promises.",
+      text: "What if proposer 5 insisted on “y”? Here is the same scene with a planted bug: proposers ignore the votes that promises report.",
       actions: [...hiddenChoice, ...otherSide, { kind: "bug", bug: "ignoresVotes", isOn: true }],
-      after: "Replica 5 is about to lead, and it will not listen to replica 3.",
+      after: "“x” is chosen, as before. This time proposer 5 will not listen to acceptor 3.",
     },
     {
-      text: "Replica 5 asks for promises.",
-      question: "What will the client of replica 5 be told?",
+      text: "Proposer 5 sends its prepare.",
+      question: "What will its client be told?",
       answers: [
-        {
-          text: "“y” is in slot 1",
-          reply: "Right, and the client of replica 1 may have been told that “x” is.",
-          isRight: true,
-        },
-        { text: "“x” is in slot 1", reply: "That would need the rule that we have just switched off." },
+        wrong("“x” is in slot 1", "That would need the rule that we have just switched off."),
+        right("“y” is in slot 1", "And yet “x” was chosen in the same slot."),
       ],
       actions: [lead(5), until(({ contradiction }) => contradiction !== null)],
-      after: "Slot 1 has two values. All rules of Paxos exist so that this cannot happen.",
+      after: "Slot 1 has two values. All the rules of Paxos exist to prevent this.",
     },
     {
-      text: "Replicas 1 and 2 get their power back, and everyone is connected again.",
+      text: "Replicas 1 and 2 restart, and everyone is connected again.",
       actions: [
         hasExecuted(1, 3, 4, 5),
         { kind: "restart", at: 1 },
@@ -163,7 +143,7 @@ export const PASSED_ON: Tour = {
         connectOnly(1, 2, 3, 4, 5),
         hasExecuted(1, 1, 2),
       ],
-      after: "The vote for “x” is overwritten. If somebody had already read “x”, it would now be gone.",
+      after: "Their votes for “x” are overwritten. A value that was chosen is gone.",
     },
   ],
 };
@@ -175,57 +155,44 @@ export const LEARNED: Tour = {
   setup: FRESH,
   stops: [
     {
-      text: "Replica 1 wants to lead. Replica 2 is cut off from all others.",
-      actions: [connectOnly(1, 3, 4, 5), lead(1), leads(1)],
-      after: "Four replicas are left, and three promises are enough.",
+      text: "Replica 2 is cut off from all the others. Proposer 1 sends a prepare.",
+      actions: [connectOnly(1, 3, 4, 5), ...phaseOne(1)],
+      after: "Four acceptors are left, and three promises are enough.",
     },
     {
-      text: "A client sends “x” to replica 1.",
+      text: "A client sends “x” to replica 1, which asks the acceptors to accept it.",
       actions: [send(1, "x"), isFlying({ kind: "accepted" })],
-      after: "The first of the others has accepted “x”.",
+      after: "Acceptor 5 is the first of the others to accept “x”.",
     },
     {
-      text: "A replica has accepted “x”.",
+      text: "Replica 5 is also a learner, and it has “x” in its log.",
       question: "May it execute “x” now?",
       answers: [
-        {
-          text: "No",
-          reply: "Right: its own vote does not tell it what the others have voted for.",
-          isRight: true,
-        },
-        {
-          text: "Yes",
-          reply: "Its vote might be the only one, and another value might win. Accepted is not chosen.",
-        },
+        wrong("Yes", "Another value might still win. Accepted is not the same as chosen."),
+        right("No", "Its own vote does not tell it what the other acceptors have accepted."),
       ],
       actions: [hasExecuted(1, 1, 3, 4, 5)],
-      after: "They execute “x” only after the leader has said that slot 1 is chosen.",
+      after: "The other learners execute “x” only after the leader has told them that slot 1 is chosen.",
     },
     {
-      text: "Now replica 2 is connected again. It hears that slot 1 is chosen, but it has never seen a value for it.",
-      question: "Whom may it ask for the value?",
+      text: "Replica 2 is connected again. It hears that slot 1 is chosen, but it has never seen the value.",
+      question: "Whom may learner 2 ask for the value?",
       answers: [
-        {
-          text: "Anyone who knows it",
-          reply: "Right: a chosen value never changes, so everybody gives the same answer.",
-          isRight: true,
-        },
-        {
-          text: "Only the leader",
-          reply: "That works, but any replica that knows the value will do: it never changes.",
-        },
-        {
-          text: "A majority",
-          reply: "A majority has already decided. One replica that knows the outcome is enough.",
-        },
+        right("Anyone who knows it", "A chosen value never changes, so everyone gives the same answer."),
+        wrong("Only the leader", "That works, but so does any other learner that knows the value."),
+        wrong(
+          "Only a majority",
+          "A majority has already decided. One learner that knows the outcome is enough.",
+        ),
       ],
       actions: [connectOnly(1, 2, 3, 4, 5), isFlying({ kind: "learned" })],
-      after: "The answer is a fact and not a vote, so there is no ballot in it.",
+      after: "The answer is a fact and not a vote, so it carries no ballot.",
     },
     {
       text: "The answer arrives.",
       actions: [hasExecuted(1, 2)],
-      after: "However late a replica comes, it learns the same value.",
+      after:
+        "Learner 2 has executed “x” without ever accepting it. However late a learner comes, it learns the same value.",
     },
   ],
 };
@@ -237,20 +204,16 @@ export const SEEN: Tour = {
   setup: FRESH,
   stops: [
     {
-      text: "Replica 1 leads, and a client sends “x” to it.",
-      actions: [lead(1), leads(1), send(1, "x")],
-      after: "It asks everyone to accept “x”. Four messages are on their way.",
+      text: "Proposer 1 finishes phase 1, and a client sends “x” to it.",
+      actions: [...phaseOne(1), send(1, "x")],
+      after: "It asks every acceptor to accept “x”. Four accepts are on their way.",
     },
     {
-      text: "Three of them get lost. Only replica 3 receives one.",
-      question: "Is “x” chosen now?",
+      text: "Three of the accepts are lost. Only the one for acceptor 3 arrives.",
+      question: "Is “x” chosen then?",
       answers: [
-        {
-          text: "No",
-          reply: "Right: 1 and 3 have voted for it, and two of five are no majority.",
-          isRight: true,
-        },
-        { text: "Yes", reply: "Only 1 and 3 have voted for it, and two of five are no majority." },
+        wrong("Yes", "Only 1 and 3 have accepted it."),
+        right("No", "Two acceptors of five are not a majority."),
       ],
       actions: [
         each("lose", { kind: "accept", to: 2 }),
@@ -258,53 +221,49 @@ export const SEEN: Tour = {
         each("lose", { kind: "accept", to: 5 }),
         isFlying({ kind: "accepted", from: 3 }),
       ],
-      after: "“x” has two votes.",
+      after: "“x” has two votes, from acceptors 1 and 3.",
     },
     {
-      text: "1 and 2 lose their power. Replica 5 wants to lead, for a client who sends “y”.",
-      actions: [crash(1), crash(2), send(5, "y"), lead(5), isFlying({ kind: "promise", from: 3 })],
-      after: "The promise of replica 3 reports “x”.",
+      text: "Replicas 1 and 2 lose power. Proposer 5 sends a prepare, and its client wants “y”.",
+      actions: [crash(1), crash(2), lead(5), send(5, "y"), isFlying({ kind: "promise", from: 3 })],
+      after: "The promise of acceptor 3 reports “x”.",
     },
     {
-      text: "You know that “x” has only two votes.",
-      question: "Could replica 5 know it, too?",
+      text: "You can see that “x” has only two votes, and is not chosen.",
+      question: "Can proposer 5 know that, too?",
       answers: [
-        {
-          text: "No",
-          reply: "Right: 1 and 2 are silent. Both may have voted, and then “x” would be chosen.",
-          isRight: true,
-        },
-        {
-          text: "Yes: it hears of one vote only",
-          reply: "But 1 and 2 are silent. Both may have voted, and then “x” would be chosen.",
-        },
+        right("No", "Acceptors 1 and 2 are silent. If both had accepted “x”, it would be chosen."),
+        wrong(
+          "Yes: it hears of only one vote",
+          "But 1 and 2 are silent. If both had accepted “x”, it would be chosen.",
+        ),
       ],
       actions: [leads(5)],
-      after: "It has to play safe, and proposes “x” again.",
+      after: "It has to play safe, so it proposes “x” again.",
     },
     {
-      text: "3, 4 and 5 accept.",
+      text: "Acceptors 3 and 4 get the accept.",
       actions: [hasExecuted(2, 3, 4, 5)],
       after:
-        "Both clients get what they want: “x” is in slot 1, “y” in slot 2. Paxos does not care whose value wins, only that there is one.",
+        "“x” is in slot 1, and “y” in slot 2. Paxos does not care whose value wins a slot, as long as only one does.",
     },
   ],
 };
 
-/** “x” is accepted by 1 and 2; the messages for the others are slow. */
+/** “x” is accepted by 1 and 2; the accept for 3 is slow, and the others are lost. */
 const slowProposal = [
-  lead(1),
-  leads(1),
+  ...phaseOne(1),
   link(1, 3, "slow"),
-  link(1, 4, "slow"),
-  link(1, 5, "slow"),
   send(1, "x"),
+  each("lose", { kind: "accept", to: 4 }),
+  each("lose", { kind: "accept", to: 5 }),
   isFlying({ kind: "accepted", from: 2 }),
 ];
+const lateAccept = each("deliver", { kind: "accept", from: 1, to: 3 });
 /** Replica 5 gets its promises from 3 and 4. */
 const quickRival = [
-  send(5, "y"),
   lead(5),
+  send(5, "y"),
   each("lose", { kind: "prepare", to: 1 }),
   each("lose", { kind: "prepare", to: 2 }),
   leads(5),
@@ -317,130 +276,107 @@ export const UNSEEN: Tour = {
   setup: FRESH,
   stops: [
     {
-      text: "Replica 1 leads and proposes “x”, but its links are slow. Only replica 2 has received the message.",
+      text: "Replica 1 leads and proposes “x”, but the accepts for 4 and 5 are lost, and the one for 3 is slow.",
       actions: slowProposal,
-      after: "Two votes for “x”. Three more messages are on their way, slowly.",
+      after: "Acceptors 1 and 2 have accepted “x”. One more accept is still on its way.",
     },
     {
-      text: "Replica 5 does not wait. It asks for promises, for a client who sends “y”.",
+      text: "Proposer 5 does not wait. It sends a prepare with a higher ballot, and its client wants “y”.",
       actions: quickRival,
-      after: "3, 4 and 5 have promised, and none of them had heard of “x”. So replica 5 proposes “y”.",
+      after:
+        "Acceptors 3, 4 and 5 have promised, and none of them had accepted “x”. So proposer 5 is free to propose “y”.",
     },
     {
-      text: "The late message for replica 3 will arrive soon. With its vote, “x” would have three.",
-      question: "What will replica 3 do with it?",
+      text: "The slow accept will soon reach acceptor 3. With its vote, “x” would have three.",
+      question: "What will acceptor 3 do with it?",
       answers: [
-        {
-          text: "Refuse it",
-          reply: "Right: it has promised ballot 2.5, and refuses all lower ones.",
-          isRight: true,
-        },
-        {
-          text: "Accept it",
-          reply: "Then “x” would be chosen, and “y” as well. Its promise to replica 5 forbids it.",
-        },
+        wrong("Accept it", "Then both “x” and “y” would be chosen. Its promise to proposer 5 forbids that."),
+        right("Reject it", "It has promised ballot 2.5, so it rejects all lower ones."),
       ],
-      actions: [isFlying({ kind: "reject", from: 3 })],
-      after: "Its promise has made “x” impossible at ballot 1.1. That is why it was safe to propose “y”.",
+      actions: [lateAccept],
+      after:
+        "After the promises of 3, 4 and 5, “x” can never be chosen at ballot 1.1. That is why it was safe to propose “y”.",
     },
     {
-      text: "Everyone finds out.",
-      actions: [hasExecuted(2, 1, 2, 3, 4, 5)],
-      after: "“y” is in slot 1. Replica 1 passes “x” on to the new leader, which puts it into slot 2.",
+      text: "The rejection reaches proposer 1, which gives up its ballot. The accepts of proposer 5 arrive.",
+      actions: [link(1, 3, "up"), each("deliver", { kind: "reject" }), hasExecuted(2, 1, 2, 3, 4, 5)],
+      after: "“y” is in slot 1. Replica 1 has forwarded “x” to the new leader, which has put it into slot 2.",
     },
     {
       newCluster: FRESH,
-      text: "What if it broke its promise? The same race, with a bug: acceptors break their promises. “x” has two votes, and slow messages are on their way.",
+      text: "What if a promise were broken? Here is the same race with a planted bug: acceptors accept lower ballots than they have promised.",
       actions: [{ kind: "bug", bug: "breaksPromises", isOn: true }, ...slowProposal],
-      after: "Replicas 1 and 2 have accepted “x” at ballot 1.1.",
+      after: "Acceptors 1 and 2 have accepted “x” at ballot 1.1. The accept for 3 is slow, as before.",
     },
     {
-      text: "Replica 5 leads, and “y” is chosen. Then the late message with “x” reaches replica 3.",
-      question: "What happens if replica 3 forgets its promise?",
+      text: "Proposer 5 gets “y” chosen. Then the slow accept with “x” arrives.",
+      question: "What happens if an acceptor breaks its promise?",
       answers: [
-        {
-          text: "Slot 1 gets two values",
-          reply: "Right: the vote of 3 is the third one for “x”.",
-          isRight: true,
-        },
-        {
-          text: "Nothing: “y” is chosen already",
-          reply: "Replica 3 does not know that. Its vote is the third one for “x”.",
-        },
+        right("Slot 1 gets two values", "Its vote is the third one for “x”."),
+        wrong(
+          "Nothing: “y” is already chosen",
+          "No rule asks whether something is chosen. Its vote is the third one for “x”.",
+        ),
       ],
-      actions: [...quickRival, until(({ contradiction }) => contradiction !== null)],
-      after: "Two majorities, two values. A promise is worth something only if it is kept.",
+      actions: [...quickRival, isChosen(1), lateAccept],
+      after: "Two majorities have accepted two values. Paxos is only safe if acceptors keep their promises.",
     },
   ],
 };
+
+/** Acceptor 2 hears the prepare of `id` before the accept of its rival, and rejects that. */
+const overtakes = (id: number): Action[] => [
+  each("deliver", { kind: "heartbeat" }),
+  lead(id),
+  each("deliver", { kind: "prepare", to: 2 }),
+  isFlying({ kind: "reject" }),
+];
+/** The rival hears of its rejection, and `id` gets its promise. */
+const prevails = (id: number): Action[] => [each("deliver", { kind: "reject" }), leads(id)];
 
 export const DUEL: Tour = {
   name: "duel",
   title: "A duel of two proposers",
   claims: ["S4", "S6"],
-  setup: FRESH,
+  setup: { ...FRESH, replicas: 3 },
   stops: [
     {
-      text: "Two replicas are eager to lead. Replica 1 has its promises and proposes “x”.",
-      actions: [lead(1), leads(1), send(1, "x")],
-      after: "The messages of phase 2 are on their way.",
+      text: "Proposers 1 and 3 cannot reach each other, so both need acceptor 2 for a majority. Proposer 1 gets its promise, and proposes “x”.",
+      actions: [link(1, 3, "cut"), ...phaseOne(1), send(1, "x")],
+      after: "Its accept is on its way to acceptor 2.",
     },
     {
-      text: "Just before they arrive, replica 5 asks for promises, and its messages are quicker.",
-      actions: [
-        send(5, "y"),
-        lead(5),
-        each("deliver", { kind: "prepare", from: 5 }),
-        isFlying({ kind: "reject", to: 1 }),
-      ],
-      after: "Everyone has promised 2.5, so nobody accepts “x” at 1.1.",
+      text: "Proposer 3 has a client that wants “y”. Its prepare has a higher ballot, and arrives just before that accept.",
+      actions: [send(3, "y"), ...overtakes(3)],
+      after: "Acceptor 2 has promised 1.3, so it rejects the accept with ballot 1.1.",
     },
     {
-      text: "Replica 1 does the same to replica 5.",
+      text: "Proposer 3 sends its accept. But proposer 1 tries again at once, and does the same to it.",
       question: "How long can this go on?",
       answers: [
-        {
-          text: "For ever",
-          reply: "Right. Nothing wrong is chosen, but nothing is chosen at all.",
-          isRight: true,
-        },
-        { text: "Until the ballots run out", reply: "There is always a higher one. It can go on for ever." },
+        wrong("Until the ballots run out", "There is always a higher ballot."),
+        wrong("Until each has had three tries", "Nothing in Paxos counts the tries."),
+        right("Forever", "Nothing wrong is chosen, but nothing is chosen at all."),
       ],
-      actions: [
-        leads(5),
-        lead(1),
-        each("deliver", { kind: "prepare", from: 1 }),
-        isFlying({ kind: "reject", to: 5 }),
-      ],
-      after: "Now the proposals of replica 5 are refused. Safety is never in danger, only progress.",
-    },
-    {
-      text: "And now replica 5 again.",
-      actions: [
-        leads(1),
-        lead(5),
-        each("deliver", { kind: "prepare", from: 5 }),
-        isFlying({ kind: "reject", to: 1 }),
-      ],
-      after: "Three rounds, five promises each time, and nothing is chosen.",
-    },
-    {
-      text: "Now nobody pushes them any more.",
-      question: "What will end the duel?",
-      answers: [
-        {
-          text: "Each waits for a random time before it tries again",
-          reply: "Right: then one of them is left in peace for a moment.",
-          isRight: true,
-        },
-        {
-          text: "The higher ballot wins in the end",
-          reply: "There is always a higher one. They have to wait for a random time before they try again.",
-        },
-      ],
-      actions: [haveExecuted("x", "y")],
+      actions: [...prevails(3), ...overtakes(1)],
       after:
-        "Both commands are chosen. This is why there is a leader: one replica that does all the proposing.",
+        "Now the accept of proposer 3 is rejected. Safety is never in danger, only progress. (A command that is tried again may get a second slot, but takes effect only once.)",
+    },
+    {
+      text: "And now it is proposer 3’s turn again.",
+      actions: [...prevails(1), ...overtakes(3)],
+      after: "After four ballots, acceptor 2 has made four promises and has accepted nothing.",
+    },
+    {
+      text: "From here on we stop interfering, and repair the link.",
+      question: "What ends such a duel?",
+      answers: [
+        wrong("The higher ballot wins", "There is always a higher one."),
+        right("A random wait before each new try", "Then one proposer is left in peace for long enough."),
+      ],
+      actions: [...prevails(3), link(1, 3, "up"), haveExecuted("x", "y")],
+      after:
+        "Proposer 1 waits, so 3 becomes the leader: the one distinguished proposer. The others forward their commands to it.",
     },
   ],
 };
