@@ -24,6 +24,7 @@ export abstract class Student {
   protected abstract write(command: string): Promise<void>;
   /** Switches on a bug of “Break it”. */
   abstract plant(bug: string): Promise<void>;
+  abstract switchOnLeases(): Promise<void>;
 
   /** Opens the page, and chooses how many replicas there are. After a pause, the run does not go on by itself. */
   async begin(replicas = 5): Promise<void> {
@@ -89,6 +90,10 @@ export class MouseStudent extends Student {
     await this.press("Break it", "header");
     await this.browser.click(".bug", bug);
   }
+
+  override switchOnLeases(): Promise<void> {
+    return this.browser.click(".actions label", "Leases");
+  }
 }
 
 /** The page tells about these keys. */
@@ -132,6 +137,11 @@ export class KeyboardStudent extends Student {
   override async plant(bug: string): Promise<void> {
     await this.press("Break it", "header");
     await this.#goTo(".bug input", bug);
+    await this.browser.press(" ");
+  }
+
+  override async switchOnLeases(): Promise<void> {
+    await this.#goTo(".actions input", "Leases");
     await this.browser.press(" ");
   }
 }
@@ -318,6 +328,22 @@ export const SCENES: readonly Scene[] = [
       await student.send(3, "y");
       await student.tell(3, "Let it lead");
       await student.until(/Slot 1 now has two values/);
+    },
+  },
+  {
+    claims: "R2",
+    title: "a leader with a lease and a slow clock answers a read with an old state",
+    async play(student) {
+      await student.begin(3);
+      await student.switchOnLeases();
+      await student.tell(1, "Let it lead");
+      await student.until(/Replica 1: .*holds lease/);
+      await student.tell(1, "Slow", "Clock");
+      await student.tell(1, "Cut", "Links");
+      await student.send(2, "y");
+      await student.until(/Replica 2: .*executed state y/);
+      await student.tell(1, "Read");
+      await student.until(/The read is stale/);
     },
   },
   {

@@ -1,11 +1,10 @@
 // Explains an arrow or a disk write of the space-time diagram: what it says, and what has become of it.
 import { unreachable } from "../../base/assert.js";
-import type { Message } from "../../paxos/terms/message.js";
 import { textOf } from "./replica.js";
 import type { Step } from "./run.js";
 import type { Arrow } from "./space-time.js";
 import { tell } from "./story.js";
-import type { Write } from "./view.js";
+import type { Flight, Write } from "./view.js";
 import {
   ballotText,
   capitalized,
@@ -19,7 +18,7 @@ import {
 
 export function tellArrow({ flight, fate, endStep }: Arrow, steps: readonly Step[]): Story {
   const { from, to, message } = flight;
-  const what = `${capitalized(kindName(message))} from ${from} to ${to}: “${wordsOf(message).replaceAll("“", "‘").replaceAll("”", "’")}”`;
+  const what = `${capitalized(kindName(message))} from ${from} to ${to}: “${wordsOf(flight).replaceAll("“", "‘").replaceAll("”", "’")}”`;
   if (fate === "flying") return story(what, "It has not arrived yet.");
   if (fate === "lost")
     return story(what, "It is lost. If an answer is still needed, the sender tries again.", "P7");
@@ -28,7 +27,7 @@ export function tellArrow({ flight, fate, endStep }: Arrow, steps: readonly Step
 }
 
 /** What the sender would say. */
-function wordsOf(message: Message): string {
+function wordsOf({ message, purpose }: Flight): string {
   switch (message.kind) {
     case "prepare":
       return `Promise me ballot ${ballotText(message.ballot)}, and tell me what you have accepted from slot ${message.fromSlot} on.`;
@@ -50,9 +49,14 @@ function wordsOf(message: Message): string {
     case "reject":
       return `Your ballot ${ballotText(message.ballot)} is too low. I have promised ${ballotText(message.promised)}.`;
     case "heartbeat":
+      if (purpose === "read") return "I have a read to answer. Do I still lead?";
+      if (message.lease !== undefined)
+        return `Grant me a lease: promise nothing to others for ${Math.round(message.lease.ms)} ms.`;
       return `I still lead${message.chosenUpTo === 0 ? "" : `, and ${chosenText(message.chosenUpTo)}`}.`;
     case "heartbeatAck":
-      return "I still follow you.";
+      return message.leaseUntil === undefined
+        ? "I still follow you."
+        : "I still follow you, and grant you the lease.";
     case "canvass":
       return "I hear no leader. Would you follow me?";
     case "canvassReply":
@@ -76,8 +80,9 @@ function wordsOf(message: Message): string {
   }
 }
 
-export function tellWrite({ at, promise, vote }: Write): Story {
+export function tellWrite({ at, promise, vote, hasLease }: Write): Story {
   const saved = [
+    ...(hasLease ? ["the length of its leases"] : []),
     ...(promise === 0 ? [] : [`its promise of ballot ${ballotText(promise)}`]),
     ...(vote === undefined
       ? []

@@ -71,8 +71,14 @@ export function tellMessage(flight: Flight, change: Change): Story {
       return tellForward(from, message.commands.length, change);
     case "transfer":
       return tellCandidacy(`Replica ${from} asks replica ${to} to take over`, change);
-    default:
-      return story(`Replica ${to} gets a message from ${from}.`);
+    case "readIndex":
+      return story(
+        `Replica ${from} asks ${to} how far it must execute before it may answer a read.`,
+        "",
+        "R1",
+      );
+    case "readIndexReply":
+      return story(`Replica ${to} may answer its read once it has executed slot ${message.slot}.`, "", "R1");
   }
 }
 
@@ -84,7 +90,15 @@ const upTo = ({ before, after }: Change): string =>
     ? `, and executes ${slotsText(before.executedUpTo + 1, after.executedUpTo)}`
     : "";
 
+const tellBarred = (id: ReplicaId, kind: string): Story =>
+  refusal(
+    `Acceptor ${id} ignores the ${kind}, because it has granted a lease to another proposer.`,
+    "",
+    "R3",
+  );
+
 function tellPrepare(to: ReplicaId, ballot: Ballot, { after, sent }: Change): Story {
+  if (after.promised < ballot) return tellBarred(to, "prepare");
   if (sent.some(({ message }) => message.kind === "reject")) {
     return refusal(
       `Acceptor ${to} rejects the prepare with ballot ${ballotText(ballot)}, because it has promised ${ballotText(after.promised)}.`,
@@ -154,6 +168,7 @@ function tellAccept(from: ReplicaId, message: AcceptMessage, { before, after, se
       "A2",
     );
   }
+  if (after.promised < message.ballot) return tellBarred(id, "accept");
   const { firstSlot, values } = message;
   const what =
     values.length > FEW

@@ -17,6 +17,19 @@ export function tellMove(move: Move, before: WorldView, changeAt: (id: ReplicaId
       return tellProposal(move.at, move.text, changeAt(move.at));
     case "lead":
       return tellCandidacy(`Replica ${move.at} wants to lead`, changeAt(move.at));
+    case "read":
+      return tellRead(changeAt(move.at));
+    case "clock":
+      return move.state === "slow"
+        ? story(
+            `The clock of replica ${move.at} now runs at a quarter of the true speed.`,
+            "The replica cannot notice that.",
+          )
+        : story(`The clock of replica ${move.at} runs at the true speed again.`);
+    case "leases":
+      return move.isOn
+        ? story("Leases are switched on.", "From now on, every heartbeat of a leader asks for one.", "R2")
+        : story("Leases are switched off.", "For each read, the leader asks a majority.", "R1");
     case "crash":
       return story(
         `Replica ${move.at} loses power.`,
@@ -73,6 +86,21 @@ export function tellMove(move: Move, before: WorldView, changeAt: (id: ReplicaId
 }
 
 const lowerFirst = (text: string): string => text.charAt(0).toLowerCase() + text.slice(1);
+
+function tellRead({ after: { id, life, role, leader } }: Change): Story {
+  const client = `A client reads at replica ${id}`;
+  if (life !== "up")
+    return refusal(`${client}, which is not running. The client has to try another one.`, "");
+  if (role === "leader") {
+    return story(
+      `${client}, which asks the acceptors whether it still leads.`,
+      "Another leader might have had a newer value chosen.",
+      "R1",
+    );
+  }
+  if (leader === 0) return story(`${client}. It knows no leader, so the read has to wait.`, "", "R1");
+  return story(`${client}, which asks the leader how much is chosen.`, "Its own state may be behind.", "R1");
+}
 
 function tellVoters(
   ids: readonly ReplicaId[],
@@ -145,7 +173,7 @@ function tellProposal(id: ReplicaId, text: string, { before, after, sent }: Chan
   return story(`${client}. It knows no leader, so the command has to wait.`, "", "X1");
 }
 
-export function tellCandidacy(start: string, { before, after, sent }: Change): Story {
+export function tellCandidacy(start: string, { before, after, sent, view }: Change): Story {
   const prepare = sent.find(({ message }) => message.kind === "prepare")?.message;
   if (before.role !== "leader" && after.role === "leader") {
     return story(
@@ -153,6 +181,9 @@ export function tellCandidacy(start: string, { before, after, sent }: Change): S
       "",
       "P1",
     );
+  }
+  if (after.role === "follower" && view.now < (after.leaseEnd ?? 0)) {
+    return refusal(`${start}, but has granted a lease that has not run out.`, "", "R3");
   }
   if (prepare?.kind !== "prepare") {
     return story(

@@ -11,10 +11,14 @@ export type LinkState = (typeof LINK_STATES)[number];
 const DISK_STATES = ["quick", "slow", "full"] as const;
 export type DiskState = (typeof DISK_STATES)[number];
 
+const CLOCK_STATES = ["right", "slow"] as const;
+export type ClockState = (typeof CLOCK_STATES)[number];
+
 export type Move =
   | { readonly kind: "propose"; readonly at: ReplicaId; readonly text: string }
-  | { readonly kind: "lead" | "crash" | "restart" | "pause" | "resume"; readonly at: ReplicaId }
+  | { readonly kind: "lead" | "crash" | "restart" | "pause" | "resume" | "read"; readonly at: ReplicaId }
   | { readonly kind: "disk"; readonly at: ReplicaId; readonly state: DiskState }
+  | { readonly kind: "clock"; readonly at: ReplicaId; readonly state: ClockState }
   | { readonly kind: "link"; readonly a: ReplicaId; readonly b: ReplicaId; readonly state: LinkState }
   /** All links of a replica. */
   | { readonly kind: "links"; readonly at: ReplicaId; readonly state: LinkState }
@@ -24,6 +28,8 @@ export type Move =
   | { readonly kind: "deliver" | "lose"; readonly flight: number }
   /** From now on, these replicas vote; the others only learn. The leader has to propose it. */
   | { readonly kind: "voters"; readonly ids: readonly ReplicaId[] }
+  /** Whether leaders ask for leases. */
+  | { readonly kind: "leases"; readonly isOn: boolean }
   | { readonly kind: "bug"; readonly bug: Bug; readonly isOn: boolean };
 
 /** The longest command that can be typed; a link has to hold it. */
@@ -37,6 +43,7 @@ export function writeMove(move: Move): string {
       return `link-${move.a}-${move.b}-${move.state}`;
     case "links":
     case "disk":
+    case "clock":
       return `${move.kind}-${move.at}-${move.state}`;
     case "group":
     case "voters":
@@ -44,6 +51,8 @@ export function writeMove(move: Move): string {
     case "deliver":
     case "lose":
       return `${move.kind}-${move.flight}`;
+    case "leases":
+      return `leases-${move.isOn ? "on" : "off"}`;
     case "bug":
       return `bug-${move.bug}-${move.isOn ? "on" : "off"}`;
     default:
@@ -63,6 +72,7 @@ export function readMove(text: string, replicas: number): Move | null {
     case "restart":
     case "pause":
     case "resume":
+    case "read":
       return isReplica(number) && second === "" ? { kind, at: number } : null;
     case "propose": {
       const command = decodeText(second);
@@ -72,6 +82,12 @@ export function readMove(text: string, replicas: number): Move | null {
       const state = DISK_STATES.find((name) => name === second);
       return isReplica(number) && state !== undefined ? { kind, at: number, state } : null;
     }
+    case "clock": {
+      const state = CLOCK_STATES.find((name) => name === second);
+      return isReplica(number) && state !== undefined ? { kind, at: number, state } : null;
+    }
+    case "leases":
+      return (first === "on" || first === "off") && second === "" ? { kind, isOn: first === "on" } : null;
     case "link": {
       const [, other, state] = /^(\d{1,9})-(up|slow|cut)$/.exec(second) ?? [];
       const b = Number(other);

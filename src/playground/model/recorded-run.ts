@@ -8,6 +8,14 @@ export interface RecordedRun {
 export function stepsOf({ steps }: RecordedRun): readonly Step[] {
   return steps.map(({ cause, sent, view }, i) => {
     const before = steps[i - 1]?.view ?? view;
-    return { cause, sent, writes: [], view, delay: 0, isQuiet: i > 0 && isQuiet(cause, before, view, sent) };
+    return {
+      cause,
+      sent,
+      writes: [],
+      readings: [],
+      view,
+      delay: 0,
+      isQuiet: i > 0 && isQuiet(cause, before, view, sent),
+    };
   });
 }

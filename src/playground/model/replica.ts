@@ -10,10 +10,20 @@ import type { Event } from "../../paxos/terms/event.js";
 import type { Memberships } from "../../paxos/terms/membership.js";
 import { changeIn } from "../../paxos/terms/membership-change.js";
 import type { ChosenEntry, Message } from "../../paxos/terms/message.js";
-import type { Outbox } from "../../paxos/terms/outbox.js";
+import type { Notice, Outbox } from "../../paxos/terms/outbox.js";
 import { commandsOf, isNoop, type Value } from "../../paxos/terms/value.js";
+import { Clock } from "./clock.js";
 import type { Bug, DiskState } from "./moves.js";
-import { type Cell, type Pending, type ReplicaView, type Vote, voteOf, type Write } from "./view.js";
+import {
+  type Cell,
+  type Flight,
+  type Pending,
+  type Reading,
+  type ReplicaView,
+  type Vote,
+  voteOf,
+  type Write,
+} from "./view.js";
 
 const SLOW_DISK_MS = 40;
 /** With the bug `answersEarly`, what is written stays in memory for this long. */
@@ -21,11 +31,13 @@ const LATE_DISK_MS = 1000;
 const NEVER = Number.POSITIVE_INFINITY;
 
 export interface Surroundings {
+  /** The true time. */
   now(): number;
-  send(from: ReplicaId, to: readonly ReplicaId[], message: Message): void;
+  send(from: ReplicaId, to: readonly ReplicaId[], message: Message, purpose: Flight["purpose"]): void;
   /** A vote that `id` answers for: the others may count it from now on. */
   voted(id: ReplicaId, slot: Slot, ballot: Ballot, value: Value): void;
   wrote(write: Write): void;
+  answered(reading: Reading): void;
   hasBug(bug: Bug): boolean;
 }
 
@@ -62,6 +74,7 @@ export function calculate(register: string, command: string): string {
 export class Replica extends Host {
   readonly #seed: number;
   readonly #around: Surroundings;
+  readonly clock: Clock = new Clock();
   life: "up" | "paused" | "down" = "down";
   #complaint = "";
   /** When the disk has finished what was written; Infinity if nothing waits for it. */
@@ -82,6 +95,11 @@ export class Replica extends Host {
   /** The latest vote that is on the disk. */
   #savedVote: Vote | undefined;
   readonly #pending = new Map<number, Pending>();
+  /** For each read, the slot that a fresh answer includes, and the one after which the core lets it be answered. */
+  readonly #reads = new Map<number, { readonly fresh: Slot; ready: Slot }>();
+  #lastRead = 0;
+  /** Why the heartbeat was sent that is being answered. */
+  #purpose: Flight["purpose"];
 
   /** `filled`: chosen values that are on the disk before the first start. */
   constructor(
@@ -100,7 +118,7 @@ export class Replica extends Host {
   }
 
   protected get now(): number {
-    return this.#around.now();
+    return this.clock.at(this.#around.now());
   }
 
   start(linked: readonly ReplicaId[]): void {
@@ -114,6 +132,7 @@ export class Replica extends Host {
   override crash(): void {
     super.crash();
     this.life = "down";
+    this.#reads.clear();
     this.#unflushed = [];
     this.syncAt = NEVER;
     this.flushAt = NEVER;
@@ -137,7 +156,7 @@ export class Replica extends Host {
 
   resume(): void {
     this.life = "up";
-    this.syncAt = Math.max(this.syncAt, this.now);
+    this.syncAt = Math.max(this.syncAt, this.#around.now());
     this.turn({ kind: "stalled", ms: this.now - this.#pausedAt }, this.#room());
   }
 
@@ -153,18 +172,41 @@ export class Replica extends Host {
   }
 
   override propose(text: string): void {
-    this.#pending.set(this.lastCommand + 1, { text, since: this.now });
+    this.#pending.set(this.lastCommand + 1, { text, since: this.#around.now() });
     super.propose(text);
+  }
+
+  /** `fresh`: the highest slot that any replica has executed. */
+  read(fresh: Slot): void {
+    this.#lastRead += 1;
+    this.#reads.set(this.#lastRead, { fresh, ready: NEVER });
+    this.turn({ kind: "read", id: this.#lastRead });
+  }
+
+  protected override notice(notice: Notice): void {
+    if (notice.kind === "readReady") this.#reads.get(notice.id)!.ready = notice.slot;
+    super.notice(notice);
+  }
+
+  #answerReads(): void {
+    for (const [id, { fresh, ready }] of this.#reads) {
+      if (ready > this.#cells.length) continue;
+      this.#reads.delete(id);
+      this.#around.answered({ at: this.id, register: this.#register, isStale: this.#cells.length < fresh });
+    }
   }
 
   /** Makes the replica prepare a new ballot at once, as a leader does that hands over to it. */
   lead(): void {
     const { promised, state } = this.alive;
+    // A real hand-over would end the grant, because that leader has stopped (R5). This one has not.
+    if (state.grant.keepsOut(this.id, this.now)) return;
     const ballot = Math.max(promised, state.election.leaderBallot);
     this.receive(replicaOf(ballot), { kind: "transfer", ballot, to: this.id });
   }
 
-  receive(from: ReplicaId, message: Message): void {
+  receive(from: ReplicaId, message: Message, purpose?: Flight["purpose"]): void {
+    this.#purpose = purpose;
     this.turn({ kind: "message", from, message: this.#misheard(message) });
   }
 
@@ -196,17 +238,28 @@ export class Replica extends Host {
       else if (record.kind === "learned") this.#ballots.delete(record.slot);
     }
     this.carryOut(outbox);
+    this.#answerReads();
     if (this.#diskState === "quick") this.sync();
-    else if (this.#diskState === "slow") this.syncAt = Math.min(this.syncAt, this.now + SLOW_DISK_MS);
+    else if (this.#diskState === "slow")
+      this.syncAt = Math.min(this.syncAt, this.#around.now() + SLOW_DISK_MS);
   }
 
   protected send(to: readonly ReplicaId[], message: Message): void {
-    this.#around.send(this.id, to, message);
+    this.#around.send(this.id, to, message, this.#purposeOf(message));
+  }
+
+  #purposeOf(message: Message): Flight["purpose"] {
+    if (message.kind === "heartbeatAck") return this.#purpose;
+    if (message.kind !== "heartbeat") return undefined;
+    if (this.alive.state.reads.rounds.some(({ round }) => round === message.round)) return "read";
+    const isFirst = message.lease !== undefined && this.alive.state.lease.grants.size === 0;
+    return isFirst ? "lease" : undefined;
   }
 
   protected save(turns: readonly Outbox[]): boolean {
     this.syncAt = NEVER;
-    if (this.#around.hasBug("answersEarly")) this.flushAt = Math.min(this.flushAt, this.now + LATE_DISK_MS);
+    if (this.#around.hasBug("answersEarly"))
+      this.flushAt = Math.min(this.flushAt, this.#around.now() + LATE_DISK_MS);
     else this.flush();
     for (const record of turns.flatMap(({ records }) => records)) {
       if (record.kind === "accepted") this.#around.voted(this.id, record.slot, record.ballot, record.value);
@@ -219,11 +272,17 @@ export class Replica extends Host {
     const turns = this.#unflushed.splice(0);
     for (const outbox of turns) this.disk.write(outbox);
     // A note of what is chosen goes to the disk with the next write.
-    if (!turns.some(({ promise, records }) => promise !== 0 || records.some(({ kind }) => kind !== "chosen")))
-      return;
+    const isNote = ({ promise, leaseMs, records }: Outbox): boolean =>
+      promise === 0 && leaseMs === null && records.every(({ kind }) => kind === "chosen");
+    if (turns.every(isNote)) return;
     const vote = voteIn(turns);
     this.#savedVote = vote ?? this.#savedVote;
-    this.#around.wrote({ at: this.id, promise: Math.max(...turns.map(({ promise }) => promise)), vote });
+    this.#around.wrote({
+      at: this.id,
+      promise: Math.max(...turns.map(({ promise }) => promise)),
+      vote,
+      hasLease: turns.some(({ leaseMs }) => leaseMs !== null),
+    });
   }
 
   protected execute({ slot, value }: ChosenEntry): void {
@@ -259,8 +318,20 @@ export class Replica extends Host {
       disk: this.#diskState,
       isWriting: this.isWriting,
       pending: [...this.#pending.values()],
+      clock: this.clock.state,
+      isReading: this.#reads.size > 0,
+      leaseEnd: this.#leaseEnd(),
       complaint: this.#complaint,
     };
+  }
+
+  #leaseEnd(): number {
+    const { core } = this;
+    if (core === null) return 0;
+    const { grant, lease } = core.state;
+    const held = [...lease.grants.values()].filter((until) => core.holdsLease(until - 0.5));
+    const granted = grant.ballot === 0 ? [] : [grant.until];
+    return Math.max(0, ...(core.isLeading ? held : granted).map((until) => this.clock.when(until)));
   }
 
   /** What a running replica knows through its core, and one that is down through its disk. */

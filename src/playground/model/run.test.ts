@@ -6,7 +6,7 @@ import { Random } from "../../base/random.js";
 import { DEFAULT_SETUP, readLink, writeLink } from "./link.js";
 import { BUGS, type Move, readMove, writeMove } from "./moves.js";
 import { MAX_STEPS, Run } from "./run.js";
-import type { WorldView } from "./view.js";
+import { holdsLease, type WorldView } from "./view.js";
 
 function advance(run: Run, steps: number): void {
   for (let i = 0; i < steps; i += 1) run.advance();
@@ -52,6 +52,8 @@ function anyMove(random: Random, view: WorldView): Move {
   const moves: readonly Move[] = [
     { kind: "propose", at, text: `+${random.below(9)}` },
     { kind: "propose", at, text: "a-b ~&,=%.é" },
+    { kind: "read", at },
+    { kind: "leases", isOn: random.below(4) > 0 },
     { kind: "lead", at },
     { kind: "crash", at },
     { kind: "restart", at },
@@ -73,8 +75,9 @@ function anyMove(random: Random, view: WorldView): Move {
   return moves[random.below(moves.length)]!;
 }
 
-test("whatever a person does, no slot gets two values and no replica finds a contradiction", () => {
+test("whatever a person does, no slot gets two values, no replica finds a contradiction, and no read is stale", () => {
   let decisions = 0;
+  let reads = 0;
   for (let seed = 1; seed <= 15; seed += 1) {
     const random = new Random(seed);
     const run = new Run({ ...DEFAULT_SETUP, replicas: 3 + (seed % 3), seed });
@@ -88,11 +91,29 @@ test("whatever a person does, no slot gets two values and no replica finds a con
     assert.equal(view.contradiction, null, `seed ${seed}`);
     for (const { complaint } of view.replicas) assert.equal(complaint, "", `seed ${seed}`);
     decisions += view.decisions.size;
+    const readings = run.steps.flatMap((step) => step.readings);
+    assert.ok(!readings.some(({ isStale }) => isStale), `seed ${seed}`);
+    reads += readings.length;
     const link = readLink(writeLink({ setup: run.setup, moves: run.moves, at: run.last }));
     assert.ok(typeof link === "object", String(link));
     assert.deepEqual(latest(Run.replay(link.setup, link.moves, link.at)), view);
   }
   assert.ok(decisions > 40, `${decisions} slots were decided`);
+  assert.ok(reads > 5, `${reads} reads were answered`);
+});
+
+test("a replica that has granted a lease cannot be made to lead, which would let the holder read stale values", () => {
+  const run = Run.replay(
+    DEFAULT_SETUP,
+    [
+      { step: 1, move: { kind: "leases", isOn: true } },
+      { step: 2, move: { kind: "lead", at: 1 } },
+    ],
+    80,
+  );
+  assert.ok(holdsLease(latest(run).replicas[0]!, latest(run).now));
+  run.apply({ kind: "lead", at: 2 });
+  assert.equal(latest(run).replicas[1]!.role, "follower");
 });
 
 test("a link that is not a run is refused with the reason", () => {

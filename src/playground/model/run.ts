@@ -3,13 +3,11 @@
 import { assert } from "../../base/assert.js";
 import { delayIn } from "./delay.js";
 import type { Move } from "./moves.js";
-import type { Flight, ReplicaView, WorldView, Write } from "./view.js";
-import { type Cause, type Setup, World } from "./world.js";
+import { type Flight, holdsLease, type ReplicaView, type WorldView } from "./view.js";
+import { type Cause, type Output, type Setup, World } from "./world.js";
 
-export interface Step {
+export interface Step extends Output {
   readonly cause: Cause;
-  readonly sent: readonly Flight[];
-  readonly writes: readonly Write[];
   readonly view: WorldView;
   /** The longest time that a command has had to wait so far: see `delay.ts`. */
   readonly delay: number;
@@ -96,27 +94,36 @@ export class Run {
 
   #add(cause: Cause): void {
     const { view: before, delay } = this.#steps[this.last]!;
-    const { sent, writes } = this.#world.takeOutput();
+    const output = this.#world.takeOutput();
     const view = this.#world.view();
-    const isRoutine = writes.length === 0 && isQuiet(cause, before, view, sent);
+    const isIdle =
+      output.writes.length + output.readings.length === 0 && isQuiet(cause, before, view, output.sent);
     this.#steps.push({
       cause,
-      sent,
-      writes,
+      ...output,
       view,
       delay: Math.max(delay, delayIn(view)),
-      isQuiet: isRoutine,
+      isQuiet: isIdle,
     });
   }
 }
 
 /** Messages that keep a cluster together and decide nothing. */
-export const ROUTINE: ReadonlySet<string> = new Set(["heartbeat", "heartbeatAck", "canvass", "canvassReply"]);
+const ROUTINE: ReadonlySet<string> = new Set(["heartbeat", "heartbeatAck", "canvass", "canvassReply"]);
+
+export const isRoutine = ({ message, purpose }: Flight): boolean =>
+  ROUTINE.has(message.kind) && purpose === undefined;
 
 export function isQuiet(cause: Cause, before: WorldView, after: WorldView, sent: readonly Flight[]): boolean {
   if (cause.kind === "move" || cause.kind === "note") return false;
-  if (cause.kind === "lost") return !cause.isAsked || ROUTINE.has(cause.flight.message.kind);
-  if (sent.some(({ message }) => !ROUTINE.has(message.kind))) return false;
+  if (
+    after.replicas.some(
+      (each, i) => holdsLease(each, after.now) !== holdsLease(before.replicas[i]!, before.now),
+    )
+  )
+    return false;
+  if (cause.kind === "lost") return !cause.isAsked || isRoutine(cause.flight);
+  if (!sent.every(isRoutine)) return false;
   if (before.decisions !== after.decisions || before.contradiction !== after.contradiction) return false;
   return after.replicas.every((replica, i) => looksAlike(before.replicas[i]!, replica));
 }

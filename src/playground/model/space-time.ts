@@ -2,8 +2,8 @@
 // Distances follow the time, but steps never share a place, and long silences are cut short.
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
 import type { Message } from "../../paxos/terms/message.js";
-import { ROUTINE, type Step } from "./run.js";
-import type { Flight, ReplicaView } from "./view.js";
+import { isRoutine, type Step } from "./run.js";
+import { type Flight, holdsLease, type ReplicaView } from "./view.js";
 import { FEW, slotsText } from "./wording.js";
 
 const PER_MS = 7;
@@ -30,7 +30,7 @@ export interface Arrow {
 }
 
 export interface Mark {
-  readonly kind: "write" | "client" | "crash" | "chosen" | "broken";
+  readonly kind: "write" | "client" | "crash" | "chosen" | "broken" | "read" | "stale";
   readonly at: ReplicaId;
   readonly x: number;
   readonly step: number;
@@ -39,7 +39,7 @@ export interface Mark {
 
 /** A part of a replica's line in which it does not simply follow. */
 export interface Stretch {
-  readonly kind: "leader" | "down" | "paused";
+  readonly kind: "leader" | "lease" | "down" | "paused";
   readonly at: ReplicaId;
   readonly start: number;
   end: number;
@@ -72,9 +72,11 @@ const endingIn = ({ cause }: Step): Flight | undefined =>
 
 /** Routine messages are drawn only on request, except for a heartbeat that has had an effect. */
 function filterOf(steps: readonly Step[], showsAll: boolean): (flight: Flight) => boolean {
-  const effective = new Set(steps.map((step) => (step.isQuiet ? undefined : endingIn(step)?.id)));
-  return ({ id, message }) =>
-    showsAll || !ROUTINE.has(message.kind) || (message.kind === "heartbeat" && effective.has(id));
+  const effective = new Set(
+    steps.map(({ isQuiet, cause }) => (!isQuiet && cause.kind === "message" ? cause.flight.id : 0)),
+  );
+  return (flight) =>
+    showsAll || !isRoutine(flight) || (flight.message.kind === "heartbeat" && effective.has(flight.id));
 }
 
 /** The arrows and disk writes of the steps from `first` on. */
@@ -121,7 +123,7 @@ export function spaceTimeOf(steps: readonly Step[], showsAll: boolean, scale = 1
     for (const replica of step.view.replicas) {
       const stretch = current.get(replica.id);
       if (stretch !== undefined) stretch.end = x;
-      const kind = stretchOf(replica);
+      const kind = stretchOf(replica, step.view.now);
       if (kind === stretch?.kind) continue;
       current.delete(replica.id);
       if (kind === undefined) continue;
@@ -141,7 +143,7 @@ export function spaceTimeOf(steps: readonly Step[], showsAll: boolean, scale = 1
     return { ...arrow, end: x + scale * Math.max(Math.min(left, AHEAD), LEAST_ADVANCE) };
   });
   const width = x + scale * AHEAD;
-  // A replica that does not run will not start by itself.
+  // A crash, a freeze and a lease last beyond the present.
   for (const stretch of current.values()) if (stretch.kind !== "leader") stretch.end = width;
   return {
     replicas: steps[0]!.view.replicas.length,
@@ -159,19 +161,29 @@ export function spaceTimeOf(steps: readonly Step[], showsAll: boolean, scale = 1
 /** What happens to a replica from outside needs room for its mark, and a replica that is alone has all the room. */
 function leastAdvanceOf({ cause, view }: Step): number {
   if (view.replicas.length === 1) return MOST_ADVANCE;
-  const isMarked = cause.kind === "move" && ["propose", "crash", "restart", "lead"].includes(cause.move.kind);
+  const isMarked =
+    cause.kind === "move" && ["propose", "read", "crash", "restart", "lead"].includes(cause.move.kind);
   return isMarked ? 2 * LEAST_ADVANCE : LEAST_ADVANCE;
 }
 
-function stretchOf({ life, role }: ReplicaView): Stretch["kind"] | undefined {
+function stretchOf(replica: ReplicaView, now: number): Stretch["kind"] | undefined {
+  const { life, role } = replica;
   if (life !== "up") return life;
+  if (holdsLease(replica, now)) return "lease";
   return role === "leader" ? role : undefined;
 }
 
-function marksOf({ view: before }: Step, { cause, writes, view }: Step): Omit<Mark, "x" | "step">[] {
+function marksOf(
+  { view: before }: Step,
+  { cause, writes, readings, view }: Step,
+): Omit<Mark, "x" | "step">[] {
   const marks: Omit<Mark, "x" | "step">[] = writes.map(({ at }) => ({ kind: "write", at, text: "" }));
   const move = cause.kind === "move" ? cause.move : undefined;
   if (move?.kind === "propose") marks.push({ kind: "client", at: move.at, text: move.text });
+  if (move?.kind === "read" && readings.length === 0)
+    marks.push({ kind: "client", at: move.at, text: "read?" });
+  for (const { at, register, isStale } of readings)
+    marks.push({ kind: isStale ? "stale" : "read", at, text: register });
   if (move?.kind === "crash") marks.push({ kind: "crash", at: move.at, text: "" });
   // The last vote that was needed is cast by the replica whose view has changed.
   const at = view.replicas.find((replica, i) => replica !== before.replicas[i])?.id;

@@ -3,6 +3,7 @@ import type { ReplicaId } from "../../paxos/terms/ballot.js";
 import { tellMessage } from "./message-story.js";
 import { tellCandidacy, tellMove } from "./move-story.js";
 import type { Bug } from "./moves.js";
+import { tellReads } from "./read-story.js";
 import type { Step } from "./run.js";
 import { type Flight, linkOf, type WorldView } from "./view.js";
 import {
@@ -25,7 +26,7 @@ const BROKEN_RULES: Readonly<Record<Bug, string>> = {
 };
 
 export function tell(before: WorldView, step: Step): Story {
-  const told = tellCause(before, step);
+  const told = tellReads(before, step) ?? tellCause(before, step);
   const { contradiction, decisions, replicas } = step.view;
   if (contradiction !== null && before.contradiction === null) {
     const [first, second] = contradiction.texts;

@@ -104,6 +104,7 @@ const latest = (run: Run): WorldView => run.steps[run.last]!.view;
 
 export const send = (at: ReplicaId, text: string): Move => ({ kind: "propose", at, text });
 export const lead = (at: ReplicaId): Move => ({ kind: "lead", at });
+export const read = (at: ReplicaId): Move => ({ kind: "read", at });
 export const crash = (at: ReplicaId): Move => ({ kind: "crash", at });
 export const restart = (at: ReplicaId): Move => ({ kind: "restart", at });
 export const link = (a: ReplicaId, b: ReplicaId, state: LinkState): Move => ({ kind: "link", a, b, state });
@@ -139,6 +140,9 @@ export const endOfPhaseOne = (id: ReplicaId): Action[] => [
   haveArrived("promise"),
   each("deliver", { kind: "heartbeat" }),
 ];
+export const anotherLeads: Action = until(({ replicas }) =>
+  replicas.some(({ id, role }) => id !== 1 && role === "leader"),
+);
 export const isChosen = (slot: number): Action => until(({ decisions }) => decisions.has(slot));
 export const hasExecuted = (slot: number, ...ids: readonly ReplicaId[]): Action =>
   until(({ replicas }) => ids.every((id) => replicas[id - 1]!.executedUpTo >= slot));

@@ -151,6 +151,11 @@ describe("the tours show what their texts say", () => {
     return {
       view,
       told: tell(run.steps[run.last - 1]!.view, run.steps[run.last]!).what,
+      answers: run.steps
+        .slice(from + 1)
+        .flatMap(({ readings }) =>
+          readings.map(({ register, isStale }) => (isStale ? `stale ${register}` : register)),
+        ),
       added: countsOf(run.steps, false, from + 1),
       log: [...view.decisions]
         .sort(([a], [b]) => a - b)
@@ -191,6 +196,18 @@ describe("the tours show what their texts say", () => {
     assert.equal(after("duel").view.replicas[2]!.role, "leader");
     assert.equal(after("gap", 1).states, "134 134 134 134 134");
     assert.equal(after("frozen").states, "6 6 6 6 6");
+  });
+
+  test("a lease saves the messages of a read, and only a slow clock makes it stale", () => {
+    const reads = [2, 4, 5, 7].map((stop) => after("lease", stop));
+    assert.deepEqual(
+      reads.map(({ answers }) => answers),
+      [["x"], ["x"], [], ["stale x"]],
+    );
+    assert.deepEqual(reads[0]!.added, { phase1: 0, phase2: 0, other: 4, writes: 0 });
+    assert.deepEqual(reads[1]!.added, { phase1: 0, phase2: 0, other: 0, writes: 0 });
+    assert.equal(reads[2]!.log, "x y");
+    assert.equal(after("lease").states, "y y y");
   });
 
   test("the counters", () => {

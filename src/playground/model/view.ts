@@ -5,12 +5,15 @@ import type { CoreStatus } from "../../paxos/teaching/core-status.js";
 import type { Ballot, ReplicaId, Slot } from "../../paxos/terms/ballot.js";
 import type { Accepted, Message } from "../../paxos/terms/message.js";
 import type { Value } from "../../paxos/terms/value.js";
-import type { Bug, DiskState, LinkState } from "./moves.js";
+import type { Bug, ClockState, DiskState, LinkState } from "./moves.js";
 
 /**
  * How many slots can be open at once (P5), so a change of the voters applies this many slots later. Servers have 64.
  */
 export const ALPHA = 4;
+
+/** The leases that leaders ask for, if they are switched on. Elections begin after 500 ms of silence. */
+export const LEASE_TERMS = { ms: 400, drift: 0.1 } as const;
 
 /** What one replica has in one slot of its log. `chosen`: known to be chosen, but a slot before it is missing. */
 export interface Cell {
@@ -50,6 +53,16 @@ export interface Write {
   /** 0 if it has no new promise. */
   readonly promise: Ballot;
   readonly vote: Vote | undefined;
+  /** It has the length of the leases that the replica grants. */
+  readonly hasLease: boolean;
+}
+
+/** The answer to a client's read. */
+export interface Reading {
+  readonly at: ReplicaId;
+  readonly register: string;
+  /** It lacks a command that some replica had executed before the read began. */
+  readonly isStale: boolean;
 }
 
 export interface ReplicaView extends Omit<CoreStatus, "accepted" | "learned"> {
@@ -68,6 +81,11 @@ export interface ReplicaView extends Omit<CoreStatus, "accepted" | "learned"> {
   readonly isWriting: boolean;
   /** Commands of its own clients that are not known to be chosen, oldest first. */
   readonly pending: readonly Pending[];
+  readonly clock?: ClockState;
+  /** Whether a client waits for the answer to a read. */
+  readonly isReading?: boolean;
+  /** The true time at which, by its own clock, the lease ends that it holds as a leader or has granted to one. */
+  readonly leaseEnd?: number;
   /** Why it has stopped by itself; empty if it has not. */
   readonly complaint: string;
 }
@@ -81,6 +99,8 @@ export interface Flight {
   readonly sentAt: number;
   /** Infinity: it waits for a paused replica. */
   readonly arrivesAt: number;
+  /** For a heartbeat and its answer: what the leader is waiting for, if it is more than routine. */
+  readonly purpose?: "read" | "lease";
 }
 
 /** A value that a majority has accepted at one ballot, whether anybody knows or not. */
@@ -117,6 +137,7 @@ export interface WorldView {
   readonly decisions: ReadonlyMap<Slot, Decision>;
   readonly contradiction: Contradiction | null;
   readonly bugs: readonly Bug[];
+  readonly hasLeases?: boolean;
 }
 
 export function linkKey(a: ReplicaId, b: ReplicaId): string {
@@ -134,6 +155,10 @@ export function votersAt({ periods }: Pick<WorldView, "periods">, slot: Slot): r
 /** How many votes or promises are a majority in this slot. */
 export function majorityAt(view: Pick<WorldView, "periods">, slot: Slot): number {
   return Math.floor(votersAt(view, slot).length / 2) + 1;
+}
+
+export function holdsLease({ role, leaseEnd = 0 }: ReplicaView, now: number): boolean {
+  return role === "leader" && now < leaseEnd;
 }
 
 export function cellAt(replica: ReplicaView, slot: Slot): Cell | undefined {

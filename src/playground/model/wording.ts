@@ -62,6 +62,8 @@ export function kindName(message: Message): string {
   if (message.kind === "forward") return "forwarded command";
   if (message.kind === "learn") return "request for chosen values";
   if (message.kind === "learned") return "list of chosen values";
+  if (message.kind === "readIndex") return "question about a read";
+  if (message.kind === "readIndexReply") return "answer about a read";
   if (message.kind === "transfer") return "request to take over";
   if (message.kind === "heartbeatAck") return "answer to a heartbeat";
   if (message.kind === "canvassReply") return "answer to a canvass";

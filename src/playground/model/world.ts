@@ -14,9 +14,11 @@ import {
   type Contradiction,
   type Decision,
   type Flight,
+  LEASE_TERMS,
   linkKey,
   linkOf,
   type Period,
+  type Reading,
   type ReplicaView,
   type WorldView,
   type Write,
@@ -56,8 +58,15 @@ const MOST_TICKS = 1000;
 /** The moves that happen to a replica itself. */
 type ReplicaMove = Exclude<
   Move,
-  { kind: "link" | "links" | "group" | "voters" | "deliver" | "lose" | "bug" }
+  { kind: "link" | "links" | "group" | "voters" | "deliver" | "lose" | "leases" | "bug" }
 >;
+
+/** What the replicas have done that is not part of their state. */
+export interface Output {
+  readonly sent: readonly Flight[];
+  readonly writes: readonly Write[];
+  readonly readings: readonly Reading[];
+}
 
 interface Due {
   readonly at: number;
@@ -92,6 +101,7 @@ export class World {
   #bugs: readonly Bug[] = [];
   readonly #sent: Flight[] = [];
   readonly #writes: Write[] = [];
+  readonly #readings: Reading[] = [];
   #ticks = 0;
 
   constructor({ replicas, seed, filled, voters = replicas }: Setup) {
@@ -103,10 +113,11 @@ export class World {
     this.#periods = periodsOf(memberships);
     const around = {
       now: () => this.#now,
-      send: (from: ReplicaId, to: readonly ReplicaId[], message: Message) => this.#send(from, to, message),
+      send: this.#send.bind(this),
       voted: (id: ReplicaId, slot: Slot, ballot: Ballot, value: Value) =>
         this.#countVote(id, slot, ballot, value),
       wrote: (write: Write) => this.#writes.push(write),
+      answered: (reading: Reading) => this.#readings.push(reading),
       hasBug: (bug: Bug) => this.#bugs.includes(bug),
     };
     const entries = Array.from({ length: filled }, (_, i) => ({ slot: i + 1, value: commandNumber(i + 1) }));
@@ -126,12 +137,13 @@ export class World {
       decisions: this.#decisions,
       contradiction: this.#contradiction,
       bugs: this.#bugs,
+      hasLeases: this.#replicas[0]!.leaseTerms !== null,
     };
   }
 
-  /** The messages sent and the writes to disks since the last call. */
-  takeOutput(): { readonly sent: readonly Flight[]; readonly writes: readonly Write[] } {
-    return { sent: this.#sent.splice(0), writes: this.#writes.splice(0) };
+  /** Everything since the last call. */
+  takeOutput(): Output {
+    return { sent: this.#sent.splice(0), writes: this.#writes.splice(0), readings: this.#readings.splice(0) };
   }
 
   #replica(id: ReplicaId): Replica {
@@ -160,7 +172,9 @@ export class World {
       const { id } = replica;
       consider(replica.syncAt, () => this.#on(id, "disk", () => replica.sync()));
       consider(replica.flushAt, () => this.#on(id, "disk", () => replica.flush()));
-      consider(replica.core!.deadline, () => this.#on(id, "timer", () => replica.turn({ kind: "tick" })));
+      consider(replica.clock.when(replica.core!.deadline), () =>
+        this.#on(id, "timer", () => replica.turn({ kind: "tick" })),
+      );
     }
     const due = first as Due | null;
     if (due === null) return null;
@@ -191,7 +205,7 @@ export class World {
     }
     this.#flights = this.#flights.filter((other) => other.id !== flight.id);
     if (isCut || replica.life === "down") return { kind: "lost", flight, isAsked: false };
-    replica.receive(from, flight.message);
+    replica.receive(from, flight.message, flight.purpose);
     this.#look(to);
     return { kind: "message", flight };
   }
@@ -200,14 +214,22 @@ export class World {
     this.#flights = this.#flights.map((each) => (each.id === flight.id ? other : each));
   }
 
-  #send(from: ReplicaId, to: readonly ReplicaId[], message: Message): void {
+  #send(from: ReplicaId, to: readonly ReplicaId[], message: Message, purpose: Flight["purpose"]): void {
     for (const target of to) {
       const slowness = linkOf({ links: this.#links }, from, target) === "slow" ? SLOWNESS : 1;
       const travel = (TRAVEL_MS + SPREAD_MS * this.#random.next()) * slowness;
       const wire = `${from}-${target}`;
       const arrivesAt = Math.max(this.#now + travel, (this.#lastArrival.get(wire) ?? 0) + APART_MS);
       this.#lastArrival.set(wire, arrivesAt);
-      const flight = { id: this.#nextFlight, from, to: target, message, sentAt: this.#now, arrivesAt };
+      const flight = {
+        id: this.#nextFlight,
+        from,
+        to: target,
+        message,
+        sentAt: this.#now,
+        arrivesAt,
+        ...(purpose && { purpose }),
+      };
       this.#nextFlight += 1;
       this.#flights = [...this.#flights, flight];
       this.#sent.push(flight);
@@ -284,6 +306,13 @@ export class World {
         this.#look(leader.id);
         break;
       }
+      case "leases":
+        for (const replica of this.#replicas) {
+          replica.leaseTerms = move.isOn ? LEASE_TERMS : null;
+          if (replica.life === "up") replica.turn();
+          this.#look(replica.id);
+        }
+        break;
       case "bug":
         this.#bugs = this.#bugs.filter((bug) => bug !== move.bug);
         if (move.isOn) this.#bugs = [...this.#bugs, move.bug];
@@ -299,6 +328,13 @@ export class World {
     switch (move.kind) {
       case "propose":
         if (replica.life === "up") replica.propose(move.text);
+        break;
+      case "read":
+        if (replica.life === "up")
+          replica.read(Math.max(...this.#views.map(({ executedUpTo }) => executedUpTo)));
+        break;
+      case "clock":
+        replica.clock.set(move.state, this.#now);
         break;
       case "lead":
         if (replica.life === "up") replica.lead();

@@ -1,7 +1,7 @@
 // What can be done to the replica, link or message that is picked in the ring.
 import { useSignal } from "@preact/signals";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
-import { type DiskState, type LinkState, MAX_TEXT } from "../model/moves.js";
+import { type ClockState, type DiskState, type LinkState, MAX_TEXT } from "../model/moves.js";
 import { type Flight, linkOf, type ReplicaView } from "../model/view.js";
 import { kindName } from "../model/wording.js";
 import { Choice } from "./choice.js";
@@ -23,6 +23,10 @@ const DISK_STATES: readonly (readonly [DiskState, string])[] = [
   ["slow", "Slow"],
   ["full", "Full"],
 ];
+const CLOCK_STATES: readonly (readonly [ClockState, string])[] = [
+  ["right", "OK"],
+  ["slow", "Slow"],
+];
 const LINK_STATES: readonly (readonly [LinkState, string])[] = [
   ["up", "OK"],
   ["slow", "Slow"],
@@ -30,12 +34,15 @@ const LINK_STATES: readonly (readonly [LinkState, string])[] = [
 ];
 
 function ReplicaActions({ replica }: { readonly replica: ReplicaView }) {
-  const { id, life, role, disk } = replica;
+  const { id, life, role, disk, clock } = replica;
   return (
     <section class="actions" aria-label={`Replica ${id}`}>
       <h2>Replica {id}</h2>
       <CommandForm id={id} isOff={life !== "up"} />
       <div class="buttons">
+        <button type="button" disabled={life !== "up"} onClick={() => act({ kind: "read", at: id })}>
+          Read
+        </button>
         <button
           type="button"
           disabled={life !== "up" || role !== "follower"}
@@ -67,6 +74,14 @@ function ReplicaActions({ replica }: { readonly replica: ReplicaView }) {
           </button>
         )}
       </div>
+      <label title="For the whole cluster: the leader answers reads without asking the others">
+        <input
+          type="checkbox"
+          checked={view.value.hasLeases === true}
+          onChange={(event) => act({ kind: "leases", isOn: event.currentTarget.checked })}
+        />{" "}
+        Leases
+      </label>
       <div class="buttons">
         <Choice
           name="Disk"
@@ -76,6 +91,12 @@ function ReplicaActions({ replica }: { readonly replica: ReplicaView }) {
         />
         <AllLinks id={id} />
         <Vote id={id} />
+        <Choice
+          name="Clock"
+          options={CLOCK_STATES}
+          chosen={clock}
+          onChoose={(state) => act({ kind: "clock", at: id, state })}
+        />
       </div>
     </section>
   );

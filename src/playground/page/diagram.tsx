@@ -23,9 +23,11 @@ const COLOURS: Colours = {
   paper: "var(--card)",
 };
 const LARGEST_GAP = 110;
-/** Within these limits, time is stretched so that the whole run fills the room. */
+/** Within these limits, time is stretched so that the whole run fills the room, or else this stop of a tour. */
 const LEAST_SCALE = 0.75;
 const MOST_SCALE = 1.3;
+/** How much is in view of what came before a stop. */
+const LEAD_IN = 70;
 /** The size of the text for which the figure's measures are meant. */
 const USUAL_TEXT = 15;
 
@@ -35,9 +37,14 @@ const counts = computed(() => countsOf(past.value, showsAll.value));
 /** The room for the figure, in its own measures, and how much larger those are drawn. */
 const room = signal({ width: 700, height: 250, zoom: 1 });
 const plain = computed(() => spaceTimeOf(past.value, showsAll.value));
+const scaled = (scale: number) => spaceTimeOf(past.value, showsAll.value, scale);
 const figure = computed(() => {
-  const scale = Math.min((room.value.width - INDENT - 1) / plain.value.width, MOST_SCALE);
-  return scale < LEAST_SCALE ? plain.value : spaceTimeOf(past.value, showsAll.value, scale);
+  const available = room.value.width - INDENT - 1;
+  const { width } = plain.value;
+  if (available / width >= LEAST_SCALE) return scaled(Math.min(available / width, MOST_SCALE));
+  if (tour.value === null) return plain.value;
+  const before = spaceTimeOf(past.value.slice(0, firstStep.value + 1), showsAll.value).x;
+  return scaled(Math.max(LEAST_SCALE, Math.min(available / (width - before + LEAD_IN), 1)));
 });
 
 const nameOf = (part: Part): string =>
@@ -80,7 +87,7 @@ export function explainNext(by: -1 | 1): void {
 function handlesOf(part: Part) {
   const label =
     "flight" in part
-      ? `Arrow from ${part.flight.from} to ${part.flight.to}: ${labelOf(part.flight.message)}`
+      ? `Arrow from ${part.flight.from} to ${part.flight.to}: ${labelOf(part.flight)}`
       : `Disk write at ${part.at}`;
   return {
     role: "button",
@@ -127,13 +134,7 @@ export function Diagram() {
         <Counters />
         <button
           type="button"
-          onClick={() =>
-            saveSlide(
-              spaceTimeOf(past.value, showsAll.value, MOST_SCALE),
-              counts.value,
-              tour.value?.name ?? "run",
-            )
-          }
+          onClick={() => saveSlide(scaled(MOST_SCALE), counts.value, tour.value?.name ?? "run")}
         >
           Save as SVG
         </button>

@@ -107,7 +107,14 @@ function StretchLine({
   gap,
 }: Sheet & { readonly stretch: Stretch }) {
   const d = `M${start} ${lineOf(at, gap)}H${end}`;
-  if (kind === "leader") return <path d={d} stroke={colours.lead} stroke-width="4" />;
+  if (kind === "leader" || kind === "lease") {
+    return (
+      <>
+        {kind === "lease" && <path d={d} stroke={colours.lead} stroke-width="15" opacity="0.28" />}
+        <path d={d} stroke={colours.lead} stroke-width="4" />
+      </>
+    );
+  }
   return (
     <>
       <path d={d} stroke={colours.paper} stroke-width="4" />
@@ -163,6 +170,8 @@ export function MarkShape({ kind, colours }: { readonly kind: Mark["kind"]; read
   if (kind === "write") return <rect x="-3.5" y="-3.5" width="7" height="7" fill={colours.ink} />;
   if (kind === "crash")
     return <path d="M-6 -6l12 12m0 -12l-12 12" stroke={colours.refusal} stroke-width="3" />;
+  if (kind === "read" || kind === "stale")
+    return <path d="M0 -7l7 7l-7 7l-7 -7z" fill={kind === "read" ? colours.phase1 : colours.refusal} />;
   if (kind === "client") return <path d="M0 -4l-4.5 -7h9z" fill={colours.ink} />;
   return (
     <circle
@@ -228,6 +237,17 @@ function markWishes({ figure, colours, gap }: Sheet): Wish[] {
     const y = lineOf(at, gap);
     if (kind === "client")
       wishes.push({ x, y: y - 5, text: shortened(text, 8), colour: colours.ink, lean: 0.5, side: -1 });
+    if (kind === "read" || kind === "stale") {
+      const words = `reads ${shortened(text, 8) || "nothing"}${kind === "stale" ? ": stale!" : ""}`;
+      wishes.push({
+        x,
+        y: y - 3,
+        text: words,
+        colour: kind === "read" ? colours.phase1 : colours.refusal,
+        lean: 0.5,
+        side: -1,
+      });
+    }
     if (kind !== "chosen" && kind !== "broken") continue;
     const words = `${shortened(text, 16)} chosen${kind === "broken" ? " too!" : ""}`;
     const colour = kind === "broken" ? colours.refusal : colours.ink;
@@ -235,8 +255,16 @@ function markWishes({ figure, colours, gap }: Sheet): Wish[] {
   }
   for (const { kind, at, start, end } of figure.stretches) {
     if (kind === "leader" || end - start < 40) continue;
-    const text = kind === "down" ? "no power" : "frozen";
-    wishes.push({ x: start + 10, y: lineOf(at, gap), text, colour: colours.refusal, lean: 0, side: -1 });
+    const text = { down: "no power", paused: "frozen", lease: "lease" }[kind];
+    const colour = kind === "lease" ? colours.lead : colours.refusal;
+    wishes.push({
+      x: start + 10,
+      y: lineOf(at, gap),
+      text,
+      colour,
+      lean: 0,
+      side: kind === "lease" ? 1 : -1,
+    });
   }
   return wishes;
 }
@@ -247,7 +275,7 @@ function arrowWishes({ figure, colours, gap }: Sheet): Wish[] {
   const latest = new Map<string, number>();
   for (const arrow of figure.arrows) {
     const { from, to, message } = arrow.flight;
-    const text = labelOf(message);
+    const text = labelOf(arrow.flight);
     if (isAnswer(message) && arrow.fate === "lost") continue;
     const isSpecial = message.kind === "promise" && message.accepted.length > 0;
     const isAtEnd = isAnswer(message) && !isSpecial;

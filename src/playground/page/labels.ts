@@ -2,6 +2,7 @@
 import type { Message } from "../../paxos/terms/message.js";
 import { textOf } from "../model/replica.js";
 import { type Phase, phaseOf } from "../model/space-time.js";
+import type { Flight } from "../model/view.js";
 import { ballotText } from "../model/wording.js";
 
 export type Tint = Phase | "refusal";
@@ -20,8 +21,14 @@ export function valuesText(texts: readonly string[], longest = LONGEST): string 
   return all.length <= longest || texts.length === 1 ? shortened(all, longest) : `${texts.length} slots`;
 }
 
-export function labelOf(message: Message): string {
+export function labelOf({ message, purpose }: Flight): string {
   switch (message.kind) {
+    case "heartbeat":
+      return { read: "still leader?", lease: "lease?", routine: "heartbeat" }[purpose ?? "routine"];
+    case "readIndex":
+      return "may I read?";
+    case "readIndexReply":
+      return `read after ${message.slot}`;
     case "prepare":
       return `prepare ${ballotText(message.ballot)}`;
     case "promise": {
@@ -39,7 +46,8 @@ export function labelOf(message: Message): string {
     case "canvassReply":
       return message.willing ? "would follow" : "would not";
     case "heartbeatAck":
-      return "ok";
+      if (purpose === "lease") return message.leaseUntil === undefined ? "not yet" : "granted";
+      return purpose === "read" ? "yes" : "ok";
     case "learn":
       return `asks for slot ${message.fromSlot}`;
     case "learned":
@@ -59,5 +67,13 @@ export function tintOf(message: Message): Tint {
 
 /** Answers have an outline, requests are filled. */
 export function isAnswer({ kind }: Message): boolean {
-  return ["promise", "accepted", "reject", "canvassReply", "heartbeatAck", "learned"].includes(kind);
+  return [
+    "promise",
+    "accepted",
+    "reject",
+    "canvassReply",
+    "heartbeatAck",
+    "learned",
+    "readIndexReply",
+  ].includes(kind);
 }

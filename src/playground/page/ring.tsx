@@ -1,7 +1,8 @@
 // The cluster as a ring: replicas, the links between them, and the messages on their way.
 import { type ReplicaId, replicaOf } from "../../paxos/terms/ballot.js";
+import { rateOf } from "../model/clock.js";
 import type { DiskState } from "../model/moves.js";
-import { ROUTINE } from "../model/run.js";
+import { isRoutine } from "../model/run.js";
 import { type Flight, linkKey, linkOf, type ReplicaView, votersAt, type WorldView } from "../model/view.js";
 import { ballotText } from "../model/wording.js";
 import { Card, Drawing, Pill } from "./card.js";
@@ -44,7 +45,7 @@ function isSelected(target: Selection): boolean {
 
 /** The messages that are shown: all but those that only keep the cluster together. */
 export function shownFlights({ flights }: WorldView): readonly Flight[] {
-  return showsAll.value ? flights : flights.filter(({ message }) => !ROUTINE.has(message.kind));
+  return showsAll.value ? flights : flights.filter((flight) => !isRoutine(flight));
 }
 
 /** For those who have only a keyboard: picks the next message on its way. */
@@ -103,24 +104,20 @@ function roleText(replica: ReplicaView): string {
 }
 
 function ReplicaCard({ replica, replicas }: { readonly replica: ReplicaView; readonly replicas: number }) {
-  const { id, life, role, pending, disk, isWriting } = replica;
+  const { id, life, role, disk, isWriting } = replica;
   const { cause } = toldStep.value;
   const isActive =
     (cause.kind === "message" && cause.flight.to === id) ||
     ((cause.kind === "timer" || cause.kind === "disk") && cause.at === id) ||
     (cause.kind === "move" && "at" in cause.move && cause.move.at === id);
   const details = detailsOf(replica);
-  const client =
-    pending.length === 0
-      ? ""
-      : `client waits: ${valuesText(
-          pending.map(({ text }) => text),
-          LONGEST_VOTE,
-        )}`;
+  const note = noteOf(replica);
+  const lease = leaseText(replica);
   const label = [
     roleText(replica),
     ...details.map((row) => row.join(" ")),
-    client,
+    note,
+    lease,
     disk === "quick" ? "" : `disk ${disk}`,
   ];
   return (
@@ -133,7 +130,8 @@ function ReplicaCard({ replica, replicas }: { readonly replica: ReplicaView; rea
       {...picks({ kind: "replica", id }, `Replica ${id}: ${label.filter((part) => part !== "").join(", ")}`)}
     >
       <DiskSign disk={disk} isWriting={isWriting} />
-      {client !== "" && life !== "down" && <Tag text={client} y={CARD.height + 6} />}
+      {note !== "" && <Tag text={note} y={CARD.height + 6} />}
+      {lease !== "" && <Tag text={lease} y={-5} class="lease" />}
     </Card>
   );
 }
@@ -151,11 +149,35 @@ function detailsOf({ promised, vote, register, executedUpTo }: ReplicaView): [st
   ];
 }
 
+function noteOf({ life, pending, isReading, clock }: ReplicaView): string {
+  const waiting = [...pending.map(({ text }) => text), ...(isReading ? ["read"] : [])];
+  const client =
+    life === "down" || waiting.length === 0
+      ? []
+      : [`client waits: ${shortened(waiting.join(", "), LONGEST_VOTE)}`];
+  return [...client, ...(clock === "slow" ? ["slow clock"] : [])].join(", ");
+}
+
+/** What is left of a lease, by the replica's own clock. */
+function leaseText({ role, leaseEnd = 0, clock = "right" }: ReplicaView): string {
+  const left = Math.round((leaseEnd - view.value.now) * rateOf(clock));
+  if (left <= 0) return "";
+  return role === "leader" ? `holds lease: ${left} ms` : `granted: ${left} ms`;
+}
+
 /** A note on the edge of a card. */
-function Tag({ text, y }: { readonly text: string; readonly y: number }) {
-  const width = pillWidth(text) - 14;
+function Tag({
+  text,
+  y,
+  class: kind = "",
+}: {
+  readonly text: string;
+  readonly y: number;
+  readonly class?: string;
+}) {
+  const width = pillWidth(text) - 6;
   return (
-    <g class="tag" transform={`translate(${CARD.width / 2} ${y})`}>
+    <g class={`tag ${kind}`} transform={`translate(${CARD.width / 2} ${y})`}>
       <rect x={-width / 2} y="-7.5" width={width} height="15" rx="7.5" />
       <text y="3.8">{text}</text>
     </g>
@@ -194,11 +216,11 @@ function passedOf(flight: Flight): number {
 function Flights() {
   const replicas = view.value.replicas.length;
   const messages = shownFlights(view.value).map((flight) => {
-    const { from, to, message } = flight;
+    const { from, to } = flight;
     return {
       flight,
       trip: { from, to, replicas, passed: passedOf(flight) },
-      label: labelOf(message),
+      label: labelOf(flight),
     };
   });
   const places = placeAll(messages);

@@ -2,6 +2,7 @@
 import type { Tour } from "../tour.js";
 import { COST, COUNTER, DISK, FROZEN, GAP, ROLES, VOTERS } from "./many-slots.js";
 import { CHOSEN, DUEL, LEARNED, PASSED_ON, SEEN, UNSEEN } from "./one-value.js";
+import { LEASE } from "./reads.js";
 
 export const TOURS: readonly Tour[] = [
   CHOSEN,
@@ -17,4 +18,5 @@ export const TOURS: readonly Tour[] = [
   ROLES,
   DISK,
   VOTERS,
+  LEASE,
 ];

@@ -2,6 +2,7 @@
 
 import type { Move } from "../moves.js";
 import {
+  anotherLeads,
   crash,
   each,
   hasExecuted,
@@ -26,8 +27,6 @@ const THREE = { replicas: 3, seed: 1, filled: 0 };
 
 const has = (id: number, slot: number, state: Cell["state"]) =>
   until(({ replicas }) => cellAt(replicas[id - 1]!, slot)?.state === state);
-
-const anotherLeads = until(({ replicas }) => replicas.some(({ id, role }) => id !== 1 && role === "leader"));
 
 export const COUNTER: Tour = {
   name: "counter",
