@@ -5,6 +5,8 @@ import { etcdProgram } from "../support/go-programs.js";
 import { helpIfAsked } from "../support/help.js";
 import { haproxy } from "./haproxy.js";
 import { kubernetes } from "./kubernetes/kubernetes.js";
+import { moveKubernetes } from "./moving/kubernetes.js";
+import { movePatroni } from "./moving/patroni.js";
 import { patroni } from "./patroni/patroni.js";
 import { grpcio } from "./python/grpcio.js";
 import { openstack } from "./python/openstack.js";
@@ -13,12 +15,22 @@ import { shells } from "./shells.js";
 import { type Program, Trial, type TrialOptions } from "./trial.js";
 
 /** `robustness` is first, because its build blocks this process. */
-const PROGRAMS: readonly Program[] = [robustness, kubernetes, patroni, openstack, grpcio, haproxy, shells];
+const PROGRAMS: readonly Program[] = [
+  robustness,
+  kubernetes,
+  patroni,
+  openstack,
+  grpcio,
+  haproxy,
+  shells,
+  moveKubernetes,
+  movePatroni,
+];
 
 const USAGE = `npm run test:programs -- [--quick] [--etcd] [PROGRAM...]
 
 Runs these programs, or only the given ones:
-${PROGRAMS.map(({ name, what }) => `  ${name.padEnd(12)}${what}`).join("\n")}
+${PROGRAMS.map(({ name, what }) => `  ${name.padEnd(17)}${what}`).join("\n")}
 
 Options:
   --quick   run the short form of each
@@ -41,7 +53,11 @@ function readArguments(): Choice {
     const unknown = positionals.find((word) => !names.includes(word));
     if (unknown !== undefined) throw new Error(`${unknown} is not one of the programs ${names.join(", ")}`);
     const programs = PROGRAMS.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
-    return { programs, isQuick: values.quick, isControl: values.etcd };
+    return {
+      programs: programs.filter(({ hasNoControl }) => !(values.etcd && hasNoControl)),
+      isQuick: values.quick,
+      isControl: values.etcd,
+    };
   } catch (error) {
     console.error(`Error: ${(error as Error).message}\nUsage: ${USAGE}`);
     process.exit(2);
@@ -67,6 +83,8 @@ async function tryProgram(
 helpIfAsked(USAGE);
 const { programs, isQuick, isControl } = readArguments();
 const etcd = isControl ? etcdProgram("etcd") : null;
+// A build would hold up the programs that are running.
+if (programs.some(({ hasNoControl }) => hasNoControl)) etcdProgram("etcd");
 const results = await Promise.all(programs.map((program) => tryProgram(program, { etcd, isQuick })));
 const passed = results.reduce((sum, result) => sum + result.passed, 0);
 const failed = results.reduce((sum, result) => sum + result.failed, 0);

@@ -6,6 +6,8 @@ import { until } from "../support/until.js";
 export interface Program {
   readonly name: string;
   readonly what: string;
+  /** It needs Synod, so `--etcd` leaves it out. */
+  readonly hasNoControl?: true;
   /** Rejects at the first step that fails, because each step builds on those before it. */
   readonly run: (trial: Trial) => Promise<void>;
 }
@@ -39,9 +41,9 @@ export class Trial {
     this.isQuick = isQuick;
   }
 
-  /** Starts three members, which are stopped when the trial ends. */
-  async startCluster(options: ClusterOptions = {}): Promise<RealCluster> {
-    const cluster = await RealCluster.start(3, {
+  /** Starts the members, which are stopped when the trial ends. */
+  async startCluster(options: ClusterOptions = {}, count = 3): Promise<RealCluster> {
+    const cluster = await RealCluster.start(count, {
       ...options,
       flags: [...TIMING, ...(options.flags ?? [])],
       ...(this.etcd === null ? {} : { command: [this.etcd] }),

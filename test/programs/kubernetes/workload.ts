@@ -43,6 +43,10 @@ export class Workload {
     });
   }
 
+  get created(): number {
+    return this.#created.length;
+  }
+
   async create(count: number): Promise<void> {
     const end = this.#next + count;
     const write = async (): Promise<void> => {

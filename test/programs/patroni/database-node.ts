@@ -14,7 +14,7 @@ export const TTL = 20;
 export const USER = "patroni";
 export const PREFIX = "/service/";
 
-function configuration(site: Site, name: string, port: number, endpoint: string): object {
+function configuration(site: Site, name: string, port: number, endpoint: string, isProxy: boolean): object {
   const at = (offset: number) => ({
     listen: `127.0.0.1:${port + offset}`,
     connect_address: `127.0.0.1:${port + offset}`,
@@ -23,7 +23,7 @@ function configuration(site: Site, name: string, port: number, endpoint: string)
   return {
     scope: "test",
     name,
-    etcd3: { host: endpoint, username: USER, password },
+    etcd3: { host: endpoint, username: USER, password, use_proxies: isProxy },
     restapi: at(1),
     watchdog: { mode: "off" },
     bootstrap: {
@@ -60,10 +60,10 @@ export class DatabaseNode {
     this.#file = join(site.folder, `${name}.yml`);
   }
 
-  /** The node is told of one member only, and discovers the others. */
-  static async create(site: Site, name: string, endpoint: string): Promise<DatabaseNode> {
+  /** The node is told of one member only, and discovers the others, unless the endpoint is a proxy. */
+  static async create(site: Site, name: string, endpoint: string, isProxy = false): Promise<DatabaseNode> {
     const node = new DatabaseNode(site, name, await freePorts([0, 1]));
-    writeFileSync(node.#file, JSON.stringify(configuration(site, name, node.#port, endpoint)));
+    writeFileSync(node.#file, JSON.stringify(configuration(site, name, node.#port, endpoint, isProxy)));
     return node;
   }
 

@@ -15,10 +15,10 @@ type Nodes = readonly DatabaseNode[];
 const FIRST_MEMBER = 0;
 const POLL = { timeoutMs: 180_000, everyMs: 500 };
 
-const logsOf = (nodes: Nodes): string =>
+export const logsOf = (nodes: Nodes): string =>
   nodes.map(({ name, log }) => [name, ...log.slice(-40)].join("\n")).join("\n\n");
 
-async function primaryOf(nodes: Nodes): Promise<DatabaseNode> {
+export async function primaryOf(nodes: Nodes): Promise<DatabaseNode> {
   const find = async (): Promise<DatabaseNode | null> => {
     for (const node of nodes) if (await node.isPrimary()) return node;
     return null;
@@ -34,13 +34,13 @@ async function allAnswer(nodes: Nodes, query: string, wanted: string): Promise<v
 }
 
 /** Writes at the primary, and waits until all nodes have it. */
-async function replicates(nodes: Nodes, word: string): Promise<void> {
+export async function replicates(nodes: Nodes, word: string): Promise<void> {
   await allAnswer([await primaryOf(nodes)], `update latest set word = '${word}'`, "UPDATE 1");
   await allAnswer(nodes, "select word from latest", word);
 }
 
 /** Patroni passes settings on through the store. */
-async function changeSetting(nodes: Nodes, workMemory: string): Promise<void> {
+export async function changeSetting(nodes: Nodes, workMemory: string): Promise<void> {
   await nodes[0]!.patronictl("edit-config", "--force", "--quiet", "--pg", `work_mem=${workMemory}`);
   await allAnswer(nodes, "show work_mem", workMemory);
 }
