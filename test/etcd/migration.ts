@@ -1,6 +1,9 @@
 // Moves the data of a real etcd to Synod, from snapshots and while it is written to. Synod must then answer like etcd.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
+import { pipeline } from "node:stream/promises";
 import { withConnection } from "../../src/cli/client/session.js";
 import { SynodSide } from "../../src/cli/migrate/synod-side.js";
 import { stepWith } from "../../src/server/backup/history.js";
@@ -302,17 +305,41 @@ async function forge(to: RealCluster, key: string): Promise<void> {
   });
 }
 
+/** Gives `use` an endpoint at which a put comes before every call, so that even a slow etcd never looks quiet. */
+async function whileWritten(etcd: Store, use: (endpoint: string) => Promise<void>): Promise<void> {
+  const [host, port] = etcd.endpoint.split(":");
+  async function* withPuts(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const piece of pieces) {
+      await etcd.put("busy");
+      yield piece;
+    }
+  }
+  const connections: Promise<unknown>[] = [];
+  const proxy = createServer((client) => {
+    const server = connect(Number(port), host!);
+    // The command may end its connection in any way.
+    connections.push(Promise.allSettled([pipeline(client, withPuts, server), pipeline(server, client)]));
+  });
+  await once(proxy.listen(0, host), "listening");
+  try {
+    await use(`${host}:${(proxy.address() as AddressInfo).port}`);
+    await Promise.all(connections);
+  } finally {
+    proxy.close();
+  }
+}
+
 async function opensNothing(from: RealCluster, to: RealCluster): Promise<void> {
   const [etcd, synod] = [new Store(from.endpoint(0)), new Store(to.endpoint(0))];
   await assertFails(migrate(to, to), /--from names a cluster of Synod/);
   await assertFails(migrate(from, from), /--endpoints must name the new cluster/);
 
-  // If this process is starved for a second, the cutover is right to go on. So the writes come from another one.
-  const writes = `for (;;) await fetch("http://${etcd.endpoint}/v3/kv/put", { method: "POST", body: '{"key":"YnVzeQ=="}' }).then((r) => r.text()).then(() => new Promise((go) => setTimeout(go, 20)))`;
-  const writer = start(process.execPath, ["--input-type=module", "--eval", writes]);
-  await until(async () => (await etcd.call("kv/range", ALL)) > 1);
-  await assertFails(migrate(from, to, "--cutover"), /etcd is still written to, last at the key "busy"/);
-  await writer.stop();
+  await whileWritten(etcd, (endpoint) =>
+    assertFails(
+      migrate(from, to, `--from=${endpoint}`, "--cutover"),
+      /still written to, last at the key "busy"/,
+    ),
+  );
 
   const follower = migrate(from, to);
   await follower.line("Caught up with etcd");

@@ -31,7 +31,8 @@ export class Cutover {
   readonly #migration: Migration;
   /** It does not wait for the writers to stop. */
   readonly #isForced: boolean;
-  #mayBeFrozen = false;
+  /** The last attempt to freeze etcd. */
+  #freezing: Promise<void> | null = null;
   #mayBeOpen = false;
 
   constructor(migration: Migration, isForced: boolean) {
@@ -46,8 +47,8 @@ export class Cutover {
     await this.#awaitQuiet();
     if (migration.isDone) return null;
     await this.#persist(() => {
-      this.#mayBeFrozen = true;
-      return etcd.setFrozen(true);
+      this.#freezing = etcd.setFrozen(true);
+      return this.#freezing;
     });
     const snapshot = await this.#persist(() => this.#copyRest());
     const keys = await this.#persist(() => this.#compare(snapshot));
@@ -63,9 +64,11 @@ export class Cutover {
   /** Lets etcd take writes again if that is safe. Returns what the operator must know about its state. */
   async giveUp(): Promise<string> {
     const { etcd, synod } = this.#migration.ports;
-    if (!this.#mayBeFrozen) return "Nothing was opened";
+    if (this.#freezing === null) return "Nothing was opened";
     if (this.#mayBeOpen || synod.progress.isDone)
       return "The new cluster may be open, so etcd still refuses writes. To find out, run this command again";
+    // After an interruption it may still be on its way.
+    await Promise.allSettled([this.#freezing]);
     try {
       await etcd.setFrozen(false);
       return "The new cluster is not open, and etcd takes writes again";
