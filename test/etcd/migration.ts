@@ -288,7 +288,7 @@ async function forge(to: RealCluster, key: string): Promise<void> {
     writeOut: "simple",
   } as const;
   await withConnection(flags, async ({ calls }) => {
-    const side = new SynodSide("Synod", calls, "--user");
+    const side = new SynodSide("Synod", calls);
     const { source, revision: after } = await side.refresh();
     const revision = after + 1;
     const bytes = Buffer.from(key);
@@ -332,6 +332,7 @@ async function whileWritten(etcd: Store, use: (endpoint: string) => Promise<void
 async function opensNothing(from: RealCluster, to: RealCluster): Promise<void> {
   const [etcd, synod] = [new Store(from.endpoint(0)), new Store(to.endpoint(0))];
   await assertFails(migrate(to, to), /--from names a cluster of Synod/);
+  await assertFails(migrate(from, to, "--from-cacert=missing.pem"), /^Error: etcd: .*missing\.pem/);
   await assertFails(migrate(from, from), /--endpoints must name the new cluster/);
 
   await whileWritten(etcd, (endpoint) =>

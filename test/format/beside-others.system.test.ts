@@ -92,7 +92,8 @@ for (const [system, name] of OTHERS) {
     const dataDir = join(scratch, "data");
     file(dataDir, name);
     const before = fingerprint(dataDir);
-    const sentence = new RegExp(`contains data of ${system} \\(.*: use another directory for Synod`);
+    const advice = system === "etcd" ? ".*: synod snapshot restore .*data.member.snap.db" : "";
+    const sentence = new RegExp(`contains data of ${system} \\(.*: use another directory for Synod${advice}`);
     assert.match(await refusal(dataDir), sentence);
     for (const state of ["new", "existing"] as const) {
       assert.match((await preflight(dataDir, state)) ?? "", sentence);

@@ -61,11 +61,7 @@ export function migrate(): Command {
     const flags = hasTimeout ? given : { ...given, commandTimeout: CALL_TIMEOUT_MS };
     await withConnection(flagsOfEtcd(flags), (from) =>
       withConnection(flags, (to) =>
-        run(
-          new EtcdSide("etcd", from.calls, "--from-user"),
-          new SynodSide("Synod", to.calls, "--user"),
-          flags,
-        ),
+        run(new EtcdSide("etcd", from.calls, "--from-"), new SynodSide("Synod", to.calls), flags),
       ),
     );
   });

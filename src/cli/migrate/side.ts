@@ -1,5 +1,5 @@
 // One of the two clusters of a migration. Rule: every failure names its cluster, and says whether waiting may help.
-import { ClientError, Compacted } from "../../client/api/errors.js";
+import { Compacted } from "../../client/api/errors.js";
 import type { Calls, Handling, Method, Service } from "../../client/calls/calls.js";
 import { isLoggedOut, isPassing, isWorthRepeating } from "../../client/calls/server-errors.js";
 import { notAllUpgraded } from "../../server/etcd/calls/errors.js";
@@ -38,13 +38,13 @@ export interface StreamOptions {
 export class Side {
   readonly name: string;
   readonly #calls: Calls;
-  /** The flag that says who logs in. */
-  readonly #userFlag: string;
+  /** How its flags for TLS and the user begin. */
+  readonly #flagStart: string;
 
-  constructor(name: string, calls: Calls, userFlag: string) {
+  constructor(name: string, calls: Calls, flagStart = "--") {
     this.name = name;
     this.#calls = calls;
-    this.#userFlag = userFlag;
+    this.#flagStart = flagStart;
   }
 
   /** For calls that may be repeated. Rejects with `SideFailed` or `Compacted`. */
@@ -121,7 +121,8 @@ export class Side {
   }
 
   #failure(error: unknown, mayLogIn = false): unknown {
-    if (!(error instanceof GrpcError || error instanceof ClientError)) return error;
+    // Errors with a message for users have a code, such as those of the client and of certificates.
+    if (!(error instanceof Error && "code" in error)) return error;
     const answer = [error, error.cause].find((each) => each instanceof GrpcError);
     const { message } = error;
     const mayPass =
@@ -130,8 +131,12 @@ export class Side {
       (answer !== undefined && (isPassing(answer) || /too many requests/.test(message))) ||
       message === notAllUpgraded().message;
     const isDenial = !mayLogIn && /user name is empty|permission denied|authentication failed/.test(message);
-    const advice = isDenial ? `; use ${this.#userFlag} with a user that has the role root` : "";
+    const advice = isDenial ? `; use --user with a user that has the role root` : "";
     const text = `${this.name}: ${message.replace(/^(etcdserver|synod): /, "")}${advice}`;
-    return new SideFailed(text, mayPass, answer?.code);
+    return new SideFailed(
+      text.replace(/--(?=user|cert|key|cacert|insecure-skip)/g, this.#flagStart),
+      mayPass,
+      answer?.code,
+    );
   }
 }

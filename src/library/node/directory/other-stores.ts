@@ -38,7 +38,7 @@ export async function otherStoreIn(path: string): Promise<string | null> {
 function adviceFor(other: OtherStore, path: string): string {
   const file = shellWord(join(path, "member", "snap", "db"));
   return other === ETCD
-    ? `which Synod does not use in place: move a running cluster with synod migrate, or convert a stopped one with: synod snapshot restore ${file} --data-dir NEW_DIR`
+    ? `which Synod does not use in place: use another directory for Synod. Move a running etcd with synod migrate, or a stopped one with: synod snapshot restore ${file} --data-dir NEW_DIR`
     : "which is not Synod's: use another directory for Synod";
 }
 
