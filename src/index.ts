@@ -72,6 +72,7 @@ export {
   type StorageFile,
   storageContract,
 } from "./library/replica/custom/storage.js";
+export type { LeaderLease } from "./library/replica/members/leader-settings.js";
 export { MemberError, type MemberErrorCode, MemberRemoved } from "./library/replica/members/member-error.js";
 export type { MemberStatus } from "./library/replica/members/member-status.js";
 export type { NewAddress, NewMember } from "./library/replica/members/requests.js";

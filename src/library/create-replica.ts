@@ -31,6 +31,7 @@ import { Seeker } from "./replica/discovery/seeker.js";
 import type { ServerOptions } from "./replica/engine/options.js";
 import type { PlaceFinder } from "./replica/own-place.js";
 import type { Network } from "./replica/ports.js";
+import { type LeaderLease, leaderOptionsOf } from "./replica/members/leader-settings.js";
 import { Replica } from "./replica/replica.js";
 import type { Logger } from "./replica/status.js";
 
@@ -119,6 +120,14 @@ export interface ReplicaOptions<Machine> {
   readonly heartbeatMs?: number | undefined;
   /** Milliseconds without a leader before an election. At least five times `heartbeatMs`. Default: 500. */
   readonly electionMs?: number | undefined;
+  /**
+   * Lets the leader answer linearizable reads without asking the others, such as `{ ms: 500 }`. This relies on the
+   * clocks, and after a crash the next leader waits for the lease to end. It applies to the whole cluster when a
+   * replica starts with another value than last time. Default: no lease.
+   */
+  readonly leaderLease?: LeaderLease | undefined;
+  /** From 0 to 1000: leadership moves to the replica with the highest priority that is fit to lead. Default: 0. */
+  readonly priority?: number | undefined;
   /** Milliseconds before `propose` and `read` time out. Default: 5000 plus twice `electionMs`. */
   readonly requestTimeoutMs?: number | undefined;
   /** For example a pino logger. Default: nothing is logged. */
@@ -173,6 +182,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
   const { machine, logger, metrics } = options;
   const tls =
     secrets === null ? sharing(options.tls ?? undefined, discovery?.hosts) : tlsFromSecrets(secrets);
+  const leaderOptions = leaderOptionsOf(options);
   if (metrics) checkRegistry(metrics);
   const cluster = defaultConfig(token, members, quorum, witness);
   const counters = networkCounters();
@@ -213,6 +223,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
     cluster,
     ...finding,
     about: checked.about,
+    leaderOptions,
     checkAddress: tcp === null ? undefined : (address) => void parseAddress(address, "address"),
     openStorage: embeddedStorage({
       ...checked,

@@ -11,6 +11,7 @@ import type { Logger } from "../../src/library/replica/status.js";
 import type { Disk } from "../../src/library/wal/disk.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import { DEFAULT_ALPHA, DEFAULT_DIGEST_INTERVAL } from "../../src/paxos/cluster/genesis.js";
+import type { LeaderOptions } from "../../src/paxos/cluster/roster.js";
 import type { QuorumRule } from "../../src/paxos/terms/quorum-sizes.js";
 import { PassingTime } from "../../src/testing/passing-time.js";
 import { diskOf } from "../../src/testing/virtual/disk.js";
@@ -38,6 +39,8 @@ export interface MemoryClusterOptions<C, R, Q, A> {
   readonly names?: ReadonlyMap<number, string>;
   /** The newest protocol version that each program knows, from its next start on. */
   readonly knownVersions?: ReadonlyMap<number, number>;
+  /** For each replica, from its next start on. */
+  readonly leaderOptions?: ReadonlyMap<number, LeaderOptions>;
   readonly logger?: (id: number) => Logger;
 }
 
@@ -104,6 +107,7 @@ export class MemoryCluster<C, R, Q, A> {
       tailBytes: this.#options.tailBytes ?? 1 << 20,
       snapshotBytes: this.#options.snapshotBytes ?? SNAPSHOT_BYTES,
       knownVersion: this.#options.knownVersions?.get(id),
+      leaderOptions: this.#options.leaderOptions?.get(id),
       logger: this.#options.logger?.(id),
     });
     const faults: string[] = [];

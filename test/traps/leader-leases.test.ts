@@ -100,7 +100,7 @@ test("a leader whose clock is slower than the bound allows gives a stale answer"
   assert.throws(() => cluster.read(1), /linearizableRead/);
 });
 
-test("F19 pause: time in which the leader was paused counts against its lease", () => {
+test("time in which the leader was paused counts against its lease", () => {
   const cluster = leased();
   cutOff(cluster, 1);
   cluster.now += T;
@@ -123,7 +123,7 @@ test("F19 accept: a granter accepts nothing from others, because that would be a
   assert.equal(cluster.core(2).promised, before);
 });
 
-test("F19 restart: a granter that restarts keeps to the longest grant that may be running", () => {
+test("F19 shorter: a granter that restarts keeps to the longest grant that may be running", () => {
   const cluster = leased();
   setTerms(cluster, { ms: 100, drift: 0.1 });
   cluster.run(100);
@@ -181,7 +181,7 @@ test("F19 released: an old handover does not end the grants of a later leader", 
   assert.equal(cluster.core(3).promised, cluster.core(2).ballot);
 });
 
-test("F19 quorum: a majority of grants is too few if phase-2 quorums are larger", () => {
+test("a majority of grants is too few if phase-2 quorums are larger", () => {
   const cluster = leased({
     replicas: 5,
     membership: membershipOf([1, 2, 3, 4, 5], { accept: 4, prepare: 2 }),
@@ -207,7 +207,7 @@ test("F19 voters: grants of former voters do not count", () => {
   failOver(cluster);
 });
 
-test("F19 recovery: a new leader does not use its lease until it knows what was chosen before", () => {
+test("a new leader does not use its lease until it knows what was chosen before", () => {
   const cluster = leased();
   cluster.propose(1, "y");
   cluster.pass(1, 2, "accept");

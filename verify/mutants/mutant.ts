@@ -10,6 +10,8 @@ export interface Mutant extends Edit {
   readonly tests?: string;
   /** For what has a simulator of its own: the program, which prints its verdict with `--json`. */
   readonly program?: string;
+  /** It can show only with leader leases, so the campaign has only runs with those. */
+  readonly hasLeaderLease?: boolean;
   /** Further changes, if a second check of the same rule would hide the first one. */
   readonly also?: readonly Edit[];
 }

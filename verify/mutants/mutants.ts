@@ -4,6 +4,7 @@ import { AUTH_MUTANTS } from "./auth-mutants.js";
 import { DIGEST_MUTANTS } from "./digest-mutants.js";
 import { DISCOVERY_MUTANTS } from "./discovery-mutants.js";
 import { ELECTION_MUTANTS } from "./election-mutants.js";
+import { LEADER_LEASE_MUTANTS } from "./leader-lease-mutants.js";
 import { LEASE_MUTANTS } from "./lease-mutants.js";
 import { MEMBERS_MUTANTS } from "./members-mutants.js";
 import type { Mutant } from "./mutant.js";
@@ -30,6 +31,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SNAPSHOT_MUTANTS,
   ...DIGEST_MUTANTS,
   ...LEASE_MUTANTS,
+  ...LEADER_LEASE_MUTANTS,
   ...SESSION_MUTANTS,
   ...WATCH_MUTANTS,
   ...STEP_MUTANTS,

@@ -51,6 +51,7 @@ function argumentsFor(
     return [
       join(directory, "dist/verify/mutants/until-broken.js"),
       ...[walks, firstSeed, lastSeed].map(String),
+      ...(mutant?.hasLeaderLease ? ["--leases"] : []),
     ];
   }
   // The copy has no tests.

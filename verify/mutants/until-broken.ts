@@ -1,7 +1,7 @@
 // The campaign, in a scratch copy; it does not know which bug is planted. It stops at the first failure. Each round has
 // random walks over the bare core, which find races of the protocol fastest, and one seed of the simulator. The network
-// over TCP, which no simulation includes, is tested once. Arguments: walks, first seed, last seed. The last line of the
-// output is a `Found`.
+// over TCP, which no simulation includes, is tested once. Arguments: walks, first seed, last seed, and `--leases` for
+// nothing but seeds with leader leases. The last line of the output is a `Found`.
 
 import { NETWORK_CONTRACT } from "../../src/library/replica/network-contract.js";
 import { TcpLab } from "../../test/support/tcp-lab.js";
@@ -16,6 +16,7 @@ export interface Found {
 }
 
 const [walks = 0, first = 1, last = 0] = process.argv.slice(2).map(Number);
+const hasLeases = process.argv.includes("--leases");
 
 /** Each kind of run finds most of its bugs early, so no kind should wait until another has finished. */
 const ROUNDS = last - first + 1;
@@ -25,9 +26,9 @@ const TCP_ROUND = Math.min(6, ROUNDS - 1);
 async function campaign(): Promise<Found> {
   for (let round = 0; round < ROUNDS; round += 1) {
     const found =
-      walkAll(walksOf(round)) ??
+      walkAll(hasLeases ? [] : walksOf(round)) ??
       (await simulate(first + round)) ??
-      (round === TCP_ROUND ? await overTcp() : null);
+      (round === TCP_ROUND && !hasLeases ? await overTcp() : null);
     if (found !== null) return found;
   }
   return { by: null, violation: null };
@@ -55,8 +56,8 @@ function walkAll(seeds: readonly number[]): Found | null {
 }
 
 async function simulate(seed: number): Promise<Found | null> {
-  const { violation } = await runSeed(seed);
-  return violation === null ? null : { by: `seed ${seed}`, violation };
+  const { violation } = await runSeed(seed, 0, hasLeases);
+  return violation === null ? null : { by: `seed ${seed}${hasLeases ? " with leases" : ""}`, violation };
 }
 
 async function overTcp(): Promise<Found | null> {

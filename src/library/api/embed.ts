@@ -2,6 +2,7 @@
 // files.
 
 /// <reference lib="esnext.disposable" preserve="true" />
+import type { LeaderLease } from "../replica/members/leader-settings.js";
 import type { MemberStatus } from "../replica/members/member-status.js";
 import type { NewAddress, NewMember } from "../replica/members/requests.js";
 import type { ProposeOptions, ReadOptions, ReadyOptions, Replica } from "../replica/replica.js";
@@ -47,8 +48,8 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
   ): AsyncIterableIterator<Result>;
   /**
    * Answers a query. Reads are linearizable: the answer includes every command that was answered before the call. With
-   * `local` it comes from this replica's state, which may be behind. Rejects with `Unavailable`, `Overloaded`,
-   * `Closed`, or an error of the machine's `query`.
+   * `local` it comes from this replica's state, which may be behind; with `maxAgeMs`, by no more than that. Rejects
+   * with `Unavailable`, `Overloaded`, `Closed`, or an error of the machine's `query`.
    */
   read(query: Query, options?: ReadOptions): Promise<Answer>;
   /**
@@ -109,6 +110,13 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
    * be more than there are voters. Without either, both are majorities. Rejects with `MemberError` if that cannot work.
    */
   changeQuorums(quorums: { readonly accept?: number; readonly prepare?: number }): Promise<void>;
+  /**
+   * Changes the lease with which the leader answers linearizable reads alone; `{ ms: 0 }` turns it off. This and
+   * `changePriority` reject with `MemberError` while a member runs Synod 0.2.0.
+   */
+  changeLeaderLease(lease: LeaderLease): Promise<void>;
+  /** Changes the priority of a member, from 0 to 1000. Leadership moves to the highest one that is fit to lead. */
+  changePriority(id: number, priority: number): Promise<void>;
   /** Hands over leadership, waits up to a second for pending commands, and frees the port and the data directory. */
   close(): Promise<void>;
   /** The same as `close`, for `await using`. */
@@ -164,6 +172,8 @@ export function embed<Command, Result, Query, Answer>(
     removeMember: (id) => replica.removeMember(id),
     updateMember: (id, to) => replica.updateMember(id, to),
     changeQuorums: (quorums) => replica.changeQuorums(quorums),
+    changeLeaderLease: (lease) => replica.changeLeaderLease(lease),
+    changePriority: (id, priority) => replica.changePriority(id, priority),
     close: () => replica.close(),
     [Symbol.asyncDispose]: () => replica.close(),
     on: (name, listener) => {

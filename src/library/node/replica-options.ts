@@ -36,6 +36,8 @@ const OPTIONS = [
   "peerUrls",
   "heartbeatMs",
   "electionMs",
+  "leaderLease",
+  "priority",
   "requestTimeoutMs",
   "logger",
   "metrics",

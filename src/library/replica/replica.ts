@@ -31,6 +31,7 @@ import { RosterWatch } from "./engine/roster-watch.js";
 import { Running } from "./engine/running.js";
 import { Ousted } from "./health/ousted-file.js";
 import { othersThan } from "./members/known-peers.js";
+import type { LeaderLease } from "./members/leader-settings.js";
 import { MemberRemoved } from "./members/member-error.js";
 import { listMembers, type MemberStatus } from "./members/member-status.js";
 import type { NewAddress, NewMember } from "./members/requests.js";
@@ -77,6 +78,11 @@ export interface ReadOptions {
   readonly signal?: CancelSignal | undefined;
   /** Answers from this replica's state without asking a majority: faster, but the state may be behind. */
   readonly local?: boolean | undefined;
+  /**
+   * Answers from this replica's state if that is known to have every command that was answered this many milliseconds
+   * ago. Otherwise the read is linearizable.
+   */
+  readonly maxAgeMs?: number | undefined;
 }
 
 export interface AskOptions {
@@ -117,6 +123,7 @@ export class Replica<C, R, Q, A> {
   #closing: Promise<void> | null;
   #failure: Error | null;
   #faults: number;
+  #isRefreshing = false;
   #tellCrashed: (error: Error) => void;
   /** Resolves when the replica had to stop by itself, with the reason; a program then ends with status 1. */
   readonly crashed: Promise<Error>;
@@ -318,6 +325,8 @@ export class Replica<C, R, Q, A> {
       if (this.#phase.machine instanceof WitnessMachine) throw this.#phase.machine.refusal;
       // The caller may change it before it is answered.
       const asked = this.#phase.machine?.sharesNothing === true ? query : copyOf(query);
+      if (options.maxAgeMs !== undefined && this.#isRecent(options))
+        return this.#readHere(asked, options.signal);
       if (options.local === true) return this.#readHere(asked, options.signal);
       return this.#reads.read(asked, this.options.clock.now(), options.signal);
     } catch (error) {
@@ -330,6 +339,28 @@ export class Replica<C, R, Q, A> {
     this.#checkOpen();
     if (this.#phase.machine instanceof WitnessMachine) return;
     await this.#reads.read(NO_QUERY as Q, this.options.clock.now(), signal);
+  }
+
+  /** Past half the age, the replica catches up in the background, so that frequent readers never wait. */
+  #isRecent({ maxAgeMs, local }: ReadOptions): boolean {
+    if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0)) {
+      const shown = typeof maxAgeMs === "number" ? maxAgeMs : JSON.stringify(maxAgeMs);
+      throw new TypeError(`maxAgeMs must be a number of milliseconds, 0 or more, not ${shown}`);
+    }
+    if (local === true) throw new TypeError("give either local or maxAgeMs, not both");
+    if (this.#execution === null || !this.isReadable) return false;
+    const now = this.clock.now();
+    const age = this.#reads.ageOf(this.#execution.appliedUpTo, now);
+    if (age >= maxAgeMs) return false;
+    if (age > maxAgeMs / 2 && !this.#isRefreshing) {
+      this.#isRefreshing = true;
+      // If it fails, the state gets too old, and the next reader is told why.
+      const ended = () => {
+        this.#isRefreshing = false;
+      };
+      this.#reads.catchUp(now).then(ended, ended);
+    }
+    return true;
   }
 
   async #readHere(query: Q, signal: CancelSignal | undefined): Promise<A> {
@@ -431,6 +462,16 @@ export class Replica<C, R, Q, A> {
     await memberPath.changeQuorums(this, quorums);
   }
 
+  async changeLeaderLease(lease: LeaderLease): Promise<void> {
+    this.#checkOpen();
+    await memberPath.changeLeaderLease(this, lease);
+  }
+
+  async changePriority(id: number, priority: number): Promise<void> {
+    this.#checkOpen();
+    await memberPath.changePriority(this, id, priority);
+  }
+
   /** The leader, as far as this replica knows; 0: none. */
   get leader(): ReplicaId {
     return this.#phase.leader;
@@ -486,6 +527,7 @@ export class Replica<C, R, Q, A> {
         `replica ${to} did not take over in time, and replica ${phase.leader} leads instead`,
       );
     }
+    void this.#rosterWatch?.preferred.tellChosen();
   }
 
   /** False once it is closing or has stopped. */

@@ -25,6 +25,8 @@ export interface ReplicaStatus {
   readonly members: readonly { readonly id: ReplicaId; readonly address: string }[];
   /** To accept commands and confirm linearizable reads, and to prepare, which is to elect a leader. */
   readonly quorums: { readonly accept: QuorumStatus; readonly prepare: QuorumStatus };
+  /** Missing if leases are off. `isHeld`: this replica leads, and would answer a read now without asking anyone. */
+  readonly leaderLease?: { readonly ms: number; readonly drift: number; readonly isHeld: boolean };
   /** Size of the log on disk in bytes. */
   readonly logBytes: number;
   /** Whether this replica serves reads: it has joined its cluster, and is neither fenced nor being rebuilt. */

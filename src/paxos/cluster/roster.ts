@@ -19,6 +19,12 @@ const FIRST_VERSION = 4;
  */
 export type MemberGoal = "voter" | "learner" | "gone";
 
+/** What a member's options say about leadership. A lease of 0 ms is none. */
+export interface LeaderOptions {
+  readonly lease?: LeaseTerms;
+  readonly priority?: number;
+}
+
 export interface Member {
   readonly id: ReplicaId;
   /** The disk that the id belongs to, 32 hex digits; missing until the member has started for the first time. */
@@ -35,6 +41,10 @@ export interface Member {
   readonly replaces?: ReplicaId;
   /** It has no state (W1). A member that replaces a witness is one, too. */
   readonly isWitness?: boolean;
+  /** Leadership moves to the highest (E7). Missing: 0. */
+  readonly priority?: number;
+  /** Its options at its last start, so that a restart with the same ones undoes no later change. */
+  readonly startedWith?: LeaderOptions;
 }
 
 export interface Roster {

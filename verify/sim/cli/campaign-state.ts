@@ -17,6 +17,8 @@ export interface CampaignState {
   next: number;
   open: number[];
   readonly sums: Sums;
+  /** Its runs have leader leases. */
+  readonly leases?: true;
 }
 
 /** The folders whose code a run executes. */

@@ -6,7 +6,7 @@ import { reachedOf, type Sums, shortcomings } from "./campaign-sums.js";
 const SHOWN_VIOLATIONS = 20;
 const SHOWN_RAREST = 5;
 
-export function summaryOf(sums: Sums, seeds: string, workers: number): string {
+export function summaryOf(sums: Sums, seeds: string, workers: number, leases = false): string {
   const { cpuSeconds, virtualMs, least } = sums;
   const perMinute = virtualMs / 3_600_000 / (cpuSeconds / 60);
   const passed = sums.seeds - sums.broken.length;
@@ -34,7 +34,7 @@ export function summaryOf(sums: Sums, seeds: string, workers: number): string {
     ...reachability(sums),
     ...shortcomings(sums),
     `${passed} passed, ${sums.broken.length} failed`,
-    ...sums.broken.slice(0, SHOWN_VIOLATIONS).flatMap(replays),
+    ...sums.broken.slice(0, SHOWN_VIOLATIONS).flatMap((broken) => replays(broken, leases)),
   ].join("\n");
 }
 
@@ -58,8 +58,8 @@ function counted(counts: readonly (readonly [string, number])[]): string {
   return counts.map(([name, times]) => `${name} ${times}`).join(", ") || "nothing";
 }
 
-function replays({ seed, scenario }: Sums["broken"][number]): string[] {
-  const whole = `replay: npm run sim -- --seed ${seed} --trace`;
+function replays({ seed, scenario }: Sums["broken"][number], leases: boolean): string[] {
+  const whole = `replay: npm run sim -- ${leases ? "--leases " : ""}--seed ${seed} --trace`;
   if (scenario === null) return [whole];
   return [whole, `replay the minimal scenario: npm run sim -- --scenario ${scenario} --trace`];
 }

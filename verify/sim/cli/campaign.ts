@@ -82,7 +82,7 @@ export class Campaign {
       for (const signal of ["SIGINT", "SIGTERM"] as const) process.off(signal, stop);
     }
     this.#save();
-    console.log(summaryOf(sums, this.#seeds, this.#options.workers));
+    console.log(summaryOf(sums, this.#seeds, this.#options.workers, this.#state.leases));
     if (sums.broken.length > 0 || shortcomings(sums).length > 0) return 1;
     if (!this.#isStopped) return 0;
     console.log(stateFile === null ? "stopped" : `stopped; run the same command to resume from ${stateFile}`);
@@ -148,7 +148,11 @@ export class Campaign {
   #order(worker: Worker, seed: number): void {
     this.#running.add(seed);
     const shrinks = this.#state.sums.broken.length < SHRUNK_VIOLATIONS;
-    const order: SeedOrder = { seed, shrinkSeconds: shrinks ? SHRINK_SECONDS : 0 };
+    const order: SeedOrder = {
+      seed,
+      shrinkSeconds: shrinks ? SHRINK_SECONDS : 0,
+      leases: this.#state.leases === true,
+    };
     worker.postMessage(order);
   }
 

@@ -5,10 +5,10 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 import { CommandFailed } from "../../../src/cli/failures.js";
-import { drawSchedule } from "../runs/draw-schedule.js";
 import { Campaign, type CampaignOptions } from "./campaign.js";
 import { newState, readState } from "./campaign-state.js";
 import { checkFile } from "./check-file.js";
+import { scheduleOf } from "./seed-outcome.js";
 import { showSeed } from "./show-seed.js";
 import { readScenario, runOne, type SingleRun } from "./single-run.js";
 
@@ -31,6 +31,7 @@ interface Options {
   readonly workers: number;
   readonly trace?: boolean;
   readonly show?: boolean;
+  readonly leases?: true;
 }
 
 function wholeNumber(text: string): number {
@@ -73,6 +74,7 @@ const program = new Command("npm run sim --")
   .option("--shrink [file]", "single run that fails: reduce it to a minimal scenario and write that")
   .option("--seeds <a-b>", "run all seeds from a to b on all cores", seedRange)
   .option("--hours <h>", "run new seeds on all cores for this many hours", hours)
+  .option("--leases", "with seeds: turn on leader leases, with clocks that drift up to the bound")
   .option("--state [file]", "many runs: resume where the same command was stopped or killed")
   .option("--failures <directory>", "directory for the scenarios of failed seeds", "sim-failures")
   .option("--check <file>", "check whether a history (JSON lines) is linearizable")
@@ -95,23 +97,35 @@ async function main(): Promise<number> {
   const isOne = seed !== undefined || scenario !== undefined;
   const isMany = seeds !== undefined || options.hours !== undefined;
   const isMixed = (isOfOne && !isOne) || (options.state !== undefined && !isMany);
-  const cannotShow = options.show && (seed === undefined || isOfOne);
-  if (chosen !== 1 || isMixed || cannotShow) throw new CommanderError(2, "synod.usage", USAGE);
+  const cannotShow = options.show && (seed === undefined || isOfOne || options.leases);
+  const hasNoSeed = options.leases && seed === undefined && !isMany;
+  if (chosen !== 1 || isMixed || cannotShow || hasNoSeed) throw new CommanderError(2, "synod.usage", USAGE);
   if (options.show) return showSeed(seed!).then(() => 0);
   if (check !== undefined) return checkFile(check);
   return isOne ? runOne(singleRun(options), SHRINK_SECONDS) : new Campaign(campaignOf(options)).run();
 }
 
-function campaignOf({ seeds, hours: time, state, workers, failures }: Options): CampaignOptions {
+function campaignOf({ seeds, hours: time, state, workers, failures, leases }: Options): CampaignOptions {
   // Each campaign with --hours gets new seeds, which follow from the time at which it starts.
   const [first, last] = seeds ?? [Math.floor(Date.now() / 1000) * 1000, null];
   const stateFile = state === undefined ? null : state === true ? join(failures, "campaign.json") : state;
   const kept = stateFile === null ? null : readState(stateFile, seeds ?? null);
   const seconds = time === undefined ? Number.POSITIVE_INFINITY : time * 3600;
-  return { state: kept ?? newState(first, last), stateFile, seconds, workers, failures };
+  if (kept !== null && kept.leases !== leases) {
+    throw new CommandFailed(
+      `${stateFile} is the state of a campaign ${leases ? "without" : "with"} --leases`,
+    );
+  }
+  return {
+    state: kept ?? { ...newState(first, last), ...(leases && { leases }) },
+    stateFile,
+    seconds,
+    workers,
+    failures,
+  };
 }
 
-function singleRun({ seed, scenario, trace, history, save, shrink, failures }: Options): SingleRun {
+function singleRun({ seed, scenario, trace, history, save, shrink, failures, leases }: Options): SingleRun {
   const files = {
     ...(history === undefined ? {} : { historyFile: history }),
     ...(save === undefined ? {} : { saveFile: save }),
@@ -120,8 +134,14 @@ function singleRun({ seed, scenario, trace, history, save, shrink, failures }: O
     shrink === undefined ? {} : { shrunkFile: shrink === true ? join(failures, name) : shrink };
   const isTraced = trace === true;
   if (seed !== undefined) {
-    const names = { name: `seed ${seed}`, replay: `--seed ${seed}` };
-    return { schedule: drawSchedule(seed), ...names, isTraced, ...files, ...shrunk(`seed-${seed}.scenario`) };
+    const names = { name: `seed ${seed}`, replay: `${leases ? "--leases " : ""}--seed ${seed}` };
+    return {
+      schedule: scheduleOf(seed, leases === true),
+      ...names,
+      isTraced,
+      ...files,
+      ...shrunk(`seed-${seed}.scenario`),
+    };
   }
   const path = scenario!;
   const names = { name: path, replay: `--scenario ${path}` };

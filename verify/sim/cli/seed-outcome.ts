@@ -1,5 +1,5 @@
 // Runs a seed or a schedule in the simulator, and returns the result as plain data, so that a worker can send it.
-import { drawFirst, drawSchedule, isDefaultProfile } from "../runs/draw-schedule.js";
+import { drawFirst, drawSchedule, isDefaultProfile, withLeaderLease } from "../runs/draw-schedule.js";
 import { type RunResult, simulate } from "../runs/run.js";
 import { scenarioText } from "../runs/scenario-text.js";
 import type { Schedule } from "../runs/schedule.js";
@@ -66,13 +66,19 @@ export function outcomeOf(result: RunResult): RunOutcome {
   return { ...rest, reached: Object.fromEntries(reached) };
 }
 
+/** `leases`: with leader leases. */
+export function scheduleOf(seed: number, leases: boolean): Schedule {
+  return leases ? withLeaderLease(drawSchedule(seed)) : drawSchedule(seed);
+}
+
 /** `shrinkSeconds` is how long to shrink a failed run; 0: not at all. */
-export async function runSeed(seed: number, shrinkSeconds = 0): Promise<SeedOutcome> {
-  const { schedule, later } = drawFirst(seed);
+export async function runSeed(seed: number, shrinkSeconds = 0, leases = false): Promise<SeedOutcome> {
+  const { schedule: first, later } = drawFirst(seed);
+  const schedule = leases ? withLeaderLease(first) : first;
   const begun = performance.now();
   const result = await simulate({ schedule, later, drain });
   const ms = performance.now() - begun;
   const shrinks = result.violation !== null && shrinkSeconds > 0;
-  const scenario = shrinks ? await shrunkScenario(drawSchedule(seed), result, shrinkSeconds) : null;
+  const scenario = shrinks ? await shrunkScenario(scheduleOf(seed, leases), result, shrinkSeconds) : null;
   return { ...outcomeOf(result), ms, isDefault: isDefaultProfile(schedule), scenario };
 }

@@ -6,12 +6,13 @@ export interface SeedOrder {
   readonly seed: number;
   /** How long to shrink a failed run; 0: not at all. */
   readonly shrinkSeconds: number;
+  readonly leases: boolean;
 }
 
 const port = parentPort;
 if (port === null) throw new Error("worker.ts must be started by a campaign");
-port.on("message", ({ seed, shrinkSeconds }: SeedOrder) => {
-  runSeed(seed, shrinkSeconds).then(
+port.on("message", ({ seed, shrinkSeconds, leases }: SeedOrder) => {
+  runSeed(seed, shrinkSeconds, leases).then(
     (outcome) => port.postMessage(outcome),
     // An error outside any replica is a bug in the simulator, so the campaign must stop and report it.
     (error: Error) => {

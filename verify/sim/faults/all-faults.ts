@@ -1,6 +1,7 @@
 // All kinds of faults by name: schedules refer to these names, and a full campaign must have used every kind.
 import { DAMAGE_FAULTS, DISK_FAULTS } from "./disk-faults.js";
 import type { Fault } from "./fault.js";
+import { LEASE_FAULTS } from "./lease-faults.js";
 import { MEMBER_CHANGES } from "./member-changes.js";
 import { NETWORK_FAULTS } from "./network-faults.js";
 import { PROCESS_FAULTS } from "./process-faults.js";
@@ -15,7 +16,10 @@ export const ALL_FAULTS: readonly Fault[] = [
   ...MEMBER_CHANGES,
 ];
 
+/** With those that only runs with leader leases have. */
+export const NAMED_FAULTS: readonly Fault[] = [...ALL_FAULTS, ...LEASE_FAULTS];
+
 /** Null: there is no fault with that name. */
 export function faultNamed(name: string): Fault | null {
-  return ALL_FAULTS.find((fault) => fault.name === name) ?? null;
+  return NAMED_FAULTS.find((fault) => fault.name === name) ?? null;
 }

@@ -4,6 +4,7 @@ import { Random } from "../../../src/base/random.js";
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
 import { ALL_FAULTS } from "../faults/all-faults.js";
 import { DAMAGE_FAULTS } from "../faults/disk-faults.js";
+import { LEASE_FAULTS, QUORUM_CHANGE } from "../faults/lease-faults.js";
 import { MEMBER_CHANGES } from "../faults/member-changes.js";
 import { ROT_FAULTS } from "../faults/rot-faults.js";
 import { Requests } from "../world/requests.js";
@@ -40,6 +41,8 @@ const CHANGE_MS = 1500;
 /** Share of the seeds in which the cluster has a witness, and how many members it then has at first. */
 const WITNESSES = 0.2;
 const WITH_WITNESS = [3, 5] as const;
+/** Mean time between two of the faults that runs with leader leases add. */
+const LEASE_FAULT_MS = 1500;
 /** Seeds of faults and clients are below this: they are short, because people type them. */
 const SEEDS = 1_000_000;
 
@@ -76,6 +79,25 @@ export function drawSchedule(seed: number, length = LENGTH_MS, until = Number.PO
   const healing = random.below(SEEDS);
   const others = { holders: HOLDERS, watching: WATCHING, repeating: REPEATING };
   return { seed, replicas, witness, damageable, end, goesOn, healing, ...others, faults, operations };
+}
+
+/** The same run with leader leases, and with the faults that are dangerous for them. */
+export function withLeaderLease(schedule: Schedule): Schedule {
+  const random = new Random(schedule.seed + 2 ** 39);
+  // With other quorums, a damaged disk or state can be more than the cluster tolerates.
+  const isIntact = schedule.damageable.length === 0 && !schedule.faults.some(isRot);
+  const kinds = LEASE_FAULTS.filter((fault) => isIntact || fault !== QUORUM_CHANGE);
+  const faults = [...schedule.faults];
+  const draw = () => Math.ceil(LEASE_FAULT_MS * (0.5 + random.next()));
+  for (let at = BEGIN_MS + draw(); at <= schedule.end; at += draw()) {
+    const fault = kinds[random.below(kinds.length)]!.name;
+    faults.push({ at, fault, duration: 300 + random.below(900), seed: random.below(SEEDS) });
+  }
+  return { ...schedule, hasLeaderLease: true, faults: faults.sort((a, b) => a.at - b.at) };
+}
+
+function isRot({ fault }: FaultLine): boolean {
+  return ROT_FAULTS.some(({ name }) => name === fault);
 }
 
 /**

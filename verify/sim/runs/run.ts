@@ -14,12 +14,15 @@ import { outliveChanges, outliveLosses } from "../trials/gone-for-good.js";
 import { HealedCore } from "../trials/healed-core.js";
 import { drawHealing, heal } from "../trials/healing.js";
 import { formInVain } from "../trials/lost-forming.js";
+import { restoreMajorities } from "../trials/majorities.js";
 import { probe } from "../trials/probes.js";
 import { demandProgress, isLeftAlone } from "../trials/progress.js";
 import { settleStates } from "../trials/settle-states.js";
 import { Client } from "../world/client.js";
+import { DeposedReader } from "../world/deposed-reader.js";
 import { form } from "../world/forming.js";
 import { KeyMover } from "../world/key-mover.js";
+import { changeLease, skewClocks } from "../world/leader-lease.js";
 import { LeaseHolder } from "../world/lease-holder.js";
 import { GUARDED, LockUser } from "../world/lock-user.js";
 import { RepeatingClient } from "../world/repeating-client.js";
@@ -145,7 +148,10 @@ class Run {
     await formInVain(this.world);
     if (this.world.violation === null) await keepBusy(this.world);
     if (this.world.violation !== null) return;
+    const { hasLeaderLease } = this.schedule;
+    if (hasLeaderLease) skewClocks(this.world);
     const isFormed = await form(this.world);
+    if (hasLeaderLease) changeLease(this.world, new Random(this.schedule.seed + 2 ** 41), false);
     if (this.world.violation === null && !isFormed) this.#fail("the cluster does not form");
   }
 
@@ -157,6 +163,7 @@ class Run {
     const { world, disturbance } = this;
     const { end, goesOn } = this.schedule;
     disturbance.start();
+    const reader = this.schedule.hasLeaderLease ? new DeposedReader(world, this.history) : null;
     for (const holder of this.holders) holder.start();
     for (const user of this.lockUsers) user.start();
     this.mover.start();
@@ -168,6 +175,7 @@ class Run {
       await world.run(world.queue.now + 1000);
     }
     disturbance.stop();
+    reader?.stop();
     for (const holder of this.holders) holder.stop();
     for (const user of this.lockUsers) user.stop();
     this.mover.stop();
@@ -202,6 +210,7 @@ class Run {
     await settleStates(core);
     if (healing.isAmidChanges) await outliveChanges(core, random);
     this.recoveryMs = core.isOver ? 0 : await demandProgress(core, healing);
+    if (!core.isOver && isLeftAlone(healing) && this.schedule.hasLeaderLease) await restoreMajorities(core);
     if (!core.isOver && isLeftAlone(healing)) await probe(core, random);
     if (!core.isOver && isLeftAlone(healing)) await outliveLosses(core, random);
   }

@@ -1,6 +1,6 @@
 // Schedules as text, so that people can keep, read and change them: a header, then a line for each fault and each
 // operation. Rule: parsing gives back exactly what was written, so a scenario written from a seed runs like that seed.
-import { ALL_FAULTS, faultNamed } from "../faults/all-faults.js";
+import { faultNamed, NAMED_FAULTS } from "../faults/all-faults.js";
 import { parseRequestText, RequestTextError, requestText } from "./request-text.js";
 import type { FaultLine, OperationLine, Schedule } from "./schedule.js";
 
@@ -40,7 +40,7 @@ interface Setting<Value> {
   readonly absent?: Value;
 }
 
-type Header = Omit<Schedule, "faults" | "operations">;
+type Header = Required<Omit<Schedule, "faults" | "operations">>;
 
 const seconds: Pick<Setting<number>, "text" | "parse" | "is"> = {
   text: (ms) => `${(ms / 1000).toFixed(3)} s`,
@@ -99,6 +99,13 @@ const SETTINGS: { readonly [Name in keyof Header]: Setting<Header[Name]> } = {
     is: `a number up to ${MOST_CLIENTS}`,
     absent: 0,
   },
+  hasLeaderLease: {
+    word: "leader-lease",
+    text: () => "on",
+    parse: (text) => (text === "on" ? true : null),
+    is: "on",
+    absent: false,
+  },
 };
 const NAMES = Object.keys(SETTINGS) as (keyof Header)[];
 /** The value of this setting may be null; elsewhere, null means that the text is not valid. */
@@ -124,9 +131,10 @@ function listOf(text: string): number[] | null {
 }
 
 export function scenarioText({ schedule, breaks }: Scenario): string {
+  const header: Header = { hasLeaderLease: false, ...schedule };
   const setting = <Name extends keyof Header>(name: Name): string => {
     const { word, text } = SETTINGS[name];
-    return `${word.padEnd(9)} ${text(schedule[name])}`;
+    return `${word.padEnd(9)} ${text(header[name])}`;
   };
   const lines = [
     ...schedule.faults.map((line) => ({ at: line.at, text: faultText(line) })),
@@ -136,7 +144,7 @@ export function scenarioText({ schedule, breaks }: Scenario): string {
   return `${[
     "# Replay it: npm run sim -- --scenario FILE, with --trace for a line for every event.",
     `breaks    ${breaks === null ? NOTHING : breaks.replace(/\s+/g, " ")}`,
-    ...NAMES.filter((name) => schedule[name] !== SETTINGS[name].absent).map(setting),
+    ...NAMES.filter((name) => header[name] !== SETTINGS[name].absent).map(setting),
     "",
     ...lines.map(({ at, text }) => `${time(at)}  ${text}`),
   ].join("\n")}\n`;
@@ -181,8 +189,10 @@ export function parseScenario(text: string): Scenario {
     NAMES.map((name) => [name, setting(SETTINGS[name].word, SETTINGS[name].absent)]),
   );
   const byTime = (a: { at: number }, b: { at: number }) => a.at - b.at;
+  const { hasLeaderLease, ...always } = header as unknown as Header;
   const schedule = {
-    ...(header as unknown as Header),
+    ...always,
+    ...(hasLeaderLease && { hasLeaderLease }),
     faults: faults.sort(byTime),
     operations: operations.sort(byTime),
   };
@@ -214,7 +224,7 @@ function faultOf(at: number, text: string, number: number): FaultLine {
     );
   }
   if (faultNamed(fault) === null) {
-    const names = ALL_FAULTS.map(({ name }) => name).join("; ");
+    const names = NAMED_FAULTS.map(({ name }) => name).join("; ");
     throw new ScenarioFormatError(number, `there is no fault ${fault}; there are ${names}`);
   }
   return { at, fault, duration: Number(duration), seed: Number(seed) };

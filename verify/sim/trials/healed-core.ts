@@ -32,6 +32,8 @@ export class HealedCore {
   readonly #watching: readonly WatchingClient[];
   /** The data is beyond repair, so nothing more can be demanded. */
   isExcused: boolean;
+  /** Every demand gets this much more time, because a grant of a leader lease may have to end first. */
+  patienceMs: number;
   /** How often damage in free slots had been healed when the current probe began. */
   #voids: number;
 
@@ -50,6 +52,7 @@ export class HealedCore {
     this.#requests = requests;
     this.#watching = watching;
     this.isExcused = false;
+    this.patienceMs = world.longestGrantMs;
     this.#voids = 0;
   }
 
@@ -158,7 +161,7 @@ export class HealedCore {
 
   /** Like `until`, but fails with the text of `demand` if it is not done by `end`. */
   async demand(end: number, isDone: () => boolean, demand: () => string): Promise<boolean> {
-    if (await this.until(end, isDone)) return true;
+    if (await this.until(end + this.patienceMs, isDone)) return true;
     this.fail(demand());
     return false;
   }
@@ -300,7 +303,7 @@ export class HealedCore {
     const use = useLease(world, servers);
     // The answers come from promises at other replicas, too.
     world.outstanding += 1;
-    await this.until(world.queue.now + ms, () => use.isOver);
+    await this.until(world.queue.now + ms + this.patienceMs, () => use.isOver);
     world.outstanding -= 1;
     if (use.undone !== "") this.fail(`${what}: ${use.undone} within ${Math.round(ms)} ms; ${this.levels}`);
     return !this.isOver;

@@ -27,6 +27,9 @@ const DAMAGE_CHANCE = 0.3;
 /** The probes that end the processes of replicas other than the leader. */
 const ENDING_FOLLOWERS = [anotherWay, hideEnd, damageRecords];
 
+/** The probes that must not wait for a leader lease (R5). */
+const HANDING_OVER: readonly unknown[] = [transfer, orderlyStop];
+
 export async function probe(core: HealedCore, random: Random): Promise<void> {
   const steps = [transfer, resetConnections, orderlyStop, crash, crash, anotherWay, leaveVotesBehind];
   if (random.next() < CUT_CHANCE) steps.push(cutPartly);
@@ -38,6 +41,7 @@ export async function probe(core: HealedCore, random: Random): Promise<void> {
   // its process ends.
   const isFragile = core.hosts.some(({ isWitness, disk }) => isWitness && disk.hasLiedOfLate);
   for (const step of steps) {
+    core.patienceMs = HANDING_OVER.includes(step) ? 0 : core.world.longestGrantMs;
     if (!core.isOver && !(isFragile && ENDING_FOLLOWERS.includes(step))) await step(core, random);
   }
   if (core.holders.length < core.hosts.length) core.world.reach("probes with a witness");

@@ -104,6 +104,8 @@ export class World {
   openMemberRequests: number;
   /** The members that somebody wants to remove or to replace. */
   readonly leaving: Set<ReplicaId>;
+  /** How long a grant of a leader lease can hold up an election, in true milliseconds; 0 in runs without any. */
+  longestGrantMs = 0;
   /** The first violation of an invariant; it ends the run. */
   violation: Error | null;
   /** Promises of any replica that the world awaits: while there are any, microtasks run after every event. */

@@ -24,6 +24,8 @@ export const Topic = {
    * does not know this topic says that it has no answer, so it needs no protocol version.
    */
   relay: 4,
+  /** Who is to lead: see `engine/preferred-leader.ts`. */
+  leadership: 5,
 } as const;
 
 /** Answers questions of other replicas' programs. If it rejects, they are told that there is no answer. */

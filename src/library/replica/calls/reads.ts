@@ -40,6 +40,9 @@ export class Reads<Query, Answer> {
   #abandoned: number[];
   #lastId: number;
   #size: number;
+  /** The state after `#freshSlot` has every command that was answered anywhere before this time. */
+  #freshAt = Number.NEGATIVE_INFINITY;
+  #freshSlot: Slot = 0;
 
   constructor(
     query: (query: Query, signal: CancelSignal | undefined) => Answer | Promise<Answer>,
@@ -78,6 +81,11 @@ export class Reads<Query, Answer> {
   /** Resolves when everything that was answered before the call has been executed here. Rejects like `read`. */
   catchUp(now: number): Promise<void> {
     return new Promise((resolve, reject) => this.#ask({ caughtUp: resolve }, now, undefined, reject));
+  }
+
+  /** At most how old the state after `appliedUpTo` is: the time since the latest read began that it could answer. */
+  ageOf(appliedUpTo: Slot, now: number): number {
+    return appliedUpTo < this.#freshSlot ? Number.POSITIVE_INFINITY : now - this.#freshAt;
   }
 
   #ask(
@@ -127,6 +135,7 @@ export class Reads<Query, Answer> {
     if (reads === undefined) return;
     this.#asked.delete(id);
     if (slot <= appliedUpTo) {
+      this.#noteFresh(reads, slot);
       this.#answer(reads);
       return;
     }
@@ -137,8 +146,15 @@ export class Reads<Query, Answer> {
 
   applied(appliedUpTo: Slot): void {
     while (this.#waiting.length > 0 && this.#waiting[0]!.slot <= appliedUpTo) {
-      this.#answer(this.#waiting.shift()!.reads);
+      const { reads, slot } = this.#waiting.shift()!;
+      this.#noteFresh(reads, slot);
+      this.#answer(reads);
     }
+  }
+
+  #noteFresh(reads: readonly PendingRead<Query, Answer>[], slot: Slot): void {
+    this.#freshAt = Math.max(this.#freshAt, reads.at(-1)!.deadline - this.#timeoutMs);
+    this.#freshSlot = Math.max(this.#freshSlot, slot);
   }
 
   /** Gives up what has waited too long; a question is given up with the last of its reads. */

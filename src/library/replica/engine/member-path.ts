@@ -30,6 +30,12 @@ import { Topic } from "../calls/questions.js";
 import type { Waiters } from "../calls/waiters.js";
 import { afterRequest, checkQuorums, type GoalsView } from "../members/goals.js";
 import { Introductions } from "../members/introductions.js";
+import {
+  checkPriority,
+  LEADER_SETTINGS_VERSION,
+  type LeaderLease,
+  leaseTermsOf,
+} from "../members/leader-settings.js";
 import { MemberError } from "../members/member-error.js";
 import { completed, type MemberStatus } from "../members/member-status.js";
 import { Progress } from "../members/progress.js";
@@ -44,6 +50,7 @@ import {
   encodeAnswer,
   encodeRequest,
   type Introduction,
+  type LeaderRequest,
   type MemberAnswer,
   type MemberRequest,
   type NewAddress,
@@ -116,6 +123,36 @@ export async function updateMember(here: Caller, id: ReplicaId, to: NewAddress):
 export async function changeQuorums(here: Caller, given: GivenQuorums): Promise<void> {
   checkKnown("changeQuorums", given, ["accept", "prepare"]);
   await ask(here, { kind: "quorums", sizes: sizesFor(here.voters.length, given), given });
+}
+
+export async function changeLeaderLease(here: Caller, lease: LeaderLease): Promise<void> {
+  await askOnceKnown(here, { kind: "lease", terms: leaseTermsOf(lease, "changeLeaderLease") });
+}
+
+export async function changePriority(here: Caller, id: ReplicaId, priority: number): Promise<void> {
+  checkId(id, "id");
+  checkPriority(priority);
+  await askOnceKnown(here, { kind: "priority", id, priority });
+}
+
+/** Only when all members know such requests (V7). In a new cluster, that takes a moment after the first election. */
+export async function askOnceKnown(here: Caller, request: LeaderRequest): Promise<void> {
+  const { clock, requestTimeoutMs } = here.options;
+  const end = clock.now() + requestTimeoutMs;
+  const isKnown = () => (here.roster?.version ?? 0) >= LEADER_SETTINGS_VERSION;
+  let patienceMs = REQUEST_WAIT_MS;
+  while (!isKnown() && here.isOpen) {
+    if (clock.now() >= end) throw new Unavailable("there is no leader that could change this setting");
+    if (here.leader !== 0) patienceMs -= ASK_AGAIN_MS;
+    if (patienceMs < 0) {
+      throw new MemberError(
+        "MEMBER_TOO_OLD",
+        "this setting needs all members running, with Synod 0.3.0 or later",
+      );
+    }
+    await sleep(clock, ASK_AGAIN_MS);
+  }
+  await ask(here, request);
 }
 
 // 2. The question to the leader, which may be this replica.

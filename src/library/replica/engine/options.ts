@@ -1,5 +1,6 @@
 // What the engine of a replica is made of, and what it tells its owner.
 
+import type { LeaderOptions } from "../../../paxos/cluster/roster.js";
 import type { PaxosOptions } from "../../../paxos/roles/state.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { GivenSettings } from "../../wal/identity.js";
@@ -23,6 +24,7 @@ export interface ServerOptions {
 export interface EngineOptions<C, R, Q, A> extends OwnPlace, ServerOptions {
   /** What the other members are to know about this one, besides what `cluster` says. */
   readonly about?: About | undefined;
+  readonly leaderOptions?: LeaderOptions | undefined;
   /** For addresses of new members. Default: any will do. */
   readonly checkAddress?: CheckAddress | undefined;
   /** If this is given, the place is unknown until it was found. Until then, `id` is 0. */

@@ -3,13 +3,16 @@
 
 import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
 import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
+import { Closed, OutcomeUnknown, Overloaded, Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import { KnownPeers } from "../members/known-peers.js";
+import { hasOptions, LEADER_SETTINGS_VERSION } from "../members/leader-settings.js";
 import { MemberError, MemberRemoved } from "../members/member-error.js";
 import { completed } from "../members/member-status.js";
 import { decodeAnswer, encodeRequest } from "../members/requests.js";
 import type { Joining } from "./joining.js";
-import type { Caller } from "./member-path.js";
+import { askOnceKnown, type Caller } from "./member-path.js";
+import { PreferredLeader } from "./preferred-leader.js";
 import type { Running } from "./running.js";
 
 /** How long to wait before this replica introduces itself again, if the others do not know it yet. */
@@ -22,6 +25,7 @@ export class RosterWatch<C, R, Q, A> {
   readonly #joined: Joining<C, R, Q, A>;
   readonly #running: Running<C, R, Q, A>;
   readonly #peers: KnownPeers;
+  readonly preferred: PreferredLeader<C, R, Q, A>;
   /** What was seen last: nothing is to be done until one of them changes. */
   #seen: readonly unknown[];
   /**
@@ -32,6 +36,8 @@ export class RosterWatch<C, R, Q, A> {
   #introducing: unknown;
   /** Whether it was reported that the leader refuses the name of this replica. */
   #isRefusalTold: boolean;
+  /** Not null while this replica tells the leader its options. */
+  #entering: unknown = null;
   /** Not null once this replica was removed. */
   #departing: unknown;
 
@@ -40,6 +46,7 @@ export class RosterWatch<C, R, Q, A> {
     this.#joined = joined;
     this.#running = running;
     this.#peers = new KnownPeers(joined.surroundings.options);
+    this.preferred = new PreferredLeader(joined, running);
     this.#seen = [];
     this.#isIntroduced = false;
     this.#introducing = null;
@@ -59,6 +66,8 @@ export class RosterWatch<C, R, Q, A> {
     // The next leader may have been started with other settings.
     if (!isSaved && leader !== before[1]) this.#isIntroduced = false;
     reconciler.reconcile();
+    this.preferred.changed();
+    this.#enterOptions();
     void this.#introduce();
   }
 
@@ -111,9 +120,30 @@ export class RosterWatch<C, R, Q, A> {
     }
   }
 
+  /** Tells the leader its priority and lease, if this replica was started with other ones than last time. */
+  #enterOptions(): void {
+    const { options, events } = this.#joined.surroundings;
+    const { id, clock, leaderOptions = {} } = options;
+    const { roster } = this.#running;
+    const own = roster.members.find((member) => member.id === id && member.goal !== "gone");
+    if (own === undefined || hasOptions(own, leaderOptions) || roster.version < LEADER_SETTINGS_VERSION)
+      return;
+    if (this.#entering !== null || !this.#replica.isOpen) return;
+    this.#entering = clock.at(clock.now() + INTRODUCE_MS, () => {
+      this.#entering = null;
+      this.#enterOptions();
+    });
+    askOnceKnown(this.#replica, { kind: "options", id, options: leaderOptions }).catch((error) => {
+      // It asks again soon.
+      const passing = [Unavailable, Overloaded, OutcomeUnknown, Closed, MemberError];
+      if (!passing.some((kind) => error instanceof kind)) events.onBroken(error);
+    });
+  }
+
   stop(): void {
     this.#peers.stop();
-    for (const timer of [this.#introducing, this.#departing]) {
+    this.preferred.stop();
+    for (const timer of [this.#introducing, this.#entering, this.#departing]) {
       if (timer !== null) this.#replica.options.clock.cancel(timer);
     }
   }

@@ -46,6 +46,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   #version: number;
   /** How often a witness has tried another replica as its way to the leader. */
   #waysTried = 0;
+  isLeaving = false;
   /** What the core was told last. */
   #lease: LeaseTerms | undefined;
 
@@ -234,6 +235,11 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     return this.#core.memberships.newest.membership.voters;
   }
 
+  /** The ballot of `leader`. */
+  get ballot(): Ballot {
+    return this.#core.ballot;
+  }
+
   /** The ballot with which this replica leads; 0: it does not. */
   get leadingBallot(): Ballot {
     return this.#core.isLeading ? this.#core.ballot : 0;
@@ -303,6 +309,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
 
   /** Hands leadership over, and does not run for it again. */
   leave(): void {
+    this.isLeaving = true;
     this.#path.post({ kind: "leave" });
   }
 
@@ -315,6 +322,8 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     const core = this.#core;
     const divergence = this.#divergence;
     const joined = this.#joined.status();
+    const { lease } = this.roster;
+    const isHeld = core.holdsLease(this.#joined.surroundings.options.clock.now());
     return {
       ...joined,
       role: core.isLeading ? "leader" : "follower",
@@ -324,6 +333,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
       // The core learns of an installed snapshot a moment later.
       chosenUpTo: Math.max(core.chosenUpTo, joined.appliedUpTo),
       quorums: quorumsOf(core.memberships.newest.membership),
+      ...(lease !== undefined && { leaderLease: { ...lease, isHeld } }),
       isServing: this.unsoundReason === null && !this.isWitness,
       isFenced: divergence.isFenced,
       copyProgress: this.#transfer.copyProgress,

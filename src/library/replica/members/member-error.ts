@@ -15,7 +15,7 @@ export type MemberErrorCode =
   | "MEMBER_NEEDED"
   /** With such quorums, commands could be lost, or the members that are connected could not execute any. */
   | "BAD_QUORUMS"
-  /** It runs a release that the cluster cannot work with any more. */
+  /** It runs a release that the cluster cannot work with any more, or one that does not know this setting. */
   | "MEMBER_TOO_OLD";
 
 /** A change of the members was refused; `code` says why. */

@@ -27,6 +27,8 @@ export interface MemberStatus {
   readonly replaces?: number;
   /** Set for a witness: it has no data, and serves no clients. */
   readonly isWitness?: true;
+  /** Leadership moves to the member with the highest. Missing if it is 0. */
+  readonly priority?: number;
 }
 
 /** `member` with what the roster does not say about it. */
@@ -58,11 +60,13 @@ function statusOf(member: Member, voters: readonly ReplicaId[]): MemberStatus {
     clientUrls = [],
     replaces,
     isWitness,
+    priority,
   } = member;
   return {
     ...{ id, name, address, peerUrls: [...peerUrls], clientUrls: [...clientUrls] },
     ...{ isVoter: voters.includes(id), goal, hasStarted: diskId !== undefined },
     ...(replaces === undefined ? {} : { replaces }),
     ...(isWitness === true ? { isWitness } : {}),
+    ...(priority === undefined ? {} : { priority }),
   };
 }

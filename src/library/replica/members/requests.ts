@@ -2,8 +2,9 @@
 // fields. What callers pass is checked first, and each error names the value and what was expected.
 import { checkKnown } from "../../../base/known-options.js";
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
-import type { Member } from "../../../paxos/cluster/roster.js";
+import type { LeaderOptions, Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { LeaseTerms } from "../../../paxos/terms/lease-terms.js";
 import {
   type GivenQuorums,
   majoritySizes,
@@ -53,8 +54,15 @@ export type ChangeRequest =
   | { readonly kind: "promote"; readonly id: ReplicaId; readonly again?: ReplicaId }
   | { readonly kind: "remove"; readonly id: ReplicaId; readonly again?: ReplicaId }
   | { readonly kind: "update"; readonly id: ReplicaId; readonly to: NewAddress }
+  | LeaderRequest
   /** `sizes` follow from `given` and the voters that the caller knows. Release 0.2.0 sends and reads only them. */
   | { readonly kind: "quorums"; readonly sizes: QuorumSizes; readonly given?: GivenQuorums };
+
+/** Only from protocol version 5 on. `options`: a member was started with them. */
+export type LeaderRequest =
+  | { readonly kind: "lease"; readonly terms: LeaseTerms }
+  | { readonly kind: "priority"; readonly id: ReplicaId; readonly priority: number }
+  | { readonly kind: "options"; readonly id: ReplicaId; readonly options: LeaderOptions };
 
 export function sizesFor(voters: number, given: GivenQuorums): QuorumSizes {
   const rule = ruleOf(voters, given);

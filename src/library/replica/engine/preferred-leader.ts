@@ -1,0 +1,195 @@
+// Moves leadership to the voter with the highest priority (E7). Only that voter knows whether it has caught up and
+// reaches a quorum, so it applies, again and again. The leader hands over once the applicant has been fit for long
+// enough, which is twice as long for each time that it has lately lost the leadership.
+import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
+import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { Closed, Overloaded, Unavailable } from "../calls/errors.js";
+import { Topic } from "../calls/questions.js";
+import { priorityOf } from "../members/leader-settings.js";
+import type { Clock } from "../ports.js";
+import type { Joining } from "./joining.js";
+import type { Running } from "./running.js";
+
+/** In units of T: how long an applicant must have been fit, if it has not lost the leadership lately. */
+const STEADY = 6;
+const LONGEST_WAIT_MS = 5 * 60_000;
+/** A member's losses are forgotten after this time without another one. */
+const FORGET_MS = 10 * 60_000;
+/** How long a leader that an operator has chosen ignores the priorities. */
+const CHOSEN_MS = 60_000;
+
+/** An application; or word from the former leader that it has handed over on request. */
+type Note = { readonly id: ReplicaId; readonly fitMs: number } | { readonly isChosen: true };
+
+export class PreferredLeader<C, R, Q, A> {
+  readonly #joined: Joining<C, R, Q, A>;
+  readonly #running: Running<C, R, Q, A>;
+  readonly #clock: Clock;
+  readonly #self: ReplicaId;
+  /** T: the time between two applications. */
+  readonly #lookMs: number;
+  /** Every replica counts them, because any may be the next leader. */
+  readonly #losses = new Map<ReplicaId, { readonly count: number; readonly at: number }>();
+  /** At the leader: when each member last applied, and how much longer it had to wait then. */
+  readonly #applicants = new Map<ReplicaId, { readonly at: number; readonly waitMs: number }>();
+  #lastLeader: ReplicaId = 0;
+  /** To whom this replica is handing over, 0 if to nobody, and the ballot that it gives up. */
+  #successor: ReplicaId = 0;
+  #handedOver = 0;
+  #priorities = "";
+  #chosenUntil = Number.NEGATIVE_INFINITY;
+  /** Since when this replica has been fit to lead, without a break; null if it is not. */
+  #fitSince: number | null = null;
+  /** Null unless this replica applies. */
+  #timer: unknown = null;
+  #isStopped = false;
+
+  constructor(joined: Joining<C, R, Q, A>, running: Running<C, R, Q, A>) {
+    const { options, questions } = joined.surroundings;
+    this.#joined = joined;
+    this.#running = running;
+    this.#clock = options.clock;
+    this.#self = options.id;
+    this.#lookMs = options.electionMs;
+    questions.answerWith(Topic.leadership, async (bytes) => {
+      this.#hear(JSON.parse(decodeUtf8(bytes) ?? ""));
+      return new Uint8Array(0);
+    });
+  }
+
+  /** Call this when the leader, the roster or the voters have changed. */
+  changed(): void {
+    const { leader, roster } = this.#running;
+    if (leader !== 0 && this.#successor !== 0 && this.#running.ballot !== this.#handedOver) {
+      // A handover that fails costs an election, like a leader that dies.
+      if (leader !== this.#successor) this.#addLoss(this.#successor);
+      this.#successor = 0;
+    }
+    if (leader !== 0 && leader !== this.#lastLeader) {
+      this.#addLoss(this.#lastLeader);
+      this.#chosenUntil = Number.NEGATIVE_INFINITY;
+      this.#lastLeader = leader;
+      this.#fitSince = null;
+    }
+    const priorities = roster.members.flatMap(({ id, priority }) => (priority ? [id, priority] : [])).join();
+    if (priorities !== this.#priorities) {
+      // That is an operator's newest wish.
+      this.#priorities = priorities;
+      this.#losses.clear();
+      this.#chosenUntil = Number.NEGATIVE_INFINITY;
+    }
+    if (this.#timer === null) this.#lookLater();
+  }
+
+  /** This replica has handed over on request. Priorities must not undo that at once. */
+  async tellChosen(): Promise<void> {
+    if (this.#priorities !== "") await unlessBusy(this.#tell({ isChosen: true }));
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    if (this.#timer !== null) this.#clock.cancel(this.#timer);
+  }
+
+  #outranks(id: ReplicaId, other: ReplicaId): boolean {
+    const { roster, voters } = this.#running;
+    const member = roster.members.find((one) => one.id === id);
+    const mayLead = voters.includes(id) && member?.goal === "voter" && member.isWitness !== true;
+    return mayLead && priorityOf(roster, id) > priorityOf(roster, other);
+  }
+
+  // The applicant.
+
+  #lookLater(): void {
+    const { leader } = this.#running;
+    if (this.#isStopped || leader === 0 || !this.#outranks(this.#self, leader)) {
+      this.#timer = null;
+      this.#fitSince = null;
+      return;
+    }
+    const dueAt = this.#clock.now() + this.#lookMs;
+    this.#timer = this.#clock.at(dueAt, () => {
+      this.#apply(dueAt).then(
+        () => this.#lookLater(),
+        (error: Error) => this.#joined.surroundings.events.onBroken(error),
+      );
+    });
+  }
+
+  async #apply(dueAt: number): Promise<void> {
+    const hasCaughtUp = await unlessBusy(this.#joined.surroundings.reads.catchUp(this.#clock.now()));
+    const now = this.#clock.now();
+    // It is late if it lags, and also if its process was paused.
+    if (!hasCaughtUp || now > dueAt + this.#lookMs || this.#isStopped || !this.#isFit) {
+      this.#fitSince = null;
+      return;
+    }
+    this.#fitSince ??= now;
+    const isHeard = await unlessBusy(this.#tell({ id: this.#self, fitMs: now - this.#fitSince }));
+    if (!isHeard || this.#clock.now() > now + this.#lookMs) this.#fitSince = null;
+  }
+
+  get #isFit(): boolean {
+    const { peers, space } = this.#joined;
+    const { leader, unsoundReason, isLeaving } = this.#running;
+    const isConnected = peers.toleratedFailures >= 0 && peers.linked.includes(leader);
+    return isConnected && unsoundReason === null && !space.isFull && !isLeaving;
+  }
+
+  #tell(note: Note): Promise<unknown> {
+    const bytes = encodeUtf8(JSON.stringify(note));
+    return this.#joined.surroundings.questions.ask(Topic.leadership, bytes, this.#clock.now());
+  }
+
+  // The leader.
+
+  #hear(note: Note): void {
+    const now = this.#clock.now();
+    if (!this.#running.isLeading) return;
+    if ("isChosen" in note) {
+      this.#chosenUntil = now + CHOSEN_MS;
+      return;
+    }
+    const { id, fitMs } = note;
+    if (now < this.#chosenUntil || !this.#outranks(id, this.#self)) return;
+    const waitMs = this.#steadyMs(id) - fitMs;
+    this.#applicants.set(id, { at: now, waitMs });
+    if (waitMs > 0 || this.#isBetterOneDue(id)) return;
+    this.#applicants.clear();
+    this.#successor = id;
+    this.#handedOver = this.#running.ballot;
+    this.#running.transfer(id);
+  }
+
+  /** Whether a member with a higher priority is about to be ready, so that one handover is enough. */
+  #isBetterOneDue(id: ReplicaId): boolean {
+    const since = this.#clock.now() - 2 * this.#lookMs;
+    return [...this.#applicants].some(([other, { at, waitMs }]) => {
+      return at > since && waitMs <= STEADY * this.#lookMs && this.#outranks(other, id);
+    });
+  }
+
+  #steadyMs(id: ReplicaId): number {
+    return Math.min(LONGEST_WAIT_MS, STEADY * this.#lookMs * 2 ** this.#lossesOf(id));
+  }
+
+  #lossesOf(id: ReplicaId): number {
+    const losses = this.#losses.get(id);
+    return losses === undefined || losses.at < this.#clock.now() - FORGET_MS ? 0 : losses.count;
+  }
+
+  #addLoss(id: ReplicaId): void {
+    this.#losses.set(id, { count: this.#lossesOf(id) + 1, at: this.#clock.now() });
+  }
+}
+
+/** Whether `call` succeeds. Without a leader or a quorum it does not, and the next look tries again. */
+async function unlessBusy(call: Promise<unknown>): Promise<boolean> {
+  try {
+    await call;
+    return true;
+  } catch (error) {
+    if ([Unavailable, Overloaded, Closed].some((kind) => error instanceof kind)) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,158 @@
+// Planted bugs in leader leases (F19), and clocks that break the bound.
+import type { Mutant } from "./mutant.js";
+
+const TERMS = "src/paxos/terms/lease-terms.ts";
+const LEASE = "src/paxos/roles/lease.ts";
+const LEASING = "src/paxos/steps/leasing.ts";
+const FOLLOWING = "src/paxos/steps/following.ts";
+const SERVING = "src/paxos/steps/serving.ts";
+const PAXOS = "src/paxos/paxos.ts";
+/** For races that the simulator reaches too rarely. */
+const tests = "test/traps/leader-leases.test.ts";
+
+const SIMULATED: readonly Mutant[] = [
+  {
+    name: "F19 clocks",
+    what: "the code is right, but clocks drift twice as far as the bound allows",
+    file: "verify/sim/world/leader-lease.ts",
+    find: "1 - SKEW : 1 + SKEW",
+    replace: "1 - 2 * SKEW : 1 + 2 * SKEW",
+  },
+  {
+    name: "F19 drift",
+    what: "leader and granters count the same time",
+    file: TERMS,
+    find: "ms * (1 - drift)",
+    replace: "ms",
+    also: [{ file: TERMS, find: "ms * (1 + drift)", replace: "ms" }],
+  },
+  {
+    name: "F19 majority",
+    what: "a majority of grants is enough, whatever the quorums are",
+    file: LEASE,
+    find: "makesPhase2Quorum(membership, granting)",
+    replace: "granting > membership.voters.length / 2",
+  },
+  {
+    name: "F19 recovery",
+    what: "a new leader uses its lease before it has recovered",
+    file: SERVING,
+    find: " && hasRecovered(p);",
+    replace: ";",
+  },
+  {
+    name: "F19 arrival",
+    what: "a lease runs from when the grant arrives",
+    file: SERVING,
+    find: "p.lease.add(from, m.leaseUntil)",
+    replace: "p.lease.add(from, p.lease.terms ? now + p.lease.terms.ms * (1 - p.lease.terms.drift) : 0)",
+  },
+  {
+    name: "F19 pause",
+    what: "a pause of the leader does not count against its lease",
+    file: "src/paxos/steps/stalls.ts",
+    find: "p.heartbeats.discountPause(ms);",
+    replace:
+      "p.heartbeats.discountPause(ms); for (const [id, at] of p.lease.grants) p.lease.add(id, at + ms);",
+  },
+  {
+    name: "F19 check",
+    what: "the lease is checked with a time from before the read arrived",
+    file: PAXOS,
+    find: "readByLease(p, now, outbox);",
+    replace: "readByLease(p, p.before ?? now, outbox); p.before = now;",
+  },
+  {
+    name: "F19 closed",
+    what: "a closed connection ends a grant",
+    file: PAXOS,
+    find: "p.election.linkDown(event.peer, now);",
+    replace:
+      "p.election.linkDown(event.peer, now); if (p.grant.ballot % 65536 === event.peer) p.grant.release(p.grant.ballot);",
+  },
+  {
+    name: "F19 restart",
+    what: "a granter that restarts has forgotten its grant",
+    file: "src/library/replica/engine/command-path.ts",
+    find: "if (outbox.leaseMs !== null)",
+    replace: "if (false)",
+  },
+  {
+    name: "F19 candidate",
+    what: "a granter refuses others, but runs for leader itself",
+    file: "src/paxos/steps/leadership.ts",
+    find: "else if (p.grant.keepsOut(p.self, now))",
+    replace: "else if (false)",
+    also: [
+      {
+        file: "src/paxos/steps/leadership.ts",
+        find: "if (p.grant.keepsOut(p.self, now))\n        return;\n    // A replica that lacks",
+        replace: "// A replica that lacks",
+      },
+    ],
+  },
+  {
+    name: "R5",
+    what: "the successor of a leader that hands over waits for the lease to end",
+    file: FOLLOWING,
+    find: "if (m.released !== undefined)",
+    replace: "if (false)",
+  },
+];
+
+const SCRIPTED: readonly Mutant[] = [
+  {
+    name: "F19 voters",
+    what: "grants are counted over former voters",
+    file: SERVING,
+    find: "p.lease.isHeld(now, p.membership, p.self)",
+    replace: "p.lease.isHeld(now, p.memberships.first, p.self)",
+  },
+  {
+    name: "F19 prepare",
+    what: "a granter refuses canvasses, but not a prepare",
+    file: FOLLOWING,
+    find: "if (isBarred(p, m.ballot, now))",
+    replace: "if (false)",
+  },
+  {
+    name: "F19 accept",
+    what: "a granter refuses a prepare, but not an accept",
+    file: FOLLOWING,
+    find: " || isBarred(p, m.ballot, now))",
+    replace: ")",
+  },
+  {
+    name: "F19 shorter",
+    what: "a shorter length is saved while a longer grant is running",
+    file: LEASING,
+    find: " && grant.until <= now + ms",
+    replace: "",
+  },
+  {
+    name: "F19 unsaved",
+    what: "a lease is granted before its length is on disk",
+    file: LEASING,
+    find: "!isSaved || ",
+    replace: "",
+  },
+  {
+    name: "F19 released",
+    what: "a handover ends any grant, also that of a later leader",
+    file: FOLLOWING,
+    find: "p.grant.release(m.released)",
+    replace: "p.grant.release(p.grant.ballot)",
+  },
+  {
+    name: "F19 hidden votes",
+    what: "the read that lets a replica ignore hidden votes may use the lease",
+    file: "src/paxos/roles/read-indexes.ts",
+    find: "? NEEDS_QUORUM : 0",
+    replace: "? 0 : 0",
+  },
+];
+
+export const LEADER_LEASE_MUTANTS: readonly Mutant[] = [
+  ...SIMULATED.map((mutant) => ({ ...mutant, hasLeaderLease: true })),
+  ...SCRIPTED.map((mutant) => ({ ...mutant, tests })),
+];

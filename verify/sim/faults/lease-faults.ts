@@ -1,0 +1,89 @@
+// What runs with leader leases add: the others try to replace a leader that still runs, while granters restart, the
+// terms and the quorums change, or the leader is paused.
+import { GOOD_WIRE, type Wire } from "../../../src/testing/virtual/network.js";
+import type { Host } from "../world/host.js";
+import { changeLease, request } from "../world/leader-lease.js";
+import { type Fault, restartLater, type Scene, someHost } from "./fault.js";
+
+/** A fault that begins at the leader. */
+function atLeader(name: string, begin: (scene: Scene, leader: Host, others: readonly Host[]) => void): Fault {
+  return {
+    name,
+    begin: (scene) => {
+      const leader = someHost(scene, (host) => host.core?.isLeading === true && !host.isPaused);
+      if (leader === null) return false;
+      begin(
+        scene,
+        leader,
+        [...scene.world.hosts.values()].filter((host) => host !== leader),
+      );
+      return true;
+    },
+  };
+}
+
+/** Closes the connections between two sides, so that the others look for a new leader at once. */
+function separate(scene: Scene, near: readonly Host[], far: readonly Host[]): void {
+  const { network } = scene.world;
+  const cut: Wire[] = [];
+  for (const { id: a } of near) {
+    for (const { id: b } of far) {
+      for (const wire of [network.wire(a, b), network.wire(b, a)]) {
+        if (!wire.blocked) cut.push(wire);
+        wire.blocked = true;
+      }
+      network.reset(a, b);
+    }
+  }
+  scene.later(scene.duration, () => {
+    for (const wire of cut) wire.blocked = false;
+    network.changed();
+  });
+}
+
+export const QUORUM_CHANGE: Fault = atLeader("change of the quorums", ({ world, random }, { replica }) => {
+  const voters = replica!.voters.length;
+  if (voters < 4) return;
+  world.changesMembers = true;
+  const sizes = random.next() < 0.7 ? { prepare: 2 } : random.next() < 0.5 ? { accept: 2 } : {};
+  request(world, "the quorums change", replica!.changeQuorums(sizes));
+});
+
+export const LEASE_FAULTS: readonly Fault[] = [
+  QUORUM_CHANGE,
+  { name: "change of the leader lease", begin: ({ world, random }) => changeLease(world, random, true) },
+  atLeader("leader cut off alone", (scene, leader, others) => separate(scene, [leader], others)),
+  atLeader("leader cut off with some", (scene, leader, others) => {
+    const far = others.filter(() => scene.random.next() < 0.55);
+    separate(scene, [leader, ...others.filter((host) => !far.includes(host))], far);
+  }),
+  atLeader("leader cut off, granters restart", (scene, leader, others) => {
+    if (scene.random.next() < 0.5) changeLease(scene.world, scene.random, true);
+    scene.later(120 * scene.random.next(), () => {
+      separate(scene, [leader], others);
+      for (const host of others.filter(({ isUp }) => isUp)) {
+        host.losePower(false);
+        restartLater({ ...scene, duration: 5 * scene.random.next() }, host);
+      }
+    });
+  }),
+  atLeader("leader cut off after late grants", (scene, leader, others) => {
+    const { network } = scene.world;
+    const back = others.map(({ id }) => network.wire(id, leader.id));
+    const delay = 100 + scene.random.below(150);
+    for (const wire of back) wire.delay = delay;
+    scene.later(delay + 60, () => {
+      for (const wire of back) wire.delay = GOOD_WIRE.delay;
+      separate(scene, [leader], others);
+    });
+  }),
+  atLeader("leader paused and cut off", (scene, leader, others) => {
+    // Between any two of its tasks, such as the arrival of a read and the turn that answers it.
+    scene.later(50 * scene.random.next(), () => {
+      if (!leader.isUp || leader.isPaused) return;
+      leader.pause();
+      separate({ ...scene, duration: scene.duration + 100 }, [leader], others);
+      scene.later(scene.duration, () => leader.resume());
+    });
+  }),
+];
