@@ -12,6 +12,7 @@ import { isComparison } from "./against/plan.js";
 import { benchAuth } from "./auth.js";
 import { benchEmbedded } from "./embedded/embedded.js";
 import { benchKubernetes } from "./kubernetes/kubernetes.js";
+import { benchLeaderLease } from "./leader-lease.js";
 import { benchLeases } from "./leases.js";
 import { median } from "./median.js";
 import { benchReplace } from "./replace.js";
@@ -45,6 +46,11 @@ npm run bench -- leases [options]
   --seconds N     length of each measurement of puts alone; default 5
   --limit N       seconds after which to stop waiting; default 30
   --etcd          measure etcd too
+
+npm run bench -- leader-lease [options]
+  linearizable reads of one client with and without a leader lease, and on etcd; also with 10 ms between members
+  --rounds N      default 5
+  --seconds N     length of each measurement; default 2
 
 npm run bench -- auth [options]
   what authentication costs puts and reads, and what wrong logins cost puts
@@ -110,6 +116,7 @@ helpIfAsked(USAGE);
 if (args[0] === "store") process.exit(await benchStore(args.slice(1)));
 if (args[0] === "watches") process.exit(await benchWatches(args.slice(1)));
 if (args[0] === "leases") process.exit(await benchLeases(args.slice(1)));
+if (args[0] === "leader-lease") process.exit(await benchLeaderLease(args.slice(1)));
 if (args[0] === "auth") process.exit(await benchAuth(args.slice(1)));
 if (args[0] === "replace") process.exit(await benchReplace(args.slice(1)));
 // Imported only here, because not every Node.js has SQLite.

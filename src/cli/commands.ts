@@ -90,6 +90,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./client/cluster-commands.js")).defrag(),
   },
   {
+    name: "leader",
+    description: "Shows and changes the leader's lease, and which member is preferred as leader",
+    programFlags: "all",
+    load: async () => (await import("./client/leader-command.js")).leader(),
+  },
+  {
     name: "limits",
     description: "Shows and changes the limits of the cluster, such as its quota",
     programFlags: "all",

@@ -18,17 +18,21 @@ interface Round {
   readonly mix: string;
   /** The control has a third full member instead. */
   readonly hasWitness: boolean;
+  /** The control has none. */
+  readonly hasLeaderLease?: boolean;
 }
 
 const QUICK_ROUNDS: readonly Round[] = [
   { mix: "EtcdPutDeleteLease", hasWitness: false },
-  { mix: "Kubernetes", hasWitness: true },
+  { mix: "Kubernetes", hasWitness: true, hasLeaderLease: true },
 ];
 
 const ROUNDS: readonly Round[] = [
   ...QUICK_ROUNDS,
   { mix: "EtcdPutDeleteLease", hasWitness: true },
   { mix: "Kubernetes", hasWitness: false },
+  { mix: "Kubernetes", hasWitness: true },
+  { mix: "EtcdPutDeleteLease", hasWitness: false, hasLeaderLease: true },
   { mix: "EtcdPut", hasWitness: true },
   { mix: "KubernetesCreateDelete", hasWitness: false },
 ];
@@ -85,13 +89,16 @@ function faultsOf(
   return faults;
 }
 
-async function runRound(trial: Trial, program: string, { mix, hasWitness }: Round): Promise<void> {
+async function runRound(trial: Trial, program: string, round: Round): Promise<void> {
+  const { mix, hasWitness } = round;
+  const lease = round.hasLeaderLease && trial.etcd === null ? ["--leader-lease=500ms"] : [];
   const cluster = await trial.startCluster({
     spares: 1,
-    flags: ["--watch-progress-notify-interval=100ms"],
+    flags: ["--watch-progress-notify-interval=100ms", ...lease],
     ...(hasWitness && trial.etcd === null ? { witness: WITNESS } : {}),
   });
-  const name = cluster.witness === null ? mix : `${mix} with a witness`;
+  const extras = [...(cluster.witness === null ? [] : ["a witness"]), ...lease.map(() => "a leader lease")];
+  const name = extras.length === 0 ? mix : `${mix} with ${extras.join(" and ")}`;
   const serving = FOUNDERS.filter((i) => i !== cluster.witness);
   const traffic = start(program, [`-traffic=${mix}`, ...serving.map((i) => cluster.endpoint(i))], {
     input: "",

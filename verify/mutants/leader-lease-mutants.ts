@@ -13,10 +13,10 @@ const tests = "test/traps/leader-leases.test.ts";
 const SIMULATED: readonly Mutant[] = [
   {
     name: "F19 clocks",
-    what: "the code is right, but clocks drift twice as far as the bound allows",
+    what: "the code is right, but slow clocks are off by twice the bound",
     file: "verify/sim/world/leader-lease.ts",
     find: "1 - SKEW : 1 + SKEW",
-    replace: "1 - 2 * SKEW : 1 + 2 * SKEW",
+    replace: "1 - 2 * SKEW : 1 + SKEW",
   },
   {
     name: "F19 drift",

@@ -44,6 +44,7 @@ test("without settings, a single member runs on localhost, as with etcd", () => 
         isExisting: false,
         heartbeatMs: 50,
         electionMs: 500,
+        leader: {},
         logLevel: "info",
         logFormat: null,
       },
@@ -65,6 +66,23 @@ test("quorums must have a member in common", () => {
   for (const text of ["0", "6", "two"]) {
     assert.throws(() => quorums({ "quorum-prepare": text }), /--quorum-prepare: .* use one from 1 to 5$/);
   }
+});
+
+test("the leader's lease is a duration or milliseconds, and its drift a percentage or a fraction", () => {
+  const leader = (settings: Record<string, string>) => plan(settings).leader;
+  assert.deepEqual(leader({ "leader-lease": "1.5s", "leader-lease-drift": "5%", "leader-priority": "7" }), {
+    leaderLease: { ms: 1500, drift: 0.05 },
+    priority: 7,
+  });
+  assert.deepEqual(leader({ "leader-lease": "300", "leader-lease-drift": "0.2" }).leaderLease, {
+    ms: 300,
+    drift: 0.2,
+  });
+  assert.deepEqual(leader({ "leader-lease": "off" }), { leaderLease: { ms: 0 } });
+  assert.throws(() => leader({ "leader-lease": "2" }), /--leader-lease: "2" .* from 100ms to 10s/);
+  assert.throws(() => leader({ "leader-lease": "1s", "leader-lease-drift": "10" }), /such as 10% or 0.1$/);
+  assert.throws(() => leader({ "leader-lease-drift": "5%" }), /no effect without --leader-lease/);
+  assert.throws(() => leader({ "leader-priority": "high" }), /from 0 to 1000$/);
 });
 
 test("the witness is one of at least three members", () => {

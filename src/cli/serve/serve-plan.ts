@@ -12,6 +12,7 @@ import { splitList } from "../format/lists.js";
 import { type AuthPlan, planAuth } from "./auth-settings.js";
 import { planBackups } from "./backup-settings.js";
 import { type CompactionRule, compactionRuleOf } from "./compaction-schedule.js";
+import { type LeaderPlan, planLeader } from "./leader-settings.js";
 import { type Peer, parseEntry, parsePeers, parsePeerUrls, peerAt, urlsText } from "./peer-urls.js";
 import { durationOf, type PingTimes, pingTimesOf } from "./ping-times.js";
 import { type Given, SETTINGS, type SettingName, type Settings } from "./settings.js";
@@ -85,6 +86,7 @@ export interface ServePlan extends Later {
   /** In milliseconds. */
   readonly heartbeatMs: number;
   readonly electionMs: number;
+  readonly leader: LeaderPlan;
   readonly logLevel: LogLevel;
   /** Null: console on a terminal, otherwise json. */
   readonly logFormat: LogFormat | null;
@@ -163,6 +165,7 @@ export function planServe(settings: Settings): ServePlan {
     backups: planBackups(settings, get, dataDir),
     isExisting: stateOf(get("initial-cluster-state")) === "existing",
     ...timesOf(settings),
+    leader: planLeader(settings),
     logLevel: logLevelOf(get("log-level")),
     logFormat: logFormatOf(settings.get("log-format")),
   };

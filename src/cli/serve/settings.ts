@@ -133,6 +133,26 @@ export const SETTINGS = [
     isNumber: true,
   },
   {
+    name: "leader-lease",
+    placeholder: "length",
+    description:
+      "for the whole cluster: the leader answers reads alone, with a lease such as 500ms (default: off)",
+    standard: "",
+  },
+  {
+    name: "leader-lease-drift",
+    placeholder: "share",
+    description: "by how much a member's clock may run too fast or too slowly (default: 10%)",
+    standard: "",
+  },
+  {
+    name: "leader-priority",
+    placeholder: "number",
+    description: "from 0 to 1000; leadership moves to the member with the highest (default: 0)",
+    standard: "",
+    isNumber: true,
+  },
+  {
     name: "auto-compaction-mode",
     placeholder: "mode",
     description: "how --auto-compaction-retention is measured: periodic (by time) or revision",

@@ -105,6 +105,7 @@ export async function startMember(
     },
     token: plan.token,
     quorums: plan.quorums,
+    ...plan.leader,
     heartbeatMs: plan.heartbeatMs,
     electionMs: plan.electionMs,
     tls: tls.peers,

@@ -274,6 +274,14 @@ export class ReplicaForTests implements KvReplica {
     this.quorums = { accept: quorum(accept), prepare: quorum(prepare) };
   }
 
+  changeLeaderLease(): Promise<void> {
+    return this.#change(this.list);
+  }
+
+  changePriority(id: number, priority: number): Promise<void> {
+    return this.#change(this.list.map((member) => (member.id === id ? { ...member, priority } : member)));
+  }
+
   async #change(list: MemberStatus[]): Promise<void> {
     if (this.refusal !== null) throw this.refusal;
     await this.#hold(undefined, () => null);

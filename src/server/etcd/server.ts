@@ -32,6 +32,7 @@ import { ElectionService } from "./services/election-service.js";
 import { healthMethods } from "./services/health-service.js";
 import { KeyQueue } from "./services/key-queue.js";
 import { KvService } from "./services/kv-service.js";
+import { leaderMethods } from "./services/leader-service.js";
 import { LeaseService } from "./services/lease-service.js";
 import { LimitsKeeper, type LimitsPorts } from "./services/limits-keeper.js";
 import { limitsMethods } from "./services/limits-service.js";
@@ -159,6 +160,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
     ...new AuthService({ replica, store, access, tokens, bcryptCost }).methods(),
     ...sessionMethods(replica),
     ...quorumsMethods(replica),
+    ...leaderMethods(replica, (id) => headers.memberId(id)),
     ...limitsMethods(replica, store, keeper),
     ...migrationMethods(replica, store),
     ...leases.methods(),

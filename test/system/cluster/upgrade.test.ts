@@ -11,6 +11,7 @@ import { CertificateFolder } from "../../../src/transport/tls/certificates-for-t
 import { PROGRAM } from "../../support/checkout.js";
 import { addUser, callGateway, enableAuth, logIn, postToGateway, ROOT } from "../../support/gateway-calls.js";
 import { type Edit, patchedTree } from "../../support/patched-tree.js";
+import { startSynod } from "../../support/process.js";
 import { RealCluster } from "../../support/real-cluster.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
@@ -141,6 +142,43 @@ async function upgrade(
   await compareStates(cluster);
 }
 
+/** One by a command and one by a flag. The preferred member takes over without a failed put, and is then killed. */
+async function turnOnLeaseAndPriority(cluster: RealCluster, workload: Workload): Promise<void> {
+  const leader = (...args: string[]) =>
+    startSynod(["leader", ...args, "--endpoints", cluster.endpoint(0)]).succeeded();
+  assert.match(
+    await leader("lease", "400ms", "--drift", "20%"),
+    /^lease: 400ms, for clocks that drift up to 20%$/m,
+  );
+  await cluster.restart(2, {
+    flags: [...(cluster.members[2]!.launch.flags ?? []), "--leader-priority", "5"],
+  });
+  await workload.servedBy([0, 1, 2]);
+  const failures = workload.failures.map(({ length }) => length);
+  for (const [i, priority] of [
+    [2, 5],
+    [1, 9],
+  ] as const) {
+    if (i === 1) await leader("priority", "replica-2", "9");
+    await until(
+      async () => (await cluster.leader()) === i,
+      () => cluster.outputs,
+      WAIT,
+    );
+    assert.match(await leader("show"), new RegExp(`^replica-${i + 1}: priority ${priority}`, "m"));
+  }
+  await workload.servedBy([0, 1, 2]);
+  assert.deepEqual(
+    workload.failures.map(({ length }) => length),
+    failures,
+  );
+  // A member that grants leases has this format of the promise.
+  await until(() => readFileSync(join(cluster.dataDir(0), "promise-a"))[8] === 3);
+  await cluster.signal(1, "SIGKILL");
+  await workload.servedBy([0, 2]);
+  await cluster.restart(1);
+}
+
 /** Afterwards, the cluster must have everything that it has acknowledged. */
 async function underLoad(cluster: RealCluster, work: (workload: Workload) => Promise<void>): Promise<void> {
   const workload = new Workload(cluster);
@@ -179,6 +217,7 @@ for (const transport of ["TCP", "TLS"]) {
       await compareStates(cluster);
       // The digests do not depend on the transport.
       await upgrade(cluster, workload, last, present, transport === "TCP" ? USUAL_INTERVAL : SHORT_INTERVAL);
+      if (transport === "TLS") await turnOnLeaseAndPriority(cluster, workload);
     });
   });
 }
@@ -194,6 +233,9 @@ test("beside a witness, users and a quota wait for the end of the upgrade, and t
   };
   assert.match(await put(0, "app/old", 60_000), /"revision":"2"/);
   for (const i of [0, 1]) await cluster.restart(i, present);
+  const early = startSynod(["leader", "lease", "500ms", "--endpoints", cluster.endpoint(0)]);
+  assert.equal(await early.ended, 1);
+  assert.match(early.output, /all members to run Synod 0.3.0/);
   const app = { name: "app", password: "secret" };
   await assert.rejects(addUser(cluster.endpoint(0), app, "app/"), /all members/);
   await cluster.restart(2, present);

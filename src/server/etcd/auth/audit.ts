@@ -2,6 +2,7 @@
 // that are listed here are copied from a request, so that no password, hash or value can get there.
 import type { GrpcError } from "../../../transport/grpc/codes.js";
 import * as auth from "../../../transport/proto/gen/auth.js";
+import { LeaderLeaseRequest, LeaderPriorityRequest } from "../../../transport/proto/gen/leader.js";
 import { Permission_Type } from "../../../transport/proto/gen/permission.js";
 import { QuorumsChangeRequest } from "../../../transport/proto/gen/quorums.js";
 import * as rpc from "../../../transport/proto/gen/rpc.js";
@@ -77,6 +78,11 @@ const CHANGES: Partial<Record<MethodPath, Summary>> = {
   })),
   "/etcdserverpb.Cluster/MemberPromote": of(rpc.MemberPromoteRequest, member),
   "/synod.Quorums/Change": of(QuorumsChangeRequest, ({ accept, prepare }) => ({ accept, prepare })),
+  "/synod.Leader/ChangeLease": of(LeaderLeaseRequest, ({ ms, drift }) => ({ ms, drift })),
+  "/synod.Leader/ChangePriority": of(LeaderPriorityRequest, (asked) => ({
+    ...member(asked),
+    priority: asked.priority,
+  })),
 };
 
 const OTHERS: Partial<Record<MethodPath, Summary>> = {

@@ -1,5 +1,6 @@
 // The part of `EmbeddedReplica` that the etcd API uses, so that tests can replace it.
 import type { CancelSignal } from "../../../base/cancel.js";
+import type { LeaderLease } from "../../../library/replica/members/leader-settings.js";
 import type { MemberStatus } from "../../../library/replica/members/member-status.js";
 import type { NewAddress, NewMember } from "../../../library/replica/members/requests.js";
 import type { ReplicaMeasurements, ReplicaStatus, StateSnapshot } from "../../../library/replica/status.js";
@@ -16,6 +17,7 @@ export interface KvReplicaStatus {
   readonly chosenUpTo: number;
   readonly appliedUpTo: number;
   readonly quorums: ReplicaStatus["quorums"];
+  readonly leaderLease?: ReplicaStatus["leaderLease"];
   /** Whether reads are served: the replica has joined its cluster, and its state is correct. */
   readonly isServing: boolean;
   /** The state differs from the majority's. The replica serves nothing until it has replaced it. */
@@ -58,6 +60,8 @@ export interface KvReplica {
   removeMember(id: number): Promise<void>;
   updateMember(id: number, to: NewAddress): Promise<void>;
   changeQuorums(sizes: { readonly accept?: number; readonly prepare?: number }): Promise<void>;
+  changeLeaderLease(lease: LeaderLease): Promise<void>;
+  changePriority(id: number, priority: number): Promise<void>;
   transferLeadership(to: number): Promise<void>;
   /** Rejects if there is no leader, or if it has no answer. */
   askLeader(

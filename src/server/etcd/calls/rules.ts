@@ -97,6 +97,9 @@ const RULES = {
   "/etcdserverpb.Auth/RoleRevokePermission": ROOT,
   "/synod.Session/Open": USER,
   "/synod.Quorums/Change": ROOT,
+  "/synod.Leader/Get": USER,
+  "/synod.Leader/ChangeLease": ROOT,
+  "/synod.Leader/ChangePriority": ROOT,
   "/synod.Limits/Get": USER,
   "/synod.Limits/Change": ROOT,
   // The last step replaces the users, and whoever has sent it must still be able to learn its outcome.
