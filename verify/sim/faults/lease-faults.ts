@@ -5,6 +5,9 @@ import type { Host } from "../world/host.js";
 import { changeLease, request } from "../world/leader-lease.js";
 import { type Fault, restartLater, type Scene, someHost } from "./fault.js";
 
+/** The time between two heartbeats, by a slow clock. */
+const HEARTBEAT_MS = 63;
+
 /** A fault that begins at the leader. */
 function atLeader(name: string, begin: (scene: Scene, leader: Host, others: readonly Host[]) => void): Fault {
   return {
@@ -70,12 +73,26 @@ export const LEASE_FAULTS: readonly Fault[] = [
   atLeader("leader cut off after late grants", (scene, leader, others) => {
     const { network } = scene.world;
     const back = others.map(({ id }) => network.wire(id, leader.id));
-    const delay = 100 + scene.random.below(150);
+    const forth = others.map(({ id }) => network.wire(leader.id, id));
+    const delay = 150 + scene.random.below(150);
     for (const wire of back) wire.delay = delay;
-    scene.later(delay + 60, () => {
+    // The last grants are still on their way when no more heartbeats arrive.
+    scene.later(HEARTBEAT_MS, () => {
+      for (const wire of forth) wire.loss = 1;
+    });
+    scene.later(HEARTBEAT_MS + delay, () => {
       for (const wire of back) wire.delay = GOOD_WIRE.delay;
+      for (const wire of forth) wire.loss = GOOD_WIRE.loss;
       separate(scene, [leader], others);
     });
+  }),
+  atLeader("leader cut off from some, then from more", (scene, leader, others) => {
+    // The first ones are no longer bound when the others, whose grants the leader needs, could join them.
+    const voters = others.filter(({ id }) => leader.replica!.voters.includes(id));
+    const first = voters.splice(scene.random.below(2), Math.floor(voters.length / 2));
+    const ms = 300 + scene.random.below(400);
+    separate({ ...scene, duration: ms + scene.duration }, [leader], first);
+    scene.later(ms, () => separate(scene, [leader], voters));
   }),
   atLeader("leader paused and cut off", (scene, leader, others) => {
     // Between any two of its tasks, such as the arrival of a read and the turn that answers it.
