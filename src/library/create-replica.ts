@@ -29,9 +29,9 @@ import type { ReplicaStorage } from "./replica/custom/storage.js";
 import { DiscoveringNetwork } from "./replica/discovery/discovering-network.js";
 import { Seeker } from "./replica/discovery/seeker.js";
 import type { ServerOptions } from "./replica/engine/options.js";
+import { type LeaderLease, leaderOptionsOf } from "./replica/members/leader-settings.js";
 import type { PlaceFinder } from "./replica/own-place.js";
 import type { Network } from "./replica/ports.js";
-import { type LeaderLease, leaderOptionsOf } from "./replica/members/leader-settings.js";
 import { Replica } from "./replica/replica.js";
 import type { Logger } from "./replica/status.js";
 
