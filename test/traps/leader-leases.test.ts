@@ -181,7 +181,7 @@ test("F19 released: an old handover does not end the grants of a later leader", 
   assert.equal(cluster.core(3).promised, cluster.core(2).ballot);
 });
 
-test("a majority of grants is too few if phase-2 quorums are larger", () => {
+test("with flexible quorums, the lease is over before a small phase-1 quorum elects another leader", () => {
   const cluster = leased({
     replicas: 5,
     membership: membershipOf([1, 2, 3, 4, 5], { accept: 4, prepare: 2 }),

@@ -27,11 +27,11 @@ const SIMULATED: readonly Mutant[] = [
     also: [{ file: TERMS, find: "ms * (1 + drift)", replace: "ms" }],
   },
   {
-    name: "F19 majority",
-    what: "a majority of grants is enough, whatever the quorums are",
+    name: "F19 quorum",
+    what: "the leader counts itself twice, so the grants are one short of a quorum",
     file: LEASE,
     find: "makesPhase2Quorum(membership, granting)",
-    replace: "granting > membership.voters.length / 2",
+    replace: "makesPhase2Quorum(membership, granting + 1)",
   },
   {
     name: "F19 recovery",

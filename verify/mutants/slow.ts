@@ -13,6 +13,6 @@ export const SLOW: readonly string[] = [
     "F22",
   ],
   ...["M8 unreadable", "M26", "M35", "M42 deaf", "M45", "M46", "M47"],
-  ...["F19 arrival", "F19 candidate", "F19 drift", "F19 majority", "F19 recovery", "R5"],
+  ...["F19 arrival", "F19 candidate", "F19 drift", "F19 quorum", "F19 recovery", "R5"],
   ...["V1 saved", "V5 ids", "V5 twice", "W4 gone"],
 ];
