@@ -177,6 +177,15 @@ describe("by hand", () => {
     await browser.resize(DESKTOP);
   });
 
+  test("heartbeats that wait for a frozen replica do not fill the ring", async () => {
+    await browser.open(`${PAGE}#seed=1&moves=1.lead-1,20.pause-2&at=1000`);
+    await browser.click(".all");
+    assert.ok(
+      await browser.value(`document.querySelector('[aria-label="Message from 1 to 2: heartbeat"]') !== null`),
+    );
+    assert.deepEqual(await faultsOnScreen(browser), []);
+  });
+
   test("a box shows the promise and the vote, and the log tells a vote from an empty cell", async () => {
     await browser.open(`${PAGE}#tour=gap.4`);
     assert.equal(

@@ -190,8 +190,10 @@ function marksOf(
   if (at === undefined) return marks;
   if (view.decisions !== before.decisions) {
     const fresh = [...view.decisions].filter(([slot]) => !before.decisions.has(slot));
+    // If the vote was also for a slot that was chosen before, a value alone would not say which one is meant.
+    const isPart = fresh.length < (view.replicas[at - 1]!.vote?.slots.length ?? 0);
     const text =
-      fresh.length > FEW
+      isPart || fresh.length > FEW
         ? slotsText(fresh[0]![0], fresh.at(-1)![0])
         : fresh.map(([, { text }]) => text).join(", ");
     marks.push({ kind: "chosen", at, text });

@@ -50,7 +50,7 @@ export const capitalized = (text: string): string => text.charAt(0).toUpperCase(
 export const FEW = 2;
 
 export const slotsText = (from: Slot, to: Slot): string =>
-  from === to ? `slot ${from}` : `slots ${from} to ${to}`;
+  from === to ? `slot ${from}` : `slots ${from} ${to === from + 1 ? "and" : "to"} ${to}`;
 
 export const chosenText = (upTo: Slot): string =>
   upTo === 1 ? "slot 1 is chosen" : `all slots up to ${upTo} are chosen`;

@@ -43,9 +43,17 @@ function isSelected(target: Selection): boolean {
   return areActionsShown.value && JSON.stringify(selection.value) === JSON.stringify(target);
 }
 
-/** The messages that are shown: all but those that only keep the cluster together. */
+/** Routine messages are shown on request; of those that pile up before a frozen replica, only each sender's first. */
 export function shownFlights({ flights }: WorldView): readonly Flight[] {
-  return showsAll.value ? flights : flights.filter((flight) => !isRoutine(flight));
+  const piles = new Set<string>();
+  return flights.filter((flight) => {
+    if (!isRoutine(flight)) return true;
+    if (!showsAll.value || !isWaiting(flight)) return showsAll.value;
+    const pile = `${flight.from}-${flight.to}`;
+    const isFirst = !piles.has(pile);
+    piles.add(pile);
+    return isFirst;
+  });
 }
 
 /** For those who have only a keyboard: picks the next message on its way. */

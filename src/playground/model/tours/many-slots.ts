@@ -366,15 +366,21 @@ export const VOTERS: Tour = {
         ),
       ],
       actions: [vote(1, 2, 3, 4), isChosen(2)],
-      after: "The old acceptors have chosen the change in slot 2. It does not apply at once.",
+      after: "The old acceptors have chosen the change, which the log calls “voters”, in slot 2.",
     },
     {
-      text: "Here a leader may propose up to four slots ahead of what it knows to be chosen. So accepts for slots 3, 4 and 5 might already be on their way.",
-      question: "From which slot on does replica 4 vote?",
+      text: "The change applies only from slot 6 on. In this cluster, a leader may propose up to four slots ahead of what it knows to be chosen.",
+      question: "Why does it not apply from slot 3 on?",
       answers: [
-        wrong("From slot 2", "Slot 2 was chosen by the old acceptors."),
-        wrong("From slot 3", "A proposer may have used slot 3 before it knew of the change."),
-        right("From slot 6", "Nobody proposes in slot 6 without knowing slot 2, and so who votes."),
+        wrong(
+          "Replica 4 has to start",
+          "It is already running. And a number of slots is not a length of time.",
+        ),
+        wrong("To save messages", "Filling the slots in between even costs some."),
+        right(
+          "Slots 3 to 5 may be in use",
+          "A proposer may have used them before it knew of the change, but not slot 6.",
+        ),
       ],
       actions: [hasExecuted(5, 1, 2, 3, 4)],
       after:
@@ -429,7 +435,7 @@ export const DISK: Tour = {
     },
     {
       text: "Replicas 1 and 2 lose power, and restart. Now proposer 3 can reach them. It sends a prepare, and its client wants “y”.",
-      question: "What will the promises report?",
+      question: "What will it find in slot 1?",
       answers: [
         wrong("“x”", "It was never written to a disk, so no acceptor remembers it."),
         right("Nothing", "The votes for “x” were only in memory."),
@@ -458,7 +464,7 @@ export const DISK: Tour = {
     },
     {
       text: "Again 1 and 2 lose power and restart, and proposer 3 sends a prepare for its client’s “y”.",
-      question: "What will the promises report this time?",
+      question: "What will it find in slot 1 this time?",
       answers: [
         wrong(
           "Nothing",
@@ -467,7 +473,8 @@ export const DISK: Tour = {
         right("“x”", "Acceptors 1 and 2 have it on their disks, and every majority includes one of them."),
       ],
       actions: [...blackout, lead(3), send(3, "y"), hasExecuted(2, 3)],
-      after: "“x” is still in slot 1, and “y” comes after it.",
+      after:
+        "The promises say that slot 1 is chosen, so learner 3 asks for its value. “x” is still there, and “y” comes after it.",
     },
   ],
 };

@@ -61,7 +61,7 @@ export const LEASE: Tour = {
       text: "Now we switch on leases. The leader regularly sends heartbeats. With each, it now asks the acceptors to promise nothing to any other proposer for the next 400 ms.",
       actions: lease,
       after:
-        "The acceptors save the length of the lease once, and then grant it. Clocks may be off by 10%, so they keep to it for 440 ms, while the leader relies on only 360.",
+        "The acceptors save the length of the lease once, and then grant it. Clocks may be off by 10%, so they keep to it for about 440 ms, while the leader relies on only 360.",
     },
     {
       text: "The leader holds a lease: that is the wide band on its line. A little later, a client reads again.",
