@@ -5,6 +5,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { withConnection } from "../../src/cli/client/session.js";
+import { EtcdSide } from "../../src/cli/migrate/etcd-side.js";
 import { SynodSide } from "../../src/cli/migrate/synod-side.js";
 import { stepWith } from "../../src/server/backup/history.js";
 import { addUser, callGateway, enableAuth, logIn, postToGateway, ROOT } from "../support/gateway-calls.js";
@@ -200,9 +201,10 @@ function migrate(from: RealCluster, to: RealCluster, ...more: string[]): Running
   ]);
 }
 
-async function assertFails(running: Running, pattern: RegExp): Promise<void> {
+async function assertFails(running: Running, pattern: RegExp): Promise<string> {
   assert.equal(await running.ended, 1, running.output);
   assert.match(running.output, pattern);
+  return running.output;
 }
 
 async function movesThroughFaults(from: RealCluster, to: RealCluster): Promise<void> {
@@ -277,17 +279,16 @@ async function movesThroughFaults(from: RealCluster, to: RealCluster): Promise<v
     "disarm",
   ]).succeeded();
   assert.equal(await etcd.put("next"), revision + 1);
+  await assertFails(migrate(from, to, login, "--cutover"), /etcd takes writes again, so the two may differ/);
+}
+
+function flagsFor({ endpoints }: RealCluster) {
+  return { endpoints, commandTimeout: 60_000, dialTimeout: 60_000, writeOut: "simple" } as const;
 }
 
 /** Gives the new cluster a revision that etcd does not have. */
 async function forge(to: RealCluster, key: string): Promise<void> {
-  const flags = {
-    endpoints: to.endpoints,
-    commandTimeout: 60_000,
-    dialTimeout: 60_000,
-    writeOut: "simple",
-  } as const;
-  await withConnection(flags, async ({ calls }) => {
+  await withConnection(flagsFor(to), async ({ calls }) => {
     const side = new SynodSide("Synod", calls);
     const { source, revision: after } = await side.refresh();
     const revision = after + 1;
@@ -306,7 +307,7 @@ async function forge(to: RealCluster, key: string): Promise<void> {
 }
 
 /** Gives `use` an endpoint at which a put comes before every call, so that even a slow etcd never looks quiet. */
-async function whileWritten(etcd: Store, use: (endpoint: string) => Promise<void>): Promise<void> {
+async function whileWritten(etcd: Store, use: (endpoint: string) => Promise<unknown>): Promise<void> {
   const [host, port] = etcd.endpoint.split(":");
   async function* withPuts(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const piece of pieces) {
@@ -344,7 +345,7 @@ async function opensNothing(from: RealCluster, to: RealCluster): Promise<void> {
 
   const follower = migrate(from, to);
   await follower.line("Caught up with etcd");
-  await follower.stop();
+  assert.equal(await follower.stop("SIGHUP"), 1);
   await etcd.put("real");
   await forge(to, "forged");
   await assertFails(
@@ -352,6 +353,13 @@ async function opensNothing(from: RealCluster, to: RealCluster): Promise<void> {
     /differ at revision \d+:\n {2}key "forged" is only in Synod\n {2}key "real" is only in etcd\n {2}lease 9 is only in Synod\n.*etcd takes writes again/,
   );
   await etcd.put("again");
+
+  // Another cutover has frozen etcd, and may open the new cluster at any moment.
+  await withConnection(flagsFor(from), ({ calls }) => new EtcdSide("etcd", calls).setFrozen(true));
+  const frozen = /etcd is frozen by another cutover.*etcdctl alarm disarm/;
+  assert.match(await assertFails(migrate(from, to, "--cutover", "--force"), frozen), /clusters differ/);
+  assert.match(String((await etcd.answer("kv/put", { key: btoa("a") })).message), /corrupt cluster/);
+  await assertFails(migrate(from, from, "--cutover"), frozen);
   assert.match(String((await synod.answer("kv/put", { key: btoa("a") })).message), /takes no writes/);
 }
 

@@ -1,5 +1,5 @@
-// Ends a migration. Rule: the two clusters never both take writes. etcd is frozen before anything is compared, and is
-// released only if the step that opens the new cluster has not been sent.
+// Ends a migration. Rule: the two clusters never both take writes. Each cutover freezes etcd with its own alarm before
+// it compares anything, and disarms only that one, and only if it has not sent the step that opens the new cluster.
 import type { EtcdSnapshot } from "../../server/backup/etcd-snapshot.js";
 import { lastStepOf } from "../../server/backup/history.js";
 import { CommandFailed } from "../failures.js";
@@ -19,6 +19,8 @@ const QUIET_WITHIN_MS = 5_000;
 /** Clients are waiting, so a cluster that cannot be reached is given up after so long. */
 const PATIENCE_MS = 60_000;
 const KEYS_BETWEEN_UPDATES = 1_000;
+const WAY_OUT =
+  "Run this command again. To stay with etcd, stop the new cluster, and then run: etcdctl alarm disarm";
 
 export interface Moved {
   readonly revision: number;
@@ -64,17 +66,20 @@ export class Cutover {
   /** Lets etcd take writes again if that is safe. Returns what the operator must know about its state. */
   async giveUp(): Promise<string> {
     const { etcd, synod } = this.#migration.ports;
-    if (this.#freezing === null) return "Nothing was opened";
-    if (this.#mayBeOpen || synod.progress.isDone)
+    const hasFrozen = this.#freezing !== null;
+    if (this.#mayBeOpen || (hasFrozen && synod.progress.isDone))
       return "The new cluster may be open, so etcd still refuses writes. To find out, run this command again";
+    const closed = "This command has opened nothing";
     // After an interruption it may still be on its way.
     await Promise.allSettled([this.#freezing]);
     try {
-      await etcd.setFrozen(false);
-      return "The new cluster is not open, and etcd takes writes again";
+      if (hasFrozen) await etcd.setFrozen(false);
+      if (await etcd.isFrozen())
+        return `${closed}, but etcd is frozen by another cutover, which is running, done or killed. ${WAY_OUT}`;
+      return hasFrozen ? `${closed}, and etcd takes writes again` : closed;
     } catch (error) {
       if (!(error instanceof SideFailed)) throw error;
-      return "The new cluster is not open, and etcd may still refuse writes. Run this command again, or: etcdctl alarm disarm";
+      return hasFrozen ? `${closed}, but etcd may still refuse writes. ${WAY_OUT}` : closed;
     }
   }
 
@@ -130,7 +135,7 @@ export class Cutover {
       ...(await leaseDifferences(etcd, synod)),
       ...(await accountDifferences(etcd, accounts)),
     ];
-    if (!(await etcd.isFrozen()) || (await etcd.header()).revision !== revision) throw writtenTo();
+    if (!(await etcd.hasOwnAlarm()) || (await etcd.header()).revision !== revision) throw writtenTo();
     if (differences.length === 0) return total;
     const lines = differences.slice(0, MAX_DIFFERENCES).map((line) => `\n  ${line}`);
     throw new CommandFailed(`the clusters differ at revision ${revision}:${lines.join("")}`);

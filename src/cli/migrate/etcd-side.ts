@@ -1,4 +1,5 @@
 // What a migration does with etcd: it reads a snapshot, watches all keys, and in the end stops its writes.
+import { randomInt } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -20,10 +21,13 @@ import {
 import { CommandFailed } from "../failures.js";
 import { Side, SideFailed, ZERO } from "./side.js";
 
-/** The member in whose name the alarm is raised: "synod" in ASCII, which `etcdctl alarm list` shows as a number. */
-const ALARM_MEMBER = 0x73796e6f64n;
+/** The upper half of the member ids in whose names cutovers raise alarms: "syno" in ASCII. */
+const ALARM_MARK = 0x73796e6fn;
 
 export class EtcdSide extends Side {
+  /** Each command has an alarm of its own, so that it cannot disarm the one on which another relies. */
+  readonly #alarmMember = (ALARM_MARK << 32n) | BigInt(randomInt(2 ** 32));
+
   /** Linearizable. Rejects with `Compacted` if `revision` is. */
   async header(revision = 0): Promise<ResponseHeader> {
     const request = RangeRequest.fromPartial({ key: ZERO, countOnly: true, revision });
@@ -98,19 +102,24 @@ export class EtcdSide extends Side {
 
   /**
    * Under the alarm CORRUPT, etcd changes no key and neither grants nor ends a lease, also after a restart. It still
-   * answers reads and renewals.
+   * answers reads and renewals. It stays frozen until the alarms of all commands are disarmed.
    */
   async setFrozen(isFrozen: boolean): Promise<void> {
     await this.#alarm(isFrozen ? AlarmAction.ACTIVATE : AlarmAction.DEACTIVATE);
   }
 
-  isFrozen(): Promise<boolean> {
-    return this.#alarm(AlarmAction.GET);
+  /** By any cutover. */
+  async isFrozen(): Promise<boolean> {
+    return (await this.#alarm(AlarmAction.GET)).some((member) => member >> 32n === ALARM_MARK);
   }
 
-  async #alarm(action: AlarmAction): Promise<boolean> {
-    const request = { action, memberID: ALARM_MEMBER, alarm: AlarmType.CORRUPT };
+  async hasOwnAlarm(): Promise<boolean> {
+    return (await this.#alarm(AlarmAction.GET)).includes(this.#alarmMember);
+  }
+
+  async #alarm(action: AlarmAction): Promise<bigint[]> {
+    const request = { action, memberID: this.#alarmMember, alarm: AlarmType.CORRUPT };
     const { alarms } = await this.ask(MaintenanceDefinition, MaintenanceDefinition.methods.alarm, request);
-    return alarms.some(({ memberID }) => memberID === ALARM_MEMBER);
+    return alarms.map(({ memberID }) => memberID);
   }
 }

@@ -14,7 +14,7 @@ import { SynodSide } from "./synod-side.js";
 const CALL_TIMEOUT_MS = 30_000;
 /** Outside of a terminal, how far the copy is behind is printed only this often. */
 const REPORT_MS = 10_000;
-const SIGNALS = ["SIGINT", "SIGTERM"] as const;
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 const HELP = `
 The new cluster, at --endpoints, must be running and empty. It gets etcd's keys with their revisions and history, and
@@ -128,11 +128,14 @@ async function run(etcd: EtcdSide, synod: SynodSide, flags: MigrateFlags): Promi
     );
     say("The new cluster takes writes, and etcd refuses them. Point the clients at the new cluster");
   };
-  for (const name of SIGNALS) process.once(name, interrupt);
+  // A second signal ends the process at once, but a terminal that is closed may send SIGHUP twice.
+  for (const name of SIGNALS) process[name === "SIGHUP" ? "on" : "once"](name, interrupt);
+  // A lost connection can also show as an error in writing, which would otherwise leave etcd frozen.
+  process.stderr.on("error", interrupt);
   try {
     await Promise.race([work(), interrupted]);
   } catch (thrown) {
-    const state = cutover === null || synod.source === 0n ? "" : `\n${await cutover.giveUp()}`;
+    const state = cutover === null ? "" : `\n${await cutover.giveUp()}`;
     const error = explained(thrown);
     if (!(error instanceof CommandFailed || error instanceof BadBackup)) throw error;
     throw new CommandFailed(`${error.message}${state}`);

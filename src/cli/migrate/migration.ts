@@ -60,7 +60,12 @@ export class Migration {
     const { etcd, synod } = this.ports;
     const { source, revision, isDone } = await synod.refresh();
     synod.source = (await etcd.header()).clusterId;
-    if (isDone && source === synod.source) return;
+    if (isDone && source === synod.source) {
+      if (await etcd.isFrozen()) return;
+      throw new CommandFailed(
+        "an earlier cutover has opened the new cluster, but etcd takes writes again, so the two may differ; to migrate again, start the new cluster with new data directories",
+      );
+    }
     if (isDone || (source !== synod.source && revision > FIRST_REVISION)) {
       const what =
         source === 0n ? `is at revision ${revision}` : `has the data of etcd ${source.toString(16)}`;

@@ -14,6 +14,8 @@ export const ZERO: Uint8Array = Uint8Array.of(0);
 /** Pages of keys grow towards this size, because etcd counts the rest of the range for each. */
 const PAGE_BYTES = 8 << 20;
 const FIRST_PAGE_KEYS = 64;
+/** A range has no limit in bytes, and large values may follow small ones. */
+const MAX_PAGE_KEYS = 10_000;
 const KEY_BYTES = 128;
 
 export class SideFailed extends CommandFailed {
@@ -109,14 +111,24 @@ export class Side {
 
   /** All keys at this revision, in order. */
   async *keys(revision: number, keysOnly = false): AsyncGenerator<KeyValue> {
-    for (let key = ZERO, limit = FIRST_PAGE_KEYS; ; ) {
+    for (let key = ZERO, limit = FIRST_PAGE_KEYS, most = MAX_PAGE_KEYS; ; ) {
       const request = RangeRequest.fromPartial({ key, rangeEnd: ZERO, revision, limit, keysOnly });
-      const { kvs, more } = await this.ask(KVDefinition, KVDefinition.methods.range, request);
+      const page = await this.ask(KVDefinition, KVDefinition.methods.range, request).catch(
+        (error: unknown) => {
+          if (limit > FIRST_PAGE_KEYS && mayBeTooLarge(error)) return null;
+          throw error;
+        },
+      );
+      if (page === null) {
+        [limit, most] = [FIRST_PAGE_KEYS, Math.max(FIRST_PAGE_KEYS, limit >> 3)];
+        continue;
+      }
+      const { kvs, more } = page;
       yield* kvs;
       if (!more) return;
       key = Buffer.concat([kvs.at(-1)!.key, ZERO]);
       const bytes = kvs.reduce((sum, { key, value }) => sum + KEY_BYTES + key.length + value.length, 0);
-      limit = Math.ceil(limit * Math.min(8, PAGE_BYTES / bytes));
+      limit = Math.min(most, Math.ceil(limit * Math.min(8, PAGE_BYTES / bytes)));
     }
   }
 
@@ -139,4 +151,9 @@ export class Side {
       answer?.code,
     );
   }
+}
+
+/** For a message, or for the time of a call. */
+function mayBeTooLarge(error: unknown): boolean {
+  return error instanceof SideFailed && (error.isPassing || error.code === GrpcCode.resourceExhausted);
 }
