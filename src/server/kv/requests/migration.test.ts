@@ -150,6 +150,29 @@ test("the last step brings the leases and replaces the users, and only root may 
   assert.deepEqual(await keysAt(machine), []);
 });
 
+test("a token from before the last step is invalid for the new user of its name", async () => {
+  const machine = await fresh();
+  for (const user of ["admin", "other"]) machine.apply(accountCommand({ action: "userAdd", user }));
+  const tokenOfNow = () =>
+    ({ by: "token", name: "admin", revision: machine.access.accounts.settings.revision }) as const;
+  const old = tokenOfNow();
+  const accounts = [
+    encodeAccountChange({ kind: "settings", revision: 2, secret: bytes("secret") }),
+    encodeAccountChange({
+      kind: "user",
+      name: "admin",
+      id: 1,
+      since: 2,
+      hash: "",
+      noPassword: false,
+      roles: ["root"],
+    }),
+  ];
+  assert.equal(outcome(machine, step(1, 1, { accounts, opens: true })), "done");
+  assert.equal(outcome(machine, { ...put("a", ""), caller: old }), "invalidToken");
+  assert.equal(outcome(machine, { ...put("a", ""), caller: tokenOfNow() }), "done");
+});
+
 test("a watch that is open while revisions are skipped is told that they are compacted", async () => {
   const machine = await fresh();
   const told: string[] = [];

@@ -145,7 +145,13 @@ function replaceAccounts({ accounts, digest }: MvccStore, all: readonly AccountC
     ...[...accounts.users.keys()].map((name) => ({ kind: "noUser", name }) as const),
     ...[...accounts.roles.keys()].map((name) => ({ kind: "noRole", name }) as const),
   ];
-  for (const change of [...removals, ...all]) {
+  // Otherwise a token from before could be valid for the new user of the same name.
+  const least = accounts.areUsed ? accounts.settings.revision + 1 : 0;
+  const raised = (change: AccountChange): AccountChange => {
+    if (change.kind === "settings") return { ...change, revision: Math.max(least, change.revision) };
+    return change.kind === "user" ? { ...change, since: Math.max(least, change.since) } : change;
+  };
+  for (const change of [...removals, ...all.map(raised)]) {
     accounts.change(change);
     digest.account(encodeAccountChange(change));
   }
