@@ -161,7 +161,7 @@ export async function startMember(
     const refusals = new FaultLog(new NodeClock(), ({ text }) => logger.warn({}, text));
     const leases = leaseTimesOf(replica, state!, plan);
     defragmenter = defragmenterOf(replica, state, plan.dataDir, logger);
-    backups = backupsOf(replica, clusterId, plan, named);
+    backups = backupsOf(replica, state, clusterId, plan, named);
     const server = await startEtcdServer({
       replica: Object.assign(replica, {
         reword: (text: string) => names.reword(text),
@@ -237,6 +237,7 @@ function leaseTimesOf(replica: AskingReplica, state: KvMachine, plan: ServePlan)
 
 function backupsOf(
   replica: BackupPorts["replica"] & { readonly firstDiskIds: readonly string[] | null },
+  state: KvMachine,
   clusterId: string,
   { backups, dataDir }: ServePlan,
   logger: BackupPorts["logger"],
@@ -245,9 +246,12 @@ function backupsOf(
   const directory = (): BackupDirectory | null => {
     const diskIds = replica.firstDiskIds;
     const owner = diskIds && { clusterId, diskIds, replica: replica.status().id, dataDir };
-    return owner && new BackupDirectory(backups.directory, backups.keep, owner);
+    return (
+      owner && new BackupDirectory(backups.directory, backups.keep, owner, (text) => logger.warn({}, text))
+    );
   };
-  return new ScheduledBackups(backups, { replica, directory, clock: new NodeClock(), logger });
+  const migration = () => state.limits.state.migration;
+  return new ScheduledBackups(backups, { replica, directory, migration, clock: new NodeClock(), logger });
 }
 
 function defragmenterOf(

@@ -99,7 +99,7 @@ async function summaryOf(path: string): Promise<Summary> {
     return { ...backup, hash: backup.snapshot.sum };
   }
   const source = await checkSource({ file: path });
-  warnOfMemberFile(source);
+  warnOfFlaws(source);
   return { ...source, hash: source.etcd!.statusHash(), bytes: source.etcd!.bytes };
 }
 
@@ -109,7 +109,13 @@ function orEtcdFile(path: string): string {
   return existsSync(file) ? file : path;
 }
 
-function warnOfMemberFile({ path, etcd }: RestoreSource): void {
+function warnOfFlaws({ path, etcd, strayKeys }: RestoreSource): void {
+  if (strayKeys.length > 0) {
+    const some = strayKeys.slice(0, 10).map((key) => JSON.stringify(Buffer.from(key, "latin1").toString()));
+    console.error(
+      `Warning: ${path} lacks the leases of ${strayKeys.length} of its keys, such as ${some.join(", ")}. They expire a minute after the new cluster starts, unless they are put again`,
+    );
+  }
   if (etcd?.hasHash !== false) return;
   console.error(
     `Warning: ${path} has no checksum, and the log of its etcd may hold later writes. If that etcd can be started, use etcdctl snapshot save instead`,
@@ -202,7 +208,7 @@ function restore(): Command {
     const { backup, clusterId } = await mended(dataDir, () =>
       isDirectory ? withMemberBackup(path, restore) : restore(path),
     );
-    warnOfMemberFile(backup);
+    warnOfFlaws(backup);
     if (bumpRevision === 0) console.error(repeatWarning(backup));
     const who = `member ${name}`;
     console.log(

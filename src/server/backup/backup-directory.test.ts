@@ -1,6 +1,7 @@
 // What scheduled backups write into a real directory, and what they delete there.
 import assert from "node:assert/strict";
-import { mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, promises, readdirSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { basename, join } from "node:path";
 import { test } from "node:test";
 import { kvCluster } from "../../../test/support/kv-cluster.js";
@@ -8,19 +9,22 @@ import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import type { StateSnapshot } from "../../library/replica/status.js";
 import { BackupDirectory, type BackupOwner } from "./backup-directory.js";
 import { checkBackup } from "./backup-file.js";
+import { stepWith } from "./history.js";
+import { checkSource } from "./restore-source.js";
 
 const { c, put } = kvCluster(1, 100);
 await c.startAll();
 await c.clock.settle(put(1, 0));
-const { slot, pieces } = await c.clock.settle(c.replica(1).snapshot());
-const read = async (): Promise<Buffer> => {
+const { slot: SLOT, content: STATE } = await c.clock.settle(stateOf(c.replica(1)));
+
+async function stateOf(replica: { snapshot(): Promise<StateSnapshot> }) {
+  const { slot, pieces } = await replica.snapshot();
   const all: Uint8Array[] = [];
   for await (const piece of pieces) all.push(piece);
-  return Buffer.concat(all);
-};
-const STATE = await c.clock.settle(read());
+  return { slot, content: Buffer.concat(all) };
+}
 
-function snapshotOf(content: Uint8Array, bytes = content.length): () => Promise<StateSnapshot> {
+function snapshotOf(content: Uint8Array, bytes = content.length, slot = SLOT): () => Promise<StateSnapshot> {
   async function* whole(): AsyncGenerator<Uint8Array> {
     yield content;
   }
@@ -31,10 +35,11 @@ const hour = (number: number): number => Date.UTC(2030, 0, 1, number);
 
 function directoryIn(folder: string, keep: number, changes: Partial<BackupOwner> = {}) {
   const owner = { clusterId: "0123456789abcdef", diskIds: ["a"], replica: 1, dataDir: folder, ...changes };
-  const directory = new BackupDirectory(folder, keep, owner);
+  const warnings: string[] = [];
+  const directory = new BackupDirectory(folder, keep, owner, (text) => warnings.push(text));
   const save = async (at: number, snapshot = snapshotOf(STATE), signal = new AbortController().signal) =>
     basename((await directory.save(hour(at), snapshot, signal)).path);
-  return { directory, save };
+  return { directory, save, warnings };
 }
 
 test("keeps the newest backups of its cluster, and everything that is not one", async () => {
@@ -53,10 +58,15 @@ test("keeps the newest backups of its cluster, and everything that is not one", 
   for (const name of foreign) writeFileSync(join(folder, name), "");
   const subfolder = oldest.replace("2030", "2020");
   mkdirSync(join(folder, subfolder));
-  writeFileSync(join(folder, `${oldest.replace("T01", "T02")}.part`), "interrupted");
+  const [abandoned, inProgress] = [`${oldest}.part`, `${oldest.replace("T01", "T02")}.part`];
+  for (const name of [abandoned, inProgress]) writeFileSync(join(folder, name), "");
+  utimesSync(join(folder, abandoned), 1, 1);
   const { save } = directoryIn(folder, 2);
   const kept = [await save(3), await save(4)];
-  assert.deepEqual(readdirSync(folder).sort(), [formedAgain, subfolder, ...foreign, ...kept].sort());
+  assert.deepEqual(
+    readdirSync(folder).sort(),
+    [formedAgain, subfolder, inProgress, ...foreign, ...kept].sort(),
+  );
   assert.equal((await checkBackup(join(folder, kept[1]!))).keys, 1);
   if (process.platform !== "win32") assert.equal(statSync(join(folder, kept[1]!)).mode & 0o777, 0o600);
 });
@@ -85,4 +95,42 @@ test("a new backup stays although others are dated later, and a start deletes on
     [hour(1)],
   );
   assert.deepEqual(readdirSync(folder).sort(), [newest, ofOther]);
+});
+
+test("a file that cannot be deleted causes a warning, and stops neither backups nor other deletions", async (t) => {
+  const folder = scratchFolder();
+  const { save, warnings } = directoryIn(folder, 1);
+  const locked = await save(1);
+  const { rm } = promises;
+  // Permissions would not stop root.
+  t.mock.method(promises, "rm", async (...args: Parameters<typeof rm>) => {
+    if (args[0] === join(folder, locked)) throw Object.assign(new Error("locked"), { code: "EPERM" });
+    await rm(...args);
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  await save(2);
+  const newest = await save(3);
+  assert.deepEqual(readdirSync(folder).sort(), [locked, newest]);
+  assert.equal(warnings[0], "cannot delete an old backup: locked");
+});
+
+test("a backup from during a migration is not restored, but one from after it is", async () => {
+  const { c } = kvCluster(1, 100);
+  await c.startAll();
+  const folder = scratchFolder();
+  const savedAfter = async (opens: boolean): Promise<string> => {
+    const step = stepWith({ source: 7n, after: 1, revision: 1, opens });
+    await c.clock.settle(c.replica(1).propose({ kind: "migration", step }));
+    const { slot, content } = await c.clock.settle(stateOf(c.replica(1)));
+    return join(folder, await directoryIn(folder, 1).save(1, snapshotOf(content, content.length, slot)));
+  };
+  await assert.rejects(
+    checkSource({ file: await savedAfter(false) }),
+    /saved during a migration.*after the cutover/,
+  );
+  assert.equal((await checkSource({ file: await savedAfter(true) })).revision, 1);
 });

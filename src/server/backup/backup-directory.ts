@@ -14,6 +14,8 @@ import { writeBackup } from "./write-backup.js";
 const NAME = /^synod-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-([\da-f]{8})-(\d+)\.snap(\.part)?$/;
 /** What a backup leaves free on the disk of the data directory, so that the member can go on writing. */
 const RESERVED_BYTES = 256 << 20;
+/** Another member may still write or verify its unfinished file, unless that has not changed for so long. */
+const ABANDONED_MS = 3 * 3_600_000;
 
 export interface BackupOwner {
   readonly clusterId: string;
@@ -42,8 +44,10 @@ export class BackupDirectory {
   readonly #keep: number;
   readonly #owner: BackupOwner;
   readonly #series: string;
+  readonly #warn: (text: string) => void;
 
-  constructor(path: string, keep: number, owner: BackupOwner) {
+  constructor(path: string, keep: number, owner: BackupOwner, warn: (text: string) => void) {
+    this.#warn = warn;
     this.#path = path;
     this.#keep = keep;
     this.#owner = owner;
@@ -87,7 +91,6 @@ export class BackupDirectory {
     const files = await this.#list();
     const complete = files.filter(({ isComplete }) => isComplete);
     complete.sort((a, b) => Number(b.name === newest) - Number(a.name === newest) || b.at - a.at);
-    // It is this member's turn, so whoever began the incomplete ones has been interrupted.
     await this.#delete([...files.filter(({ isComplete }) => !isComplete), ...complete.slice(this.#keep)]);
   }
 
@@ -102,8 +105,17 @@ export class BackupDirectory {
     });
   }
 
+  /** Spares what another member is working on. A file that cannot be deleted must not prevent backups. */
   async #delete(files: readonly BackupFile[]): Promise<void> {
-    for (const { name } of files) await rm(join(this.#path, name), { force: true });
+    for (const { name, isOwn, isComplete } of files) {
+      const path = join(this.#path, name);
+      try {
+        if (isComplete || isOwn || Date.now() - (await stat(path)).mtimeMs > ABANDONED_MS) await rm(path);
+      } catch (error) {
+        const { code, message } = error as NodeJS.ErrnoException;
+        if (code !== "ENOENT") this.#warn(`cannot delete an old backup: ${message}`);
+      }
+    }
   }
 
   /** Unlimited on a disk of its own: filling that harms nobody, and some network file systems report no size. */

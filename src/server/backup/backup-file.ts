@@ -48,6 +48,8 @@ export interface Backup {
   readonly snapshot: SnapshotInfo;
   readonly revision: number;
   readonly keys: number;
+  /** It was saved before the cutover of a migration. */
+  readonly isMigrating: boolean;
 }
 
 /** Checks the whole file. Rejects with `BadBackup`, or with the system's error. */
@@ -76,8 +78,17 @@ async function checkFile(path: string, skipsHashCheck: boolean): Promise<Backup>
     }
     if (first.format !== FORMAT) throw unknown(`the snapshot in ${path}`, first.format, FORMAT);
     const snapshot = { slot: first.slot, bytes: first.bytes, sum: first.sum };
-    const { revision, liveKeys: keys } = await checkState(path, file, snapshot);
-    return { path, bytes, sum, clusterId: trailer.clusterId, snapshot, revision, keys };
+    const { revision, liveKeys: keys, limits } = await checkState(path, file, snapshot);
+    return {
+      path,
+      bytes,
+      sum,
+      clusterId: trailer.clusterId,
+      snapshot,
+      revision,
+      keys,
+      isMigrating: limits.isMigrating,
+    };
   });
 }
 

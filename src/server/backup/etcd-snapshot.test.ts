@@ -77,6 +77,16 @@ test("any revision since the compaction can be restored, as another cluster", as
     await assert.rejects(check(bytes, revision), /has the revisions from 30 to 93, so --revision cannot be/);
 });
 
+test("keys whose lease is missing are named", async () => {
+  const whole = snapshotOf("3.7.5").subarray(0, -HASH_BYTES);
+  assert.deepEqual((await check(whole)).strayKeys, []);
+  // The lease 7, with its TTL of 900, becomes the lease 99.
+  const changed = whole.toString("latin1").replaceAll("\x08\x07\x10\x84\x07", "\x08\x63\x10\x84\x07");
+  const source = await check(Buffer.from(changed, "latin1"));
+  assert.notDeepEqual(source.strayKeys, []);
+  assert.deepEqual(source.strayKeys, (await machineOf(source)).leases.get(7n)?.keys());
+});
+
 test("a missing or wrong checksum needs --skip-hash-check, and a refusal leaves no directory", async () => {
   const bytes = snapshotOf("3.4.23");
   const cases = [

@@ -34,6 +34,8 @@ export interface RestoreSource {
   /** That of the file. */
   readonly lastRevision: number;
   readonly keys: number;
+  /** Keys whose lease the file should have, but lacks. */
+  readonly strayKeys: readonly string[];
   /** Null for a backup of Synod. */
   readonly etcd: EtcdSnapshot | null;
   /** Gives an empty machine the state. `commit` is called whenever much of it is in memory. */
@@ -52,13 +54,25 @@ export async function checkSource({ file, revision, skipsHashCheck }: SourceOpti
     return sourceOf({ path: file, sum: etcd.sum, slot: SLOT_OF_ETCD, etcd }, etcd, revision);
   }
   const backup = await checkBackup(file, skipsHashCheck);
+  if (backup.isMigrating) {
+    throw new BadBackup(
+      `${file} was saved during a migration, so it lacks etcd's users and may lack keys: restore a backup from after the cutover, or a snapshot of etcd`,
+    );
+  }
   const facts = { path: file, sum: backup.sum, slot: backup.snapshot.slot, etcd: null };
   if (revision !== undefined && revision !== backup.revision) {
     const history = await historyOf(backup);
     return sourceOf(facts, history, revision, history.overrides);
   }
   const fill = (machine: KvMachine): Promise<void> => withState(backup, (chunks) => machine.restore(chunks));
-  return { ...facts, revision: backup.revision, lastRevision: backup.revision, keys: backup.keys, fill };
+  return {
+    ...facts,
+    revision: backup.revision,
+    lastRevision: backup.revision,
+    keys: backup.keys,
+    strayKeys: [],
+    fill,
+  };
 }
 
 async function sourceOf(
@@ -92,25 +106,30 @@ async function sourceOf(
   };
   const isLast = revision === whole.revision;
   const sum = isLast ? facts.sum : createHash("sha256").update(`${facts.sum}@${revision}`).digest("hex");
+  const { keys, strayKeys } = await tryOut(path, history);
   return {
     ...facts,
     sum,
     revision,
     lastRevision: whole.revision,
-    keys: await countKeys(path, history),
+    keys,
+    // At an earlier revision, keys may have leases that have ended since.
+    strayKeys: isLast ? strayKeys : [],
     fill,
   };
 }
 
 /** Takes all steps, but keeps only the index. */
-async function countKeys(path: string, history: History): Promise<number> {
+async function tryOut(path: string, history: History): Promise<Pick<RestoreSource, "keys" | "strayKeys">> {
   const { store } = await loadStore(new MemoryRecordStore());
   for await (const step of allStepsOf(history)) {
     refuse(path, importStep(store, step));
     store.overlay.beginCommit();
     store.overlay.committed();
   }
-  return store.index.live;
+  const listed = new Set(history.leases.map(({ id }) => id));
+  const strayKeys = [...store.leases.values()].flatMap((lease) => (listed.has(lease.id) ? [] : lease.keys()));
+  return { keys: store.index.live, strayKeys };
 }
 
 function refuse(path: string, fault: string | null): void {

@@ -13,6 +13,7 @@ async function backedUpCluster(withFlag: readonly number[] = [1, 2, 3]) {
   const { clock } = c;
   const files: { id: number; at: number }[] = [];
   const disks = { full: new Set<number>(), savingMs: 0 };
+  const state: { migration?: { isDone: boolean } } = {};
   const members = new Map<number, ScheduledBackups>();
   const warnings: string[] = [];
   const attach = (id: number): void => {
@@ -28,7 +29,13 @@ async function backedUpCluster(withFlag: readonly number[] = [1, 2, 3]) {
       },
     };
     const logger = { info: () => {}, warn: (_: object, text: string) => warnings.push(`${id}: ${text}`) };
-    const ports = { replica: c.replica(id), directory: () => directory, clock, logger };
+    const ports = {
+      replica: c.replica(id),
+      directory: () => directory,
+      migration: () => state.migration,
+      clock,
+      logger,
+    };
     members.set(id, new ScheduledBackups({ directory: "/backups", intervalMs: INTERVAL_MS, keep: 3 }, ports));
   };
   const crash = (id: number): void => {
@@ -48,7 +55,7 @@ async function backedUpCluster(withFlag: readonly number[] = [1, 2, 3]) {
   await c.startAll();
   for (const id of c.ids) attach(id);
   const each = <T>(read: (member: ScheduledBackups) => T): T[] => [...members.values()].map(read);
-  return { c, clock, files, disks, warnings, each, crash, restart, nextBackup };
+  return { c, clock, files, disks, state, warnings, each, crash, restart, nextBackup };
 }
 
 test("one member takes a backup per interval, whoever leads, and all know of the last", async () => {
@@ -145,4 +152,20 @@ test("a file from the future does not postpone backups", async () => {
     each(({ lastAt }) => lastAt),
     [at, at, at],
   );
+});
+
+test("a migration has no backups and no alarm, and one backup follows its cutover", async () => {
+  for (const migratingMs of [0, 5 * INTERVAL_MS]) {
+    const { clock, files, state, warnings, each, nextBackup } = await backedUpCluster();
+    await nextBackup();
+    await clock.pass(2_000);
+    state.migration = { isDone: false };
+    await clock.pass(migratingMs);
+    assert.equal(files.length, 1);
+    assert.ok(each(({ intervalMs }) => intervalMs).every((ms) => ms === Number.POSITIVE_INFINITY));
+    state.migration = { isDone: true };
+    await clock.pass(INTERVAL_MS / 2);
+    assert.equal(files.length, 2);
+    assert.deepEqual(warnings, []);
+  }
 });

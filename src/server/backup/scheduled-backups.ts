@@ -4,6 +4,7 @@ import { causeAndWayOut, fileErrorIn } from "../../library/node/directory/file-e
 import { Closed, Overloaded, Unavailable } from "../../library/replica/calls/errors.js";
 import type { Clock } from "../../library/replica/ports.js";
 import type { Logger, StateSnapshot } from "../../library/replica/status.js";
+import type { Migration } from "../kv/state/cluster-limits.js";
 import type { BackupDirectory } from "./backup-directory.js";
 import { Activity, BACKUP_TOPIC, decodeTurn, encodeReport, REPORT_MS } from "./backup-turns.js";
 
@@ -34,6 +35,8 @@ export interface BackupPorts {
   };
   /** Null until the member has joined its cluster. */
   readonly directory: () => Directory | null;
+  /** Undefined if none has begun. */
+  readonly migration: () => Pick<Migration, "isDone"> | undefined;
   readonly clock: Clock;
   readonly logger: Pick<Logger, "info" | "warn">;
 }
@@ -51,6 +54,10 @@ export class ScheduledBackups {
   #lastAt = 0;
   #ownAt = 0;
   #wasOverdue = false;
+  /** When a migration was last seen in progress, in monotonic time. */
+  #migratingAt = Number.NEGATIVE_INFINITY;
+  /** When it was last seen that no migration had ended, in milliseconds since 1970. */
+  #beforeCutoverAt = 0;
 
   constructor(plan: BackupPlan, ports: BackupPorts) {
     this.#plan = plan;
@@ -59,8 +66,9 @@ export class ScheduledBackups {
     this.#tick();
   }
 
+  /** Infinite during a migration, because no such backup can be restored. Alert rules then expect none either. */
   get intervalMs(): number {
-    return this.#plan.intervalMs;
+    return this.#ports.migration()?.isDone === false ? Number.POSITIVE_INFINITY : this.#plan.intervalMs;
   }
 
   /** When the cluster's last verified backup was begun, in milliseconds since 1970; 0 if none is known. */
@@ -84,6 +92,7 @@ export class ScheduledBackups {
     this.#timer = clock.at(clock.now() + REPORT_MS, () => this.#tick());
     // The clock may have been set back.
     this.#lastAt = this.#latest([this.#lastAt]);
+    this.#noteMigration();
     const overdue = this.#overdueText();
     if (overdue !== undefined && !this.#wasOverdue) logger.warn({}, overdue);
     if (overdue === undefined && this.#wasOverdue) logger.info({}, "backups are on schedule again");
@@ -95,6 +104,14 @@ export class ScheduledBackups {
       this.#begin(false, () => this.#open(directory));
     }
     void this.#report(this.#directory);
+  }
+
+  #noteMigration(): void {
+    const { clock, migration } = this.#ports;
+    const isDone = migration()?.isDone;
+    if (isDone === false) this.#migratingAt = clock.now();
+    // It must not stay in the future if the clock is set back.
+    this.#beforeCutoverAt = isDone ? Math.min(this.#beforeCutoverAt, clock.wallNow()) : clock.wallNow();
   }
 
   async #report(directory: Directory): Promise<void> {
@@ -126,10 +143,12 @@ export class ScheduledBackups {
     return isPausing || replica.isLearner || !replica.status().isServing ? Activity.unable : Activity.idle;
   }
 
+  /** Also after a cutover, because a backup from before the migration has no keys. */
   #isDue(): boolean {
-    return (
-      this.#activity() === Activity.idle && this.#ports.clock.wallNow() - this.#lastAt >= this.intervalMs
-    );
+    const { clock, migration } = this.#ports;
+    if (this.#activity() !== Activity.idle) return false;
+    if (migration()?.isDone && this.#lastAt < this.#beforeCutoverAt) return true;
+    return clock.wallNow() - this.#lastAt >= this.intervalMs;
   }
 
   #begin(isSaving: boolean, work: () => Promise<void>): void {
@@ -185,7 +204,8 @@ export class ScheduledBackups {
     const { clock } = this.#ports;
     const runningMs = clock.now() - this.#startedAt;
     const ageMs = this.#lastAt === 0 ? runningMs : clock.wallNow() - this.#lastAt;
-    if (runningMs < GRACE_MS || ageMs < 2 * this.intervalMs + GRACE_MS) return undefined;
+    const dueForMs = Math.min(ageMs, clock.now() - this.#migratingAt);
+    if (runningMs < GRACE_MS || dueForMs < 2 * this.intervalMs + GRACE_MS) return undefined;
     const since = this.#lastAt === 0 ? "this member started" : new Date(this.#lastAt).toISOString();
     return `no backup has succeeded since ${since}; check that the cluster has a leader, and the other alarms of all members`;
   }

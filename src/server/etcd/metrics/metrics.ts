@@ -271,7 +271,7 @@ function addBackupMetrics(metrics: ScrapedMetrics, backups: BackupStatus): void 
   );
   metrics.gauge(
     "synod_backup_interval_seconds",
-    "Time between scheduled backups.",
+    "Time between scheduled backups; infinite during a migration.",
     () => backups.intervalMs / 1000,
   );
 }
