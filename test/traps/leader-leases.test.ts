@@ -238,3 +238,37 @@ test("F19 hidden votes: the read that lets a replica ignore them (A8) always ask
   assert.deepEqual(cluster.find(1, 3, "readIndexReply"), []);
   assert.ok(cluster.run(6 * T, () => !cluster.core(3).state.acceptor.isFreeFaulty));
 });
+
+test("a leader that reaches too few for a write gets no grants, which would keep all others out", () => {
+  const cluster = leased({ membership: membershipOf([1, 2, 3], { accept: 3, prepare: 2 }) });
+  setTerms(cluster, { ms: 1000, drift: 0.1 });
+  cluster.run(T);
+  cluster.setLink(1, 3, "closed");
+  failOver(cluster);
+});
+
+test("a granter that loses only its link to the leader finds a way through another replica at once", () => {
+  const cluster = leased();
+  setTerms(cluster, { ms: 10_000, drift: 0.1 });
+  cluster.run(T);
+  cluster.setLink(1, 3, "closed");
+  cluster.propose(3, "y");
+  assert.ok(cluster.run(2 * T, () => cluster.hasExecuted(3, "y")));
+  assert.deepEqual(cluster.leaders, [1]);
+});
+
+test("a leader does not hand over to a replica that is still bound to an earlier leader, if there is another", () => {
+  const cluster = leased();
+  cluster.crash(2);
+  cluster.step(1, { kind: "transfer", to: 3 });
+  cluster.run(T);
+  cluster.restart(2);
+  // Now replica 2 is the one that was heard from last.
+  cluster.now += 50;
+  cluster.step(3, { kind: "tick" });
+  cluster.pass(3, 2, "heartbeat");
+  cluster.pass(2, 3, "heartbeatAck");
+  cluster.step(3, { kind: "transfer", to: 0 });
+  cluster.settle();
+  assert.deepEqual(cluster.leaders, [1]);
+});

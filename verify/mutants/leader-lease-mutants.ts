@@ -81,15 +81,8 @@ const SIMULATED: readonly Mutant[] = [
     name: "F19 candidate",
     what: "a granter refuses others, but runs for leader itself",
     file: "src/paxos/steps/leadership.ts",
-    find: "else if (p.grant.keepsOut(p.self, now))",
-    replace: "else if (false)",
-    also: [
-      {
-        file: "src/paxos/steps/leadership.ts",
-        find: "if (p.grant.keepsOut(p.self, now))\n        return;\n    // A replica that lacks",
-        replace: "// A replica that lacks",
-      },
-    ],
+    find: "const isBound = p.grant.keepsOut(p.self, now);",
+    replace: "const isBound = false;",
   },
   {
     name: "R5",

@@ -174,12 +174,16 @@ export function transfer(p: PaxosState, to: ReplicaId, now: number, out: Outbox)
   if (!p.isLeading) return false;
   let target: ReplicaId = 0;
   let heard = Number.NEGATIVE_INFINITY;
+  let hasGranted = false;
   for (const voter of p.others) {
     if (!p.election.linked.has(voter) || (to !== 0 && voter !== to)) continue;
     if (!p.membership.voters.includes(voter) || isWitness(p, voter)) continue;
     const at = p.heartbeats.ackedSentAt.get(voter) ?? Number.NEGATIVE_INFINITY;
-    if (target === 0 || at > heard) {
+    // One that has granted no lease may still be bound to an earlier leader (R4).
+    const grants = p.lease.isGrantedBy(voter, now);
+    if (target === 0 || (grants === hasGranted ? at > heard : grants)) {
       target = voter;
+      hasGranted = grants;
       heard = at;
     }
   }
@@ -239,21 +243,24 @@ function elapseIdle(p: PaxosState, now: number, out: Outbox): void {
     election.candidacyAt = Number.POSITIVE_INFINITY;
     return;
   }
+  const isBound = p.grant.keepsOut(p.self, now);
   if (now >= election.candidacyAt) {
     // This replica needs a snapshot, so it could not make progress as the leader (F27).
     if (now < p.offeredUntil) election.postpone(p.offeredUntil, 0, p.electionMs / 4);
     else if (election.hearsLeader(now)) {
       election.postpone(election.heardAt, p.electionMs, 2 * p.electionMs);
-    } else if (p.grant.keepsOut(p.self, now)) {
+    } else if (isBound && !election.isSuspected) {
       election.postpone(p.grant.until, 0, p.heartbeatMs);
     } else {
       const round = election.begin(now);
       const chosenUpTo = p.learner.chosenUpTo;
       if (p.others.length > 0) out.send(p.others, { kind: "canvass", round, chosenUpTo });
+      // It may not run yet, but the answers can show another way to the leader (E5).
+      if (isBound && election.candidacyAt > p.grant.until) election.postpone(p.grant.until, 0, p.heartbeatMs);
     }
   }
   if (!election.isElectable(membership)) return;
-  if (p.grant.keepsOut(p.self, now)) return;
+  if (isBound) return;
   // A replica that lacks too many values to propose anything catches up first, but for no longer than T (E4).
   const missing = p.catchUp.heardUpTo - p.learner.chosenUpTo;
   if (missing > p.memberships.alpha) {

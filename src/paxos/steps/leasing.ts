@@ -38,7 +38,8 @@ export function grantLease(p: PaxosState, m: HeartbeatMessage, now: number, out:
     grant.savedMs = ms;
     out.leaseMs = ms;
   }
-  if (ms === 0 || isBarred(p, m.ballot, now)) return false;
+  // A leader without a quorum has no lease anyway, and a grant would keep out one that has a quorum.
+  if (ms === 0 || !m.quorumConnected || isBarred(p, m.ballot, now)) return false;
   if (acceptor.promised < m.ballot) {
     assert(acceptor.prepare(m.ballot), "a higher ballot can be promised");
     out.promise = m.ballot;
