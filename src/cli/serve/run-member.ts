@@ -12,6 +12,7 @@ import type { Note } from "./foreign-settings.js";
 import { keepReturningFreedMemory } from "./freed-memory.js";
 import { isJsonLog, relayNativeText } from "./log-output.js";
 import { mayHaveLostDisk, untilReplaced } from "./lost-disk.js";
+import { memoryLimit } from "./memory-limit.js";
 import { outlastOusting } from "./ousted-member.js";
 import type { ServePlan } from "./serve-plan.js";
 import { stopAsked } from "./signals.js";
@@ -32,7 +33,7 @@ const REPAIRS_WITHIN_MS = 3_600_000;
 
 /** `notes` about the settings are logged. */
 export async function runMember(plan: ServePlan, logger: Logger, notes: readonly Note[]): Promise<void> {
-  keepHeapSmall();
+  keepHeapSmall(memoryLimit());
   compileEarly();
   for (const { level, text } of notes) logger[level]({}, text);
   const stop = stopAsked();

@@ -32,6 +32,7 @@ import { dataDirFailure } from "./data-dir-failure.js";
 import { isForeseen } from "./logger.js";
 import { MemberNames, reworded, withReplaceCommand } from "./member-names.js";
 import { placeIn } from "./member-place.js";
+import { MemoryWatch } from "./memory-limit.js";
 import { openAuth } from "./open-auth.js";
 import { openTls } from "./open-tls.js";
 import { takeRootPassword } from "./root-password.js";
@@ -78,6 +79,7 @@ export async function startMember(
   const names: MemberNames = new MemberNames(plan.name, () => replica);
   const named = names.logger(logger);
   let expiry: ExpiryWatch | undefined;
+  let memory: MemoryWatch | undefined;
   const several = {
     listen: [plan.listenPeerUrl, ...plan.otherListenPeerUrls].map(placeOf),
     othersOf: (address: HostPort): HostPort[] => addressesBeside(address, replica.members(), plan),
@@ -162,6 +164,7 @@ export async function startMember(
     const leases = leaseTimesOf(replica, state!, plan);
     defragmenter = defragmenterOf(replica, state, plan.dataDir, logger);
     backups = backupsOf(replica, state, clusterId, plan, named);
+    memory = new MemoryWatch(logger);
     const server = await startEtcdServer({
       replica: Object.assign(replica, {
         reword: (text: string) => names.reword(text),
@@ -177,7 +180,8 @@ export async function startMember(
       clusterId,
       members: () => memberInfos(replica.status().members, plan),
       ...listenUrlsOf(plan),
-      limits: { maxRequestBytes: plan.maxRequestBytes },
+      limits: { maxRequestBytes: plan.maxRequestBytes, maxBytes: memory.bytesForCalls(plan.maxRequestBytes) },
+      memory,
       limitFlags: plan.limitFlags,
       onLimitNotice: (level, text) => logger[level]({}, text),
       pings: plan.pings,
@@ -209,12 +213,14 @@ export async function startMember(
         stopCompaction();
         defragmenter!.stop();
         leases.stop();
+        memory!.stop();
         expiry!.stop();
         await Promise.all([backups?.stop(), closeBoth(server, replica)]);
       },
     };
   } catch (error) {
     expiry?.stop();
+    memory?.stop();
     defragmenter?.stop();
     await Promise.all([backups?.stop(), replica.close()]);
     throw mendable(error, plan.dataDir);

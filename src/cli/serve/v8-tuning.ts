@@ -3,6 +3,7 @@
 // operator has set the size of the young generation, the whole heap is left to V8.
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 
 /** Approximate: two collections in quick succession may let it grow to twice as much. */
 const MOST_YOUNG_BYTES = 16 << 20;
@@ -14,6 +15,9 @@ const STEP_PERCENT = 50;
  * room, a few hundred requests of some kilobytes each would cause a full collection.
  */
 const LEAST_GROWTH_BYTES = 64 << 20;
+/** Under a memory limit it grows by at most this part of it, unless that would mean collecting all the time. */
+const MOST_GROWTH_OF_LIMIT = 0.1;
+const LEAST_PERCENT = 5;
 const V8_VERSION = Number.parseInt(process.versions.v8, 10);
 /**
  * V8 otherwise collects the whole heap after every 64 MB of new buffers, however many keys it has to visit. Filling a
@@ -21,8 +25,8 @@ const V8_VERSION = Number.parseInt(process.versions.v8, 10);
  */
 const COUNTS_BUFFERS = V8_VERSION === 13;
 
-/** Applies to the whole process from now on. */
-export function keepHeapSmall(): void {
+/** Applies to the whole process from now on. `memoryLimit` is in bytes, and 0 if there is none. */
+export function keepHeapSmall(memoryLimit = 0): void {
   const options = [...process.execArgv, process.env.NODE_OPTIONS ?? ""];
   if (options.some((option) => /semi[-_]space/.test(option))) return;
   if (COUNTS_BUFFERS) setFlagsFromString("--external-memory-accounted-in-global-limit");
@@ -37,10 +41,25 @@ export function keepHeapSmall(): void {
     set("semi-space-growth-factor", 2 * young <= MOST_YOUNG_BYTES ? 2 : 1);
     const counted = old + (COUNTS_BUFFERS ? getHeapStatistics().external_memory : 0);
     const steps = Math.ceil(LEAST_GROWTH_BYTES / ((counted * STEP_PERCENT) / 100));
-    set("heap-growing-percent", Math.max(OLD_GROWTH_PERCENT, steps * STEP_PERCENT));
+    const wanted = Math.max(OLD_GROWTH_PERCENT, steps * STEP_PERCENT);
+    const allowed = memoryLimit === 0 ? wanted : (100 * MOST_GROWTH_OF_LIMIT * memoryLimit) / counted;
+    const rounded = LEAST_PERCENT * Math.max(1, Math.floor(allowed / LEAST_PERCENT));
+    set("heap-growing-percent", Math.min(wanted, rounded));
   };
   adjust();
   new PerformanceObserver(adjust).observe({ entryTypes: ["gc"] });
+}
+
+let collect: ((options?: object) => void) | undefined;
+
+/** Collects the whole heap now, and returns its empty pages to the system. */
+export function collectGarbage(): void {
+  // The function appears only in contexts that are made after the flag is set.
+  setFlagsFromString("--expose-gc");
+  collect ??= runInNewContext("gc") as (options?: object) => void;
+  // Newer versions keep those pages otherwise. Older ones take these options for a wish to collect only the young.
+  if (V8_VERSION >= 13) collect({ type: "major", flavor: "last-resort" });
+  else collect();
 }
 
 /** The size of the young generation, and what is in use in the old one. */

@@ -14,6 +14,7 @@ import { Headers } from "./calls/header.js";
 import type { KvReplica } from "./calls/kv-replica.js";
 import { LeaderLoss } from "./calls/leader-loss.js";
 import { DEFAULT_LIMITS, type Limits, MESSAGE_OVERHEAD_BYTES } from "./calls/limits.js";
+import { type MemberMemory, UNLIMITED_MEMORY } from "./calls/member-memory.js";
 import { SharedBudget } from "./calls/shared-budget.js";
 import type { StoreDisk } from "./calls/store-status.js";
 import { UserCounts } from "./calls/user-counts.js";
@@ -99,6 +100,7 @@ export interface EtcdServerOptions {
   /** How often a watch without events reports its progress, if its client asks for that. */
   readonly watchProgressMs?: number;
   readonly limits?: Partial<Limits>;
+  readonly memory?: MemberMemory;
   /** What the flags of this member say about the limits of the whole cluster. */
   readonly limitFlags?: LimitValues;
   readonly onLimitNotice?: LimitsPorts["onNotice"];
@@ -123,11 +125,11 @@ export interface EtcdServer {
 
 /** Rejects with `ListenError`, and listens nowhere, if one of the addresses cannot be used. */
 export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdServer> {
-  const { replica, electionMs = 500 } = options;
+  const { replica, electionMs = 500, memory = UNLIMITED_MEMORY } = options;
   const { requestTimeoutMs = 5_000 + 2 * electionMs } = options;
   const limits = limitsOf(options);
   const headers = new Headers(replica, options.clusterId);
-  const store = new StoreCalls(replica, headers, limits.maxRequestBytes);
+  const store = new StoreCalls(replica, headers, limits.maxRequestBytes, memory);
   const budget = new SharedBudget(limits);
   const { access, auth = {} } = options;
   const { bcryptCost = BCRYPT_COST, hasCertificateUsers = false, audit } = auth;
@@ -222,6 +224,7 @@ export async function startEtcdServer(options: EtcdServerOptions): Promise<EtcdS
     replica,
     dispatch,
     budget,
+    memory,
     proposals: store.proposals,
     watch,
     port: port.counts,

@@ -138,6 +138,8 @@ export const notAllUpgraded = (): GrpcError =>
 export const timedOut = (): GrpcError => new GrpcError(GrpcCode.unavailable, "etcdserver: request timed out");
 export const tooManyRequests = (): GrpcError =>
   new GrpcError(GrpcCode.resourceExhausted, "etcdserver: too many requests");
+export const shortOfMemory = (): GrpcError =>
+  new GrpcError(GrpcCode.resourceExhausted, "etcdserver: member is near its memory limit");
 export const noSpace = (): GrpcError => refused("noSpace");
 export const requestTooLarge = (): GrpcError =>
   new GrpcError(GrpcCode.invalidArgument, "etcdserver: request is too large");

@@ -7,6 +7,7 @@ import { alarmTexts, type BackupStatus } from "../calls/alarms.js";
 import type { Dispatch } from "../calls/dispatch.js";
 import type { Headers } from "../calls/header.js";
 import type { KvReplica } from "../calls/kv-replica.js";
+import type { MemberMemory } from "../calls/member-memory.js";
 import type { SharedBudget } from "../calls/shared-budget.js";
 import { NO_STORE_STATUS, type StoreDisk, type StoreStatus, storeSizeOf } from "../calls/store-status.js";
 import { API_VERSION, packageVersion } from "../calls/version.js";
@@ -25,6 +26,7 @@ export interface MetricSources {
   readonly replica: KvReplica;
   readonly dispatch: Dispatch;
   readonly budget: SharedBudget;
+  readonly memory: MemberMemory;
   readonly proposals: ProposalCounts;
   readonly watch: Pick<WatchService, "counts" | "pendingEvents">;
   readonly port: PortCounts;
@@ -73,6 +75,7 @@ export class Metrics {
       leader = event.leader;
     });
     addProcessMetrics(this.#registry);
+    addMemoryMetrics(this.#metrics, sources.memory);
     this.#addEventLoop();
     this.#addServer();
     this.#addStore();
@@ -250,6 +253,20 @@ export class Metrics {
     counter.reset();
     counter.inc(value);
   }
+}
+
+function addMemoryMetrics(metrics: ScrapedMetrics, memory: MemberMemory): void {
+  metrics.gauge("synod_memory_used_bytes", "Resident memory without the page cache.", () => memory.used());
+  metrics.gauge(
+    "synod_memory_limit_bytes",
+    "Memory limit of the container; 0 without one.",
+    () => memory.limit,
+  );
+  metrics.gauge(
+    "synod_short_of_memory",
+    "1 while requests that add data are refused for lack of memory.",
+    () => Number(memory.isShort),
+  );
 }
 
 function addCertificateMetrics(metrics: ScrapedMetrics, read: MetricSources["certificates"]): void {

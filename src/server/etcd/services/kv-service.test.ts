@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { Etcd3 } from "etcd3";
+import { callGateway } from "../../../../test/support/gateway-calls.js";
 import { until } from "../../../../test/support/until.js";
 import {
   CompactionRequest,
@@ -60,6 +61,26 @@ test("etcd3 can put, get, list, delete and compare", async (t) => {
   assert.equal(again.responses[0]!.response_range.kvs[0]!.value.toString(), "baz");
   assert.equal((await etcd.delete().prefix("foo")).deleted, "2");
   assert.equal(await etcd.get("foo").exists(), false);
+});
+
+test("a member that is short of memory refuses only what adds data", async (t) => {
+  const memory = { limit: 100, used: () => 90, isShort: false };
+  const { address } = await run(t, { memory });
+  const key = btoa("a");
+  await callGateway(address, "kv/put", { key });
+  memory.isShort = true;
+  for (const [method, request] of [
+    ["kv/put", { key }],
+    ["kv/txn", { failure: [{ request_put: { key } }] }],
+    ["lease/grant", { TTL: 60 }],
+  ] as const) {
+    await assert.rejects(callGateway(address, method, request), /member is near its memory limit/, method);
+  }
+  await callGateway(address, "kv/range", { key });
+  const { header } = await callGateway(address, "kv/deleterange", { key });
+  await callGateway(address, "kv/compaction", { revision: header.revision });
+  memory.isShort = false;
+  await callGateway(address, "kv/put", { key });
 });
 
 test("every response header has cluster, member, revision and round", async (t) => {

@@ -46,7 +46,9 @@ export function migrationMethods(replica: KvReplica, store: StoreCalls): Method[
         if ((replica.roster?.version ?? 0) < MIGRATION_VERSION) throw notAllUpgraded();
         const encoded = concatBytes(pieces);
         const step = decode(MigrationStep, encoded);
-        const result = await replica.propose({ kind: "migration", step, encoded, caller }, { signal });
+        const command = { kind: "migration", step, encoded, caller } as const;
+        store.checkMemory(command);
+        const result = await replica.propose(command, { signal });
         if (result.kind === "refused") throw refused(result.refusal);
         await send(progressAt(result.revision));
       } finally {

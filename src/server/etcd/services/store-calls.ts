@@ -8,11 +8,12 @@ import type {
   TxnRequest,
   TxnResponse,
 } from "../../../transport/proto/gen/rpc.js";
-import { checkCommand, checkQuery } from "../../kv/requests/check.js";
+import { checkCommand, checkQuery, growsState } from "../../kv/requests/check.js";
 import type { ClientCommand, KvAnswer, KvCommand, KvQuery, KvResult } from "../../kv/state/commands.js";
-import { nestedTooDeeply, notForLearners, refused, requestTooLarge } from "../calls/errors.js";
+import { nestedTooDeeply, notForLearners, refused, requestTooLarge, shortOfMemory } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
 import type { KvReplica } from "../calls/kv-replica.js";
+import type { MemberMemory } from "../calls/member-memory.js";
 import type { Asker, Call, UnaryCall } from "../calls/service.js";
 import { sessionWriteOf } from "./session-service.js";
 
@@ -36,12 +37,14 @@ export class StoreCalls {
   readonly #replica: KvReplica;
   readonly #headers: Headers;
   readonly #maxRequestBytes: number;
+  readonly #memory: MemberMemory;
   readonly proposals: ProposalCounts;
 
-  constructor(replica: KvReplica, headers: Headers, maxRequestBytes: number) {
+  constructor(replica: KvReplica, headers: Headers, maxRequestBytes: number, memory: MemberMemory) {
     this.#replica = replica;
     this.#headers = headers;
     this.#maxRequestBytes = maxRequestBytes;
+    this.#memory = memory;
     this.proposals = { pending: 0, failed: 0 };
   }
 
@@ -162,9 +165,14 @@ export class StoreCalls {
     });
   }
 
+  checkMemory(command: KvCommand): void {
+    if (this.#memory.isShort && growsState(command)) throw shortOfMemory();
+  }
+
   #check(command: KvCommand): void {
     const refusal = checkCommand(command, this.#replica.limits().maxTxnOps);
     if (refusal !== null) throw refused(refusal);
+    this.checkMemory(command);
   }
 
   #readableByAll(command: ClientCommand): ClientCommand {

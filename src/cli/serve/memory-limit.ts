@@ -1,0 +1,103 @@
+// Keeps a member within the memory limit of its container or systemd unit, beyond which the kernel kills it. Clients
+// get a share of the limit. Near it, the member refuses what adds data, because the index of the keys is in memory.
+import { readFileSync } from "node:fs";
+import { totalmem } from "node:os";
+import { DEFAULT_LIMITS, MESSAGE_OVERHEAD_BYTES } from "../../server/etcd/calls/limits.js";
+import type { MemberMemory } from "../../server/etcd/calls/member-memory.js";
+import { formatSize } from "../format/byte-size.js";
+import { collectGarbage } from "./v8-tuning.js";
+
+/** The rest is for calls in progress, child processes and the page cache. */
+const SHORT_FROM = 0.8;
+const SHORT_UNTIL = 0.75;
+/** A write is copied several times on its way to the log, the other members and the store. */
+const SHARE_OF_CALLS = 1 / 16;
+const CHECK_MS = 100;
+/** A forced collection stops the member, so the next one waits for a second, and for 20 times its duration. */
+const LEAST_PAUSE_MS = 1_000;
+const PAUSE_FACTOR = 20;
+
+export interface MemoryPorts {
+  /** In bytes; 0 without one. */
+  readonly limit: number;
+  used(): number;
+  collect(): void;
+  now(): number;
+}
+
+interface MemoryLogger {
+  info(fields: object, text: string): void;
+  warn(fields: object, text: string): void;
+}
+
+/** That of the process's control group in bytes, or 0. Node.js has several ways to say that there is none. */
+export function memoryLimit(): number {
+  const limit = process.constrainedMemory() ?? 0;
+  return limit < totalmem() ? limit : 0;
+}
+
+/** Without the pages of the store's file, which the kernel takes back when it needs them. */
+function usedMemory(): number {
+  if (process.platform !== "linux") return process.memoryUsage.rss();
+  const kibibytes = /^RssAnon:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "latin1"))?.[1];
+  return kibibytes === undefined ? process.memoryUsage.rss() : 1024 * Number(kibibytes);
+}
+
+export class MemoryWatch implements MemberMemory {
+  readonly limit: number;
+  readonly used: () => number;
+  isShort = false;
+  readonly #ports: MemoryPorts;
+  readonly #logger: MemoryLogger;
+  readonly #timer: NodeJS.Timeout | undefined;
+  #collectAt = 0;
+  /** A burst of requests can also fill the memory. That is logged only if a collection has not ended it. */
+  #collections = 0;
+
+  constructor(logger: MemoryLogger, ports: MemoryPorts = portsOfProcess()) {
+    this.limit = ports.limit;
+    this.used = ports.used;
+    this.#ports = ports;
+    this.#logger = logger;
+    if (this.limit > 0) this.#timer = setInterval(() => this.#check(), CHECK_MS).unref();
+  }
+
+  /** The memory for the requests of all clients. Two of the largest always fit. */
+  bytesForCalls(maxRequestBytes: number): number {
+    if (this.limit === 0) return DEFAULT_LIMITS.maxBytes;
+    const least = 2 * (maxRequestBytes + MESSAGE_OVERHEAD_BYTES);
+    return Math.min(DEFAULT_LIMITS.maxBytes, Math.max(least, Math.floor(this.limit * SHARE_OF_CALLS)));
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  #check(): void {
+    const used = this.used();
+    this.isShort = used >= this.limit * (this.isShort ? SHORT_UNTIL : SHORT_FROM);
+    if (!this.isShort) {
+      if (this.#collections > 1) this.#logger.info({}, "this member has enough memory again");
+      this.#collections = 0;
+      return;
+    }
+    const since = this.#ports.now();
+    if (since < this.#collectAt) return;
+    this.#collections += 1;
+    if (this.#collections === 2) {
+      this.#logger.warn(
+        {},
+        `this member uses ${formatSize(used)} of its memory limit of ${formatSize(this.limit)}, so it refuses ` +
+          "requests that add data; raise the limit, or delete keys and compact",
+      );
+    }
+    // V8 would not do it by itself, because a member that refuses writes allocates little.
+    this.#ports.collect();
+    const now = this.#ports.now();
+    this.#collectAt = now + Math.max(LEAST_PAUSE_MS, PAUSE_FACTOR * (now - since));
+  }
+}
+
+function portsOfProcess(): MemoryPorts {
+  return { limit: memoryLimit(), used: usedMemory, collect: collectGarbage, now: () => performance.now() };
+}
