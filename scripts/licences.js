@@ -29,3 +29,12 @@ export function licencesOf(inputs, opening) {
   const parts = [...texts].map(([text, names]) => `${names.join(", ")}:\n\n${text}\n`);
   return [`${opening}\n`, ...parts].join(`\n${"-".repeat(80)}\n\n`);
 }
+
+/** The names and versions of the packages in a text of `licencesOf`, each once and in order. */
+export function packagesIn(text) {
+  const headings = text.match(/^\S+ \d+\.\d+\.\S+(?:, \S+ \d+\.\d+\.\S+)*(?=:$)/gm);
+  return [...new Set(headings.flatMap((heading) => heading.split(", ")))].sort().map((each) => {
+    const [name, version] = each.split(" ");
+    return { name, version };
+  });
+}

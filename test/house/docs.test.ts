@@ -68,7 +68,7 @@ test("every link to a section of a document leads there", () => {
 test("every path that is mentioned exists", () => {
   for (const document of DOCUMENTS) {
     for (const match of readText(document).matchAll(
-      /`((?:src|test|verify|scripts|docs|bin|bench|tools)\/[\w./-]*)`/g,
+      /`((?:src|test|verify|scripts|docs|bin|bench|tools|deploy)\/[\w./-]*)`/g,
     )) {
       assert.ok(existsSync(join(ROOT, match[1]!)), `${document} names ${match[1]}`);
     }

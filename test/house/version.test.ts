@@ -14,6 +14,11 @@ test("the lock file and the top section of the changelog have the version of pac
   assert.deepEqual([lock.version, lock.packages[""].version, sections[0]], [version, version, version]);
 });
 
+test("the documents name the archives of this version", () => {
+  const text = ["deploying", "getting-started"].map((name) => readText(`docs/${name}.md`)).join("");
+  assert.deepEqual([...new Set(text.match(/\b\d+\.\d+\.\d+(?=-linux|\.tgz|`)/g))], [version]);
+});
+
 test("every protocol version came with a release in the changelog, and a later one with a later release", () => {
   const FIRST_RELEASED = 3;
   let before = sections.length;

@@ -21,7 +21,7 @@ export interface Reply {
   readonly body: string;
 }
 
-export function findKubernetes(name: "kube-apiserver" | "kubectl"): string {
+export function findKubernetes(name: "kube-apiserver" | "kube-controller-manager" | "kubectl"): string {
   const advice = "install conda-forge's kubernetes-server and kubernetes-client, or set TEST_KUBERNETES_DIR";
   return findProgram(name, advice, [process.env.TEST_KUBERNETES_DIR]);
 }
@@ -115,6 +115,20 @@ export class Apiserver {
 
   startKubectl(args: readonly string[], onLine: (line: string) => void): Running {
     return start(findKubernetes("kubectl"), this.#withLogin(args), { onLine });
+  }
+
+  /** Writes a configuration for other programs, such as helm, and returns its path. */
+  async kubeconfig(): Promise<string> {
+    const path = join(this.#folder, "kubeconfig");
+    const cluster = { server: this.url, "certificate-authority": join(this.#folder, "cert") };
+    const config = {
+      ...{ apiVersion: "v1", kind: "Config", "current-context": "test" },
+      clusters: [{ name: "test", cluster }],
+      users: [{ name: "admin", user: { token: this.#token } }],
+      contexts: [{ name: "test", context: { cluster: "test", user: "admin" } }],
+    };
+    await writeFile(path, JSON.stringify(config), { mode: 0o600 });
+    return path;
   }
 
   async stop(): Promise<void> {

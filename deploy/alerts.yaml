@@ -1,0 +1,110 @@
+# Alert rules for Prometheus. They expect one job for each cluster, with "synod" in its name, because many metrics have
+# etcd's names. docs/operations.md says what to do.
+groups:
+  - name: synod
+    rules:
+      - alert: SynodMemberDown
+        expr: up{job=~".*synod.*"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is down, or still waits for the other members."
+
+      - alert: SynodNoLeader
+        expr: etcd_server_has_leader{job=~".*synod.*"} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has no leader. Start the members that are down, or check the network."
+
+      - alert: SynodCannotLoseAMember
+        # A cluster of one has no peers, and is left out.
+        expr: >-
+          max by (job) (synod_tolerated_failures{job=~".*synod.*"}) < 1
+          and on (job) etcd_network_peer_sent_bytes_total{job=~".*synod.*"}
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} stops if one more member fails. Start or replace those that are down."
+
+      - alert: SynodLeaderChangesOften
+        expr: max by (job) (increase(etcd_server_leader_changes_seen_total{job=~".*synod.*"}[15m])) > 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} keeps electing leaders. Check the disks, the CPU and the network."
+
+      - alert: SynodAlarm
+        expr: synod_alarms{job=~".*synod.*"} > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has an alarm. Its log and `synod endpoint status` say which."
+
+      - alert: SynodStateDiverged
+        expr: synod_fenced{job=~".*synod.*"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The state of {{ $labels.instance }} differs from the majority's, and is being replaced."
+
+      - alert: SynodDiskFull
+        expr: synod_out_of_space{job=~".*synod.*"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full. Free space, or delete keys and compact."
+
+      - alert: SynodStoreNearlyFull
+        # The limit is the quota, or without one the size of the store plus the free space.
+        expr: >-
+          (synod_quota_used_bytes{job=~".*synod.*"} > 0 or etcd_mvcc_db_total_size_in_bytes{job=~".*synod.*"})
+          / etcd_server_quota_backend_bytes{job=~".*synod.*"} > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The store of {{ $labels.instance }} uses over 80 % of its quota or disk."
+
+      - alert: SynodMemoryHigh
+        expr: synod_memory_used_bytes{job=~".*synod.*"} / (synod_memory_limit_bytes{job=~".*synod.*"} > 0) > 0.7
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses over 70 % of its memory limit. At 80 % it refuses new data."
+
+      - alert: SynodShortOfMemory
+        expr: synod_short_of_memory{job=~".*synod.*"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} refuses new data. Raise its memory limit, or delete keys and compact."
+
+      - alert: SynodSlowDisk
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*synod.*"}[5m])) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "One in a hundred syncs of {{ $labels.instance }} takes over 250 ms."
+
+      - alert: SynodRequestsFail
+        expr: >-
+          sum by (job, instance) (rate(grpc_server_handled_total{job=~".*synod.*", grpc_type="unary",
+            grpc_code=~"Unknown|ResourceExhausted|Internal|Unavailable|DataLoss|DeadlineExceeded"}[5m]))
+          / sum by (job, instance) (rate(grpc_server_handled_total{job=~".*synod.*", grpc_type="unary"}[5m])) > 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Over 5 % of the requests to {{ $labels.instance }} fail."
+
+      - alert: SynodCertificateExpires
+        expr: synod_certificate_expiry_timestamp_seconds{job=~".*synod.*"} - time() < 14 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires within 14 days."
+
+      - alert: SynodBackupTooOld
+        expr: >-
+          time() - max by (job) (synod_backup_last_success_timestamp_seconds{job=~".*synod.*"})
+          > 2 * max by (job) (synod_backup_interval_seconds{job=~".*synod.*"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has missed two backups. The logs of its members say why."

@@ -1,0 +1,165 @@
+{{- include "synod.check" . -}}
+{{- $name := include "synod.name" . -}}
+{{- $domain := include "synod.domain" . -}}
+{{- $peerScheme := ternary "http" "https" (empty .Values.peers.tlsSecret) -}}
+{{- $clientScheme := ternary "http" "https" (empty .Values.clients.tlsSecret) -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{- include "synod.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ $name }}-peers
+  replicas: {{ .Values.replicas }}
+  # No member is ready before the first ones have all met.
+  podManagementPolicy: Parallel
+  persistentVolumeClaimRetentionPolicy:
+    whenScaled: {{ .Values.persistence.whenScaled }}
+    whenDeleted: Retain
+  selector:
+    matchLabels: {{- include "synod.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "synod.labels" . | nindent 8 }}
+        {{- with .Values.podLabels }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      automountServiceAccountToken: false
+      # A service named synod would add variables that look like settings.
+      enableServiceLinks: false
+      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- range $key := list "priorityClassName" "nodeSelector" "tolerations" "topologySpreadConstraints" "affinity" }}
+      {{- with get $.Values $key }}
+      {{ $key }}: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- end }}
+      {{- if not .Values.affinity }}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {{- include "synod.selector" . | nindent 20 }}
+      {{- end }}
+      {{- if .Values.restore.file }}
+      {{- $members := list }}
+      {{- range until (int .Values.replicas) }}
+      {{- $members = append $members (printf "%s-%d=%s://%s-%d.%s:2380" $name . $peerScheme $name . $domain) }}
+      {{- end }}
+      initContainers:
+        - name: restore
+          {{- include "synod.container" . | nindent 10 }}
+          args:
+            - snapshot
+            - restore
+            - {{ printf "/var/backups/synod/%s" .Values.restore.file | quote }}
+            - --name=$(POD_NAME)
+            - --data-dir=/var/lib/synod/data
+            - --initial-cluster={{ join "," $members }}
+            - --bump-revision={{ int64 .Values.restore.bumpRevision }}
+            - --mark-compacted
+            {{- with .Values.restore.revision }}
+            - --revision={{ int64 . }}
+            {{- end }}
+      {{- end }}
+      containers:
+        - name: synod
+          {{- include "synod.container" . | nindent 10 }}
+            # For commands such as `kubectl exec POD -- synod member list`.
+            - name: SYNOD_ENDPOINTS
+              value: {{ $clientScheme }}://$(POD_NAME).{{ $domain }}:2379
+            {{- if .Values.clients.tlsSecret }}
+            - { name: SYNOD_CACERT, value: /etc/synod/clients/ca.crt }
+            {{- end }}
+            {{- if .Values.clients.requireCertificate }}
+            - { name: SYNOD_CERT, value: /etc/synod/clients/tls.crt }
+            - { name: SYNOD_KEY, value: /etc/synod/clients/tls.key }
+            {{- end }}
+          args:
+            - serve
+            - --name=$(POD_NAME)
+            - --data-dir=/var/lib/synod/data
+            - --discover={{ $domain }}
+            - --cluster-size={{ .Values.replicas }}
+            - --listen-peer-urls={{ $peerScheme }}://0.0.0.0:2380
+            - --initial-advertise-peer-urls={{ $peerScheme }}://$(POD_NAME).{{ $domain }}:2380
+            - --listen-client-urls={{ $clientScheme }}://0.0.0.0:2379
+            - --advertise-client-urls={{ $clientScheme }}://$(POD_NAME).{{ $domain }}:2379
+            - --listen-metrics-urls=http://0.0.0.0:2381
+            {{- if .Values.peers.tlsSecret }}
+            - --peer-cert-file=/etc/synod/peers/tls.crt
+            - --peer-key-file=/etc/synod/peers/tls.key
+            - --peer-trusted-ca-file=/etc/synod/peers/ca.crt
+            {{- else }}
+            - --peer-secret-file=/etc/synod/peers/secret
+            {{- end }}
+            {{- if .Values.clients.tlsSecret }}
+            - --cert-file=/etc/synod/clients/tls.crt
+            - --key-file=/etc/synod/clients/tls.key
+            {{- end }}
+            {{- if .Values.clients.requireCertificate }}
+            - --client-cert-auth
+            - --trusted-ca-file=/etc/synod/clients/ca.crt
+            {{- end }}
+            {{- if .Values.backup.volume }}
+            - --backup-dir=/var/backups/synod
+            - --backup-interval={{ .Values.backup.interval }}
+            - --backup-keep={{ .Values.backup.keep }}
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          ports:
+            - { name: client, containerPort: 2379 }
+            - { name: peer, containerPort: 2380 }
+            - { name: metrics, containerPort: 2381 }
+          startupProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: {{ div (int .Values.startupSeconds) 2 }}
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 10
+            timeoutSeconds: 15
+            failureThreshold: 8
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 5
+            timeoutSeconds: 15
+      volumes:
+        - name: tmp
+          emptyDir: {}
+        - name: peers
+          secret:
+            secretName: {{ .Values.peers.tlsSecret | default .Values.peers.sharedSecret }}
+        {{- with .Values.clients.tlsSecret }}
+        - name: clients
+          secret:
+            secretName: {{ . }}
+        {{- end }}
+        {{- with .Values.backup.volume }}
+        - name: backups
+          {{- toYaml . | nindent 10 }}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.persistence.size }}

@@ -1,0 +1,81 @@
+# docs/deploying.md shows how to use these.
+
+image:
+  # Required: where you have pushed the image of deploy/Dockerfile.
+  repository: ""
+  # The default is the chart's version.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# A change also restarts the pods, one at a time. Before you lower it, run `synod member shrink N`.
+replicas: 3
+clusterDomain: cluster.local
+
+# How members know each other. Exactly one of the two is required.
+peers:
+  # A secret with tls.crt, tls.key and ca.crt. The certificate is for server and client use, and has the names
+  # NAME-peers.NAMESPACE.svc.cluster.local and *.NAME-peers.NAMESPACE.svc.cluster.local.
+  tlsSecret: ""
+  # A secret whose key `secret` has at least 16 characters.
+  sharedSecret: ""
+
+clients:
+  # A secret with tls.crt, tls.key and ca.crt. The certificate has the names that clients use, such as
+  # NAME.NAMESPACE.svc, and *.NAME-peers.NAMESPACE.svc.cluster.local. Without it, clients use no TLS.
+  tlsSecret: ""
+  # Clients need a certificate from that CA, and its common name is their user.
+  requireCertificate: false
+
+persistence:
+  size: 8Gi
+  storageClass: ""
+  # A removed member cannot start again from its volume, so delete its claim after scaling down. Delete does that for
+  # you, but then scaling to 0 deletes all data.
+  whenScaled: Retain
+
+backup:
+  # A volume that all members can write to, such as {persistentVolumeClaim: {claimName: backups}} with ReadWriteMany.
+  # Without it, there are no backups.
+  volume: {}
+  interval: 1h
+  keep: 24
+
+# Creates the cluster from a backup. Set it only to install, and clear it as soon as the pods are ready.
+restore:
+  # The name of a file in backup.volume.
+  file: ""
+  # An earlier revision in that backup; empty for its newest.
+  revision: ""
+  bumpRevision: "1000000000"
+
+# Further flags of `synod serve`, such as --auto-compaction-retention=1h.
+extraArgs: []
+
+resources:
+  requests:
+    cpu: 250m
+    memory: 1Gi
+  limits:
+    memory: 1Gi
+
+# A member answers no probe while it opens its store or waits for the others, and a restart would help with neither.
+startupSeconds: 86400
+
+podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
+nodeSelector: {}
+tolerations: []
+topologySpreadConstraints: []
+# The default prefers a different node for each member.
+affinity: {}
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault

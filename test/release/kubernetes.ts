@@ -1,0 +1,233 @@
+// The Helm chart with a real kube-apiserver and real controllers. `Kubelet` runs the pods' commands as they are.
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { parse } from "yaml";
+import { daysFromNow, makeAuthority } from "../../src/transport/tls/certificates-for-tests.js";
+import { makeCertificate } from "../../src/transport/tls/make-certificate.js";
+import { Apiserver, findKubernetes } from "../programs/kubernetes/apiserver.js";
+import { readText } from "../support/checkout.js";
+import { run, start } from "../support/process.js";
+import { RealCluster } from "../support/real-cluster.js";
+import { scratchFolder } from "../support/scratch-folder.js";
+import { Network } from "./support/containers.js";
+import { buildImage } from "./support/image.js";
+import { Kubelet } from "./support/kubelet.js";
+import { outputOf, tool, UNPACKED, VERSION } from "./support/release.js";
+
+const CHART = join(UNPACKED, "deploy/helm/synod");
+const NAMESPACE = "store";
+const DOMAIN = `synod-peers.${NAMESPACE}.svc.cluster.local`;
+const CONTROLLERS = "statefulset,serviceaccount,disruption,garbagecollector,pvc-protection";
+const IMAGE = "image.repository=synod";
+const BACKUPS = "backup.volume.persistentVolumeClaim.claimName=backups";
+const WITH_TLS = [
+  IMAGE,
+  BACKUPS,
+  "peers.tlsSecret=peers",
+  "clients.tlsSecret=clients",
+  "clients.requireCertificate=true",
+];
+
+const env = { HOME: scratchFolder(), KUBECONFIG: "/dev/null" };
+const set = (values: readonly string[]): string[] => values.flatMap((value) => ["--set", value]);
+const helm = (...args: string[]) => outputOf(tool("helm"), [...args, "--namespace", NAMESPACE], { env });
+
+test("the chart has the package's version, and helm lint finds nothing", async () => {
+  const { version, appVersion } = parse(readText("deploy/helm/synod/Chart.yaml"));
+  assert.deepEqual([version, appVersion], [VERSION, VERSION]);
+  await helm("lint", "--strict", CHART, ...set(WITH_TLS));
+});
+
+test("helm template refuses values that cannot work", async () => {
+  const least = [IMAGE, "peers.sharedSecret=shared"];
+  await helm("template", CHART, ...set(least));
+  for (const [values, expected] of [
+    [[], /set image.repository/],
+    [[IMAGE], /set either peers.tlsSecret or peers.sharedSecret/],
+    [[...least, "replicas=0", "persistence.whenScaled=Delete"], /would delete all data/],
+    [[...least, "restore.file=a.snap"], /needs backup.volume/],
+  ] as const) {
+    assert.match((await run(tool("helm"), ["template", CHART, ...set(values)], { env })).stderr, expected);
+  }
+});
+
+describe("installed", () => {
+  let store: RealCluster;
+  let api: Apiserver;
+  let kubelet: Kubelet;
+  /** Each step writes a key, and expects those of all earlier steps on every member. */
+  const keys: string[] = [];
+
+  const kubectl = (args: string, object?: unknown) =>
+    api.kubectl(["-n", NAMESPACE, ...args.split(" ")], object);
+  const exec = (pod: number, ...command: string[]) =>
+    kubelet.pods
+      .get(`synod-${pod}`)!
+      .container.exec(...command)
+      .succeeded();
+  const synod = (pod: number, args: string) =>
+    exec(pod, "synod", "--command-timeout=60s", ...args.split(" "));
+  const uids = (): string[] => [...kubelet.pods.values()].map(({ object }) => object.metadata.uid);
+  /** Waits for so many pods that are ready, and not among `gone`. */
+  const ready = (count: number, gone: readonly string[] = []) =>
+    kubelet.runUntil(
+      () =>
+        kubelet.pods.size === count &&
+        [...kubelet.pods.values()].every(
+          ({ isReady, object }) => isReady && !gone.includes(object.metadata.uid),
+        ),
+    );
+
+  async function check(count: number, key: string): Promise<void> {
+    const pods = Array.from({ length: count }, (_, i) => i);
+    await synod(count - 1, `put ${key} ${key}`);
+    keys.push(key);
+    const found = await Promise.all(pods.map((pod) => synod(pod, "get --prefix step --print-value-only")));
+    assert.deepEqual(found, Array(count).fill(keys.join("\n")));
+    const expected = pods.map((pod) => `synod-${pod} false`).join();
+    await kubelet.runUntil(async () => {
+      const { members } = JSON.parse(await synod(0, "member list -w json")) as {
+        members: { name: string; isLearner?: boolean }[];
+      };
+      return (
+        members
+          .map(({ name, isLearner = false }) => `${name} ${isLearner}`)
+          .sort()
+          .join() === expected
+      );
+    });
+  }
+
+  before(async () => {
+    store = await RealCluster.start(1);
+    const flags = ["--enable-priority-and-fairness=false"];
+    const [image, network] = await Promise.all([buildImage(), Network.create()]);
+    api = await Apiserver.start([`http://${store.endpoint(0)}`], flags);
+    env.KUBECONFIG = await api.kubeconfig();
+    const alone = ["--leader-elect=false", "--secure-port=0", "--kube-api-qps=200", "--kube-api-burst=200"];
+    start(findKubernetes("kube-controller-manager"), [
+      `--kubeconfig=${env.KUBECONFIG}`,
+      `--controllers=${CONTROLLERS}`,
+      ...alone,
+    ]);
+    kubelet = new Kubelet(api, NAMESPACE, network, image);
+
+    const secret = (name: string, stringData: object) => ({
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata: { name },
+      stringData,
+    });
+    const certificate = async (name: string, hosts: string[]) => {
+      const issuer = await makeAuthority(`CA of ${name}`);
+      const usages = ["server", "client"] as const;
+      const { cert, key } = await makeCertificate({
+        commonName: name,
+        hosts,
+        usages,
+        issuer,
+        notAfter: daysFromNow(1),
+      });
+      return secret(name, { "tls.crt": cert, "tls.key": key, "ca.crt": issuer.cert });
+    };
+    const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
+    const claim = { accessModes: ["ReadWriteMany"], resources: { requests: { storage: "1Gi" } } };
+    const items = [
+      { apiVersion: "v1", kind: "Namespace", metadata: { name: NAMESPACE, labels } },
+      { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "backups" }, spec: claim },
+      secret("shared", { secret: "a secret that is long enough" }),
+      await certificate("peers", [DOMAIN, `*.${DOMAIN}`]),
+      await certificate("clients", [`synod.${NAMESPACE}.svc.cluster.local`, `*.${DOMAIN}`]),
+    ];
+    await kubectl("create --validate=false -f -", { apiVersion: "v1", kind: "List", items });
+  });
+
+  after(async () => {
+    await Promise.all([...(kubelet?.pods.values() ?? [])].map(({ container }) => container.stop("SIGKILL")));
+    await api?.stop();
+    await store?.close();
+  });
+
+  test("first start, with TLS, in a namespace that allows only restricted pods", async () => {
+    await helm("install", "synod", CHART, ...set(WITH_TLS));
+    await ready(3);
+    await check(3, "step1");
+    await synod(0, `--endpoints=https://synod.${NAMESPACE}.svc.cluster.local:2379 get step1`);
+    const budget = `/apis/policy/v1/namespaces/${NAMESPACE}/poddisruptionbudgets/synod`;
+    await kubelet.runUntil(async () => {
+      const { status } = JSON.parse((await api.request("GET", budget)).body);
+      return status.currentHealthy === 3 && status.disruptionsAllowed === 1;
+    });
+  });
+
+  test("a pod that has lost its volume takes its old place", async () => {
+    const { object, container } = kubelet.pods.get("synod-0")!;
+    await container.stop("SIGKILL");
+    await kubectl("delete --wait=false pvc/data-synod-0 pod/synod-0");
+    await ready(3, [object.metadata.uid]);
+    assert.notEqual(
+      kubelet.pods.get("synod-0")!.container.spec.mounts![0]!.source,
+      container.spec.mounts![0]!.source,
+    );
+    kubelet.exits.length = 0;
+    await check(3, "step2");
+  });
+
+  test("scaling up, with a rolling restart in which every pod gets another address", async () => {
+    const three = uids();
+    await helm(
+      "upgrade",
+      "synod",
+      CHART,
+      "--reuse-values",
+      ...set(["replicas=5", "persistence.whenScaled=Delete"]),
+    );
+    await ready(5, three);
+    assert.deepEqual(kubelet.exits.splice(0), ["synod-2: 0", "synod-1: 0", "synod-0: 0"]);
+    await check(5, "step3");
+  });
+
+  test("scaling down", async () => {
+    const five = uids();
+    await synod(0, "member shrink 3");
+    await kubelet.runUntil(() => [3, 4].every((pod) => !kubelet.pods.get(`synod-${pod}`)!.isReady));
+    // The backups are for the next test.
+    await helm("upgrade", "synod", CHART, "--reuse-values", ...set(["replicas=3", "backup.interval=5s"]));
+    await ready(3, five);
+    assert.deepEqual(kubelet.exits.sort(), [
+      "synod-0: 0",
+      "synod-1: 0",
+      "synod-2: 0",
+      "synod-3: 3",
+      "synod-4: 3",
+    ]);
+    // Three for the data, and one for backups.
+    await kubelet.runUntil(async () => (await kubelet.list("persistentvolumeclaims")).length === 4);
+    await check(3, "step4");
+  });
+
+  test("a new installation, with a shared secret, from a backup at an earlier revision", async () => {
+    const { header } = JSON.parse(await synod(0, "del --prefix step -w json"));
+    const since = `synod-${new Date(Date.now() + 1_000).toISOString().replace(/[-:]|\.\d+/g, "")}`;
+    let file: string | undefined;
+    await kubelet.runUntil(async () => {
+      const names = (await exec(0, "ls", "/var/backups/synod")).split("\n");
+      file = names.find((name) => name > since && name.endsWith(".snap"));
+      return file !== undefined;
+    });
+    await helm("uninstall", "synod");
+    await kubectl("delete --wait=false pvc -l app.kubernetes.io/instance=synod");
+    await kubelet.runUntil(
+      async () => kubelet.pods.size === 0 && (await kubelet.list("persistentvolumeclaims")).length === 1,
+    );
+
+    const restore = [`restore.file=${file}`, `restore.revision=${header.revision - 1}`];
+    await helm("install", "synod", CHART, ...set([IMAGE, BACKUPS, "peers.sharedSecret=shared", ...restore]));
+    await ready(3);
+    const restored = uids();
+    await helm("upgrade", "synod", CHART, "--reuse-values", "--set", "restore.file=");
+    await ready(3, restored);
+    await check(3, "step5");
+  });
+});
