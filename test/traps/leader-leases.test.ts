@@ -171,6 +171,19 @@ test("a handover gives up the lease and waits for nothing, even if a granter has
   assert.deepEqual(cluster.leaders, [2]);
 });
 
+test("a handover passes over a voter that is still bound to an earlier leader", () => {
+  const cluster = leased({ replicas: 5 });
+  cluster.crash(1);
+  cluster.crash(2);
+  assert.ok(cluster.run(6 * T, () => cluster.leaders.length > 0));
+  const leader = cluster.leaders[0]!;
+  cluster.restart(2);
+  cluster.run(120);
+  cluster.step(leader, { kind: "transfer", to: 0 });
+  cluster.settle();
+  assert.equal(cluster.leaders.length, 1);
+});
+
 test("F19 released: an old handover does not end the grants of a later leader", () => {
   const cluster = leased();
   const released = cluster.core(1).ballot;

@@ -51,7 +51,7 @@ function priority(): Command {
     const value = priorityOf(text, "leader priority");
     const list = await membersToChange(flags);
     const again = (target: bigint): string => nextCommand(flags, "leader priority", target, [text]);
-    const id = chosenId(member, list.members, { again, usage: (fault) => fault });
+    const id = chosenId(member, list.members, { again, usage: () => `"${member}" is not a member's ID` });
     const request = { ID: id, priority: value };
     printLeader(
       flags,
