@@ -8,6 +8,8 @@ COPY bin /opt/synod/bin
 COPY lib /opt/synod/lib
 COPY LICENSE PACKAGES.txt /opt/synod/
 RUN install -d -o 10001 -g 10001 -m 700 /var/lib/synod /var/backups/synod
+# The archive may have been unpacked with a strict umask.
+RUN find /opt/synod ! -perm -o=r -exec chmod a+rX {} +
 
 ENV PATH=/opt/synod/bin:/usr/local/bin:/usr/bin:/bin
 # With etcd's prefix these are only defaults: flags, SYNOD_ variables and a configuration file all override them.

@@ -1,6 +1,6 @@
 # Three members on one machine. In the unpacked archive for Linux:
 #   echo "SYNOD_PEER_SECRET=$(openssl rand -hex 32)" > deploy/.env
-#   docker compose -f deploy/compose.yaml up --detach --wait
+#   docker compose -f deploy/compose.yaml up --build --detach --wait
 # Clients have no TLS and no users, so their ports are published only on this machine.
 name: synod
 

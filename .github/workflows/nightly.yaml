@@ -27,7 +27,7 @@ jobs:
       - name: Install the programs that were written for etcd
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends haproxy postgresql python3-venv
+          apt-get install -y --no-install-recommends fish haproxy postgresql python3-venv zsh
           micromamba create -y -q -p /opt/kubernetes --override-channels -c conda-forge \
             kubernetes-server=1.34.3 kubernetes-client=1.34.3
       - run: .ci/nightly

@@ -36,7 +36,7 @@ persistence:
 
 backup:
   # A volume that all members can write to, such as {persistentVolumeClaim: {claimName: backups}} with ReadWriteMany.
-  # Without it, there are no backups.
+  # User 10001 must be able to write there. Without it, there are no backups.
   volume: {}
   interval: 1h
   keep: 24

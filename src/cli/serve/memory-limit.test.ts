@@ -7,13 +7,14 @@ const MIB = 1 << 20;
 
 function watched(t: TestContext, limit: number) {
   t.mock.timers.enable({ apis: ["setInterval"] });
-  const state = { live: 0, garbage: 0, now: 0, collections: 0, collectMs: 0, log: [] as string[] };
+  const state = { live: 0, heap: 0, garbage: 0, now: 0, collections: 0, collectMs: 0, log: [] as string[] };
   const log = (_: object, text: string): void => void state.log.push(text);
   const watch = new MemoryWatch(
     { info: log, warn: log },
     {
       limit,
       used: () => state.live + state.garbage,
+      heap: () => ({ used: state.heap, limit: limit / 2 }),
       now: () => state.now,
       collect: () => {
         state.garbage = 0;
@@ -39,6 +40,14 @@ test("memory is short from 80 % of the limit until it is below 75 %, and both ar
   assert.equal(state.log.length, 2);
   assert.match(state.log[0]!, /^this member uses 80 MB of its memory limit of 100 MB, so it refuses/);
   assert.equal(state.log[1], "this member has enough memory again");
+});
+
+test("memory is also short if only the heap is near its limit", (t) => {
+  const { watch, state, pass } = watched(t, 100e6);
+  Object.assign(state, { live: 60e6, heap: 41e6 });
+  pass(5_000);
+  assert.ok(watch.isShort);
+  assert.match(state.log[0]!, /^this member uses 41 MB of its heap limit of 50 MB, so it refuses/);
 });
 
 test("garbage is collected at once, and is not worth a warning", (t) => {

@@ -2,6 +2,7 @@
 // get a share of the limit. Near it, the member refuses what adds data, because the index of the keys is in memory.
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
 import { DEFAULT_LIMITS, MESSAGE_OVERHEAD_BYTES } from "../../server/etcd/calls/limits.js";
 import type { MemberMemory } from "../../server/etcd/calls/member-memory.js";
 import { formatSize } from "../format/byte-size.js";
@@ -21,6 +22,8 @@ export interface MemoryPorts {
   /** In bytes; 0 without one. */
   readonly limit: number;
   used(): number;
+  /** The keys are on V8's heap, which has a limit of its own: about half of the container's. */
+  heap(): { readonly used: number; readonly limit: number };
   collect(): void;
   now(): number;
 }
@@ -74,8 +77,10 @@ export class MemoryWatch implements MemberMemory {
   }
 
   #check(): void {
-    const used = this.used();
-    this.isShort = used >= this.limit * (this.isShort ? SHORT_UNTIL : SHORT_FROM);
+    const [all, heap] = [{ used: this.used(), limit: this.limit }, this.#ports.heap()];
+    const tighter = heap.used / heap.limit > all.used / all.limit ? heap : all;
+    const { used, limit } = tighter;
+    this.isShort = used >= limit * (this.isShort ? SHORT_UNTIL : SHORT_FROM);
     if (!this.isShort) {
       if (this.#collections > 1) this.#logger.info({}, "this member has enough memory again");
       this.#collections = 0;
@@ -87,7 +92,7 @@ export class MemoryWatch implements MemberMemory {
     if (this.#collections === 2) {
       this.#logger.warn(
         {},
-        `this member uses ${formatSize(used)} of its memory limit of ${formatSize(this.limit)}, so it refuses ` +
+        `this member uses ${formatSize(used)} of its ${tighter === heap ? "heap" : "memory"} limit of ${formatSize(limit)}, so it refuses ` +
           "requests that add data; raise the limit, or delete keys and compact",
       );
     }
@@ -99,5 +104,15 @@ export class MemoryWatch implements MemberMemory {
 }
 
 function portsOfProcess(): MemoryPorts {
-  return { limit: memoryLimit(), used: usedMemory, collect: collectGarbage, now: () => performance.now() };
+  const heap = () => {
+    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
+    return { used, limit };
+  };
+  return {
+    limit: memoryLimit(),
+    used: usedMemory,
+    heap,
+    collect: collectGarbage,
+    now: () => performance.now(),
+  };
 }
