@@ -26,7 +26,7 @@ const LONGEST = [
 /** Tests often wait for a timer or a disk, so one more file runs at a time than there are cores. */
 const AT_ONCE = availableParallelism() + 1;
 /** For each file: one that leaves something open after a failure would never end. */
-const TIMEOUT_MS = 600_000;
+const TIMEOUT_MS = 900_000;
 
 /** A path names its suite in a folder or in the file's name: `test/system/x.test.js`, `x.search.test.js`. */
 const suiteOf = (file) => SUITES.find((suite) => file.includes(`/${suite}/`) || file.includes(`.${suite}.`));

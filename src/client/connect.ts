@@ -1,6 +1,5 @@
 // The client: everything that a program does with a cluster.
 import { KVDefinition } from "../transport/proto/gen/rpc.js";
-import { SessionDefinition } from "../transport/proto/gen/session.js";
 import type { CallOptions } from "./api/call-options.js";
 import type { Client, ConnectOptions } from "./api/client.js";
 import type { Election } from "./api/election.js";
@@ -10,7 +9,7 @@ import type { Lease, LeaseOptions } from "./api/lease.js";
 import type { Lock, LockOptions } from "./api/lock.js";
 import { Calls } from "./calls/calls.js";
 import { Login } from "./calls/login.js";
-import { WriteSessions } from "./calls/write-session.js";
+import { writeSessionsOf } from "./calls/open-sessions.js";
 import { Connections } from "./connection/connections.js";
 import { parseEndpoint } from "./connection/endpoint.js";
 import { acquireLock, withLock } from "./coordination/held-lock.js";
@@ -109,9 +108,4 @@ export function connect(options: ConnectOptions): Client {
   calls.sessions = writeSessionsOf(calls);
   const parts: StoreParts = { calls, watches: new WatchStream(calls), timeoutMs, namespace: NO_NAMESPACE };
   return new ClusterClient(parts);
-}
-
-export function writeSessionsOf(calls: Calls): WriteSessions {
-  const { open } = SessionDefinition.methods;
-  return new WriteSessions(() => calls.repeatable(SessionDefinition, open, {}, { isQuick: true }));
 }

@@ -11,13 +11,7 @@ import type { Message } from "../paxos/terms/message.js";
 import type { Outbox } from "../paxos/terms/outbox.js";
 import { commandsOf, encodeBatch, isNoop, type Value } from "../paxos/terms/value.js";
 import type { RecordedRun } from "../playground/model/recorded-run.js";
-import {
-  type Cell,
-  type Flight,
-  type ReplicaView,
-  voteOf,
-  type WorldView,
-} from "../playground/model/view.js";
+import type { Cell, Flight, ReplicaView, WorldView } from "../playground/model/view.js";
 import type { Cause } from "../playground/model/world.js";
 import { commandOf, type Execution } from "./executions.js";
 import { literalOf } from "./literal.js";
@@ -226,7 +220,10 @@ export class Recorder implements NetworkWatch {
       ...learned.map(({ slot, value }) => [slot, cell("chosen", value, 0)] as const),
     ]);
     const before = this.#replicas[id - 1]!;
-    const vote = voteOf(accepted.slice(-1), (value) => this.#textOf(value)) ?? before.vote;
+    const last = accepted.at(-1);
+    const vote = last
+      ? { ballot: last.ballot, slots: [last.slot], texts: [this.#textOf(last.value)] }
+      : before.vote;
     return { ...before, ...status, life: "up", open, executedUpTo, ...(vote === undefined ? {} : { vote }) };
   }
 

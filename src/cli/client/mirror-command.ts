@@ -1,7 +1,7 @@
 // `make-mirror`: copies the keys of one cluster to another, and then every change, until it is interrupted.
 import { Command, Option } from "commander";
 import { Compacted } from "../../client/api/errors.js";
-import { writeSessionsOf } from "../../client/connect.js";
+import { writeSessionsOf } from "../../client/calls/open-sessions.js";
 import { Event_EventType } from "../../transport/proto/gen/kv.js";
 import { KVDefinition, RangeRequest, RequestOp } from "../../transport/proto/gen/rpc.js";
 import { CommandFailed, UsageError } from "../failures.js";
