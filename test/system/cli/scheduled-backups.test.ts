@@ -40,7 +40,10 @@ test("backups go on when a member is killed, and a failure is an alarm until it 
   await until(async () => (await cluster.metric(other, LAST)) > 0, outputs);
   assert.doesNotMatch(await client(other, "endpoint", "status").succeeded(), /backup/);
 
-  const files = readdirSync(`${folder}-old`).sort();
+  // What the killed member had begun stays for some hours, because nobody can tell that it has ended.
+  const files = readdirSync(`${folder}-old`)
+    .filter((name) => !name.endsWith(`-${killed + 1}.snap.part`))
+    .sort();
   assert.ok(
     files.every((name) => name.endsWith(".snap")),
     files.join(),
