@@ -1,4 +1,4 @@
-// Reads and describes the values of options, for the checks of `createReplica`.
+// Helpers for checking the options of `createReplica`: they parse addresses, and describe values in error messages.
 import { type HostPort, parseHostPort } from "../../base/host-port.js";
 import { describeKind, isPlain } from "../machine/plain.js";
 

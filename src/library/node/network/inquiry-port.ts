@@ -1,4 +1,4 @@
-// The peer port of a member that has no place yet: it answers one inquiry on each connection, and links with nobody.
+// The peer port of a member that has no place yet. It answers one inquiry per connection and opens no links.
 import { createServer, type Socket } from "node:net";
 import type { ListenPlace } from "../../../base/host-port.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
