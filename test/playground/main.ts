@@ -192,6 +192,7 @@ describe("by hand", () => {
       await labelOf(2),
       "Replica 2: waits for 3, promised 2.3, accepted 1.1: d, executed state 134",
     );
+    assert.equal(await labelOf(1), "Replica 1: no power, promised 1.1, accepted 1.1: d, executed state lost");
     const borderOf = (cell: string) =>
       browser.value(`getComputedStyle(document.querySelector("${cell}")).borderStyle`);
     assert.deepEqual([await borderOf("td.accepted"), await borderOf("td.empty")], ["solid", "none"]);
@@ -245,6 +246,33 @@ describe("the space-time diagram", () => {
     assert.equal(await count(".explained"), 0);
   });
 
+  test("the up and down keys work in the empty command field", async () => {
+    await browser.open(`${PAGE}#seed=1&moves=1.lead-1&at=1`);
+    await browser.click(".actions input");
+    await browser.press("ArrowDown");
+    assert.equal(await count(".explained"), 1);
+  });
+
+  test("without a diagram, the up and down keys are left to the browser", async () => {
+    await browser.open(PAGE);
+    const key = `new KeyboardEvent("keydown", { key: "ArrowDown", cancelable: true })`;
+    assert.equal(await browser.value(`dispatchEvent(${key})`), true);
+  });
+
+  test("the picture of a long run says what it leaves out", async () => {
+    await browser.open(`${PAGE}#seed=1&moves=1.lead-1&at=1000`);
+    await browser.click(".all");
+    const { text } = await browser.download(() => browser.click(".diagram button", "Save as SVG"));
+    assert.ok(text.includes("earlier steps are counted, but not drawn"));
+  });
+
+  test("a control character in a command does not spoil the picture", async () => {
+    await browser.open(`${PAGE}#seed=1&moves=1.propose-1-%01&at=1`);
+    const { text } = await browser.download(() => browser.click(".diagram button", "Save as SVG"));
+    const picture = `new DOMParser().parseFromString(${JSON.stringify(text)}, "image/svg+xml")`;
+    assert.equal(await browser.value(`${picture}.querySelector("parsererror")?.textContent ?? ""`), "");
+  });
+
   test("it is saved as a picture that needs nothing from the page", async () => {
     await browser.open(`${PAGE}#tour=cost.3`);
     const file = await browser.download(() => browser.click(".diagram button", "Save as SVG"));
@@ -279,6 +307,28 @@ describe("guided tours", () => {
       }
     });
   }
+
+  test("a stop's conclusion waits for the end of its scene, and stays when one looks back", async () => {
+    await browser.resize(DESKTOP);
+    await browser.open(`${PAGE}#tour=chosen.1`);
+    // In one go, so that the scene cannot end before the pause.
+    await browser.value(
+      `for (const name of [".onward", ".keys .main"]) document.querySelector(name).click()`,
+    );
+    assert.equal(await textOf(".tour .after"), "");
+    await browser.click(".keys .main");
+    await browser.until(`document.querySelector(".tour .after").textContent !== ""`);
+    await browser.press("ArrowLeft");
+    assert.equal(await textOf(".tour .after"), TOURS[0]!.stops[0]!.after);
+    await browser.resize({ ...DESKTOP, isStill: true });
+  });
+
+  test("a link to a run ends the tour", async () => {
+    await browser.open(`${PAGE}#tour=chosen.1`);
+    await browser.value(`location.hash = "seed=1&replicas=3"`);
+    await browser.until(`document.querySelectorAll(".card").length === 3`);
+    assert.equal(await textOf(".touring .tour"), "");
+  });
 
   test("the keyboard alone leads through a tour", async () => {
     await browser.open(`${PAGE}#tour=chosen.1`);

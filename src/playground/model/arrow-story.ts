@@ -12,6 +12,7 @@ import {
   kindName,
   listOf,
   quoted,
+  reportsChosen,
   type Story,
   story,
 } from "./wording.js";
@@ -35,7 +36,11 @@ function wordsOf({ message, purpose }: Flight): string {
       const votes = message.accepted.map(
         ({ slot, ballot, value }) => `${quoted(textOf(value))} in slot ${slot} at ${ballotText(ballot)}`,
       );
-      const report = votes.length === 0 ? "I have no votes to report" : `I have accepted ${listOf(votes)}`;
+      const facts = [
+        ...(reportsChosen(message) ? [`I know that ${chosenText(message.chosenUpTo)}`] : []),
+        ...(votes.length > 0 ? [`I have accepted ${listOf(votes)}`] : []),
+      ];
+      const report = facts.join(". ") || "I have no votes to report";
       return `I will reject all ballots below ${ballotText(message.ballot)}. ${report}.`;
     }
     case "accept": {

@@ -8,10 +8,12 @@ import { cellAt, type Flight, majorityAt } from "./view.js";
 import {
   ballotText,
   type Change,
+  chosenText,
   FEW,
   listOf,
   quoted,
   refusal,
+  reportsChosen,
   type Story,
   slotsText,
   story,
@@ -110,10 +112,12 @@ function tellPrepare(to: ReplicaId, ballot: Ballot, { after, sent }: Change): St
     | PromiseMessage
     | undefined;
   const votes = promise?.accepted ?? [];
-  const report =
-    votes.length === 0
-      ? "It reports no votes."
-      : `It reports its ${votes.length === 1 ? "vote" : "votes"}: ${listOf(votes.map((vote) => `${quoted(textOf(vote.value))} in slot ${vote.slot} at ${ballotText(vote.ballot)}`))}.`;
+  const listed = `its ${votes.length === 1 ? "vote" : "votes"}: ${listOf(votes.map((vote) => `${quoted(textOf(vote.value))} in slot ${vote.slot} at ${ballotText(vote.ballot)}`))}`;
+  const facts = [
+    ...(promise !== undefined && reportsChosen(promise) ? [`that ${chosenText(promise.chosenUpTo)}`] : []),
+    ...(votes.length > 0 ? [listed] : []),
+  ];
+  const report = `It reports ${facts.join(", and ") || "no votes"}.`;
   const waits = "The promise leaves once it is on the disk.";
   return story(
     `Acceptor ${to} answers prepare ${ballotText(ballot)} with a promise. ${promise === undefined ? waits : report}`,

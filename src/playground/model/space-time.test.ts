@@ -52,6 +52,19 @@ test("a slow disk writes later than the request arrives", () => {
   assert.equal(arrows.find(({ flight }) => flight.from === 2)!.start, write.x);
 });
 
+test("two writes in one step stand side by side, in their order", () => {
+  const { steps } = runOf({ replicas: 1, seed: 1, filled: 0 }, [send(1, "x"), lead(1)]);
+  const writes = spaceTimeOf(steps, false).marks.filter(({ kind }) => kind === "write");
+  assert.ok(writes[0]!.x < writes[1]!.x);
+  assert.deepEqual(
+    writes.map(({ step, index }) => tellWrite(steps[step]!.writes[index]!).what),
+    [
+      "Acceptor 1 writes its promise of ballot 1.1 to its disk.",
+      "Acceptor 1 writes its vote for “x” at ballot 1.1 to its disk.",
+    ],
+  );
+});
+
 test("a message is lost on its way, or with the frozen replica that it waits for", () => {
   const fates = (...actions: readonly Action[]): string[] =>
     spaceTimeOf(stepsOf({ kind: "pause", at: 2 }, lead(1), ...actions), false).arrows.map(({ fate }) => fate);
@@ -67,7 +80,8 @@ test("heartbeats are drawn on request, and of a long run only the end, but all a
     until(({ now }) => now > 10_000),
   );
   assert.equal(spaceTimeOf(steps, false).arrows.length, 4);
-  const { arrows } = spaceTimeOf(steps, true);
+  const { arrows, isCut } = spaceTimeOf(steps, true);
+  assert.deepEqual([spaceTimeOf(steps, false).isCut, isCut], [false, true]);
   assert.ok(arrows.length > 100 && arrows.length < 300);
   assert.ok(countsOf(steps, true).other > 700);
 });

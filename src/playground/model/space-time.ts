@@ -15,6 +15,8 @@ const AHEAD = 88;
 const SILENCE_MS = 30;
 /** Of a longer run, only the end is drawn. */
 const MOST_COLUMNS = 300;
+/** Between the writes that a replica makes in one step. */
+const WRITE_GAP = 14;
 
 export type Phase = "phase1" | "phase2" | "other";
 export type Counts = Record<Phase | "writes", number>;
@@ -34,6 +36,8 @@ export interface Mark {
   readonly at: ReplicaId;
   readonly x: number;
   readonly step: number;
+  /** Among the marks of its step. The writes come first, in their order. */
+  readonly index: number;
   readonly text: string;
 }
 
@@ -51,6 +55,8 @@ export interface SpaceTime {
   readonly marks: readonly Mark[];
   readonly stretches: readonly Stretch[];
   readonly silences: readonly { readonly x: number; readonly ms: number }[];
+  /** The beginning of the run is not drawn. */
+  readonly isCut: boolean;
   /** The place and the time of the last step that is drawn. */
   readonly x: number;
   readonly now: number;
@@ -97,7 +103,8 @@ export function spaceTimeOf(steps: readonly Step[], showsAll: boolean, scale = 1
     const ending = endingIn(step);
     return !step.isQuiet || step.sent.some(isDrawn) || (ending !== undefined && isDrawn(ending));
   };
-  const columns = [...steps.keys()].filter((number) => matters(steps[number]!)).slice(-MOST_COLUMNS);
+  const all = [...steps.keys()].filter((number) => matters(steps[number]!));
+  const columns = all.slice(-MOST_COLUMNS);
   const arrows = new Map<number, Arrow>();
   const marks: Mark[] = [];
   const stretches: Stretch[] = [];
@@ -119,7 +126,10 @@ export function spaceTimeOf(steps: readonly Step[], showsAll: boolean, scale = 1
     for (const flight of step.sent.filter(isDrawn)) {
       arrows.set(flight.id, { flight, fate: "flying", start: x, end: x, endStep: -1 });
     }
-    for (const mark of marksOf(steps[number - 1] ?? step, step)) marks.push({ ...mark, x, step: number });
+    for (const [index, mark] of marksOf(steps[number - 1] ?? step, step).entries()) {
+      const later = step.writes.slice(index + 1).filter(({ at }) => at === mark.at);
+      marks.push({ ...mark, x: x - later.length * WRITE_GAP, step: number, index });
+    }
     for (const replica of step.view.replicas) {
       const stretch = current.get(replica.id);
       if (stretch !== undefined) stretch.end = x;
@@ -151,6 +161,7 @@ export function spaceTimeOf(steps: readonly Step[], showsAll: boolean, scale = 1
     marks,
     stretches,
     silences,
+    isCut: all.length > columns.length,
     x,
     now,
     width,
@@ -173,11 +184,10 @@ function stretchOf(replica: ReplicaView, now: number): Stretch["kind"] | undefin
   return role === "leader" ? role : undefined;
 }
 
-function marksOf(
-  { view: before }: Step,
-  { cause, writes, readings, view }: Step,
-): Omit<Mark, "x" | "step">[] {
-  const marks: Omit<Mark, "x" | "step">[] = writes.map(({ at }) => ({ kind: "write", at, text: "" }));
+type Unplaced = Omit<Mark, "x" | "step" | "index">;
+
+function marksOf({ view: before }: Step, { cause, writes, readings, view }: Step): Unplaced[] {
+  const marks: Unplaced[] = writes.map(({ at }) => ({ kind: "write", at, text: "" }));
   const move = cause.kind === "move" ? cause.move : undefined;
   if (move?.kind === "propose") marks.push({ kind: "client", at: move.at, text: move.text });
   if (move?.kind === "read" && readings.length === 0)

@@ -198,6 +198,22 @@ describe("the tours show what their texts say", () => {
     assert.equal(after("frozen").states, "6 6 6 6 6");
   });
 
+  test("a promise says that a slot is chosen, if the prepare has asked about it", () => {
+    const lastPromise = (name: string, stop: number): string => {
+      const { steps } = perform(TOURS.find((each) => each.name === name)!, stop).run;
+      const arrow = spaceTimeOf(steps, false).arrows.findLast(
+        ({ flight }) => flight.message.kind === "promise",
+      )!;
+      const sending = steps.findIndex(({ sent }) => sent.includes(arrow.flight));
+      return `${tell(steps[sending - 1]!.view, steps[sending]!).what} ${tellArrow(arrow, steps).what}`;
+    };
+    assert.match(
+      lastPromise("disk", 5),
+      /It reports that slot 1 is chosen\..*I know that slot 1 is chosen\./,
+    );
+    assert.match(lastPromise("gap", 1), /It reports no votes\..*I have no votes to report\./);
+  });
+
   test("a lease saves the messages of a read, and only a slow clock makes it stale", () => {
     const reads = [2, 4, 5, 7].map((stop) => after("lease", stop));
     assert.deepEqual(
@@ -212,8 +228,8 @@ describe("the tours show what their texts say", () => {
 
   test("the counters", () => {
     assert.deepEqual(after("cost", 1).added, { phase1: 4, phase2: 0, other: 0, writes: 3 });
-    assert.deepEqual({ ...after("cost", 2).added, other: 0 }, { phase1: 0, phase2: 4, other: 0, writes: 3 });
-    assert.deepEqual({ ...after("cost", 3).added, other: 0 }, { phase1: 0, phase2: 8, other: 0, writes: 6 });
+    assert.deepEqual(after("cost", 2).added, { phase1: 0, phase2: 4, other: 0, writes: 3 });
+    assert.deepEqual(after("cost", 3).added, { phase1: 0, phase2: 8, other: 4, writes: 6 });
     assert.deepEqual(after("roles", 1).added, { phase1: 0, phase2: 0, other: 0, writes: 2 });
     assert.equal(after("disk", 1).added.writes, 0);
   });

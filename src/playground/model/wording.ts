@@ -1,6 +1,6 @@
 // The parts of which the playground makes its sentences, and what each of them is told about.
 import { type Ballot, replicaOf, roundOf, type Slot } from "../../paxos/terms/ballot.js";
-import type { Message } from "../../paxos/terms/message.js";
+import type { Message, PromiseMessage } from "../../paxos/terms/message.js";
 import type { Flight, ReplicaView, WorldView } from "./view.js";
 
 export interface Story {
@@ -54,6 +54,9 @@ export const slotsText = (from: Slot, to: Slot): string =>
 
 export const chosenText = (upTo: Slot): string =>
   upTo === 1 ? "slot 1 is chosen" : `all slots up to ${upTo} are chosen`;
+
+/** For slots that its sender knows to be chosen, a promise has no votes: it says that they are chosen (A1). */
+export const reportsChosen = ({ from, chosenUpTo }: PromiseMessage): boolean => chosenUpTo >= from;
 
 export function kindName(message: Message): string {
   if (message.kind === "forwarded") return "news of what is chosen";

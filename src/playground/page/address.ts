@@ -5,7 +5,7 @@ import { readRun } from "../../base/run-file.js";
 import { readLink, writeLink } from "../model/link.js";
 import { type RecordedRun, stepsOf } from "../model/recorded-run.js";
 import { TOURS } from "../model/tours/all.js";
-import { stopNumber, tour, visit } from "./guide.js";
+import { leave, stopNumber, tour, visit } from "./guide.js";
 import { at, isPlaying, openRecorded, openShared, pause, shared } from "./player.js";
 import { openSeed } from "./sim-page.js";
 
@@ -39,7 +39,10 @@ export function openAddress(): void {
   if (name === undefined) {
     const found = readLink(text);
     if (typeof found === "string") notice.value = found;
-    else openShared(found);
+    else {
+      leave();
+      openShared(found);
+    }
     return;
   }
   const named = TOURS.find((each) => each.name === name);

@@ -140,12 +140,13 @@ export function onKey(event: KeyboardEvent): void {
   const isField = target instanceof HTMLInputElement || target instanceof HTMLSelectElement;
   if (key === "Escape" && isField) target.blur();
   const isEmptyText = target instanceof HTMLInputElement && target.type === "text" && target.value === "";
-  if (isField && !(isEmptyText && /^(?:Arrow(?:Left|Right)| )$/.test(key))) return;
+  if (isField && !(isEmptyText && /^(?:Arrow\w+| )$/.test(key))) return;
   if (key === "ArrowRight") stepForward();
   else if (key === "ArrowLeft") stepBack();
-  else if ((key === "ArrowUp" || key === "ArrowDown") && mode.value === "play")
-    explainNext(key === "ArrowUp" ? -1 : 1);
-  else if (key === " " && !(target instanceof HTMLButtonElement)) {
+  else if ((key === "ArrowUp" || key === "ArrowDown") && mode.value === "play") {
+    // With nothing to explain, these keys scroll.
+    if (!explainNext(key === "ArrowUp" ? -1 : 1)) return;
+  } else if (key === " " && !(target instanceof HTMLButtonElement)) {
     if (isPlaying.value) pause();
     else play();
   } else if (key === "m") pickNextFlight();

@@ -48,7 +48,7 @@ const figure = computed(() => {
 });
 
 const nameOf = (part: Part): string =>
-  "flight" in part ? `arrow ${part.flight.id}` : `write ${part.step} ${part.at}`;
+  "flight" in part ? `arrow ${part.flight.id}` : `write ${part.step} ${part.index}`;
 const placeOf = (part: Part): number => ("flight" in part ? part.start : part.x);
 
 /** What can be explained, from left to right. */
@@ -68,7 +68,7 @@ export const explanation = computed<Story | undefined>(() => {
   const part = picked.value;
   if (part === undefined) return undefined;
   if ("flight" in part) return tellArrow(part, past.value);
-  return tellWrite(past.value[part.step]!.writes.find(({ at }) => at === part.at)!);
+  return tellWrite(past.value[part.step]!.writes[part.index]!);
 });
 
 function explain(part: Part): void {
@@ -76,12 +76,13 @@ function explain(part: Part): void {
   choice.value = part === picked.value ? null : { name: nameOf(part), at: step.value };
 }
 
-/** For those who have only a keyboard: picks the next or the previous arrow or disk write. */
-export function explainNext(by: -1 | 1): void {
+/** For those who have only a keyboard: picks the next or the previous arrow or disk write, if there is any. */
+export function explainNext(by: -1 | 1): boolean {
   const all = parts.value;
   const place = picked.value === undefined ? (by > 0 ? 0 : -1) : all.indexOf(picked.value) + by;
   const part = all.at(place % all.length);
   if (part !== undefined) explain(part);
+  return part !== undefined;
 }
 
 function handlesOf(part: Part) {

@@ -60,7 +60,7 @@ export function Figure(sheet: FigureProps) {
       ))}
       {figure.marks.map((mark) => (
         <g
-          key={`${mark.step} ${mark.kind} ${mark.at}`}
+          key={`${mark.step} ${mark.index}`}
           {...(mark.kind === "write" ? handlesOf?.(mark) : { "pointer-events": "none" })}
           class={mark.kind}
           transform={`translate(${mark.x.toFixed(1)} ${lineOf(mark.at, gap)})`}
@@ -229,10 +229,9 @@ function crosses([a, b]: readonly [Point, Point], box: Box): boolean {
 }
 
 function markWishes({ figure, colours, gap }: Sheet): Wish[] {
-  const wishes: Wish[] = figure.silences.map(({ x, ms }) => {
-    const y = lineOf(figure.replicas, gap) + ROW;
-    return { x, y, text: `${Math.round(ms)} ms`, colour: colours.other, lean: 0.5, side: 1 };
-  });
+  const below = { y: lineOf(figure.replicas, gap) + ROW, colour: colours.other, lean: 0.5, side: 1 };
+  const wishes: Wish[] = figure.silences.map(({ x, ms }) => ({ ...below, x, text: `${Math.round(ms)} ms` }));
+  if (figure.isCut) wishes.unshift({ ...below, x: 0, text: "earlier steps are counted, but not drawn" });
   for (const { kind, at, x, text } of figure.marks) {
     const y = lineOf(at, gap);
     if (kind === "client")

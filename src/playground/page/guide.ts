@@ -14,6 +14,8 @@ export const picked = signal(-1);
 export const isShown = signal(false);
 /** The step at which this stop begins. */
 export const firstStep = signal(0);
+/** The step at which it ends, once it has been started. */
+export const lastStep = signal(0);
 /** Whether the person has picked something in the ring at this stop. */
 export const isHandsOn = signal(false);
 
@@ -37,6 +39,7 @@ export function visit(chosen: Tour, number: number): void {
 export function showStop(): void {
   const { run, from } = perform(tour.value!, stopNumber.value + 1);
   isShown.value = true;
+  lastStep.value = run.last;
   playPart(run, from, run.last);
 }
 

@@ -3,7 +3,7 @@ import type { Message } from "../../paxos/terms/message.js";
 import { textOf } from "../model/replica.js";
 import { type Phase, phaseOf } from "../model/space-time.js";
 import type { Flight } from "../model/view.js";
-import { ballotText } from "../model/wording.js";
+import { ballotText, reportsChosen } from "../model/wording.js";
 
 export type Tint = Phase | "refusal";
 
@@ -21,6 +21,8 @@ export function valuesText(texts: readonly string[], longest = LONGEST): string 
   return all.length <= longest || texts.length === 1 ? shortened(all, longest) : `${texts.length} slots`;
 }
 
+const chosenLabel = (upTo: number): string => (upTo === 1 ? "slot 1 is chosen" : `chosen up to ${upTo}`);
+
 export function labelOf({ message, purpose }: Flight): string {
   switch (message.kind) {
     case "heartbeat":
@@ -33,7 +35,11 @@ export function labelOf({ message, purpose }: Flight): string {
       return `prepare ${ballotText(message.ballot)}`;
     case "promise": {
       const votes = message.accepted.map((vote) => textOf(vote.value)).join(", ");
-      return `promise ${ballotText(message.ballot)}${votes === "" ? "" : `: has ${shortened(votes)}`}`;
+      const facts = [
+        ...(reportsChosen(message) ? [chosenLabel(message.chosenUpTo)] : []),
+        ...(votes === "" ? [] : [`has ${shortened(votes)}`]),
+      ];
+      return `promise ${ballotText(message.ballot)}${facts.length === 0 ? "" : `: ${facts.join(", ")}`}`;
     }
     case "accept": {
       const values = valuesText(message.values.map(textOf));
@@ -55,7 +61,7 @@ export function labelOf({ message, purpose }: Flight): string {
     case "forward":
       return "forward";
     case "forwarded":
-      return message.chosenUpTo === 1 ? "slot 1 is chosen" : `chosen up to ${message.chosenUpTo}`;
+      return chosenLabel(message.chosenUpTo);
     default:
       return message.kind;
   }

@@ -145,15 +145,16 @@ function ReplicaCard({ replica, replicas }: { readonly replica: ReplicaView; rea
 }
 
 /** What the acceptor has promised and accepted, and what the learner has made of the chosen commands. */
-function detailsOf({ promised, vote, register, executedUpTo }: ReplicaView): [string, string][] {
+function detailsOf({ life, promised, vote, register, executedUpTo }: ReplicaView): [string, string][] {
   const accepted =
     vote === undefined ? "none" : `${ballotText(vote.ballot)}: ${valuesText(vote.texts, LONGEST_VOTE)}`;
+  const state = life === "down" ? "lost" : shortened(register, LONGEST_STATE) || "none";
   return [
     ["promised", ballotText(promised)],
     ["accepted", accepted],
     isRecorded.value
       ? ["executed", executedUpTo === 0 ? "none" : `slot ${executedUpTo}`]
-      : ["executed state", register === "" ? "none" : shortened(register, LONGEST_STATE)],
+      : ["executed state", state],
   ];
 }
 

@@ -80,7 +80,10 @@ function Slide({ figure, counts }: { readonly figure: SpaceTime; readonly counts
 export function saveSlide(figure: SpaceTime, counts: Counts, name: string): void {
   const holder = document.createElement("div");
   render(<Slide figure={figure} counts={counts} />, holder);
-  const text = new XMLSerializer().serializeToString(holder.firstChild!);
+  // A command may have characters that XML forbids.
+  const text = new XMLSerializer()
+    .serializeToString(holder.firstChild!)
+    .replace(/[\p{Cc}\uFFFE\uFFFF]/gu, "\uFFFD");
   const link = document.createElement("a");
   link.href = URL.createObjectURL(new Blob([text], { type: "image/svg+xml" }));
   link.download = `paxos-${name}.svg`;

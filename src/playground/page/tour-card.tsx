@@ -1,16 +1,29 @@
 // A stop of a guided tour: a text, a question before the answer, and a button that shows what happens.
 import type { Answer } from "../model/tour.js";
 import { TOURS } from "../model/tours/all.js";
-import { following, isShown, leave, next, picked, showStop, stop, stopNumber, tour, visit } from "./guide.js";
+import {
+  following,
+  isShown,
+  lastStep,
+  leave,
+  next,
+  picked,
+  showStop,
+  stop,
+  stopNumber,
+  tour,
+  visit,
+} from "./guide.js";
 import { LectureIndex } from "./lecture-index.js";
-import { isPlaying } from "./player.js";
+import { isPlaying, seen } from "./player.js";
 
 export function TourCard() {
   const current = tour.value;
   if (current === null || stop.value === undefined) return null;
   const { text, question, answers = [], after } = stop.value;
   const { title, stops } = current;
-  const isOver = isShown.value && !isPlaying.value;
+  const isStill = isShown.value && !isPlaying.value;
+  const isOver = isStill && seen.value >= lastStep.value;
   const [label, onClick] = wayOn(stopNumber.value === stops.length - 1);
   const isMain = isShown.value ? isOver : question === undefined;
   return (
@@ -22,7 +35,7 @@ export function TourCard() {
         <button type="button" onClick={leave}>
           Leave
         </button>
-        <button type="button" disabled={!isOver} onClick={showStop}>
+        <button type="button" disabled={!isStill} onClick={showStop}>
           Replay
         </button>
         {/* Always the same button, so that it keeps the keyboard's focus. */}

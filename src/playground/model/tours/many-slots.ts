@@ -196,10 +196,14 @@ export const COST: Tour = {
           "Once for each command",
           "That would be plain Paxos. In Multi-Paxos, one prepare covers all slots.",
         ),
-        right("Not while this leader lasts", "It comes back only when another proposer takes over."),
+        right(
+          "Not while all goes well",
+          "It comes back when, for example, another proposer takes over or a proposal gets stuck.",
+        ),
       ],
       actions: [...oneCommand("y", 2), ...oneCommand("z", 3)],
-      after: "The counter of phase 1 still says 4. Only phase 2 repeats: this is what Multi-Paxos saves.",
+      after:
+        "The counter of phase 1 still says 4: this is what Multi-Paxos saves. The four “other” messages tell the learners what is chosen, and the leader does not wait for them.",
     },
     {
       text: "Replica 3 loses power, and a client sends “u”.",
@@ -306,7 +310,10 @@ export const ROLES: Tour = {
       text: "Now it loses power, and restarts.",
       question: "Which of its roles must not forget anything?",
       answers: [
-        wrong("The proposer", "A proposer can start again with a higher ballot."),
+        wrong(
+          "The proposer",
+          "It must never reuse a ballot, but its own acceptor’s saved promise tells it which are used.",
+        ),
         right("The acceptor", "Others rely on its promise and its votes."),
         wrong("The learner", "A learner can find out again what the acceptors have chosen."),
       ],

@@ -143,7 +143,8 @@ export const PASSED_ON: Tour = {
         connectOnly(1, 2, 3, 4, 5),
         hasExecuted(1, 1, 2),
       ],
-      after: "Their votes for “x” are overwritten. A value that was chosen is gone.",
+      after:
+        "They have voted for “x”, but are told that “y” is chosen, and execute it. A value that was chosen is gone.",
     },
   ],
 };
@@ -315,7 +316,7 @@ export const UNSEEN: Tour = {
         right("Slot 1 gets two values", "Its vote is the third one for “x”."),
         wrong(
           "Nothing: “y” is already chosen",
-          "No rule asks whether something is chosen. Its vote is the third one for “x”.",
+          "Acceptor 3 does not know that yet. Its vote is the third one for “x”.",
         ),
       ],
       actions: [...quickRival, isChosen(1), lateAccept],
