@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ReplicaId } from "../../src/paxos/terms/ballot.js";
+import { membershipOf } from "../../src/paxos/terms/membership.js";
 import { Cluster } from "./cluster.js";
 import type { Link } from "./world.js";
 
@@ -10,6 +11,7 @@ const T = 500;
 /** `npm test` takes every 31st. */
 const STRIDE = process.env.GRAPHS === "all" ? 1 : 31;
 const SEEDS = Number(process.env.GRAPH_SEEDS ?? 1);
+const IDS = [1, 2, 3, 4, 5];
 const PAIRS: readonly (readonly [ReplicaId, ReplicaId])[] = [1, 2, 3, 4].flatMap((a) =>
   [2, 3, 4, 5].filter((b) => b > a).map((b) => [a, b] as const),
 );
@@ -29,6 +31,12 @@ function isConnected(edges: number): boolean {
 
 const GRAPHS = Array.from({ length: 1 << PAIRS.length }, (_, edges) => edges).filter(isConnected);
 
+/** The most replicas that one replica reaches, itself included. */
+function widestReach(edges: number): number {
+  const links = PAIRS.filter((_, at) => (edges & (1 << at)) !== 0);
+  return 1 + Math.max(...IDS.map((id) => links.filter((pair) => pair.includes(id)).length));
+}
+
 function describe(edges: number): string {
   return PAIRS.filter((_, at) => (edges & (1 << at)) !== 0)
     .map(([a, b]) => `${a}-${b}`)
@@ -36,8 +44,9 @@ function describe(edges: number): string {
 }
 
 /** Returns how many new ballots began, not counting the first 4 T after the first commit. */
-function run(edges: number, seed: number, link: Link): number {
-  const cluster = new Cluster({ replicas: 5, seed: edges * 100 + seed, latencyMs: [1, 3] });
+function run(edges: number, seed: number, link: Link, accept: number): number {
+  const membership = membershipOf(IDS, { accept, prepare: 6 - accept });
+  const cluster = new Cluster({ replicas: 5, membership, seed: edges * 100 + seed, latencyMs: [1, 3] });
   assert.ok(cluster.run(4 * T, () => cluster.leaders.length === 1));
   cluster.run(2 * T);
   for (const [at, [a, b]] of PAIRS.entries()) if ((edges & (1 << at)) === 0) cluster.setLink(a, b, link);
@@ -52,18 +61,21 @@ function run(edges: number, seed: number, link: Link): number {
 }
 
 for (const link of ["silent", "closed"] as const) {
-  test(`every connected graph of five replicas commits within 4 T, then keeps its leader (links ${link})`, () => {
-    assert.equal(GRAPHS.length, 728);
-    const restless: string[] = [];
-    for (let at = 0; at < GRAPHS.length; at += STRIDE) {
-      const edges = GRAPHS[at]!;
-      for (let seed = 1; seed <= SEEDS; seed += 1) {
-        const changes = run(edges, seed, link);
-        if (changes > 0) restless.push(`${describe(edges)} seed ${seed}: ${changes}`);
+  for (const accept of [3, 4]) {
+    test(`every connected graph of five replicas commits within 4 T, then keeps its leader (links ${link}, accept ${accept})`, () => {
+      assert.equal(GRAPHS.length, 728);
+      const graphs = GRAPHS.filter((edges) => widestReach(edges) >= accept);
+      const restless: string[] = [];
+      for (let at = 0; at < graphs.length; at += STRIDE) {
+        const edges = graphs[at]!;
+        for (let seed = 1; seed <= SEEDS; seed += 1) {
+          const changes = run(edges, seed, link, accept);
+          if (changes > 0) restless.push(`${describe(edges)} seed ${seed}: ${changes}`);
+        }
       }
-    }
-    assert.deepEqual(restless, []);
-  });
+      assert.deepEqual(restless, []);
+    });
+  }
 }
 
 test("quorum loss: the only replica that reaches a quorum becomes leader, however often the others run", () => {

@@ -194,13 +194,19 @@ test("F19 released: an old handover does not end the grants of a later leader", 
   assert.equal(cluster.core(3).promised, cluster.core(2).ballot);
 });
 
-test("with flexible quorums, the lease is over before a small phase-1 quorum elects another leader", () => {
+test("with flexible quorums, the lease is over before a small phase-1 quorum promises another ballot", () => {
   const cluster = leased({
     replicas: 5,
     membership: membershipOf([1, 2, 3, 4, 5], { accept: 4, prepare: 2 }),
   });
-  for (const near of [1, 2, 3]) for (const far of [4, 5]) cluster.setLink(near, far, "closed");
-  failOver(cluster);
+  for (const far of [4, 5]) cluster.setLink(1, far, "closed");
+  const isPromisedByBoth = () => [4, 5].every((far) => isPromised(cluster, 2, far));
+  for (let ms = 0; !isPromisedByBoth(); ms += 5) {
+    assert.ok(ms < T);
+    cluster.run(5);
+  }
+  assert.ok(cluster.core(1).isLeading, "a majority still hears it");
+  assert.equal(holds(cluster, 1), false);
 });
 
 test("a witness grants leases, and keeps to them", () => {

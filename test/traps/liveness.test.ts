@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Election } from "../../src/paxos/roles/election.js";
 import { ballotOf } from "../../src/paxos/terms/ballot.js";
-import { majorityOf } from "../../src/paxos/terms/membership.js";
+import { majorityOf, membershipOf } from "../../src/paxos/terms/membership.js";
 import { commandsOf } from "../../src/paxos/terms/value.js";
 import { Cluster } from "../core/cluster.js";
 
@@ -142,6 +142,25 @@ test("F25: if a replica returns with a higher promise, the leader leads again in
   assert.ok(cluster.now - start < 300, `${cluster.now - start} ms`);
   cluster.run(2000);
   assert.deepEqual(cluster.leaders, [1]);
+});
+
+test("replicas that reach a phase-1 quorum but no phase-2 quorum leave the leadership to one that reaches both", () => {
+  const membership = membershipOf([1, 2, 3], { accept: 3, prepare: 2 });
+  for (const link of ["closed", "silent"] as const) {
+    for (let seed = 1; seed <= 10; seed += 1) {
+      const cluster = new Cluster({ replicas: 3, autoSync: true, membership, seed });
+      cluster.elect(1);
+      cluster.run(200);
+      const ballots = cluster.ghost.ballotLife.size;
+      cluster.setLink(1, 3, link);
+      cluster.propose(1, "x");
+      assert.ok(
+        cluster.run(2000, () => cluster.ids.every((id) => cluster.hasExecuted(id, "x"))),
+        `${link}, seed ${seed}`,
+      );
+      assert.deepEqual([cluster.leaders, cluster.ghost.ballotLife.size - ballots], [[2], 1]);
+    }
+  }
 });
 
 test("F31: a connection that closes and is made again at once does not change the leader", () => {

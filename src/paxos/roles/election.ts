@@ -2,7 +2,7 @@
 // for leader only after a canvass has found a quorum willing to follow it (P1), so a partly connected replica disturbs
 // nobody (E2). Source: Ng et al., "Omni-Paxos" (quorum-connected heartbeats); Ongaro, "Consensus", 9.6 (pre-vote).
 import type { Ballot, ReplicaId } from "../terms/ballot.js";
-import { holdersOf, isPhase1Quorum, type Membership } from "../terms/membership.js";
+import { holdersOf, type Membership, spareVoters } from "../terms/membership.js";
 import type { CanvassReplyMessage } from "../terms/message.js";
 import { Chance } from "./chance.js";
 
@@ -225,7 +225,7 @@ export class Election {
     }
     if (membership.voters.includes(from) && !canvass.refused.includes(from)) canvass.refused.push(from);
     this.route(from, reply.leader, now, membership);
-    const isLost = membership.voters.length - canvass.refused.length < membership.phase1;
+    const isLost = canvass.refused.length > spareVoters(membership, membership.voters);
     if (isLost) this.canvass = null;
     // Any other voter starts its own canvass when it notices, a moment later, that the leader is gone.
     const isEarly = this.isSuspected && from === membership.witness;
@@ -259,9 +259,12 @@ export class Election {
     return this.via;
   }
 
-  /** Whether a phase-1 quorum has answered the current canvass with yes. */
+  /**
+   * Whether a quorum of both phases has answered the current canvass with yes. A leader with only a phase-1 quorum
+   * could get nothing chosen, and would keep back one that can (E2).
+   */
   isElectable(membership: Membership): boolean {
-    return this.canvass !== null && isPhase1Quorum(membership, this.canvass.willing);
+    return this.canvass !== null && spareVoters(membership, this.canvass.willing) >= 0;
   }
 
   copy(): Election {

@@ -11,7 +11,6 @@ function waitingAtLeader(numbers: readonly number[]): PaxosState {
     forwarding: { pending: none, unsent: [] },
     proposer: { waiting, inFlight: none },
     told: [],
-    membership: { phase1: 3, voters: [1, 2, 3, 4, 5] },
     acceptor: { votes: none },
     learner: { above: none },
     reads: { open: none, attempts: [], waiting: [], rounds: [] },

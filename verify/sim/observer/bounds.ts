@@ -34,11 +34,7 @@ const BOUNDS: readonly (readonly [string, number, (state: PaxosState) => number]
 ];
 
 export function bounds(id: ReplicaId, state: PaxosState): void {
-  const { phase1, voters } = state.membership;
-  // With small phase-1 quorums, a cut can cause many elections while nothing is chosen, and each leader adds a command.
-  const ofClients = 2 * phase1 <= voters.length ? 10 * OF_CLIENTS : OF_CLIENTS;
-  for (const [what, limit, size] of BOUNDS) {
-    const most = limit === OF_CLIENTS ? ofClients : limit;
+  for (const [what, most, size] of BOUNDS) {
     if (size(state) > most) throw new InvariantBroken(`bounds: ${id} has ${size(state)} ${what}`);
   }
 }
