@@ -114,6 +114,13 @@ export class Paxos {
     return holdsLease(this.state, now);
   }
 
+  /**
+   * Whether it leads, and still waits for the first grant of `replica`, which may be unable to take over until then.
+   */
+  awaitsGrant(replica: ReplicaId): boolean {
+    return this.isLeading && this.state.lease.isAwaitedFrom(replica);
+  }
+
   /** While this replica leads: the slot up to which `replica` has told it that everything is on its disk. */
   syncedUpTo(replica: ReplicaId): Slot {
     return syncedUpTo(this.state, replica);

@@ -158,6 +158,42 @@ test("leadership moves straight to the highest priority, and no command fails", 
   await c.closeAll();
 });
 
+for (const by of ["request", "priority"]) {
+  test(`a handover by ${by} waits for a member that is still bound to an earlier leader, and holds up no command`, async () => {
+    const c = await started([{ lease: { ms: 5000, drift: 0.1 } }]);
+    const first = await c.holder();
+    const [second, bound] = c.ids.filter((id) => id !== first) as [number, number];
+    await c.pass(200);
+    c.crash(bound);
+    await c.clock.settle(c.replica(first).transferLeadership(second));
+    await c.start(bound);
+    const moved =
+      by === "request"
+        ? c.replica(second).transferLeadership(bound)
+        : c.replica(second).changePriority(bound, 1);
+    for (let i = 0; i < 150; i += 1) {
+      const ms = await c.time(c.replica(first).propose(1));
+      assert.ok(ms < 100, `${ms} ms`);
+      await c.pass(50);
+    }
+    await moved;
+    assert.equal(await c.leader(), bound);
+    await c.closeAll();
+  });
+}
+
+test("a handover to a member that grants no lease fails, and the leader stays", async () => {
+  const c = await started([{ lease: LEASE }]);
+  const [leader, down] = [await c.holder(), await c.follower()];
+  const next = 6 - leader - down;
+  c.crash(down);
+  await c.clock.settle(c.replica(leader).transferLeadership(next));
+  const { ballot } = c.replica(next).status();
+  await assert.rejects(c.clock.settle(c.replica(next).transferLeadership(down)), /has not granted the lease/);
+  assert.equal(c.replica(next).leadingBallot, ballot);
+  await c.closeAll();
+});
+
 test("leadership does not move to a witness, or to a member that reaches only the leader", async () => {
   const c = await started([], { replicas: 5, witness: 5 });
   const leader = await c.leader();

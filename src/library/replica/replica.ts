@@ -19,7 +19,7 @@ import { Proposals } from "./calls/proposals.js";
 import { type AnswerQuestion, Questions, Topic } from "./calls/questions.js";
 import { Reads } from "./calls/reads.js";
 import { Stamps } from "./calls/stamps.js";
-import { Waiters } from "./calls/waiters.js";
+import { sleep, Waiters } from "./calls/waiters.js";
 import { ClusterLog } from "./engine/cluster-log.js";
 import { DueTimer } from "./engine/due-timer.js";
 import { Joining } from "./engine/joining.js";
@@ -502,7 +502,7 @@ export class Replica<C, R, Q, A> {
   /** To `to`, or to whom it suits best; rejects with `Unavailable` when it does not lead, or that fails. */
   async transferLeadership(to = 0): Promise<void> {
     this.#checkOpen();
-    const { id, requestTimeoutMs } = this.options;
+    const { id, clock, heartbeatMs, requestTimeoutMs } = this.options;
     const phase = this.#phase;
     const { voters } = this;
     // A follower may not have heard of the newest voters yet.
@@ -519,6 +519,15 @@ export class Replica<C, R, Q, A> {
     if (this.members().some((member) => member.id === to && member.isWitness)) {
       throw new Unavailable(`replica ${to} is a witness, which never leads: choose another one`);
     }
+    for (let ms = 0; to !== 0 && phase.mayRefuse(to) && this.isOpen; ms += heartbeatMs) {
+      if (ms >= requestTimeoutMs) {
+        throw new Unavailable(
+          `replica ${to} has not granted the lease yet: it is down, or has just started; try again when the lease's length has passed`,
+        );
+      }
+      await sleep(clock, heartbeatMs);
+    }
+    this.#checkOpen();
     if (!(await this.#isTakenOver(phase, requestTimeoutMs, () => phase.transfer(to)))) {
       throw new Unavailable("no other replica has taken the leadership over: is a majority running?");
     }

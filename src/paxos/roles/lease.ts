@@ -22,6 +22,13 @@ export class Lease {
     return now < (this.grants.get(replica) ?? now);
   }
 
+  /**
+   * Whether `replica` was asked, but has never granted it at this ballot. It may be bound to an earlier leader (R4).
+   */
+  isAwaitedFrom(replica: ReplicaId): boolean {
+    return this.terms !== null && !this.grants.has(replica);
+  }
+
   /** Whether a phase-2 quorum has granted it. `self` counts, because it stops leading before it promises (P6). */
   isHeld(now: number, membership: Membership, self: ReplicaId): boolean {
     if (this.terms === null) return false;

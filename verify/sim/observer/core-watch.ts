@@ -79,6 +79,9 @@ export class CoreWatch implements Core {
   holdsLease(now: number): boolean {
     return this.paxos.holdsLease(now);
   }
+  awaitsGrant(replica: ReplicaId): boolean {
+    return this.paxos.awaitsGrant(replica);
+  }
   get leader(): ReplicaId {
     return this.paxos.leader;
   }

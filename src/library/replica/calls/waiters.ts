@@ -53,3 +53,7 @@ export class Waiters {
     });
   }
 }
+
+export function sleep(clock: Pick<Clock, "now" | "at">, ms: number): Promise<void> {
+  return new Promise((resolve) => void clock.at(clock.now() + ms, resolve));
+}

@@ -38,6 +38,7 @@ export interface Core {
   readonly memberships: Memberships;
   syncedUpTo(replica: ReplicaId): Slot;
   holdsLease(now: number): boolean;
+  awaitsGrant(replica: ReplicaId): boolean;
 }
 
 /** Called after commands were executed or a snapshot was installed, with the slot that the state here goes up to. */

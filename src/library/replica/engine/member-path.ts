@@ -28,6 +28,7 @@ import type { GivenQuorums, QuorumSizes } from "../../../paxos/terms/quorum-size
 import { Closed, OutcomeUnknown, Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import type { Waiters } from "../calls/waiters.js";
+import { sleep } from "../calls/waiters.js";
 import { afterRequest, checkQuorums, type GoalsView } from "../members/goals.js";
 import { Introductions } from "../members/introductions.js";
 import {
@@ -541,10 +542,6 @@ function find(here: Caller, id: ReplicaId): MemberStatus | undefined {
 /** A replica that lags also lacks the members that it has not heard of yet. */
 function isGone({ roster }: Caller, id: ReplicaId): boolean {
   return roster !== null && wasRemoved(roster, id);
-}
-
-function sleep(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => void clock.at(clock.now() + ms, resolve));
 }
 
 function isSame(a: Membership, b: Membership): boolean {

@@ -154,7 +154,7 @@ export class PreferredLeader<C, R, Q, A> {
     if (now < this.#chosenUntil || !this.#outranks(id, this.#self)) return;
     const waitMs = this.#steadyMs(id) - fitMs;
     this.#applicants.set(id, { at: now, waitMs });
-    if (waitMs > 0 || this.#isBetterOneDue(id)) return;
+    if (waitMs > 0 || this.#isBetterOneDue(id) || this.#running.mayRefuse(id)) return;
     this.#applicants.clear();
     this.#successor = id;
     this.#handedOver = this.#running.ballot;

@@ -284,6 +284,11 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   }
 
   /** Hands leadership over to `to`, or to the most suitable replica if that is 0. */
+  /** Whether `to` may have to refuse a handover (R4). Nobody would lead then, until the lease has ended. */
+  mayRefuse(to: ReplicaId): boolean {
+    return this.#core.awaitsGrant(to);
+  }
+
   transfer(to: ReplicaId): void {
     this.#path.post({ kind: "transfer", to });
   }
