@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import type { LeaderLease } from "../../src/library/replica/members/leader-settings.js";
 import type { LeaderOptions } from "../../src/paxos/cluster/roster.js";
 import { MemoryCluster, type MemoryClusterOptions } from "../support/memory-cluster.js";
 
@@ -108,6 +109,25 @@ test("the last change counts: a call, or a start with other options, but not one
   c.given.delete(1);
   await c.restart(1);
   assert.deepEqual(await settings(), [undefined, undefined]);
+  await c.closeAll();
+});
+
+test("a follower shows a change as soon as its call resolves, and a new length keeps the drift", async () => {
+  const c = await started([]);
+  const replica = c.replica(await c.follower());
+  const lease = (given: LeaderLease) =>
+    replica.changeLeaderLease(given).then(() => replica.status().leaderLease);
+  assert.deepEqual(await c.clock.settle(lease({ ms: 800, drift: 0.3 })), {
+    ms: 800,
+    drift: 0.3,
+    isHeld: false,
+  });
+  assert.deepEqual(await c.clock.settle(lease({ ms: 900 })), { ms: 900, drift: 0.3, isHeld: false });
+  assert.equal(
+    await c.clock.settle(replica.changePriority(1, 4).then(() => replica.members()[0]!.priority)),
+    4,
+  );
+  assert.equal(await c.clock.settle(lease({ ms: 0 })), undefined);
   await c.closeAll();
 });
 

@@ -116,3 +116,23 @@ test("a witness that was away logs what has changed meanwhile", async () => {
   assert.match((await during(3, () => c.start(3))).join(), /replica 4 was added/);
   await c.closeAll();
 });
+
+test("the lease and priorities", async () => {
+  const { c, during } = await started();
+  const leader = await c.leader();
+  const logged = (change: () => Promise<void>) => during(1, () => c.clock.settle(change()));
+  assert.deepEqual(await logged(() => c.replica(2).changeLeaderLease({ ms: 500, drift: 0.07 })), [
+    "info the leader lease is 500 ms, for clocks that drift up to 7%",
+  ]);
+  assert.deepEqual(await logged(() => c.replica(2).changePriority(leader, 5)), [
+    `info replica ${leader} now has priority 5`,
+  ]);
+  assert.deepEqual(await logged(() => c.replica(2).changeLeaderLease({ ms: 100, drift: 0.5 })), [
+    "info the leader lease is 100 ms, for clocks that drift up to 50%",
+    "warn the leader lease ends between heartbeats, which come every 50 ms: make it longer",
+  ]);
+  assert.deepEqual(await logged(() => c.replica(2).changeLeaderLease({ ms: 0 })), [
+    "info the leader lease was turned off",
+  ]);
+  await c.closeAll();
+});

@@ -9,7 +9,7 @@ export interface StatusGauge<Status> {
 
 type Needed = Pick<
   ReplicaStatus,
-  "rebuildingUpTo" | "isFenced" | "isOutOfSpace" | "toleratedFailures" | "alarms" | "round"
+  "rebuildingUpTo" | "isFenced" | "isOutOfSpace" | "toleratedFailures" | "alarms" | "round" | "leaderLease"
 >;
 
 export const STATUS_GAUGES: readonly StatusGauge<Needed>[] = [
@@ -37,6 +37,11 @@ export const STATUS_GAUGES: readonly StatusGauge<Needed>[] = [
     name: "synod_alarms",
     help: "Number of active alarms; the status has their texts.",
     read: (status) => status.alarms.length,
+  },
+  {
+    name: "synod_leader_lease_held",
+    help: "1 while this member leads and has a lease, with which it answers linearizable reads alone.",
+    read: (status) => Number(status.leaderLease?.isHeld === true),
   },
   { name: "synod_round", help: "Round of the leader's ballot.", read: (status) => status.round },
 ];

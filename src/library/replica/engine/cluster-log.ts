@@ -1,9 +1,11 @@
-// Logs what happens to the cluster, one line for each change: of the leader, of the members, and of the connections to
-// them. Lines about another replica have its id in the field `peer` or `leader`.
+// Logs what happens to the cluster, one line for each change: of the leader and its lease, of the members, and of the
+// connections to them. Lines about another replica have its id in the field `peer` or `leader`.
 
 import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
+import { type LeaseTerms, reliedMs } from "../../../paxos/terms/lease-terms.js";
 import type { Membership } from "../../../paxos/terms/membership.js";
+import { isSameLease } from "../members/leader-settings.js";
 import { listMembers, type MemberStatus } from "../members/member-status.js";
 import type { Logger } from "../status.js";
 import type { Joining } from "./joining.js";
@@ -109,6 +111,7 @@ export class ClusterLog<C, R, Q, A> {
     // A new member, or one that rebuilds its state, first goes through changes that are long past.
     if (unsoundReason !== null || self >= roster.nextId) return;
     const [before, earlier] = [this.#members, this.#membership];
+    this.#onLease(roster.lease);
     const members = listMembers(roster, membership.voters, cluster.members);
     [this.#members, this.#roster, this.#membership] = [members, roster, membership];
     if (before === null || earlier === null) {
@@ -131,6 +134,27 @@ export class ClusterLog<C, R, Q, A> {
     }
   }
 
+  /** Any member's options can change it, so an operator must be able to see when that was. */
+  #onLease(terms: LeaseTerms | undefined): void {
+    if (isSameLease(terms, this.#roster?.lease)) return;
+    if (terms === undefined) {
+      this.#log("info", {}, "the leader lease was turned off");
+      return;
+    }
+    this.#log(
+      "info",
+      {},
+      `the leader lease is ${terms.ms} ms, for clocks that drift up to ${Number((100 * terms.drift).toPrecision(6))}%`,
+    );
+    const { heartbeatMs } = this.#joined.surroundings.options;
+    if (reliedMs(terms) > heartbeatMs) return;
+    this.#log(
+      "warn",
+      {},
+      `the leader lease ends between heartbeats, which come every ${heartbeatMs} ms: make it longer`,
+    );
+  }
+
   #log(level: "info" | "warn", fields: object, text: string): void {
     this.#logger[level]({ replica: this.#joined.surroundings.options.id, ...fields }, text);
   }
@@ -148,8 +172,13 @@ export class ClusterLog<C, R, Q, A> {
   }
 }
 
-function described({ id, address, isVoter, isWitness }: MemberStatus): string {
-  const notes = [address, isWitness === true ? "witness" : "", isVoter ? "" : "learner"].filter(Boolean);
+function described({ id, address, isVoter, isWitness, priority }: MemberStatus): string {
+  const notes = [
+    address,
+    isWitness && "witness",
+    !isVoter && "learner",
+    priority && `priority ${priority}`,
+  ].filter(Boolean);
   return notes.length === 0 ? `replica ${id}` : `replica ${id} (${notes.join(", ")})`;
 }
 
@@ -164,6 +193,7 @@ function changesOf(old: MemberStatus | undefined, now: MemberStatus): string[] {
   }
   if (now.hasStarted && old?.hasStarted !== true) changes.push(`${who} has joined the cluster`);
   if (now.isVoter && old?.isVoter !== true) changes.push(`${who} was promoted: it now votes${instead}`);
+  if (old?.priority !== now.priority) changes.push(`${who} now has priority ${now.priority ?? 0}`);
   if (old === undefined) return changes;
   // What was unknown before is no change.
   const differs = (then: string, since: string) => then !== "" && then !== since;

@@ -36,6 +36,8 @@ import {
   LEADER_SETTINGS_VERSION,
   type LeaderLease,
   leaseTermsOf,
+  priorityOf,
+  withLease,
 } from "../members/leader-settings.js";
 import { MemberError } from "../members/member-error.js";
 import { completed, type MemberStatus } from "../members/member-status.js";
@@ -127,13 +129,16 @@ export async function changeQuorums(here: Caller, given: GivenQuorums): Promise<
 }
 
 export async function changeLeaderLease(here: Caller, lease: LeaderLease): Promise<void> {
-  await askOnceKnown(here, { kind: "lease", terms: leaseTermsOf(lease, "changeLeaderLease") });
+  const terms = leaseTermsOf(lease, "changeLeaderLease", here.roster?.lease?.drift);
+  await askOnceKnown(here, { kind: "lease", terms });
+  await untilShown(here, (roster) => withLease(roster, terms) === roster);
 }
 
 export async function changePriority(here: Caller, id: ReplicaId, priority: number): Promise<void> {
   checkId(id, "id");
   checkPriority(priority);
   await askOnceKnown(here, { kind: "priority", id, priority });
+  await untilShown(here, (roster) => priorityOf(roster, id) === priority);
 }
 
 /** Only when all members know such requests (V7). In a new cluster, that takes a moment after the first election. */
@@ -533,6 +538,12 @@ async function untilDone(here: Caller, isDone: () => boolean): Promise<void> {
   if (isDone()) return;
   if (!here.isOpen) throw new Closed("the replica was closed while the members were changing");
   throw new OutcomeUnknown("the members are still changing: list them to see when that is done");
+}
+
+/** The change has been made, so it is no failure if this replica lags, or if a later change has replaced it. */
+async function untilShown(here: Caller, isShown: (roster: Roster) => boolean): Promise<void> {
+  const shown = here.waiters.until(() => !here.isOpen || isShown(here.roster!));
+  await here.waiters.within(REQUEST_WAIT_MS, shown);
 }
 
 function find(here: Caller, id: ReplicaId): MemberStatus | undefined {

@@ -35,12 +35,12 @@ export function isPriority(priority: number): boolean {
 }
 
 /** Throws a `TypeError` if `lease` is not valid. `what`: the option or the method. */
-export function leaseTermsOf(lease: LeaderLease, what: string): LeaseTerms {
+export function leaseTermsOf(lease: LeaderLease, what: string, defaultDrift = DEFAULT_DRIFT): LeaseTerms {
   if (typeof lease !== "object" || lease === null) {
     throw new TypeError(`${what} needs an object such as { ms: 500 }, not ${JSON.stringify(lease)}`);
   }
   checkKnown(what, lease, ["ms", "drift"]);
-  const { ms, drift = DEFAULT_DRIFT } = lease;
+  const { ms, drift = defaultDrift } = lease;
   if (!isLeaseLength(ms)) {
     const range = `from ${LEASE_MS.least} to ${LEASE_MS.most}, or 0 for no lease`;
     throw new TypeError(`ms of ${what} must be an integer ${range}, not ${JSON.stringify(ms)}`);
@@ -77,13 +77,13 @@ export function priorityOf({ members }: Roster, id: number): number {
 
 /** Whether the roster has taken note of the options with which `member` was started. */
 export function hasOptions({ startedWith = {} }: Member, options: LeaderOptions): boolean {
-  return startedWith.priority === options.priority && isSame(startedWith.lease, options.lease);
+  return startedWith.priority === options.priority && isSameLease(startedWith.lease, options.lease);
 }
 
 export function withLease(roster: Roster, terms: LeaseTerms | undefined): Roster {
   const { lease: before, ...rest } = roster;
   const lease = terms?.ms === 0 ? undefined : terms;
-  if (isSame(before, lease)) return roster;
+  if (isSameLease(before, lease)) return roster;
   return lease === undefined ? rest : { ...rest, lease };
 }
 
@@ -98,9 +98,9 @@ export function withOptions(roster: Roster, member: Member, options: LeaderOptio
   const { lease, priority } = member.startedWith ?? {};
   const ranked = priority === options.priority ? member : withPriority(member, options.priority ?? 0);
   const members = roster.members.map((one) => (one === member ? { ...ranked, startedWith: options } : one));
-  return { ...(isSame(lease, options.lease) ? roster : withLease(roster, options.lease)), members };
+  return { ...(isSameLease(lease, options.lease) ? roster : withLease(roster, options.lease)), members };
 }
 
-function isSame(a: LeaseTerms | undefined, b: LeaseTerms | undefined): boolean {
+export function isSameLease(a: LeaseTerms | undefined, b: LeaseTerms | undefined): boolean {
   return a?.ms === b?.ms && a?.drift === b?.drift;
 }

@@ -17,7 +17,7 @@ export interface KvReplicaStatus {
   readonly chosenUpTo: number;
   readonly appliedUpTo: number;
   readonly quorums: ReplicaStatus["quorums"];
-  readonly leaderLease?: ReplicaStatus["leaderLease"];
+  readonly leaderLease?: NonNullable<ReplicaStatus["leaderLease"]>;
   /** Whether reads are served: the replica has joined its cluster, and its state is correct. */
   readonly isServing: boolean;
   /** The state differs from the majority's. The replica serves nothing until it has replaced it. */

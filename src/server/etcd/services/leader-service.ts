@@ -24,10 +24,9 @@ export function leaderMethods(replica: KvReplica, memberId: (id: number) => bigi
   return [
     unary("/synod.Leader/Get", LeaderGetRequest, LeaderResponse, (_, call) => current(call)),
     unary("/synod.Leader/ChangeLease", LeaderLeaseRequest, LeaderResponse, async ({ ms, drift }, call) => {
-      const before = await current(call);
-      await explained(
-        replica.changeLeaderLease({ ms, drift: drift === 0 ? before.drift || undefined : drift }),
-      );
+      // Without a drift, the present one stays, so this member must know it.
+      await current(call);
+      await explained(replica.changeLeaderLease({ ms, drift: drift || undefined }));
       return current(call);
     }),
     unary("/synod.Leader/ChangePriority", LeaderPriorityRequest, LeaderResponse, async (request, call) => {
