@@ -1,4 +1,5 @@
 // Disk faults: slowness, errors, and damage to written data (PAR, FAST 2018, section 2).
+import { spareVoters } from "../../../src/paxos/terms/membership.js";
 import { damage } from "../observer/disk-damage.js";
 import type { Host } from "../world/host.js";
 import { type Fault, restartLater, type Scene, someHost, victim } from "./fault.js";
@@ -54,8 +55,10 @@ export const DISK_FAULTS: readonly Fault[] = [
     name: "wiped directory",
     begin: ({ world, random, damageable }) => {
       // After a wipe, all other replicas must be able to tell what is chosen, and a majority must have the right state.
-      const { voters } = world.ghost.memberships.newest.membership;
-      const isWhole = voters.every((id) => !world.host(id).isLost);
+      const { membership } = world.ghost.memberships.newest;
+      const { voters } = membership;
+      // With some quorum sizes, the cluster needs every voter.
+      const isWhole = voters.every((id) => !world.host(id).isLost) && spareVoters(membership, voters) > 0;
       const areSame = world.rot.isOver(world.holdersAmong(world.ids));
       const isRoom = damageable.length === 0 && isWhole && areSame;
       if (!isRoom || random.next() >= WIPES) return false;
