@@ -74,3 +74,15 @@ test("any replica can change the sizes while the cluster works", async () => {
   });
   await c.closeAll();
 });
+
+test("a small quorum for elections tolerates no more failures than that for commands", async () => {
+  const c = cluster(3, 1, 3);
+  await c.startAll();
+  const leader = await c.leader();
+  assert.deepEqual(c.replica(leader).status().quorums.prepare, { size: 1, survives: 0 });
+  const { promised } = c.replica((leader % 3) + 1).status();
+  c.crash(leader);
+  await c.clock.pass(5000);
+  assert.equal(c.replica((leader % 3) + 1).status().promised, promised, "nobody runs for leader in vain");
+  await c.closeAll();
+});

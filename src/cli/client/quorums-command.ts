@@ -75,8 +75,9 @@ function warnOfReset(flags: ClientFlags, before: Quorums | null): void {
 }
 
 function printSizes({ accept, prepare, voters }: Quorums): void {
+  const elect = Math.max(accept, prepare);
   print([
     `writes need ${accept} members and survive ${voters - accept} failures\n`,
-    `elections need ${prepare} members and survive ${voters - prepare} failures\n`,
+    `elections need ${elect} members and survive ${voters - elect} failures\n`,
   ]);
 }

@@ -40,7 +40,7 @@ export function clusterNotes(list: MemberListResponse, format: Format, isTermina
   const { accept, prepare, voters } = quorums;
   return [
     ...witnesses.map((witness) => `Witness: ${labelOf(witness)} (${stateOf(witness)}) serves no clients\n`),
-    `Quorums: writes need ${accept} of ${voters} voting members, elections need ${prepare}\n`,
+    `Quorums: writes need ${accept} of ${voters} voting members, elections need ${Math.max(accept, prepare)}\n`,
   ];
 }
 
