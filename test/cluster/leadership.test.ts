@@ -131,6 +131,17 @@ test("a follower shows a change as soon as its call resolves, and a new length k
   await c.closeAll();
 });
 
+test("a new length keeps the drift also if the caller has not heard of it yet", async () => {
+  const c = await started([]);
+  const [leader, follower] = [await c.leader(), await c.follower()];
+  await c.pass(2000);
+  c.network.wire(leader, follower).delay = 200;
+  await c.clock.settle(c.replica(leader).changeLeaderLease({ ms: 800, drift: 0.3 }));
+  await c.clock.settle(c.replica(follower).changeLeaderLease({ ms: 900 }));
+  assert.deepEqual(c.replica(leader).roster?.lease, { ms: 900, drift: 0.3 });
+  await c.closeAll();
+});
+
 test("both wait until no member is of 0.2.0", async () => {
   const knownVersions = new Map([[3, 4]]);
   const c = await started([{ lease: LEASE, priority: 1 }], { knownVersions });

@@ -85,7 +85,7 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
   measurements(): ReplicaMeasurements;
   /**
    * Makes replica `to` the leader, or the most suitable one. Rejects with `Unavailable` if this replica does not lead,
-   * if no other takes over, or if one other than `to` does.
+   * if no other takes over, or if one other than `to` does. With a leader lease, it first waits for `to` to grant that.
    */
   transferLeadership(to?: number): Promise<void>;
   /** The members of the cluster, as far as this replica knows. */

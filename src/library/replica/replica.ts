@@ -522,12 +522,13 @@ export class Replica<C, R, Q, A> {
     for (let ms = 0; to !== 0 && phase.mayRefuse(to) && this.isOpen; ms += heartbeatMs) {
       if (ms >= requestTimeoutMs) {
         throw new Unavailable(
-          `replica ${to} has not granted the lease yet: it is down, or has just started; try again when the lease's length has passed`,
+          `replica ${to} has not granted the lease yet: it is not connected to the leader, or has just started; try again later`,
         );
       }
       await sleep(clock, heartbeatMs);
     }
     this.#checkOpen();
+    if (!phase.isLeading) throw new Unavailable(`replica ${id} has lost the leadership meanwhile`);
     if (!(await this.#isTakenOver(phase, requestTimeoutMs, () => phase.transfer(to)))) {
       throw new Unavailable("no other replica has taken the leadership over: is a majority running?");
     }

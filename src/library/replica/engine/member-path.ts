@@ -37,7 +37,7 @@ import {
   type LeaderLease,
   leaseTermsOf,
   priorityOf,
-  withLease,
+  withChangedLease,
 } from "../members/leader-settings.js";
 import { MemberError } from "../members/member-error.js";
 import { completed, type MemberStatus } from "../members/member-status.js";
@@ -129,9 +129,10 @@ export async function changeQuorums(here: Caller, given: GivenQuorums): Promise<
 }
 
 export async function changeLeaderLease(here: Caller, lease: LeaderLease): Promise<void> {
-  const terms = leaseTermsOf(lease, "changeLeaderLease", here.roster?.lease?.drift);
+  const { ms } = leaseTermsOf(lease, "changeLeaderLease");
+  const terms = { ms, drift: lease.drift };
   await askOnceKnown(here, { kind: "lease", terms });
-  await untilShown(here, (roster) => withLease(roster, terms) === roster);
+  await untilShown(here, (roster) => withChangedLease(roster, terms) === roster);
 }
 
 export async function changePriority(here: Caller, id: ReplicaId, priority: number): Promise<void> {
@@ -542,7 +543,9 @@ async function untilDone(here: Caller, isDone: () => boolean): Promise<void> {
 
 /** The change has been made, so it is no failure if this replica lags, or if a later change has replaced it. */
 async function untilShown(here: Caller, isShown: (roster: Roster) => boolean): Promise<void> {
-  const shown = here.waiters.until(() => !here.isOpen || isShown(here.roster!));
+  const { clock } = here.options;
+  const end = clock.now() + REQUEST_WAIT_MS;
+  const shown = here.waiters.until(() => !here.isOpen || isShown(here.roster!) || clock.now() >= end);
   await here.waiters.within(REQUEST_WAIT_MS, shown);
 }
 

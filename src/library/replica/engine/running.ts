@@ -283,12 +283,12 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     return this.#path.subscribe(listener);
   }
 
-  /** Hands leadership over to `to`, or to the most suitable replica if that is 0. */
   /** Whether `to` may have to refuse a handover (R4). Nobody would lead then, until the lease has ended. */
   mayRefuse(to: ReplicaId): boolean {
     return this.#core.awaitsGrant(to);
   }
 
+  /** Hands leadership over to `to`, or to the most suitable replica if that is 0. */
   transfer(to: ReplicaId): void {
     this.#path.post({ kind: "transfer", to });
   }

@@ -11,7 +11,7 @@ import {
   withWitness,
 } from "../../../paxos/terms/membership.js";
 import { type QuorumSizes, sizesRefusal } from "../../../paxos/terms/quorum-sizes.js";
-import { withLease, withOptions, withPriority } from "./leader-settings.js";
+import { withChangedLease, withOptions, withPriority } from "./leader-settings.js";
 import { MemberError } from "./member-error.js";
 import { nameHolder, nameTakenText } from "./names.js";
 import type { ChangeRequest, Entrant, NewMember } from "./requests.js";
@@ -71,7 +71,7 @@ export function afterRequest(given: GoalsView, request: GoalRequest): Outcome {
       return { roster: withMember(roster, { ...rest, address: to.address, ...urls }), id };
     }
     case "lease":
-      return { roster: withLease(roster, request.terms), id: view.self };
+      return { roster: withChangedLease(roster, request.terms), id: view.self };
     case "priority": {
       const { id, priority } = request;
       return { roster: withMember(roster, withPriority(memberOf(roster, id), priority)), id };

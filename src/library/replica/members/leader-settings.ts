@@ -35,12 +35,12 @@ export function isPriority(priority: number): boolean {
 }
 
 /** Throws a `TypeError` if `lease` is not valid. `what`: the option or the method. */
-export function leaseTermsOf(lease: LeaderLease, what: string, defaultDrift = DEFAULT_DRIFT): LeaseTerms {
+export function leaseTermsOf(lease: LeaderLease, what: string): LeaseTerms {
   if (typeof lease !== "object" || lease === null) {
     throw new TypeError(`${what} needs an object such as { ms: 500 }, not ${JSON.stringify(lease)}`);
   }
   checkKnown(what, lease, ["ms", "drift"]);
-  const { ms, drift = defaultDrift } = lease;
+  const { ms, drift = DEFAULT_DRIFT } = lease;
   if (!isLeaseLength(ms)) {
     const range = `from ${LEASE_MS.least} to ${LEASE_MS.most}, or 0 for no lease`;
     throw new TypeError(`ms of ${what} must be an integer ${range}, not ${JSON.stringify(ms)}`);
@@ -80,11 +80,16 @@ export function hasOptions({ startedWith = {} }: Member, options: LeaderOptions)
   return startedWith.priority === options.priority && isSameLease(startedWith.lease, options.lease);
 }
 
-export function withLease(roster: Roster, terms: LeaseTerms | undefined): Roster {
+function withLease(roster: Roster, terms: LeaseTerms | undefined): Roster {
   const { lease: before, ...rest } = roster;
   const lease = terms?.ms === 0 ? undefined : terms;
   if (isSameLease(before, lease)) return roster;
   return lease === undefined ? rest : { ...rest, lease };
+}
+
+/** Without a drift, that of the present lease stays: a default could be less than the clocks need. */
+export function withChangedLease(roster: Roster, { ms, drift }: LeaderLease): Roster {
+  return withLease(roster, { ms, drift: drift ?? roster.lease?.drift ?? DEFAULT_DRIFT });
 }
 
 export function withPriority(member: Member, priority: number): Member {

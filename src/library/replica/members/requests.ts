@@ -4,7 +4,6 @@ import { checkKnown } from "../../../base/known-options.js";
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
 import type { LeaderOptions, Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import type { LeaseTerms } from "../../../paxos/terms/lease-terms.js";
 import {
   type GivenQuorums,
   majoritySizes,
@@ -12,6 +11,7 @@ import {
   ruleOf,
 } from "../../../paxos/terms/quorum-sizes.js";
 import { Unavailable } from "../calls/errors.js";
+import type { LeaderLease } from "./leader-settings.js";
 import { MemberError, type MemberErrorCode } from "./member-error.js";
 
 export interface NewMember {
@@ -60,7 +60,7 @@ export type ChangeRequest =
 
 /** Only from protocol version 5 on. `options`: a member was started with them. */
 export type LeaderRequest =
-  | { readonly kind: "lease"; readonly terms: LeaseTerms }
+  | { readonly kind: "lease"; readonly terms: LeaderLease }
   | { readonly kind: "priority"; readonly id: ReplicaId; readonly priority: number }
   | { readonly kind: "options"; readonly id: ReplicaId; readonly options: LeaderOptions };
 

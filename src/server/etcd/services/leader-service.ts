@@ -24,7 +24,6 @@ export function leaderMethods(replica: KvReplica, memberId: (id: number) => bigi
   return [
     unary("/synod.Leader/Get", LeaderGetRequest, LeaderResponse, (_, call) => current(call)),
     unary("/synod.Leader/ChangeLease", LeaderLeaseRequest, LeaderResponse, async ({ ms, drift }, call) => {
-      // Without a drift, the present one stays, so this member must know it.
       await current(call);
       await explained(replica.changeLeaderLease({ ms, drift: drift || undefined }));
       return current(call);
