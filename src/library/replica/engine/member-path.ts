@@ -25,7 +25,7 @@ import {
   withWitness,
 } from "../../../paxos/terms/membership.js";
 import type { GivenQuorums, QuorumSizes } from "../../../paxos/terms/quorum-sizes.js";
-import { Closed, OutcomeUnknown, Unavailable } from "../calls/errors.js";
+import { Closed, OutcomeUnknown, Overloaded, Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import type { Waiters } from "../calls/waiters.js";
 import { sleep } from "../calls/waiters.js";
@@ -387,13 +387,23 @@ export class MembershipReconciler<C, R, Q, A> {
   async #take(step: Extract<Step, { kind: "save" | "change" }>): Promise<void> {
     try {
       await this.#alone(() =>
-        step.kind === "save" ? this.saveRoster(step.roster) : this.changeMembers(step.voters),
+        step.kind === "save" ? this.saveRoster(step.roster) : this.#changeIfStillDue(),
       );
     } catch (error) {
       // Whoever leads then looks again, and sees what has become of it.
-      if ([Unavailable, OutcomeUnknown, Closed].some((kind) => error instanceof kind)) return;
+      if ([Unavailable, Overloaded, OutcomeUnknown, Closed].some((kind) => error instanceof kind)) return;
       this.#joined.surroundings.events.onFault("cannot change the members", error);
     }
+  }
+
+  /**
+   * A new leader may not have executed the last roster yet. A roster that is based on an old one has no effect (V4),
+   * but a change of the voters would have.
+   */
+  async #changeIfStillDue(): Promise<void> {
+    await this.#joined.surroundings.reads.catchUp(this.#clock.now());
+    const step = nextStep(this.#view());
+    if (step.kind === "change") await this.changeMembers(step.voters);
   }
 
   #reconcileLater(): void {
