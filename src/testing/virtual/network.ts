@@ -268,8 +268,15 @@ export class SimNetwork {
   gone(replica: ReplicaId): void {
     this.#stations.delete(replica);
     for (const peer of this.#ids) {
-      if (peer === replica || !this.#unlink(replica, peer)) continue;
-      this.#queue.after(this.#between([0.2, 3]), () => this.#tellDown(peer, replica));
+      if (peer === replica) continue;
+      if (this.#unlink(replica, peer)) {
+        this.#queue.after(this.#between([0.2, 3]), () => this.#tellDown(peer, replica));
+        continue;
+      }
+      // A peer that is trying to connect again finds out when it gives up.
+      this.#queue.after(SILENCE_MS[1], () => {
+        if (!this.#stations.has(replica)) this.#tellDown(peer, replica);
+      });
     }
   }
 
