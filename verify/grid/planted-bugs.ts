@@ -53,8 +53,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: "one source",
     what: "what the first replica does not have is requested from no other",
     file: "src/paxos/roles/catch-up.ts",
-    find: "(first + this.unanswered) % peers.length",
-    replace: "0",
+    find: "askedLast === 0 ? peer === source : peer > askedLast",
+    replace: "peer === peers[0]",
     shownBy: "snapshots/17",
   },
   {

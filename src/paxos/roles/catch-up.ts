@@ -13,8 +13,8 @@ export class CatchUp {
   /** According to `source`, all slots up to this one are chosen. */
   heardUpTo: Slot;
   source: ReplicaId;
-  /** Requests sent since we last made progress. Each one goes to another replica. */
-  unanswered: number;
+  /** Who was asked last; 0 if nobody was since we last made progress. */
+  askedLast: ReplicaId;
   /** When to ask, if this replica is still behind. Infinity: nothing is missing. */
   askAt: number;
   /** Requests sent since the last answer of any kind. A long answer may still be arriving, so each wait is longer. */
@@ -23,7 +23,7 @@ export class CatchUp {
   constructor() {
     this.heardUpTo = 0;
     this.source = 0;
-    this.unanswered = 0;
+    this.askedLast = 0;
     this.askAt = Number.POSITIVE_INFINITY;
     this.repeats = 0;
   }
@@ -55,7 +55,7 @@ export class CatchUp {
 
   /** The requests so far were never sent: the next one goes to the source, at once. */
   startOver(now: number): void {
-    this.unanswered = 0;
+    this.askedLast = 0;
     this.askSoon(now);
   }
 
@@ -65,20 +65,20 @@ export class CatchUp {
 
   /**
    * Which replica to ask; 0 if none is connected. The source comes first. It may have crashed and forgotten what it
-   * knew, so each further request goes to another replica.
+   * knew, so further requests go to all replicas in turn, even if the source changes meanwhile.
    */
   choose(linked: ReadonlySet<ReplicaId>): ReplicaId {
     const peers = [...linked].sort((a, b) => a - b);
     if (peers.length === 0) return 0;
-    const first = Math.max(0, peers.indexOf(this.source));
-    const chosen = peers[(first + this.unanswered) % peers.length]!;
-    this.unanswered += 1;
-    return chosen;
+    const { source, askedLast } = this;
+    this.askedLast =
+      peers.find((peer) => (askedLast === 0 ? peer === source : peer > askedLast)) ?? peers[0]!;
+    return this.askedLast;
   }
 
   /** Called when `chosenUpTo` has grown. Perhaps nothing is missing any more. */
   settle(chosenUpTo: Slot): void {
-    this.unanswered = 0;
+    this.askedLast = 0;
     this.repeats = 0;
     if (!this.isBehind(chosenUpTo)) this.askAt = Number.POSITIVE_INFINITY;
   }
