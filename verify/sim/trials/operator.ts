@@ -123,7 +123,9 @@ export class Operator {
     const core = this.#core;
     if (!(await this.#until("a leader", (members) => members.length > 0))) return undefined;
     const { members } = this;
-    const staying = core.holders.filter(({ id }) => {
+    const staying = core.holders.filter(({ id, replica }) => {
+      // If most states have rotted alike, a new member that executes the log correctly is fenced until it has theirs.
+      if (replica?.status().isFenced === true) return false;
       const isReplaced = members.some(({ replaces }) => replaces === id);
       return !isReplaced && members.some((member) => member.id === id && member.goal !== "gone");
     });
