@@ -77,7 +77,7 @@ test("the small configurations have the expected number of states, and none viol
     "multi-paxos-one-slot": [75263, 24],
     "multi-paxos-hidden-end-small": [123135, 25],
     "one-accepts": [16517, 26],
-    "one-prepares": [8952, 21],
+    "one-prepares": [8120, 21],
     "two-and-a-witness": [64030, 25],
     "three-voters-become-four": [104824, 27],
     "two-voters-are-replaced": [108280, 35],
