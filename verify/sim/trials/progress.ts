@@ -203,13 +203,18 @@ async function keepsLeader(core: HealedCore, end: number, isCalm: boolean): Prom
   return core.demand(end + IDLE_MS, isStable, () => `no leader keeps it: ${core.levels}`);
 }
 
-async function isQuiet(core: HealedCore): Promise<boolean> {
+/** A witness whose log has outgrown its snapshot fetches a new one (W4), but only once: then the next second counts. */
+async function isQuiet(core: HealedCore, mayWitnessFetch = true): Promise<boolean> {
   const { world } = core;
   // Someone who has asked for other members may send the request again only now.
   const isAsked = world.openMemberRequests > 0;
   const ballot = core.leader?.core?.ballot;
   const kinds = new Map<string, number>();
-  world.onDelivered = (_from, _to, kind) => kinds.set(kind, (kinds.get(kind) ?? 0) + 1);
+  let hasWitnessFetched = false;
+  world.onDelivered = (_from, to, kind) => {
+    kinds.set(kind, (kinds.get(kind) ?? 0) + 1);
+    hasWitnessFetched ||= kind === "snapshotChunk" && world.hosts.get(to)!.isWitness;
+  };
   const isKept = () => core.leader?.core?.ballot === ballot;
   await core.until(world.queue.now + IDLE_MS, () => !isKept());
   world.onDelivered = () => {};
@@ -219,6 +224,8 @@ async function isQuiet(core: HealedCore): Promise<boolean> {
   // A member that has started for the first time since the healing gets them, too.
   const running = [...world.hosts.values()].filter(({ isUp, isLost }) => isUp && !isLost);
   const most = 50 * (running.length - 1) + 20;
-  if (all > most && !isAsked) core.fail(`${all} messages in an idle second: ${JSON.stringify([...kinds])}`);
-  return !core.isOver;
+  if (all <= most || isAsked || core.isOver) return !core.isOver;
+  if (hasWitnessFetched && mayWitnessFetch) return isQuiet(core, false);
+  core.fail(`${all} messages in an idle second: ${JSON.stringify([...kinds])}`);
+  return false;
 }
