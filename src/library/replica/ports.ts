@@ -4,17 +4,7 @@ import type { Caller, Hello } from "../wire/handshake.js";
 import type { Answer, Inquiry } from "../wire/newcomer.js";
 import type { PeerMessage } from "../wire/peer-message.js";
 
-export interface Clock {
-  /** Monotonic, in milliseconds. */
-  now(): number;
-  /** The time of day, in milliseconds since 1970. It may jump, and differ between replicas. */
-  wallNow(): number;
-  /** Runs `task` once, at `at` or soon after; returns a handle for `cancel`. */
-  at(at: number, task: () => void): unknown;
-  cancel(handle: unknown): void;
-  /** Runs `task` after everything that already waits: the end of a turn. */
-  soon(task: () => void): void;
-}
+export type { Clock } from "../../base/clock.js";
 
 /** Who a replica is, told in every handshake. */
 export interface Identity {

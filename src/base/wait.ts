@@ -1,0 +1,47 @@
+// Waiting on a clock: once, for something with a time limit, and again and again.
+import { type CancelSignal, newAbortion, type PlatformSignal } from "./cancel.js";
+import type { Timers } from "./clock.js";
+
+/** Resolves after `ms`, or as soon as the signal is aborted. Never rejects. */
+export function sleep(clock: Timers, ms: number, signal?: CancelSignal): Promise<void> {
+  if (signal?.aborted) return Promise.resolve();
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clock.cancel(timer);
+      signal?.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = clock.at(clock.now() + ms, end);
+    signal?.addEventListener("abort", end);
+  });
+}
+
+/** The reason of the signal that `within` aborts. */
+export class TimeIsUp extends Error {
+  override readonly name = "TimeoutError";
+}
+
+/** Settles like `work`, whose signal is aborted after `ms`. */
+export async function within<T>(
+  clock: Timers,
+  ms: number,
+  work: (signal: PlatformSignal) => Promise<T>,
+): Promise<T> {
+  const abortion = newAbortion();
+  const timer = clock.at(clock.now() + ms, () => abortion.abort(new TimeIsUp(`no answer within ${ms} ms`)));
+  try {
+    return await work(abortion.signal);
+  } finally {
+    clock.cancel(timer);
+  }
+}
+
+/** Runs `task` every `ms`, for the first time after `ms`. Returns the function that ends this. */
+export function every(clock: Timers, ms: number, task: () => void): () => void {
+  const tick = (): void => {
+    timer = clock.at(clock.now() + ms, tick);
+    task();
+  };
+  let timer = clock.at(clock.now() + ms, tick);
+  return () => clock.cancel(timer);
+}
