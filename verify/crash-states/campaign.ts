@@ -1,7 +1,7 @@
 // Runs variants of every workload on several threads, until each workload has its share of states or one fails.
-import { Worker } from "node:worker_threads";
-import type { Failure } from "./unit.js";
-import type { UnitAnswer, UnitOrder } from "./worker.js";
+import { runPool } from "../pool/pool.js";
+import type { Failure, UnitResult } from "./unit.js";
+import type { UnitOrder } from "./worker.js";
 import { sharesOf, WORKLOADS } from "./workloads.js";
 
 export interface CampaignOptions {
@@ -58,8 +58,13 @@ export class Campaign {
     this.failure = null;
   }
 
-  async run(): Promise<void> {
-    await Promise.all(Array.from({ length: this.#options.workers }, () => this.#work()));
+  run(): Promise<void> {
+    return runPool<UnitOrder, UnitResult>({
+      worker: new URL("./worker.js", import.meta.url),
+      size: this.#options.workers,
+      next: () => this.#next(),
+      answered: (result, { workload }) => this.#count(workload, result),
+    });
   }
 
   /**
@@ -84,24 +89,7 @@ export class Campaign {
     };
   }
 
-  #work(): Promise<void> {
-    const worker = new Worker(new URL("./worker.js", import.meta.url));
-    return new Promise((resolve, reject) => {
-      const go = () => {
-        const order = this.#next();
-        if (order === null) worker.terminate().then(() => resolve(), reject);
-        else worker.postMessage(order);
-      };
-      worker.on("error", reject);
-      worker.on("message", (answer: UnitAnswer) => {
-        this.#count(answer);
-        go();
-      });
-      go();
-    });
-  }
-
-  #count({ workload, points, sampled, recoveries, sums, failure }: UnitAnswer): void {
+  #count(workload: string, { points, sampled, recoveries, sums, failure }: UnitResult): void {
     const tally = this.tallies.find(({ name }) => name === workload)!;
     tally.points += points;
     tally.sampled += sampled;

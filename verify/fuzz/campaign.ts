@@ -1,8 +1,8 @@
 // Runs the fuzzer on one target, and notices when it throws, hangs or runs out of memory.
 import { join } from "node:path";
-import { inspect } from "node:util";
-import { Worker } from "node:worker_threads";
+import { format } from "node:util";
 import { ROOT } from "../../test/support/checkout.js";
+import { OrderFailed, runPool } from "../pool/pool.js";
 
 export const TARGET_NAMES = ["http2", "http1", "peers"] as const;
 export type TargetName = (typeof TARGET_NAMES)[number];
@@ -15,15 +15,18 @@ export interface Campaign {
   readonly seconds: number;
 }
 
-export interface Progress {
-  /** Rounds that have passed. */
-  readonly done: number;
-  /** The number of connections, by how far they got. */
-  readonly outcomes: Readonly<Record<string, number>>;
-  readonly isOver: boolean;
+export interface Round {
+  readonly target: TargetName;
+  readonly seed: number;
 }
 
-export interface Verdict extends Progress {
+/** The number of connections, by how far they got. */
+export type Outcomes = Readonly<Record<string, number>>;
+
+export interface Verdict {
+  /** Rounds that have passed. */
+  readonly done: number;
+  readonly outcomes: Outcomes;
   /** What went wrong in the round after those that are done; null if nothing did. */
   readonly failure: string | null;
 }
@@ -33,24 +36,26 @@ const HANG_MS = 60_000;
 const HEAP_MB = 512;
 
 /** `root`: the checkout, or a copy of it with a planted bug. */
-export async function fuzz(campaign: Campaign, root = ROOT): Promise<Verdict> {
-  const worker = new Worker(join(root, "dist/verify/fuzz/worker.js"), {
-    workerData: campaign,
-    resourceLimits: { maxOldGenerationSizeMb: HEAP_MB },
-  });
-  let progress: Progress = { done: 0, outcomes: {}, isOver: false };
-  let watchdog: NodeJS.Timeout | undefined;
-  const failure = await new Promise<string | null>((resolve) => {
-    watchdog = setTimeout(() => resolve(`it hangs: no round has ended for ${HANG_MS / 1000} s`), HANG_MS);
-    worker.on("message", (message: Progress) => {
-      progress = message;
-      watchdog!.refresh();
-      if (message.isOver) resolve(null);
+export async function fuzz({ target, seed, rounds, seconds }: Campaign, root = ROOT): Promise<Verdict> {
+  const end = performance.now() + 1000 * seconds;
+  let done = 0;
+  let outcomes: Outcomes = {};
+  try {
+    await runPool<Round, Outcomes>({
+      worker: join(root, "dist/verify/fuzz/worker.js"),
+      // A leak shows only if one thread runs all rounds.
+      size: 1,
+      next: () => (done < rounds && performance.now() < end ? { target, seed: seed + done } : null),
+      answered: (soFar) => {
+        done += 1;
+        outcomes = soFar;
+      },
+      hangMs: HANG_MS,
+      resourceLimits: { maxOldGenerationSizeMb: HEAP_MB },
     });
-    worker.on("error", (error) => resolve(inspect(error)));
-    worker.on("exit", () => resolve("it waits for something that cannot happen any more"));
-  });
-  clearTimeout(watchdog);
-  await worker.terminate();
-  return { ...progress, failure };
+  } catch (error) {
+    if (!(error instanceof OrderFailed)) throw error;
+    return { done, outcomes, failure: format(error.cause) };
+  }
+  return { done, outcomes, failure: null };
 }

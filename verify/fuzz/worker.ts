@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { parentPort, workerData } from "node:worker_threads";
-import type { Campaign, Progress, TargetName } from "./campaign.js";
+import { answerOrders } from "../pool/answer-orders.js";
+import type { Outcomes, Round, TargetName } from "./campaign.js";
 import { http1Target, http2Target } from "./client-port.js";
 import { Dice } from "./dice.js";
 import { peerTarget } from "./peer-port.js";
@@ -30,16 +30,15 @@ function bytesInUse(): number {
   return heapUsed + arrayBuffers;
 }
 
-const { target: name, seed, rounds, seconds } = workerData as Campaign;
-const target = await TARGETS[name]();
-const end = performance.now() + 1000 * seconds;
 const outcomes: Record<string, number> = {};
-const report = (done: number, isOver: boolean): void =>
-  parentPort!.postMessage({ done, outcomes, isOver } satisfies Progress);
+let target: Target | undefined;
 let firstBytes: number | undefined;
 let done = 0;
-while (done < rounds && performance.now() < end) {
-  const dice = new Dice(seed + done);
+
+/** Returns the outcomes of all rounds so far. */
+async function runRound({ target: name, seed }: Round): Promise<Outcomes> {
+  target ??= await TARGETS[name]();
+  const dice = new Dice(seed);
   await target.begin?.(dice);
   for (let i = 0; i < CONNECTIONS_IN_ROUND; i += 1) {
     dice.chooseDamage();
@@ -56,6 +55,7 @@ while (done < rounds && performance.now() < end) {
     );
   }
   done += 1;
-  report(done, false);
+  return outcomes;
 }
-report(done, true);
+
+answerOrders(runRound);

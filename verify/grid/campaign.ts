@@ -1,8 +1,8 @@
 // Tries all combinations of the chosen grids, in batches on several threads.
-import { Worker } from "node:worker_threads";
+import { runPool } from "../pool/pool.js";
 import { COMBINATIONS } from "./combination.js";
 import type { GridKind } from "./grid.js";
-import type { Lot, LotAnswer } from "./worker.js";
+import type { Lot, Try } from "./worker.js";
 
 const LOT = 16;
 /** How many failures are reported for each grid. */
@@ -39,28 +39,16 @@ export class Campaign {
     }));
   }
 
-  async run(): Promise<void> {
-    await Promise.all(Array.from({ length: this.#workers }, () => this.#work()));
-  }
-
-  #work(): Promise<void> {
-    const worker = new Worker(new URL("./worker.js", import.meta.url));
-    return new Promise((resolve, reject) => {
-      const go = () => {
-        const lot = this.#lots.shift();
-        if (lot === undefined) worker.terminate().then(() => resolve(), reject);
-        else worker.postMessage(lot);
-      };
-      worker.on("error", reject);
-      worker.on("message", (answer: LotAnswer) => {
-        this.#count(answer);
-        go();
-      });
-      go();
+  run(): Promise<void> {
+    return runPool<Lot, readonly Try[]>({
+      worker: new URL("./worker.js", import.meta.url),
+      size: this.#workers,
+      next: () => this.#lots.shift() ?? null,
+      answered: (tries, { grid }) => this.#count(grid, tries),
     });
   }
 
-  #count({ grid, tries }: LotAnswer): void {
+  #count(grid: string, tries: readonly Try[]): void {
     const tally = this.tallies.find((one) => one.grid.name === grid)!;
     for (const { combination, isRecoverable, outcome } of tries) {
       if (isRecoverable) tally.recoverable += 1;

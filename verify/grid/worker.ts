@@ -1,5 +1,5 @@
 // Tries the combinations that the campaign sends, batch after batch, and returns the results.
-import { parentPort } from "node:worker_threads";
+import { answerOrders } from "../pool/answer-orders.js";
 import { lostParts } from "./combination.js";
 import { type Grid, gridNamed } from "./grid.js";
 import type { Outcome } from "./trial.js";
@@ -16,13 +16,6 @@ export interface Try {
   readonly outcome: Outcome;
 }
 
-export interface LotAnswer {
-  readonly grid: string;
-  readonly tries: readonly Try[];
-}
-
-const port = parentPort;
-if (port === null) throw new Error("worker.ts is started by a campaign");
 const grids = new Map<string, Promise<Grid>>();
 
 /** An error of a replica that no promise catches is a failure too. */
@@ -31,7 +24,7 @@ process.on("uncaughtException", (error) => {
   escaped = `${error.name}: ${error.message}`;
 });
 
-port.on("message", async ({ grid: name, combinations }: Lot) => {
+answerOrders(async ({ grid: name, combinations }: Lot) => {
   if (!grids.has(name)) grids.set(name, gridNamed(name)!.make());
   const grid = await grids.get(name)!;
   const tries: Try[] = [];
@@ -42,6 +35,5 @@ port.on("message", async ({ grid: name, combinations }: Lot) => {
     const isRecoverable = lostParts(grid.effect(combination)).length === 0;
     tries.push({ combination, isRecoverable, outcome });
   }
-  const answer: LotAnswer = { grid: name, tries };
-  port.postMessage(answer);
+  return tries;
 });

@@ -2,7 +2,7 @@
 // campaign resumes from its state file.
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
-import { Worker } from "node:worker_threads";
+import { runPool } from "../../pool/pool.js";
 import { type CampaignState, writeState } from "./campaign-state.js";
 import { summaryOf } from "./campaign-summary.js";
 import { addSeed, shortcomings } from "./campaign-sums.js";
@@ -43,11 +43,9 @@ export class Campaign {
   readonly #running: Set<number>;
   /** Seeds before `next` that still have to run, left over from an earlier session. */
   readonly #again: number[];
-  readonly #workers: Set<Worker>;
   /** Real and CPU time of earlier sessions, and the start of this one. */
   readonly #before: { readonly seconds: number; readonly cpuSeconds: number };
   readonly #begun: number;
-  #isStopped: boolean;
 
   constructor(options: CampaignOptions) {
     const { state } = options;
@@ -55,10 +53,8 @@ export class Campaign {
     this.#state = state;
     this.#running = new Set();
     this.#again = [...state.open];
-    this.#workers = new Set();
     this.#before = { seconds: state.sums.seconds, cpuSeconds: state.sums.cpuSeconds };
     this.#begun = performance.now();
-    this.#isStopped = false;
   }
 
   /** Returns the exit status. */
@@ -73,10 +69,19 @@ export class Campaign {
       setInterval(() => this.#tellProgress(), PROGRESS_MS),
       setInterval(() => this.#save(), STATE_MS),
     ];
-    const stop = () => this.#stop();
+    // Seeds in progress run again in the next session.
+    const stopped = new AbortController();
+    const stop = () => stopped.abort();
     for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, stop);
     try {
-      await Promise.all(Array.from({ length: this.#options.workers }, () => this.#work()));
+      await runPool<SeedOrder, SeedOutcome>({
+        worker: new URL("./worker.js", import.meta.url),
+        size: this.#options.workers,
+        next: () => this.#next(),
+        answered: (outcome) => this.#add(outcome),
+        signal: stopped.signal,
+        resourceLimits: YOUNG,
+      });
     } finally {
       for (const timer of timers) clearInterval(timer);
       for (const signal of ["SIGINT", "SIGTERM"] as const) process.off(signal, stop);
@@ -84,15 +89,9 @@ export class Campaign {
     this.#save();
     console.log(summaryOf(sums, this.#seeds, this.#options.workers, this.#state.leases));
     if (sums.broken.length > 0 || shortcomings(sums).length > 0) return 1;
-    if (!this.#isStopped) return 0;
+    if (!stopped.signal.aborted) return 0;
     console.log(stateFile === null ? "stopped" : `stopped; run the same command to resume from ${stateFile}`);
     return INTERRUPTED;
-  }
-
-  /** Stops now. Seeds in progress run again in the next session. */
-  #stop(): void {
-    this.#isStopped = true;
-    for (const worker of this.#workers) void worker.terminate();
   }
 
   get #seeds(): string {
@@ -106,7 +105,7 @@ export class Campaign {
 
   /** Returns the next seed, or null if there are no more seeds or no more time. */
   #take(): number | null {
-    if (this.#isStopped || this.#seconds() >= this.#options.seconds) return null;
+    if (this.#seconds() >= this.#options.seconds) return null;
     const again = this.#again.shift();
     if (again !== undefined) return again;
     const state = this.#state;
@@ -115,49 +114,17 @@ export class Campaign {
     return state.next - 1;
   }
 
-  /** Runs one worker until there are no more seeds. */
-  #work(): Promise<void> {
-    const first = this.#take();
-    if (first === null) return Promise.resolve();
-    const worker = new Worker(new URL("./worker.js", import.meta.url), { resourceLimits: YOUNG });
-    this.#workers.add(worker);
-    return new Promise((resolve, reject) => {
-      let seed = first;
-      worker.on("message", (outcome: SeedOutcome) => {
-        this.#running.delete(seed);
-        this.#add(outcome);
-        const next = this.#take();
-        if (next === null) {
-          void worker.terminate();
-          return;
-        }
-        seed = next;
-        this.#order(worker, seed);
-      });
-      worker.on("error", (error) => {
-        reject(new Error(`seed ${seed}: the simulator itself failed`, { cause: error }));
-      });
-      worker.on("exit", () => {
-        this.#workers.delete(worker);
-        resolve();
-      });
-      this.#order(worker, seed);
-    });
-  }
-
-  #order(worker: Worker, seed: number): void {
+  #next(): SeedOrder | null {
+    const seed = this.#take();
+    if (seed === null) return null;
     this.#running.add(seed);
     const shrinks = this.#state.sums.broken.length < SHRUNK_VIOLATIONS;
-    const order: SeedOrder = {
-      seed,
-      shrinkSeconds: shrinks ? SHRINK_SECONDS : 0,
-      leases: this.#state.leases === true,
-    };
-    worker.postMessage(order);
+    return { seed, shrinkSeconds: shrinks ? SHRINK_SECONDS : 0, leases: this.#state.leases === true };
   }
 
   #add(outcome: SeedOutcome): void {
     const { seed, violation, scenario } = outcome;
+    this.#running.delete(seed);
     const file = scenario === null ? null : join(this.#options.failures, `seed-${seed}.scenario`);
     if (violation !== null) console.log(`seed ${seed} broke: ${violation}`);
     if (scenario !== null && file !== null) {

@@ -1,5 +1,5 @@
 // A worker of a campaign: runs the seeds that it receives one by one, and sends back the results.
-import { parentPort } from "node:worker_threads";
+import { answerOrders } from "../../pool/answer-orders.js";
 import { runSeed } from "./seed-outcome.js";
 
 export interface SeedOrder {
@@ -9,14 +9,5 @@ export interface SeedOrder {
   readonly leases: boolean;
 }
 
-const port = parentPort;
-if (port === null) throw new Error("worker.ts must be started by a campaign");
-port.on("message", ({ seed, shrinkSeconds, leases }: SeedOrder) => {
-  runSeed(seed, shrinkSeconds, leases).then(
-    (outcome) => port.postMessage(outcome),
-    // An error outside any replica is a bug in the simulator, so the campaign must stop and report it.
-    (error: Error) => {
-      throw error;
-    },
-  );
-});
+// An error outside any replica is a bug in the simulator, and ends the campaign.
+answerOrders(({ seed, shrinkSeconds, leases }: SeedOrder) => runSeed(seed, shrinkSeconds, leases));
