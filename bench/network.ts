@@ -1,10 +1,11 @@
 // Measures messages per second from one process to another over loopback: accepts of 300 bytes, with a fixed number per
 // turn of the event loop. `node dist/bench/network.js`
+
 import { fork } from "node:child_process";
 import { setTimeout as after, setImmediate as turn } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { PROTOCOL_VERSION } from "../src/base/protocol-versions.js";
 import { networkCounters, TcpNetwork } from "../src/library/node/network/tcp-network.js";
-import { PROTOCOL_VERSION } from "../src/library/wire/handshake.js";
 import type { PeerMessage } from "../src/library/wire/peer-message.js";
 
 const SECONDS = 3;

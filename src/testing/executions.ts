@@ -1,7 +1,7 @@
 // Compares what the machines of all replicas did with each command: the first difference is an error that names it.
+import { PROTOCOL_VERSION } from "../base/protocol-versions.js";
 import type { Elsewhere } from "../library/machine/another-time.js";
 import { resultText } from "../library/machine/result-text.js";
-import { PROTOCOL_VERSION } from "../library/wire/handshake.js";
 import { literalOf } from "./literal.js";
 import type { SomeMachine } from "./some-machine.js";
 

@@ -1,9 +1,10 @@
 // The roster of whole replicas: one register in the log, which only the leader replaces.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { Unavailable } from "../../src/library/replica/calls/errors.js";
-import { PROTOCOL_VERSION } from "../../src/library/wire/handshake.js";
 import type { Roster } from "../../src/paxos/cluster/roster.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 

@@ -1,12 +1,13 @@
 // A cluster is upgraded one member after the other. Nothing that an older release would misread is used before all
 // members know it, and from then on older releases are refused, with the name of the one to install.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "../../src/base/crc32.js";
+import { PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import { encodeUtf8 } from "../../src/base/utf8.js";
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { readIdentity } from "../../src/library/wal/identity.js";
-import { PROTOCOL_VERSION } from "../../src/library/wire/handshake.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 const NOW = PROTOCOL_VERSION;

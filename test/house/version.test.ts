@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PROTOCOL_VERSION, releaseOf } from "../../src/library/wire/handshake.js";
+import { PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
+import { releaseOf } from "../../src/library/wire/handshake.js";
 import { readText } from "../support/checkout.js";
 
 const { version } = JSON.parse(readText("package.json")) as { version: string };

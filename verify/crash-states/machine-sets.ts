@@ -1,9 +1,9 @@
 // The commands of a workload, the states that they lead to, and the machine for each life: volatile, or the KV store.
+import { PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import type { Random } from "../../src/base/random.js";
 import { SnapshotFiles } from "../../src/library/replica/snapshots/files.js";
 import type { SnapshotInfo } from "../../src/library/replica/snapshots/format.js";
 import { encodeMeta } from "../../src/library/replica/state/meta.js";
-import { PROTOCOL_VERSION } from "../../src/library/wire/handshake.js";
 import { Sessions } from "../../src/paxos/cluster/sessions.js";
 import type { Slot } from "../../src/paxos/terms/ballot.js";
 import { commandsOf } from "../../src/paxos/terms/value.js";

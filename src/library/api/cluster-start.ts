@@ -1,6 +1,8 @@
 // What a program's calls wait for at a start: that the replica has caught up, and that a new cluster has recorded its
 // first state. Rule: that is proposed only when no member runs Synod 0.2.0, which would ignore it (V7).
+
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
+import { allKnow } from "../../base/protocol-versions.js";
 import { copyOf } from "../machine/copy.js";
 import type { FirstStateControl } from "../machine/machine.js";
 import { Overloaded, Unavailable } from "../replica/calls/errors.js";
@@ -9,7 +11,6 @@ import type { ProposeOptions, ReadOptions, ReadyOptions, Replica } from "../repl
 import { failsUnlessBusy } from "./busy.js";
 import { waitUntil } from "./waiting.js";
 
-const FIRST_STATE_VERSION = 5;
 /** A new cluster has recorded its first state a few round trips after it has a leader, unless a member is older. */
 const PATIENCE_MS = 1000;
 const RETRY_MS = 100;
@@ -165,7 +166,7 @@ export class ClusterStart<C, R, Q, A> {
     void this.#complain(first);
     void this.#saveOldLog(first);
     const mayPropose = () =>
-      replica.leadingBallot !== 0 && (replica.roster?.version ?? 0) >= FIRST_STATE_VERSION && first.isDue();
+      replica.leadingBallot !== 0 && allKnow(replica.roster, "firstState") && first.isDue();
     for (;;) {
       await waitUntil(replica, () => first.isRecorded() || mayPropose());
       if (!replica.isOpen || first.isRecorded()) return;

@@ -1,5 +1,7 @@
 // How the state of a `jsonMachine` is saved, restored and hashed, in short steps however large it is.
+
 import { concatBytes } from "../../base/bytes.js";
+import { SINCE } from "../../base/protocol-versions.js";
 import { decodeUtf8 } from "../../base/utf8.js";
 import { StateNotWritable } from "./machine.js";
 import { FORMAT } from "./state-format.js";
@@ -7,15 +9,16 @@ import { Hash, hashState } from "./state-hash.js";
 import { StateReader } from "./state-reader.js";
 import { Cyclic, StateWriter } from "./state-writer.js";
 
-/** The protocol version that has brought `Buffer` and `hashState` (V7). */
-const SINCE_VERSION = 5;
 /** Writing a state as a tree may take this many times as long as hashing it, or as long as this many values take. */
 const TREE_FACTOR = 16;
 const TREE_WORK = 1 << 20;
 
 /** The memory of a chunk is reused for the next one. */
-export function* writeState(state: unknown, protocolVersion = SINCE_VERSION): Generator<Uint8Array, void> {
-  const writer = new StateWriter(state, true, protocolVersion >= SINCE_VERSION);
+export function* writeState(
+  state: unknown,
+  protocolVersion: number = SINCE.hashState,
+): Generator<Uint8Array, void> {
+  const writer = new StateWriter(state, true, protocolVersion >= SINCE.hashState);
   for (let chunk = writer.next(); chunk !== null; chunk = writer.next()) yield chunk;
 }
 
@@ -46,7 +49,7 @@ export async function readState(chunks: AsyncIterable<Uint8Array>): Promise<unkn
 }
 
 /**
- * The result has 53 bits. `head` counts as a part of the state. Below `SINCE_VERSION`, and without a version, it is the
+ * The result has 53 bits. `head` counts as a part of the state. In older versions, and without a version, it is the
  * same as that of Synod 0.2.0, unless that would take too long.
  */
 export function* digestState(
@@ -56,7 +59,7 @@ export function* digestState(
 ): Generator<void, number> {
   const hashed = yield* hashState(state);
   if (hashed === null) return yield* digestOfBytes(new StateWriter(state, true), head);
-  if ((protocolVersion ?? 0) < SINCE_VERSION) {
+  if ((protocolVersion ?? 0) < SINCE.hashState) {
     if (hashed.treeWork <= TREE_FACTOR * hashed.work + TREE_WORK) return yield* digestOfTree(state, head);
     // Any other number would make this replica differ from the older ones.
     if (protocolVersion !== undefined) throw new StateNotWritable("the state has too many shared objects");

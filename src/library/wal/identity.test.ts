@@ -1,12 +1,13 @@
 // The identity of a data directory: durable before use, refused if it belongs to another replica, and safe at any
 // crash.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { text, vote, WalLife } from "../../../test/support/wal-life.js";
 import { crc32 } from "../../base/crc32.js";
+import { PROTOCOL_VERSION } from "../../base/protocol-versions.js";
 import { Random } from "../../base/random.js";
 import { defaultConfig } from "../../paxos/cluster/genesis.js";
-import { PROTOCOL_VERSION } from "../wire/handshake.js";
 import { DataDirectory, DataDirectoryError, readIdentity } from "./identity.js";
 import { MemoryDisk } from "./memory-disk.js";
 

@@ -1,13 +1,15 @@
 // The identity of a data directory: which replica it belongs to, and the genesis of its cluster (G2). Both files are
 // replaced atomically: temporary file, sync, rename, directory sync. If the directory is refused, nothing on disk
 // changes.
+
 import { assert } from "../../base/assert.js";
 import { bytesEqual } from "../../base/bytes.js";
 import { crc32 } from "../../base/crc32.js";
+import { PROTOCOL_VERSION } from "../../base/protocol-versions.js";
 import { decodeUtf8 } from "../../base/utf8.js";
 import { versionInForce } from "../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId, Slot } from "../../paxos/terms/ballot.js";
-import { PROTOCOL_VERSION, releaseOf } from "../wire/handshake.js";
+import { releaseOf } from "../wire/handshake.js";
 import { DataDirectoryError, IF_LOST, releaseTooOld } from "./data-directory-error.js";
 import type { Disk } from "./disk.js";
 import { RESERVE_NAMES } from "./disk-space.js";

@@ -1,7 +1,9 @@
 // The frames of the handshake survive encoding and decoding, and malformed ones are rejected.
+
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { fc } from "../../../test/support/seeded.js";
+import { PROTOCOL_VERSION } from "../../base/protocol-versions.js";
 import { FRAME_HEADER_BYTES, FRAME_KINDS, sealFrame, startFrame } from "./frame.js";
 import {
   decodeHello,
@@ -13,7 +15,6 @@ import {
   encodeRefusal,
   encodeSighting,
   otherReleaseText,
-  PROTOCOL_VERSION,
   tooOldText,
 } from "./handshake.js";
 

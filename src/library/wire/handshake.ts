@@ -1,26 +1,12 @@
 // What replicas tell each other about themselves and their connection: encoding and decoding of all frames except
 // `message`. Decoding never throws; malformed bytes give null.
+
 import { assert } from "../../base/assert.js";
 import { ByteReader, type ByteWriter } from "../../base/bytes.js";
+import { PROTOCOL_VERSION, RELEASES, SINCE } from "../../base/protocol-versions.js";
 import { encodeUtf8 } from "../../base/utf8.js";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
 import { FRAME_KINDS, type FrameKind, sealFrame, startFrame } from "./frame.js";
-
-/**
- * The newest protocol version that this program knows. It increases with every change that an older release would
- * misread: of messages, values, files, or the digest of a state. Whatever is new waits until the roster's version says
- * that all members know it (V7).
- */
-export const PROTOCOL_VERSION = 5;
-/** The oldest one. Two replicas can connect if there is a version that both know, and use the highest of these. */
-const OLDEST_VERSION = 4;
-
-/** The first release with each version. */
-const RELEASES: ReadonlyMap<number, string> = new Map([
-  [3, "Synod 0.1.0"],
-  [4, "Synod 0.2.0"],
-  [5, "Synod 0.3.0"],
-]);
 
 /**
  * "SYND", followed by the oldest version. Their position never changes, so any version can tell any other what is
@@ -77,7 +63,7 @@ export type HelloResult =
 export function encodeHello(hello: Hello): Uint8Array {
   const writer = startFrame(FRAME_KINDS.hello);
   writer.u32(MAGIC);
-  writer.u16(OLDEST_VERSION);
+  writer.u16(SINCE.rosters);
   writeHex(writer, hello.clusterId, 8);
   writer.u16(hello.to);
   writeRun(writer, hello);
@@ -103,7 +89,7 @@ export function decodeHello(payload: Uint8Array): HelloResult {
   const run = readRun(reader);
   // So far, all versions have these fields in the same place. Version 3 has no more than these.
   const newest = reader.remaining < 2 ? oldest : reader.u16();
-  if (oldest > PROTOCOL_VERSION || newest < OLDEST_VERSION) {
+  if (oldest > PROTOCOL_VERSION || newest < SINCE.rosters) {
     const version = oldest > PROTOCOL_VERSION ? oldest : newest;
     return { kind: "otherVersion", version, replica: run?.replica ?? 0 };
   }

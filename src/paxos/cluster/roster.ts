@@ -2,7 +2,9 @@
 // understand. Who votes is decided by `membership.ts` alone. The roster is one register in the log: a value replaces it
 // as a whole, and names the one that it replaces. If another came first, it has no effect. So only the leader's program
 // decides what changes, and executing a value is the same in every release.
+
 import { ByteReader, ByteWriter } from "../../base/bytes.js";
+import { SINCE } from "../../base/protocol-versions.js";
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import type { LeaseTerms } from "../terms/lease-terms.js";
@@ -10,8 +12,6 @@ import { KIND_ROSTER, type Value } from "../terms/value.js";
 import type { Genesis } from "./genesis.js";
 
 const FORMAT = 1;
-/** The version of the first release with rosters. Members of older ones cannot connect. */
-const FIRST_VERSION = 4;
 
 /**
  * What a member is to become: a voter once it has caught up, a learner, or none at all. A member that is `gone` is
@@ -69,7 +69,7 @@ export interface SavedRoster {
 export function firstRoster({ members, witness }: Genesis): Roster {
   return {
     nextId: members.at(-1)!.id + 1,
-    version: FIRST_VERSION,
+    version: SINCE.rosters,
     members: members.map(({ id, diskId }) => ({
       ...{ id, diskId, goal: "voter" },
       ...(id === witness ? { isWitness: true } : {}),
@@ -84,7 +84,7 @@ export function witnessAmong({ members }: Roster, voters: readonly ReplicaId[]):
 
 /** The protocol version that every member understands. */
 export function versionInForce(saved: SavedRoster | null): number {
-  return saved?.roster.version ?? FIRST_VERSION;
+  return saved?.roster.version ?? SINCE.rosters;
 }
 
 /** Whether `replica` was a member, or was to become one, and is not any more. */

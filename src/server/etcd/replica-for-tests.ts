@@ -4,12 +4,12 @@
 import { Readable } from "node:stream";
 import type { CancelSignal } from "../../base/cancel.js";
 import { Histogram } from "../../base/histogram.js";
+import { PROTOCOL_VERSION } from "../../base/protocol-versions.js";
 import { OutcomeUnknown, Unavailable } from "../../library/replica/calls/errors.js";
 import { MemberError } from "../../library/replica/members/member-error.js";
 import type { MemberStatus } from "../../library/replica/members/member-status.js";
 import type { NewAddress, NewMember } from "../../library/replica/members/requests.js";
 import type { ReplicaMeasurements, StateSnapshot } from "../../library/replica/status.js";
-import { PROTOCOL_VERSION } from "../../library/wire/handshake.js";
 import { LeaseTimes } from "../kv/expiry/lease-times.js";
 import { KvMachine } from "../kv/machine.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";

@@ -4,6 +4,7 @@
 
 import { assert, unreachable } from "../../base/assert.js";
 import type { CancelSignal } from "../../base/cancel.js";
+import { SINCE } from "../../base/protocol-versions.js";
 import {
   type DurableState,
   type ScrubStep,
@@ -56,9 +57,6 @@ const UNVERSIONED: ReadonlySet<KvQuery["kind"]> = new Set([
   "liveBytes",
   "hash",
 ]);
-
-/** The protocol version whose releases read snapshots with an index (V7). */
-const VERSION_WITH_INDEX = 5;
 
 /** A snapshot has replaced the state that was being read. */
 class StateReplaced extends BadSnapshot {}
@@ -317,7 +315,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     const { revision, compactRevision } = store;
     const { compactor } = this.#committer;
     compactor.pin(compactRevision);
-    const hasIndex = protocolVersion >= VERSION_WITH_INDEX;
+    const hasIndex = protocolVersion >= SINCE.snapshotIndex;
     const header = encodeHeaderFrame(
       revision,
       compactRevision,

@@ -1,7 +1,9 @@
 // Stores records in lmdb, keyed by revision. lmdb has no checksums, so every value is sealed. `safeRestore` makes sure
 // that after a crash only flushed data counts.
+
 import { assert } from "../../base/assert.js";
 import { isNoSpace } from "../../base/no-space.js";
+import { SINCE } from "../../base/protocol-versions.js";
 import { decodeMeta } from "../../library/replica/state/meta.js";
 import { versionInForce } from "../../paxos/cluster/roster.js";
 import {
@@ -30,8 +32,6 @@ import { type StoreWatch, UNWATCHED } from "./store-watch.js";
 import { ValueCopies } from "./values.js";
 import { LmdbWrites, sizeOf } from "./writes.js";
 
-/** The protocol version whose releases read packs (V7). */
-const VERSION_WITH_PACKS = 5;
 /** Keys removed between two pauses: about 2 ms. */
 const SLICE_WRITES = 1_000;
 /** To remove a record changes a page of the tree, and perhaps that of a pack. */
@@ -209,7 +209,7 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   mayPack(meta: Uint8Array): boolean {
-    return versionInForce(decodeMeta(meta)?.roster ?? null) >= VERSION_WITH_PACKS;
+    return versionInForce(decodeMeta(meta)?.roster ?? null) >= SINCE.packs;
   }
 
   /** Records may need several transactions. They are written before the head, without which they do not count. */

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { PROTOCOL_VERSION } from "../../../src/library/wire/handshake.js";
+import { PROTOCOL_VERSION } from "../../../src/base/protocol-versions.js";
 import { CertificateFolder } from "../../../src/transport/tls/certificates-for-tests.js";
 import { PROGRAM } from "../../support/checkout.js";
 import { addUser, callGateway, enableAuth, logIn, postToGateway, ROOT } from "../../support/gateway-calls.js";

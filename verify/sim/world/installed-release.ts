@@ -1,7 +1,7 @@
 // The release that is installed on a replica. In some runs, operators upgrade one replica after the other to a release
 // with a newer protocol version while faults happen, and sometimes go back (V7).
+import { PROTOCOL_VERSION } from "../../../src/base/protocol-versions.js";
 import type { Random } from "../../../src/base/random.js";
-import { PROTOCOL_VERSION } from "../../../src/library/wire/handshake.js";
 
 const NEWER_VERSION = PROTOCOL_VERSION + 1;
 

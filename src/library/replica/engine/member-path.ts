@@ -7,8 +7,10 @@
 //   6. `untilDone`       the caller gets its result when the change shows in its own replica's state
 // Rules: a step follows from the present state alone, so the next leader goes on where this one stops (V5). Former
 // voters stay in the roster until the change is settled, because they are needed until then (V3).
+
 import { bytesEqual } from "../../../base/bytes.js";
 import { checkKnown } from "../../../base/known-options.js";
+import { allKnow } from "../../../base/protocol-versions.js";
 import {
   encodeRoster,
   type Roster,
@@ -33,7 +35,6 @@ import { afterRequest, checkQuorums, type GoalsView } from "../members/goals.js"
 import { Introductions } from "../members/introductions.js";
 import {
   checkPriority,
-  LEADER_SETTINGS_VERSION,
   type LeaderLease,
   leaseTermsOf,
   priorityOf,
@@ -146,7 +147,7 @@ export async function changePriority(here: Caller, id: ReplicaId, priority: numb
 export async function askOnceKnown(here: Caller, request: LeaderRequest): Promise<void> {
   const { clock, requestTimeoutMs } = here.options;
   const end = clock.now() + requestTimeoutMs;
-  const isKnown = () => (here.roster?.version ?? 0) >= LEADER_SETTINGS_VERSION;
+  const isKnown = () => allKnow(here.roster, "leaderLeasesAndPriorities");
   let patienceMs = REQUEST_WAIT_MS;
   while (!isKnown() && here.isOpen) {
     if (clock.now() >= end) throw new Unavailable("there is no leader that could change this setting");

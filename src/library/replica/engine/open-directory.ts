@@ -1,6 +1,8 @@
 // Opens a data directory: identity, log, machine, and the genesis if there is one. Everything on disk is checked here,
 // before the replica sends its first message (G2, D2).
+
 import { isNoSpace } from "../../../base/no-space.js";
+import { PROTOCOL_VERSION } from "../../../base/protocol-versions.js";
 import {
   type ClusterConfig,
   clusterIdOf,
@@ -30,7 +32,6 @@ import {
 import { compactedUpToOf, IDENTITY_NAME, lookAtLog, type RecoveredLog } from "../../wal/open-log.js";
 import { Wal } from "../../wal/wal.js";
 import type { WalOptions } from "../../wal/wal-options.js";
-import { PROTOCOL_VERSION } from "../../wire/handshake.js";
 import { type Fence, readFence } from "../health/fence-file.js";
 import { Ousted, readOusting } from "../health/ousted-file.js";
 import type { OwnPlace } from "../own-place.js";

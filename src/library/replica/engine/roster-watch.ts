@@ -1,12 +1,13 @@
 // What every running replica does about the roster, whether it leads or not: it connects to the members in it, tells
 // the leader what is to be in it about itself, and stops once it has been removed.
 
+import { allKnow } from "../../../base/protocol-versions.js";
 import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
 import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import { Closed, OutcomeUnknown, Overloaded, Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import { KnownPeers } from "../members/known-peers.js";
-import { hasOptions, LEADER_SETTINGS_VERSION } from "../members/leader-settings.js";
+import { hasOptions } from "../members/leader-settings.js";
 import { MemberError, MemberRemoved } from "../members/member-error.js";
 import { completed } from "../members/member-status.js";
 import { decodeAnswer, encodeRequest } from "../members/requests.js";
@@ -126,7 +127,7 @@ export class RosterWatch<C, R, Q, A> {
     const { id, clock, leaderOptions = {} } = options;
     const { roster } = this.#running;
     const own = roster.members.find((member) => member.id === id && member.goal !== "gone");
-    if (own === undefined || hasOptions(own, leaderOptions) || roster.version < LEADER_SETTINGS_VERSION)
+    if (own === undefined || hasOptions(own, leaderOptions) || !allKnow(roster, "leaderLeasesAndPriorities"))
       return;
     if (this.#entering !== null || !this.#replica.isOpen) return;
     this.#entering = clock.at(clock.now() + INTRODUCE_MS, () => {

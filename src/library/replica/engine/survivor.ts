@@ -1,10 +1,10 @@
 // Brings the state of a stopped replica up to date without the other replicas, which are lost.
 
+import { PROTOCOL_VERSION } from "../../../base/protocol-versions.js";
 import { Sessions } from "../../../paxos/cluster/sessions.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { StateMachine } from "../../machine/machine.js";
 import type { SurvivingLog } from "../../wal/surviving-log.js";
-import { PROTOCOL_VERSION } from "../../wire/handshake.js";
 import type { Clock } from "../ports.js";
 import { Executor } from "../state/executor.js";
 import { decodeMeta } from "../state/meta.js";

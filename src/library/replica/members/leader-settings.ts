@@ -4,9 +4,6 @@ import { checkKnown } from "../../../base/known-options.js";
 import type { LeaderOptions, Member, Roster } from "../../../paxos/cluster/roster.js";
 import type { LeaseTerms } from "../../../paxos/terms/lease-terms.js";
 
-/** Before this protocol version, members cannot decode what a lease adds to their messages (V7). */
-export const LEADER_SETTINGS_VERSION = 5;
-
 /** A shorter lease would often end between two heartbeats, and a longer one would be an outage after every crash. */
 export const LEASE_MS = { least: 100, most: 10_000 } as const;
 /** Programs that correct a clock, such as chrony, change its speed by up to 8.3 %. */

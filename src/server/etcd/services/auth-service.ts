@@ -1,7 +1,9 @@
 // The Auth service. Changes are proposed with hashes in place of passwords. Reads are answered from the local state,
 // which has caught up because of their rules.
+
 import { randomBytes } from "node:crypto";
 import { availableParallelism } from "node:os";
+import { allKnow } from "../../../base/protocol-versions.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import {
   AuthDefinition,
@@ -11,7 +13,7 @@ import {
 } from "../../../transport/proto/gen/auth.js";
 import { Permission_Type } from "../../../transport/proto/gen/permission.js";
 import type { ResponseHeader } from "../../../transport/proto/gen/rpc.js";
-import { ACCOUNTS_VERSION, accountCommand } from "../../kv/requests/account-orders.js";
+import { accountCommand } from "../../kv/requests/account-orders.js";
 import type { Access } from "../../kv/requests/authorize.js";
 import { BCRYPT_HASH, ROOT } from "../../kv/state/accounts.js";
 import { LoginQueue } from "../auth/login-queue.js";
@@ -155,7 +157,7 @@ export class AuthService {
     call: UnaryCall,
   ): Promise<{ header: ResponseHeader }> {
     const { replica, store } = this.#options;
-    if ((replica.roster?.version ?? 0) < ACCOUNTS_VERSION) throw notAllUpgraded();
+    if (!allKnow(replica.roster, "accounts")) throw notAllUpgraded();
     return { header: await store.changeAccounts(accountCommand(order, call.caller), call) };
   }
 

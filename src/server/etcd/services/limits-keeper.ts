@@ -1,14 +1,14 @@
 // Keeps the limits in the state up to date: each member enters its own flags, and the leader removes those of former
 // members and counts what compactions have freed. Every step may be repeated or arrive late, and is then corrected.
+
 import { setTimeout as sleep } from "node:timers/promises";
+import { allKnow } from "../../../base/protocol-versions.js";
 import { LIMIT_NAMES, type LimitsChange, type LimitValues } from "../../kv/state/cluster-limits.js";
 import { quotaAlarms } from "../calls/alarms.js";
 import { failureOf, notAllUpgraded, refused } from "../calls/errors.js";
 import type { KvReplica } from "../calls/kv-replica.js";
 import type { Asker, UnaryCall } from "../calls/service.js";
 
-/** Before this protocol version, members cannot decode a change of the limits (V7). */
-const LIMITS_VERSION = 5;
 const INTERVAL_MS = 200;
 /** While there is room, the leader rests this many times as long as its last count took. */
 const REST_FACTOR = 20;
@@ -140,7 +140,7 @@ export class LimitsKeeper {
   }
 
   #isKnownToAll(): boolean {
-    return (this.#ports.replica.roster?.version ?? 0) >= LIMITS_VERSION;
+    return allKnow(this.#ports.replica.roster, "limits");
   }
 
   async #attempt(work: () => Promise<void>): Promise<void> {

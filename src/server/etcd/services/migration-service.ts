@@ -1,5 +1,7 @@
 // Takes the steps of `synod migrate`, and tells how far they have got. etcd has no such service.
+
 import { concatBytes } from "../../../base/bytes.js";
+import { allKnow } from "../../../base/protocol-versions.js";
 import { MAX_COMMAND_BYTES } from "../../../library/replica/calls/command-limit.js";
 import {
   MigrationPiece,
@@ -7,7 +9,6 @@ import {
   MigrationProgressRequest,
   MigrationStep,
 } from "../../../transport/proto/gen/migration.js";
-import { MIGRATION_VERSION } from "../../kv/requests/migration.js";
 import { notAllUpgraded, refused, requestTooLarge, tooManyRequests } from "../calls/errors.js";
 import type { KvReplica } from "../calls/kv-replica.js";
 import { decode } from "../calls/messages.js";
@@ -43,7 +44,7 @@ export function migrationMethods(replica: KvReplica, store: StoreCalls): Method[
         }
         // What has arrived of a call that was cut off may look like a whole step.
         if (signal.aborted) return;
-        if ((replica.roster?.version ?? 0) < MIGRATION_VERSION) throw notAllUpgraded();
+        if (!allKnow(replica.roster, "migrations")) throw notAllUpgraded();
         const encoded = concatBytes(pieces);
         const step = decode(MigrationStep, encoded);
         const command = { kind: "migration", step, encoded, caller } as const;

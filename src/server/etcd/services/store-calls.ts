@@ -1,5 +1,7 @@
 // How services change and read the store: refusals become etcd's errors, and responses get their header.
+
 import type { CancelSignal } from "../../../base/cancel.js";
+import { allKnow } from "../../../base/protocol-versions.js";
 import { Closed, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import type {
   PutRequest,
@@ -17,8 +19,6 @@ import type { MemberMemory } from "../calls/member-memory.js";
 import type { Asker, Call, UnaryCall } from "../calls/service.js";
 import { sessionWriteOf } from "./session-service.js";
 
-/** Before this protocol version, members cannot decode a transaction in the log that has more levels (V7). */
-const DEEP_TXN_VERSION = 5;
 const LEVELS_BEFORE = 49;
 
 /** Counts commands for the metrics. */
@@ -176,7 +176,7 @@ export class StoreCalls {
   }
 
   #readableByAll(command: ClientCommand): ClientCommand {
-    if (command.kind !== "txn" || (this.#replica.roster?.version ?? 0) >= DEEP_TXN_VERSION) return command;
+    if (command.kind !== "txn" || allKnow(this.#replica.roster, "deepTransactions")) return command;
     if (levelsOf(command.request) > LEVELS_BEFORE) throw nestedTooDeeply(LEVELS_BEFORE);
     // It is encoded again, because the client's bytes may have a deeper field that a later one has replaced.
     return { kind: "txn", request: command.request };

@@ -2,6 +2,7 @@
 // nothing is renewed before the command that makes earlier leaders' expiries void has been executed, and every lease
 // then starts with its full TTL (F18), or with what its checkpoint says; a lease is renewed only after a quorum has
 // confirmed who leads.
+import { allKnow } from "../../../base/protocol-versions.js";
 import { MEMBER } from "../state/accounts.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../state/commands.js";
 import type { Lease } from "../state/lease.js";
@@ -22,8 +23,6 @@ const PAUSE_MS = 25;
 const RETRY_MS = 50;
 /** Leases that are looked at between two pauses. */
 const SLICE = 10_000;
-/** The protocol version that brought checkpoints, and a revision for each expired lease (V7). */
-const OWN_REVISIONS_VERSION = 5;
 /** A checkpoint is due when the next leader would add this part of the TTL to a lease, or this much time. */
 const CHECKPOINT_PART = 0.1;
 const CHECKPOINT_LATEST_MS = 300_000;
@@ -186,7 +185,7 @@ class Term {
   }
 
   get #hasNewCommands(): boolean {
-    return (this.#options.replica.roster?.version ?? 0) >= OWN_REVISIONS_VERSION;
+    return allKnow(this.#options.replica.roster, "leaseCheckpoints");
   }
 
   #check(): void {

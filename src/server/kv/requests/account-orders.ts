@@ -15,9 +15,6 @@ import { boundsOf } from "../state/bounds.js";
 import { ACCOUNT_ACTIONS, type AccountOrder, type KvCommand, type KvRefusal } from "../state/commands.js";
 import type { MvccStore } from "../state/mvcc-store.js";
 
-/** The protocol version from which members know users and roles (V7). */
-export const ACCOUNTS_VERSION = 5;
-
 const NO_BYTES = new Uint8Array(0);
 
 const BLANK: Omit<AccountOrder, "action"> = {

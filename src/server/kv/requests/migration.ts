@@ -13,8 +13,6 @@ import { type Lease, MAX_LEASE_TTL } from "../state/lease.js";
 import { encodeLimits } from "../state/limits-codec.js";
 import { FIRST_REVISION, type MvccStore } from "../state/mvcc-store.js";
 
-/** The protocol version from which members know migrations (V7). */
-export const MIGRATION_VERSION = 5;
 /** Revisions must stay below 2^53. This leaves half of them to the new cluster. */
 export const MAX_IMPORTED_REVISION = 2 ** 52;
 /** In seconds, for a lease that is known only from its keys. */

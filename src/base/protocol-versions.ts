@@ -1,0 +1,42 @@
+// The versions of the protocol between replicas. The version increases with every change that an older release would
+// misread: of messages, values, files, or the digest of a state. Whatever is new waits until the roster's version says
+// that all members know it (V7).
+
+/** The newest version that this program knows. */
+export const PROTOCOL_VERSION = 5;
+
+/** The version that brought each feature. */
+export const SINCE = {
+  /** Also the oldest version that this program can connect to. */
+  rosters: 4,
+  leaderLeasesAndPriorities: 5,
+  /** A state machine's first state is in the log. */
+  firstState: 5,
+  /** Also `Buffer` in a state. */
+  hashState: 5,
+  accounts: 5,
+  deepTransactions: 5,
+  /** Also a revision for each expired lease. */
+  leaseCheckpoints: 5,
+  limits: 5,
+  migrations: 5,
+  packs: 5,
+  /** With it, every member serves the API of etcd 3.7. */
+  rangeStream: 5,
+  snapshotIndex: 5,
+} as const;
+
+/** The first release with each version. */
+export const RELEASES: ReadonlyMap<number, string> = new Map([
+  [3, "Synod 0.1.0"],
+  [4, "Synod 0.2.0"],
+  [5, "Synod 0.3.0"],
+]);
+
+/** Whether all members know `feature`. A replica that has no roster yet cannot tell. */
+export function allKnow(
+  roster: { readonly version: number } | null | undefined,
+  feature: keyof typeof SINCE,
+): boolean {
+  return (roster?.version ?? 0) >= SINCE[feature];
+}
