@@ -7,6 +7,7 @@ export interface Clock {
   wallNow(): number;
   /** Runs `task` once, at `at` or soon after; returns a handle for `cancel`. */
   at(at: number, task: () => void): unknown;
+  /** Does nothing for undefined, or if the task has run. */
   cancel(handle: unknown): void;
   /** Runs `task` after everything that already waits: the end of a turn. */
   soon(task: () => void): void;

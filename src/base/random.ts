@@ -43,3 +43,6 @@ export class Random {
     return Math.floor(this.next() * n);
   }
 }
+
+/** Returns two random hex digits for each byte. */
+export type RandomHex = (bytes: number) => string;

@@ -8,3 +8,9 @@ export function messageOf(thrown: unknown): string {
     return "a value that has no text was thrown";
   }
 }
+
+/** Whether the error is one that Synod or the system reports with a code, and not a bug that needs a stack trace. */
+export function isForeseen(error: unknown): error is Error & { readonly code: string } {
+  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  return typeof code === "string" && !code.startsWith("ERR_");
+}

@@ -13,15 +13,13 @@ import type { ReplicaOf } from "./api/named.js";
 import type { StateMachine } from "./machine/machine.js";
 import { diskTimes, timingInto } from "./node/directory/disk-times.js";
 import { ofDataDirectory } from "./node/directory/file-errors.js";
-import { discoveryPorts } from "./node/discovery-ports.js";
-import { embeddedStorage, type MachineSource } from "./node/embedded-storage.js";
+import type { MachineSource } from "./node/embedded-storage.js";
 import { JoiningPlace } from "./node/joining-place.js";
 import type { SeveralAddresses } from "./node/network/several-addresses.js";
-import { networkCounters, TcpNetwork } from "./node/network/tcp-network.js";
-import { NodeClock } from "./node/node-clock.js";
+import { networkCounters } from "./node/network/tcp-network.js";
 import { parseAddress } from "./node/option-values.js";
+import { NODE_PLATFORM, type Platform } from "./node/platform.js";
 import { waitForPredecessor } from "./node/predecessor-wait.js";
-import { randomHex } from "./node/random-hex.js";
 import { checkOptions } from "./node/replica-options.js";
 import { GreetingNetwork } from "./replica/custom/greeting.js";
 import type { ReplicaNetwork } from "./replica/custom/network.js";
@@ -165,7 +163,8 @@ export function createReplica<Command, Result, Query, Answer>(
   return embed(replica, { measurements: replica.measurements });
 }
 
-interface OwnOptions {
+export interface OwnOptions extends ServerOptions {
+  readonly platform?: Platform;
   readonly several?: SeveralAddresses;
   /** Not for the server: its ports are in use too, and it is refused for those. */
   readonly waitsForLock?: boolean;
@@ -173,7 +172,7 @@ interface OwnOptions {
 
 /** The replica itself, for the server, which needs more of it than embedding programs get. */
 export function startServerReplica<Command, Result, Query, Answer>(
-  { several, waitsForLock, ...server }: ServerOptions & OwnOptions,
+  { platform = NODE_PLATFORM, several, waitsForLock, ...server }: OwnOptions,
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): Replica<Command, Result, Query, Answer> & EmbeddedParts {
   const { id, members, join, discovery, secrets, token, quorum, witness, tcp, ...checked } =
@@ -186,10 +185,10 @@ export function startServerReplica<Command, Result, Query, Answer>(
   if (metrics) checkRegistry(metrics);
   const cluster = defaultConfig(token, members, quorum, witness);
   const counters = networkCounters();
-  const clock = new NodeClock();
+  const { clock, randomHex } = platform;
   const network =
     checked.network === null
-      ? new TcpNetwork({ ...tcp!, several, counters, tls })
+      ? platform.network({ ...tcp!, several, counters, tls })
       : new GreetingNetwork({
           network: checked.network,
           members: new Map(members.map((member) => [member.id, member.address])),
@@ -202,7 +201,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
   if (discovery !== null) {
     const settings = { ...discovery, token, quorum, peerUrls: checked.about.peerUrls };
     const listen = several?.listen ?? [discovery.listen];
-    const ports = discoveryPorts({
+    const ports = platform.discovery({
       ...discovery,
       listen,
       tls: tls!,
@@ -225,7 +224,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
     about: checked.about,
     leaderOptions,
     checkAddress: tcp === null ? undefined : (address) => void parseAddress(address, "address"),
-    openStorage: embeddedStorage({
+    openStorage: platform.storage({
       ...checked,
       id,
       cluster,

@@ -142,7 +142,7 @@ export class PassingTime extends ProcessLife {
           events = 0;
           queue.isStirred = false;
           await yieldToLoop();
-          if (queue.next === Number.POSITIVE_INFINITY) await yieldWhileIdle();
+          if (queue.next === Number.POSITIVE_INFINITY && this.#waits.size > 0) await yieldWhileIdle();
           yieldBy = queue.next + MS_PER_YIELD;
           if (queue.now >= this.#nextLook) this.#endLate(queue.now);
           for (const check of this.#conditions) check();

@@ -42,7 +42,7 @@ export const LAYOUT: Layout = {
   },
   order: {
     src: words("cli server sqlite testing client index.ts library playground transport paxos base"),
-    "src/server": words("etcd inspect backup lmdb kv"),
+    "src/server": words("member etcd inspect backup lmdb kv"),
     "src/server/etcd": words("metrics listener services auth calls"),
     "src/server/kv": words("machine.ts watch expiry requests persistence reads state records"),
     "src/client": words("coordination store calls connection api"),

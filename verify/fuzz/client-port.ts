@@ -1,8 +1,8 @@
 // The client port of a member with the real store, from the first bytes of a connection to the services.
+
 import assert from "node:assert/strict";
-import { serverOptionsOf } from "../../src/server/etcd/client-for-tests.js";
+import { serve, serverOptionsOf } from "../../src/server/etcd/client-for-tests.js";
 import { ReplicaForTests } from "../../src/server/etcd/replica-for-tests.js";
-import { startEtcdServer } from "../../src/server/etcd/server.js";
 import { accountCommand } from "../../src/server/kv/requests/account-orders.js";
 import { ROOT } from "../../src/server/kv/state/accounts.js";
 import { ErrorCode, Flag, FrameKind } from "../../src/transport/http2/codes.js";
@@ -28,7 +28,7 @@ async function clientPort(
 ): Promise<Target> {
   const replica = await ReplicaForTests.open();
   const reset = await replica.mark();
-  const server = await startEtcdServer({
+  const server = await serve({
     ...serverOptionsOf(replica),
     listenClientUrls: [],
     onBug: (error) => {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../test/support/seeded.js";
-import { formatSize } from "./byte-size.js";
+import { formatSize } from "../../base/byte-size.js";
 import { formatDuration, parseDuration } from "./go-duration.js";
 import { goJson } from "./go-json.js";
 import { quote, unquote } from "./go-quote.js";

@@ -3,8 +3,8 @@ import { existsSync } from "node:fs";
 import { Command } from "commander";
 import type { Finding } from "../../server/inspect/inspect-directory.js";
 import type { Inspection } from "../../server/inspect/inspection.js";
+import { reworded } from "../../server/member/member-names.js";
 import { perfCommand } from "../client/perf-command.js";
-import { reworded } from "../serve/member-names.js";
 import { inspected, onlyArgument } from "./directory-argument.js";
 
 const HELP = `

@@ -1,10 +1,10 @@
 // `synod status DIR`: summarizes a data directory, without changing it or checking more than it has to read.
 
 import { Command } from "commander";
+import { formatSize } from "../../base/byte-size.js";
 import { synodCommand } from "../../base/shell-words.js";
 import type { Inspection } from "../../server/inspect/inspect-directory.js";
 import { UsageError } from "../failures.js";
-import { formatSize } from "../format/byte-size.js";
 import { inspected, onlyArgument } from "./directory-argument.js";
 
 const FORMATS = ["simple", "json"];

@@ -1,6 +1,7 @@
 // Members, and what endpoints report, as rows of text, for the simple and the table format.
+
+import { formatSize } from "../../base/byte-size.js";
 import type { MemberListResponse } from "../../transport/proto/gen/rpc.js";
-import { formatSize } from "../format/byte-size.js";
 import type { EndpointHash, EndpointStatus } from "./printer.js";
 
 export const MEMBER_HEAD = ["ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"];

@@ -3,7 +3,7 @@
 // JSON too.
 import { format } from "node:util";
 import { type Logger, type LoggerOptions, pino } from "pino";
-import { messageOf } from "../../base/thrown.js";
+import { isForeseen, messageOf } from "../../base/thrown.js";
 import { CommandFailed, REMOVED_STATUS, UsageError } from "../failures.js";
 import type { Note } from "./foreign-settings.js";
 import { isJsonLog, LOG_OUTPUT } from "./log-output.js";
@@ -31,12 +31,6 @@ export function logFailure(name: string | undefined, notes: readonly Note[], err
   }
   logger.fatal({ exitStatus: 1, error }, messageOf(error));
   return 1;
-}
-
-/** Whether the error is one that Synod or the system reports with a code, and not a bug that needs a stack trace. */
-export function isForeseen(error: unknown): error is Error & { readonly code: string } {
-  const code = error instanceof Error && "code" in error ? error.code : undefined;
-  return typeof code === "string" && !code.startsWith("ERR_");
 }
 
 function optionsOf(name: string | undefined, level: string): LoggerOptions {

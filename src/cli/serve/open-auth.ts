@@ -1,15 +1,15 @@
 // Reads the keys for tokens and checks the audit log before the member starts, so that a mistake is reported at once.
 import { appendFile, readFile } from "node:fs/promises";
 import type { Logger } from "pino";
+import type { AuthOptions } from "../../server/etcd/api.js";
 import { AuditLog } from "../../server/etcd/auth/audit-log.js";
 import type { TokenFormat } from "../../server/etcd/auth/tokens.js";
-import type { AuthOptions } from "../../server/etcd/server.js";
 import { CommandFailed } from "../failures.js";
 import type { AuthPlan, JwtPlan } from "./auth-settings.js";
 
 /** Throws `CommandFailed` if a file cannot be used. */
 export async function openAuth(
-  { jwt, auditLog, ...plain }: AuthPlan,
+  { jwt, auditLog, bcryptCost: _, ...plain }: AuthPlan,
   logger: Pick<Logger, "warn">,
 ): Promise<Pick<AuthOptions, "audit"> & { optionsFor(clusterId: string): AuthOptions }> {
   const tokensFor = jwt && (await openJwt(jwt).catch(failWith(jwt.source)));

@@ -1,22 +1,27 @@
-// Runs one member in this process until it stops. Two things restart it in the same process, so that they work without
-// a supervisor: a damaged store, which any restart replaces, and another id in the cluster after its disk was lost.
+// Runs one member in this process until it stops, and says why it has.
+
 import type { Logger } from "pino";
-import { StateCorrupt } from "../../library/machine/machine.js";
 import { fileErrorIn } from "../../library/node/directory/file-errors.js";
-import { Ousted } from "../../library/replica/health/ousted-file.js";
+import { ListenError } from "../../library/node/network/listen-error.js";
+import { NODE_PLATFORM } from "../../library/node/platform.js";
+import { Unavailable } from "../../library/replica/calls/errors.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
-import { CommandFailed } from "../failures.js";
+import { UnknownStoreFormat } from "../../server/kv/records/record-store.js";
+import type { Member } from "../../server/member/member.js";
+import { DamagedAgain, keepRunning, MemberCrashed, STOP_MS } from "../../server/member/restarts.js";
+import { CertificateError } from "../../transport/tls/certificate-error.js";
+import { CommandFailed, REMOVED_STATUS } from "../failures.js";
 import { dataDirFailure } from "./data-dir-failure.js";
 import { useFastChecksums } from "./fast-checksums.js";
 import type { Note } from "./foreign-settings.js";
 import { keepReturningFreedMemory } from "./freed-memory.js";
 import { isJsonLog, relayNativeText } from "./log-output.js";
 import { mayHaveLostDisk, untilReplaced } from "./lost-disk.js";
-import { memoryLimit } from "./memory-limit.js";
 import { outlastOusting } from "./ousted-member.js";
+import { memoryLimit } from "./process-memory.js";
 import type { ServePlan } from "./serve-plan.js";
 import { stopAsked } from "./signals.js";
-import { type RunningMember, removalOf, startMember } from "./start-member.js";
+import { startMember } from "./start-member.js";
 import { Systemd } from "./systemd.js";
 import { compileEarly, keepHeapSmall } from "./v8-tuning.js";
 
@@ -24,12 +29,6 @@ import { compileEarly, keepHeapSmall } from "./v8-tuning.js";
 export interface ReadyMessage {
   readonly kind: "ready";
 }
-
-/** After this time a graceful shutdown is abandoned. */
-const STOP_MS = 10_000;
-/** If more stores are damaged within an hour, the disk is not worth another attempt. */
-const MOST_REPAIRS = 3;
-const REPAIRS_WITHIN_MS = 3_600_000;
 
 /** `notes` about the settings are logged. */
 export async function runMember(plan: ServePlan, logger: Logger, notes: readonly Note[]): Promise<void> {
@@ -51,38 +50,36 @@ export async function runMember(plan: ServePlan, logger: Logger, notes: readonly
   }
   const systemd = new Systemd(process.env.NOTIFY_SOCKET, (text) => logger.warn({}, text));
   void stop.then(() => systemd.stopping());
-  const repairs: number[] = [];
-  const announceOnce = announcement(plan, logger, systemd);
-  for (let current: ServePlan | null = plan; current !== null; ) {
-    const damage = await runOnce(current, logger, stop, announceOnce);
-    if (damage === "stopped") break;
-    if (damage instanceof Ousted) {
-      current = await outlastOusting(damage, current, logger, stop);
-      continue;
-    }
-    if (damage === "lost disk") {
-      logger.info({}, "this member has lost its data directory: it joins its cluster as a new member");
+  let current = plan;
+  await keepRunning({
+    ...{ clock: NODE_PLATFORM.clock, logger, stop, onReady: announcement(plan, logger, systemd) },
+    start: () => startMember(current, logger, stop),
+    onStuck: () => {
+      logger.error({}, `shutdown took more than ${STOP_MS / 1000} s; exiting without finishing it`);
+      process.exit(1);
+    },
+    mayHaveLostDisk: () => mayHaveLostDisk(current),
+    untilReplaced: (signal) => untilReplaced(current, signal),
+    joinNext: () => {
       current = { ...current, isExisting: true };
-      continue;
-    }
-    const since = performance.now() - REPAIRS_WITHIN_MS;
-    if (repairs.filter((at) => at > since).length >= MOST_REPAIRS) {
-      throw new CommandFailed(
-        `--data-dir ${plan.dataDir}: the store was damaged ${MOST_REPAIRS + 1} times within an hour, most recently: ` +
-          `${damage.message}. Check this machine's disk and memory, then restart the member`,
-      );
-    }
-    repairs.push(performance.now());
-    logger.warn({ error: damage }, "the store is damaged; restarting this member to rebuild it");
-  }
+    },
+    outlastOusting: async (ousted) => {
+      const joining = await outlastOusting(ousted, current, logger, stop);
+      current = joining ?? current;
+      return joining !== null;
+    },
+  }).catch((error: unknown) => {
+    throw failureOf(error, plan);
+  });
   logger.info({}, "stopped");
 }
 
-function announcement(plan: ServePlan, logger: Logger, systemd: Systemd): (member: RunningMember) => void {
+function announcement(plan: ServePlan, logger: Logger, systemd: Systemd): (member: Member) => void {
   let isDone = false;
-  return ({ isWitness }) => {
+  return ({ store }) => {
     if (isDone) return;
     isDone = true;
+    const isWitness = store === undefined;
     const urls = plan.advertiseClientUrls.map((url) => url.text).join(", ");
     logger.info({}, isWitness ? "ready to vote" : "ready to serve client requests");
     // Not a part of the log: programs wait for this line on standard output.
@@ -94,56 +91,23 @@ function announcement(plan: ServePlan, logger: Logger, systemd: Systemd): (membe
   };
 }
 
-/** Runs the member once. Resolves with the damage if that ended it. */
-async function runOnce(
-  plan: ServePlan,
-  logger: Logger,
-  stop: Promise<string>,
-  onReady: (member: RunningMember) => void,
-): Promise<StateCorrupt | Ousted | "lost disk" | "stopped"> {
-  const mayBeReplaced = await mayHaveLostDisk(plan);
-  let member: RunningMember | null;
-  try {
-    member = await startMember(plan, logger, stop);
-  } catch (error) {
-    if (error instanceof StateCorrupt || error instanceof Ousted) return error;
-    if (error instanceof MemberRemoved && mayBeReplaced) return "lost disk";
-    throw removalOf(error, plan) ?? error;
+/** Returns `CommandFailed` if an operator must act, and other errors unchanged. */
+function failureOf(error: unknown, { dataDir, discover }: ServePlan): unknown {
+  const cause = error instanceof MemberCrashed ? error.cause : error;
+  if (cause instanceof MemberRemoved) {
+    const text =
+      discover === undefined
+        ? `${cause.message} and --initial-cluster-state existing`
+        : "this member was removed from the cluster: to bring it back, start it with an empty data directory";
+    // It need not be started again, so it has its own exit status.
+    return new CommandFailed(text, REMOVED_STATUS);
   }
-  if (member === null) {
-    logger.info({}, `stopped during startup: ${await stop}`);
-    return "stopped";
-  }
-  const search = new AbortController();
-  const ended = Promise.race([
-    stop.then(() => "stopped" as const),
-    member.crashed,
-    ...(mayBeReplaced ? [untilReplaced(plan, search.signal).then(() => "lost disk" as const)] : []),
-  ]);
-  // If the member stops before it is ready, `crashed` has the reason.
-  const ready = member.ready().then(
-    () => true,
-    () => false,
-  );
-  const isReady = await Promise.race([ready, ended.then(() => false)]);
-  if (isReady) {
-    search.abort();
-    onReady(member);
-  }
-  let end = await ended;
-  search.abort();
-  // Without its data, it may have started with the id of an earlier member.
-  if (end instanceof MemberRemoved && mayBeReplaced) end = "lost disk";
-  if (end === "stopped") logger.info({}, `stopping: ${await stop}`);
-  if (end instanceof Error && !(end instanceof StateCorrupt || end instanceof Ousted)) {
-    if (fileErrorIn(end) !== null) throw dataDirFailure(end, plan.dataDir);
-    throw removalOf(end, plan) ?? new CommandFailed(end.message);
-  }
-  const deadline = setTimeout(() => {
-    logger.error({}, `shutdown took more than ${STOP_MS / 1000} s; exiting without finishing it`);
-    process.exit(1);
-  }, STOP_MS);
-  await member.close();
-  clearTimeout(deadline);
-  return end;
+  if (error instanceof MemberCrashed)
+    return fileErrorIn(cause) === null ? new CommandFailed(error.message) : dataDirFailure(cause, dataDir);
+  if (error instanceof ListenError || error instanceof CertificateError || error instanceof Unavailable)
+    return new CommandFailed(error.message);
+  if (error instanceof DamagedAgain) return new CommandFailed(`--data-dir ${dataDir}: ${error.message}`);
+  if (error instanceof UnknownStoreFormat)
+    return new CommandFailed(`--data-dir ${dataDir}, store: ${error.message}`);
+  return dataDirFailure(error, dataDir);
 }

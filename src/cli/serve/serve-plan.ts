@@ -6,12 +6,13 @@ import { type GivenQuorums, quorumsRefusal } from "../../library/node/quorum-opt
 import type { GivenSettings } from "../../library/wal/identity.js";
 import type { BackupPlan } from "../../server/backup/scheduled-backups.js";
 import { LIMIT_NAMES, type LimitValues } from "../../server/kv/state/cluster-limits.js";
+import type { CompactionRule } from "../../server/member/compaction-schedule.js";
 import { parseInteger } from "../client/go-numbers.js";
 import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
 import { type AuthPlan, planAuth } from "./auth-settings.js";
 import { planBackups } from "./backup-settings.js";
-import { type CompactionRule, compactionRuleOf } from "./compaction-schedule.js";
+import { compactionRuleOf } from "./compaction-settings.js";
 import { type LeaderPlan, planLeader } from "./leader-settings.js";
 import { type Peer, parseEntry, parsePeers, parsePeerUrls, peerAt, urlsText } from "./peer-urls.js";
 import { durationOf, type PingTimes, pingTimesOf } from "./ping-times.js";

@@ -23,7 +23,7 @@ export interface BackupPlan {
   readonly keep: number;
 }
 
-type Directory = Pick<BackupDirectory, "open" | "save">;
+export type Directory = Pick<BackupDirectory, "open" | "save">;
 
 export interface BackupPorts {
   readonly replica: {

@@ -2,16 +2,23 @@
 
 import type { TestContext } from "node:test";
 import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
+import { NodeClock } from "../../library/node/node-clock.js";
+import { randomHex } from "../../library/node/random-hex.js";
+import { type ApiOptions, type EtcdApi, startEtcdApi } from "./api.js";
+import { Passwords } from "./auth/passwords.js";
+import { DEFAULT_LIMITS } from "./calls/limits.js";
 import type { MessageCodec } from "./calls/service.js";
 import { DISK_FOR_TESTS, ReplicaForTests } from "./replica-for-tests.js";
-import { type EtcdServer, type EtcdServerOptions, startEtcdServer } from "./server.js";
+import { type EtcdServer, type ServerOptions, startEtcdServer } from "./server.js";
 
 export const CLUSTER_ID = "00000000deadbeef";
 export const LOOPBACK = { host: "127.0.0.1", port: 0, isSecure: false };
 
+export type EtcdServerOptions = ApiOptions & ServerOptions;
+
 export interface Running {
   readonly replica: ReplicaForTests;
-  readonly server: EtcdServer;
+  readonly server: EtcdServer & Pick<EtcdApi, "limitsEntered">;
   readonly address: string;
   readonly port: number;
   readonly client: Client;
@@ -23,7 +30,9 @@ export function serverOptionsOf(replica: ReplicaForTests): EtcdServerOptions {
     replica,
     watches: replica.watches,
     access: replica.access,
-    auth: { bcryptCost: 4 },
+    ...{ clock: new NodeClock(), randomHex, passwords: new Passwords(4), electionMs: 500 },
+    maxRequestBytes: DEFAULT_LIMITS.maxRequestBytes,
+    onBug: () => {},
     leases: replica.leaseTimes,
     name: "a",
     clusterId: CLUSTER_ID,
@@ -36,11 +45,16 @@ export function serverOptionsOf(replica: ReplicaForTests): EtcdServerOptions {
   };
 }
 
+export async function serve(options: EtcdServerOptions): Promise<Running["server"]> {
+  const api = startEtcdApi(options);
+  return { ...(await startEtcdServer(api, options)), limitsEntered: api.limitsEntered };
+}
+
 /** Runs until the test ends. */
 export async function run(t: TestContext, options: Partial<EtcdServerOptions> = {}): Promise<Running> {
   const replica = await ReplicaForTests.open();
   const bugs: unknown[] = [];
-  const server = await startEtcdServer({
+  const server = await serve({
     ...serverOptionsOf(replica),
     onBug: (error) => bugs.push(error),
     ...options,

@@ -67,7 +67,7 @@ export class ProcessLife implements Clock, TaskOwner {
   }
 
   cancel(handle: unknown): void {
-    (handle as Task).run = null;
+    if (handle) (handle as Task).run = null;
   }
 
   /** A turn takes no time, but sometimes includes events that arrive a little later. */

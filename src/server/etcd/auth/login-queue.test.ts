@@ -1,22 +1,24 @@
 // Whose password is checked when, in virtual time.
+
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
+import { PassingTime } from "../../../testing/passing-time.js";
 import { CallSignal } from "../calls/call-signal.js";
 import { LoginQueue } from "./login-queue.js";
 
 const settled = (): Promise<void> => new Promise(setImmediate);
 
-function queueOf(t: TestContext) {
-  t.mock.timers.enable({ apis: ["Date", "setTimeout"] });
-  const queue = new LoginQueue(1);
+function queueOf() {
+  const time = new PassingTime();
+  const queue = new LoginQueue(1, time);
   const checked: string[] = [];
   const logIn = (address: string, user: string, isRight: boolean, signal = new CallSignal()) =>
     queue.logIn(address, user, signal, async () => checked.push(`${user}@${address}`) > 0 && isRight);
-  return { queue, checked, logIn };
+  return { time, queue, checked, logIn };
 }
 
-test("failures slow down their address, but no other, and no user who has logged in from there", async (t) => {
-  const { checked, logIn } = queueOf(t);
+test("failures slow down their address, but no other, and no user who has logged in from there", async () => {
+  const { time, checked, logIn } = queueOf();
   await logIn("a", "known", true);
   for (let i = 0; i < 6; i += 1) await logIn("a", `guess${i}`, false);
   checked.length = 0;
@@ -25,19 +27,19 @@ test("failures slow down their address, but no other, and no user who has logged
   await Promise.all([logIn("b", "slow", true), logIn("a", "known", true)]);
   assert.deepEqual(checked.splice(0), ["slow@b", "known@a"]);
   for (const pause of [100, 200, 400, 800]) {
-    t.mock.timers.tick(pause - 1);
+    await time.pass(pause - 1);
     await settled();
     assert.deepEqual(checked, []);
-    t.mock.timers.tick(1);
+    await time.pass(1);
     await settled();
     assert.deepEqual(checked.splice(0), ["slow@a"]);
   }
-  t.mock.timers.tick(60_000);
+  await time.pass(60_000);
   for (let i = 0; i < 6; i += 1) await logIn("a", "forgotten", false);
 });
 
-test("one check runs at a time, addresses take turns, and a call that has ended gets none", async (t) => {
-  const { queue, checked, logIn } = queueOf(t);
+test("one check runs at a time, addresses take turns, and a call that has ended gets none", async () => {
+  const { queue, checked, logIn } = queueOf();
   let finish = (): void => {};
   void queue.run("first", new CallSignal(), () => new Promise<void>((resolve) => (finish = resolve)));
   const signal = new CallSignal();

@@ -1,6 +1,8 @@
 // Decides whose password is checked next. Sources take turns, and one that keeps failing has to pause, so it slows down
 // only itself. A source is an address; a user who has logged in from there is a source of its own.
+
 import type { CancelSignal } from "../../../base/cancel.js";
+import type { Timers } from "../../../base/clock.js";
 import { tooManyRequests } from "../calls/errors.js";
 
 /** Failures without a pause. Further ones double it. */
@@ -28,9 +30,11 @@ export class LoginQueue {
   readonly #running: string[] = [];
   readonly #trusted = new Map<string, true>();
   readonly #atOnce: number;
-  #timer: NodeJS.Timeout | undefined;
+  readonly #clock: Timers;
+  #timer: unknown;
 
-  constructor(atOnce: number) {
+  constructor(atOnce: number, clock: Timers) {
+    this.#clock = clock;
     this.#atOnce = atOnce;
   }
 
@@ -46,7 +50,7 @@ export class LoginQueue {
     return this.run(source, signal, async () => {
       const isRight = await check();
       if (isRight) remember(this.#trusted, own, true);
-      else remember(this.#failures, source, { count: this.#failuresOf(source) + 1, at: Date.now() });
+      else remember(this.#failures, source, { count: this.#failuresOf(source) + 1, at: this.#clock.now() });
       return isRight;
     });
   }
@@ -90,7 +94,7 @@ export class LoginQueue {
   }
 
   #next(): void {
-    clearTimeout(this.#timer);
+    this.#clock.cancel(this.#timer);
     let soonest = Number.POSITIVE_INFINITY;
     // A source that has had its turn moves to the end, where this loop meets it again.
     for (const [source, waiting] of this.#waiting) {
@@ -103,21 +107,20 @@ export class LoginQueue {
       this.#waiting.set(source, waiting);
       waiting.values().next().value!();
     }
-    if (soonest !== Number.POSITIVE_INFINITY) this.#timer = setTimeout(() => this.#next(), soonest).unref();
+    if (soonest !== Number.POSITIVE_INFINITY)
+      this.#timer = this.#clock.at(this.#clock.now() + soonest, () => this.#next());
   }
 
-  /** Also forgets them if the clock has been set back. */
   #failuresOf(source: string): number {
     const { count = 0, at = 0 } = this.#failures.get(source) ?? {};
-    const age = Date.now() - at;
-    return age >= 0 && age < MEMORY_MS ? count : 0;
+    return this.#clock.now() - at < MEMORY_MS ? count : 0;
   }
 
   #pauseLeft(source: string): number {
     const beyond = this.#failuresOf(source) - FREE_FAILURES;
     if (beyond <= 0) return 0;
     const pause = Math.min(FIRST_PAUSE_MS * 2 ** (beyond - 1), LONGEST_PAUSE_MS);
-    return this.#failures.get(source)!.at + pause - Date.now();
+    return this.#failures.get(source)!.at + pause - this.#clock.now();
   }
 }
 

@@ -84,7 +84,7 @@ test("JWT: only the configured method and key count, until the token's end", asy
   await assert.rejects(jwtKeysOf("RS256", pem));
   await assert.rejects(jwtKeysOf("EdDSA", pem, publicPem(other.publicKey)), /does not belong/);
   const tokens = jwtTokens(await jwtKeysOf("EdDSA", pem, publicPem()), "here", 60_000);
-  const { app, root } = await secured(t, { auth: { bcryptCost: 4, tokens } });
+  const { app, root } = await secured(t, { auth: { tokens } });
   const exp = Math.floor(Date.now() / 1000) + 600;
   const made = (claims: object, alg = "EdDSA", key = privateKey) => {
     const parts = [{ alg }, { username: "app", revision: 8, exp, ...claims }];
@@ -225,7 +225,7 @@ test("a WebSocket takes its token from the handshake", async (t) => {
 test("the audit log has changes and denials, and nothing else", async (t) => {
   const entries: AuditEntry[] = [];
   const { root, app, stranger } = await secured(t, {
-    auth: { bcryptCost: 4, audit: (one) => entries.push(one) },
+    auth: { audit: (one) => entries.push(one) },
   });
   entries.length = 0;
   await addUser(root, "new", permission("READ", "a", "b"));

@@ -1,6 +1,7 @@
 // Hashes and checks passwords with bcrypt, in threads that exist only while they are needed. The caller limits how many
 // tasks run at a time.
 import { once } from "node:events";
+import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
 import type { BcryptTask } from "./bcrypt-thread.js";
 
@@ -9,7 +10,11 @@ export const MAX_PASSWORD_BYTES = 72;
 
 const IDLE_MS = 60_000;
 
+export type PasswordHasher = Pick<Passwords, "atOnce" | "hash" | "matches">;
+
 export class Passwords {
+  /** How many tasks may run at a time. Half of the cores are left for everything else. */
+  readonly atOnce = Math.min(4, Math.ceil(availableParallelism() / 2));
   readonly #cost: number;
   /** With the timers that end them. */
   readonly #idle: [Worker, NodeJS.Timeout][] = [];

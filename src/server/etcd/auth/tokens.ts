@@ -1,7 +1,9 @@
 // Tokens are signed, not stored, so they work on every member and after restarts, and a login adds nothing to the log.
 // Those that are in use here are remembered, because checking a signature takes longer than most calls.
+
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { bytesEqual } from "../../../base/bytes.js";
+import type { Clock } from "../../../base/clock.js";
 import type { Access } from "../../kv/requests/authorize.js";
 import type { Caller, User } from "../../kv/state/accounts.js";
 
@@ -35,9 +37,11 @@ interface Remembered {
 export class Tokens {
   readonly format: TokenFormat;
   readonly #access: Access;
+  readonly #clock: Pick<Clock, "wallNow">;
   readonly #remembered = new Map<string, Remembered>();
 
-  constructor(format: TokenFormat, access: Access) {
+  constructor(format: TokenFormat, access: Access, clock: Pick<Clock, "wallNow">) {
+    this.#clock = clock;
     this.format = format;
     this.#access = access;
   }
@@ -46,7 +50,7 @@ export class Tokens {
   known(token: string): Caller | null {
     const entry = this.#remembered.get(token);
     if (entry === undefined) return null;
-    const now = Date.now();
+    const now = this.#clock.wallNow();
     if (now >= entry.expiresAt || !bytesEqual(entry.secret, this.#access.accounts.settings.secret)) {
       this.#remembered.delete(token);
       return null;
@@ -76,7 +80,12 @@ const SIMPLE_FORM = /^([\w-]+)\.(\d{1,15})\.(\d{1,15})\.([\w-]{43})$/;
  * `NAME.REVISION.END.SIGNATURE`. The signature also covers the cluster's id and the user's password hash. So tokens do
  * not work in a restored copy, and the secret in a backup is useless once the passwords have changed.
  */
-export function simpleTokens(access: Access, clusterId: string, ttlMs: number): TokenFormat {
+export function simpleTokens(
+  access: Access,
+  clusterId: string,
+  ttlMs: number,
+  clock: Pick<Clock, "wallNow">,
+): TokenFormat {
   const signed = ({ name, hash }: User, revision: number, expiresAt: number): string => {
     const text = `${Buffer.from(name).toString("base64url")}.${revision}.${expiresAt}`;
     const hmac = createHmac("sha256", access.accounts.settings.secret);
@@ -84,7 +93,7 @@ export function simpleTokens(access: Access, clusterId: string, ttlMs: number): 
   };
   return {
     extensionMs: ttlMs,
-    sign: async (user, revision) => signed(user, revision, Date.now() + ttlMs),
+    sign: async (user, revision) => signed(user, revision, clock.wallNow() + ttlMs),
     async verify(token) {
       const [, name = "", ...numbers] = SIMPLE_FORM.exec(token) ?? [];
       const user = access.accounts.users.get(Buffer.from(name, "base64url").toString());

@@ -14,8 +14,7 @@ import { SessionDefinition } from "../../../transport/proto/gen/session.js";
 import { connectGrpc } from "../../../transport/sockets/grpc-channel.js";
 import { bytes } from "../../kv/requests/requests-for-tests.js";
 import { METHOD_PATHS } from "../calls/rules.js";
-import { type Running, run } from "../client-for-tests.js";
-import type { EtcdServerOptions } from "../server.js";
+import { type EtcdServerOptions, type Running, run } from "../client-for-tests.js";
 
 export const DENIED = "etcdserver: permission denied";
 export const NO_USER = "etcdserver: user name is empty";

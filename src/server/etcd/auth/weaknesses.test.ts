@@ -68,7 +68,7 @@ test("CVE-2018-16886: a certificate names its user in gRPC, but not in the gatew
   const { root } = await secured(t, {
     listenClientUrls: [LOOPBACK, { ...LOOPBACK, port, isSecure: true }],
     tls: { credentials, asksForCertificate: true },
-    auth: { bcryptCost: 4, hasCertificateUsers: true },
+    auth: { hasCertificateUsers: true },
   });
   const { cert, key } = await folder.issue({ commonName: "app" });
   const tls = { cert, key, ca: folder.ca.cert, host: "127.0.0.1", port, ALPNProtocols: ["h2"] };

@@ -1,6 +1,7 @@
 // What all calls have in common, over any transport: the `hasleader` check, the method's rule, errors, and metrics.
 
 import type { CancelSignal } from "../../../base/cancel.js";
+import type { Clock } from "../../../base/clock.js";
 import { doublingBounds, Histogram } from "../../../base/histogram.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import type { Client } from "../../../transport/grpc/server-call.js";
@@ -65,6 +66,7 @@ export interface Doorkeeper {
 }
 
 export interface DispatchOptions {
+  readonly clock: Pick<Clock, "now">;
   readonly gate: Doorkeeper;
   /** Limits the calls of each user. */
   readonly ofUsers?: UserCounts;
@@ -78,7 +80,7 @@ export interface DispatchOptions {
 
 /** What a transport knows about a call besides its request. */
 export interface Origin {
-  /** When the client or the server cancels the call, in the time of `performance.now()`. */
+  /** When the client or the server cancels the call, on the member's clock. */
   readonly dueAt: number;
   readonly client: Client;
   metadata(key: string): string | undefined;
@@ -131,7 +133,7 @@ class OneCall implements UnaryCall {
   isCanceled: boolean;
   sentBytes: number;
 
-  constructor(request: Uint8Array, origin: Origin, responder: Responder) {
+  constructor(request: Uint8Array, origin: Origin, responder: Responder, clock: Pick<Clock, "now">) {
     this.request = request;
     this.signal = new CallSignal();
     this.#origin = origin;
@@ -141,7 +143,7 @@ class OneCall implements UnaryCall {
     this.isCanceled = false;
     this.sentBytes = 0;
     origin.onCancel((isGone) => {
-      this.isCanceled = isGone && !isPast(origin.dueAt);
+      this.isCanceled = isGone && !isPast(origin.dueAt, clock.now());
       this.signal.abort();
     });
   }
@@ -211,22 +213,23 @@ export class Dispatch {
   }
 
   unary(method: UnaryMethod, request: Uint8Array, origin: Origin, responder: Responder): void {
-    const since = performance.now();
+    const { clock } = this.#options;
+    const since = clock.now();
     const counts = this.#begin(method, request);
-    const call = new OneCall(request, origin, responder);
+    const call = new OneCall(request, origin, responder, clock);
     this.#invoke(method, call, origin).then(
       (response) => {
         this.#countOut(call);
         counts.sentBytes += call.sentBytes + response.length;
         count(counts, GrpcCode.ok);
-        counts.succeeded.observe(countDuration(counts, since));
+        counts.succeeded.observe(countDuration(counts, clock.now() - since));
         this.#options.gate.ended(method.path, call, null);
         responder.reply(response);
       },
       (error: unknown) => {
         this.#countOut(call);
         const { code, message } = this.#fail(counts, error, call);
-        counts.failed.observe(countDuration(counts, since));
+        counts.failed.observe(countDuration(counts, clock.now() - since));
         responder.fail(code, message);
       },
     );
@@ -320,7 +323,7 @@ export class Dispatch {
     counts.started += 1;
     const stream: OpenStream = {
       counts,
-      since: performance.now(),
+      since: this.#options.clock.now(),
       signal: new CallSignal(),
       needsLeader: needsLeader(origin),
       request,
@@ -332,7 +335,7 @@ export class Dispatch {
       failure: null,
     };
     origin.onCancel((isGone) => {
-      stream.isCanceled = isGone && !isPast(origin.dueAt);
+      stream.isCanceled = isGone && !isPast(origin.dueAt, this.#options.clock.now());
       stream.signal.abort();
     });
     this.#streams.add(stream);
@@ -348,7 +351,7 @@ export class Dispatch {
   #forget(stream: OpenStream): void {
     this.#streams.delete(stream);
     this.#countOut(stream);
-    countDuration(stream.counts, stream.since);
+    countDuration(stream.counts, this.#options.clock.now() - stream.since);
   }
 
   #countIn(call: OneCall | OpenStream): void {
@@ -398,8 +401,8 @@ export class Dispatch {
 }
 
 /** Such a client has waited in vain, which counts as a timeout of the server, as in etcd. */
-function isPast(deadline: number): boolean {
-  return performance.now() >= deadline - DEADLINE_TOLERANCE_MS;
+function isPast(deadline: number, now: number): boolean {
+  return now >= deadline - DEADLINE_TOLERANCE_MS;
 }
 
 function needsLeader(origin: Origin): boolean {
@@ -435,8 +438,8 @@ function count(counts: MethodCounts, code: number): void {
 }
 
 /** Returns it, in seconds. */
-function countDuration(counts: MethodCounts, since: number): number {
-  const seconds = (performance.now() - since) / 1000;
+function countDuration(counts: MethodCounts, ms: number): number {
+  const seconds = ms / 1000;
   counts.seconds.observe(seconds);
   return seconds;
 }

@@ -1,6 +1,7 @@
 // Decides when clients who need a leader (`hasleader`) should try another member. An election is no reason: on the
 // error `no leader`, etcd's Go client ends its watches for good. Source: etcd's api/v3rpc/interceptor.go, which waits
 // for three election timeouts, and serves no streams before it has had its first leader.
+import type { Timers } from "../../../base/clock.js";
 import type { GrpcError } from "../../../transport/grpc/codes.js";
 import { noLeader, notServing } from "./errors.js";
 import type { KvReplica } from "./kv-replica.js";
@@ -9,20 +10,23 @@ const ELECTION_TIMEOUTS = 3;
 
 export class LeaderLoss {
   readonly #replica: Pick<KvReplica, "on" | "status">;
+  readonly #clock: Timers;
   readonly #waitMs: number;
   readonly #onLost: (failure: GrpcError) => void;
   #hasHadLeader = false;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: unknown;
   #isLost: boolean;
   #isOver: boolean;
 
   /** `onLost` is called with the error for streams when the member has known no leader for too long. */
   constructor(
     replica: Pick<KvReplica, "on" | "status">,
+    clock: Timers,
     electionMs: number,
     onLost: (failure: GrpcError) => void,
   ) {
     this.#replica = replica;
+    this.#clock = clock;
     this.#waitMs = ELECTION_TIMEOUTS * electionMs;
     this.#onLost = onLost;
     this.#isLost = false;
@@ -45,7 +49,7 @@ export class LeaderLoss {
 
   stop(): void {
     this.#isOver = true;
-    clearTimeout(this.#timer);
+    this.#clock.cancel(this.#timer);
   }
 
   get #isStarting(): boolean {
@@ -53,10 +57,11 @@ export class LeaderLoss {
   }
 
   #follow(leader: number): void {
-    clearTimeout(this.#timer);
+    this.#clock.cancel(this.#timer);
     this.#hasHadLeader ||= leader !== 0;
     if (leader !== 0) this.#isLost = false;
-    else if (!this.#isOver) this.#timer = setTimeout(() => this.#lose(), this.#waitMs).unref();
+    else if (!this.#isOver)
+      this.#timer = this.#clock.at(this.#clock.now() + this.#waitMs, () => this.#lose());
   }
 
   #lose(): void {

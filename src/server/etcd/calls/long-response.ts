@@ -1,6 +1,7 @@
 // Encodes a response that may be long, a slice in each turn of the event loop.
-import { setImmediate } from "node:timers/promises";
+
 import type { CancelSignal } from "../../../base/cancel.js";
+import type { Clock } from "../../../base/clock.js";
 import { type Budget, SLICE } from "../../kv/reads/read-scheduler.js";
 import type { Steps } from "../../kv/reads/steps.js";
 
@@ -9,6 +10,7 @@ const BYTES_PER_COST = 128;
 
 /** Rejects with the signal's reason. */
 export async function encodeLong(
+  clock: Pick<Clock, "soon">,
   encode: (budget: Budget) => Steps<Uint8Array[]>,
   signal: CancelSignal,
 ): Promise<Uint8Array> {
@@ -17,7 +19,7 @@ export async function encodeLong(
   for (;;) {
     const { done, value } = steps.next();
     if (done === true) return value;
-    await setImmediate();
+    await new Promise<void>((resolve) => clock.soon(resolve));
     if (signal.aborted) throw signal.reason;
     budget.left = SLICE;
   }

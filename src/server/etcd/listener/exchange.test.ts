@@ -1,8 +1,10 @@
 // Calls whose client sends a stream: messages both ways with backpressure, and every way in which they end.
+
 import assert from "node:assert/strict";
 import { connect, createServer } from "node:net";
 import test, { type TestContext } from "node:test";
 import { until } from "../../../../test/support/until.js";
+import { NodeClock } from "../../../library/node/node-clock.js";
 import type { ClientCall } from "../../../transport/grpc/client-call.js";
 import type { GrpcError } from "../../../transport/grpc/codes.js";
 import { SnapshotResponse } from "../../../transport/proto/gen/rpc.js";
@@ -38,11 +40,14 @@ async function serve(
   const bugs: unknown[] = [];
   const dispatch = new Dispatch([exchange(PATH, SnapshotResponse, SnapshotResponse, handle)], {
     gate: { admitAtOnce: () => undefined, identify: async () => undefined, denial: () => null, ended() {} },
+    clock: new NodeClock(),
     isLearner: () => false,
     refusalWithoutLeader: (isStream) => leaderLoss.refusal(isStream),
     onBug: (error) => bugs.push(error),
   });
-  const leaderLoss = new LeaderLoss(replica, electionMs, (failure) => dispatch.leaderLost(failure));
+  const leaderLoss = new LeaderLoss(replica, new NodeClock(), electionMs, (failure) =>
+    dispatch.leaderLost(failure),
+  );
   t.after(() => leaderLoss.stop());
   const budget = new SharedBudget(DEFAULT_LIMITS);
   const transport = new GrpcTransport({

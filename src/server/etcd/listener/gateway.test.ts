@@ -87,7 +87,7 @@ test("errors have etcd's statuses, codes and texts", async (t) => {
 });
 
 test("a request that is too large has etcd's status, which depends on its size", async (t) => {
-  const running = await run(t, { limits: { maxRequestBytes: 1_000 } });
+  const running = await run(t, { maxRequestBytes: 1_000 });
   for (const [length, status] of [
     [2_000, 400],
     [800_000, 429],

@@ -1,4 +1,5 @@
 // The client port under bad input: it closes and counts invalid, silent and too many connections, and keeps serving.
+
 import assert from "node:assert/strict";
 import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
@@ -6,9 +7,7 @@ import test, { type TestContext } from "node:test";
 import { until } from "../../../../test/support/until.js";
 import { PutRequest, PutResponse } from "../../../transport/proto/gen/rpc.js";
 import { putRequest } from "../../kv/requests/requests-for-tests.js";
-import { call, LOOPBACK, type Running, run } from "../client-for-tests.js";
-import { DISK_FOR_TESTS } from "../replica-for-tests.js";
-import { startEtcdServer } from "../server.js";
+import { call, LOOPBACK, type Running, run, serve, serverOptionsOf } from "../client-for-tests.js";
 
 const PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
@@ -121,11 +120,8 @@ test("closing ends all idle connections", async (t) => {
 test("listens on several addresses, and reports a port that is in use", async (t) => {
   const { server, port, replica } = await run(t, { listenClientUrls: [LOOPBACK, LOOPBACK] });
   assert.equal(new Set(server.addresses).size, 2);
-  const own = { name: "b", clusterId: "00000000deadbeef", members: () => [], disk: DISK_FOR_TESTS };
-  const { watches, access, leaseTimes: leases } = replica;
-  const options = { replica, watches, access, leases, ...own };
   await assert.rejects(
-    startEtcdServer({ ...options, listenClientUrls: [LOOPBACK, { ...LOOPBACK, port }] }),
+    serve({ ...serverOptionsOf(replica), listenClientUrls: [LOOPBACK, { ...LOOPBACK, port }] }),
     ({ name, message }) =>
       name === "ListenError" &&
       message.startsWith(`cannot listen for clients at 127.0.0.1:${port} (EADDRINUSE)`),

@@ -1,6 +1,9 @@
 // The alarms of all members. They are not in the log, which a member with a full disk cannot write: each member that
 // has alarms tells the leader every second, and whoever wants the list asks the leader.
+
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import type { Timers } from "../../../base/clock.js";
+import { every, within } from "../../../base/wait.js";
 import type { AlarmType } from "../../../transport/proto/gen/rpc.js";
 import { activeAlarms } from "../calls/alarms.js";
 import type { KvReplica } from "../calls/kv-replica.js";
@@ -22,15 +25,17 @@ export class AlarmBoard {
   readonly #replica: Replica;
   /** What this member was told as the leader, by member. */
   readonly #reports = new Map<number, { readonly alarms: readonly MemberAlarm[]; readonly at: number }>();
-  readonly #timer: NodeJS.Timeout;
+  readonly #clock: Timers;
+  readonly stop: () => void;
   #hadAlarms = false;
 
-  constructor(replica: Replica) {
+  constructor(replica: Replica, clock: Timers) {
+    this.#clock = clock;
     this.#replica = replica;
     replica.answerQuestions(async (report) => this.#answer(report), ALARM_TOPIC);
-    this.#timer = setInterval(() => {
+    this.stop = every(clock, REPORT_MS, () => {
       if (this.#hadAlarms || activeAlarms(replica.status()).length > 0) void this.list();
-    }, REPORT_MS).unref();
+    });
   }
 
   /** Also reports this member's alarms. Has only those if the leader does not answer. */
@@ -38,20 +43,17 @@ export class AlarmBoard {
     const status = this.#replica.status();
     const own = activeAlarms(status).map((alarm) => ({ id: status.id, alarm }));
     this.#hadAlarms = own.length > 0;
-    const options = { topic: ALARM_TOPIC, signal: AbortSignal.timeout(REPORT_MS) };
-    return this.#replica.askLeader(encode(status.id, own), options).then(
+    return within(this.#clock, REPORT_MS, (signal) =>
+      this.#replica.askLeader(encode(status.id, own), { topic: ALARM_TOPIC, signal }),
+    ).then(
       (answer) => decode(answer).alarms,
       () => own,
     );
   }
 
-  stop(): void {
-    clearInterval(this.#timer);
-  }
-
   #answer(report: Uint8Array): Uint8Array {
     const { sender, alarms } = decode(report);
-    const now = performance.now();
+    const now = this.#clock.now();
     this.#reports.set(sender, { alarms, at: now });
     for (const [id, { at }] of this.#reports) if (now - at > KEPT_MS) this.#reports.delete(id);
     const all = [...this.#reports.values()].flatMap((each) => each.alarms).sort((a, b) => a.id - b.id);

@@ -1,4 +1,6 @@
 // `Maintenance.Alarm`: lists the alarms of all members, and raises and clears those that clients may.
+import type { Timers } from "../../../base/clock.js";
+import { TimeIsUp, within } from "../../../base/wait.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -24,10 +26,11 @@ export function alarmMethods(
   headers: Headers,
   board: AlarmBoard,
   keeper: LimitsKeeper,
+  clock: Timers,
 ): Method[] {
   /** Those of clients come first, because etcdctl disarms one after the other and stops at the first refusal. */
   const list = async ({ alarm }: AlarmRequest): Promise<AlarmMember[]> => {
-    const [ofMembers] = await Promise.all([board.list(), catchUp(replica)]);
+    const [ofMembers] = await Promise.all([board.list(), catchUp(replica, clock)]);
     const { isFull, state } = replica.limits();
     const full = isFull
       ? replica.members().filter(({ isWitness, hasStarted }) => hasStarted && !isWitness)
@@ -73,12 +76,12 @@ export function alarmMethods(
   ];
 }
 
-async function catchUp(replica: KvReplica): Promise<void> {
+async function catchUp(replica: KvReplica, clock: Timers): Promise<void> {
   const { leader, isServing } = replica.status();
   if (leader === 0 || !isServing) return;
   try {
-    await replica.read({ kind: "revision" }, { signal: AbortSignal.timeout(QUORUM_MS) });
+    await within(clock, QUORUM_MS, (signal) => replica.read({ kind: "revision" }, { signal }));
   } catch (error) {
-    if ((error as Error).name !== "TimeoutError" && failureOf(error, false) === null) throw error;
+    if (!(error instanceof TimeIsUp) && failureOf(error, false) === null) throw error;
   }
 }

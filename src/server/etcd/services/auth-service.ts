@@ -1,9 +1,8 @@
 // The Auth service. Changes are proposed with hashes in place of passwords. Reads are answered from the local state,
 // which has caught up because of their rules.
 
-import { randomBytes } from "node:crypto";
-import { availableParallelism } from "node:os";
 import { allKnow } from "../../../base/protocol-versions.js";
+import type { RandomHex } from "../../../base/random.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import {
   AuthDefinition,
@@ -17,7 +16,7 @@ import { accountCommand } from "../../kv/requests/account-orders.js";
 import type { Access } from "../../kv/requests/authorize.js";
 import { BCRYPT_HASH, ROOT } from "../../kv/state/accounts.js";
 import { LoginQueue } from "../auth/login-queue.js";
-import { MAX_PASSWORD_BYTES, Passwords } from "../auth/passwords.js";
+import { MAX_PASSWORD_BYTES, type PasswordHasher } from "../auth/passwords.js";
 import type { TokenFormat } from "../auth/tokens.js";
 import { authFailed, authNotEnabled, notAllUpgraded, permissionNotGiven, refused } from "../calls/errors.js";
 import type { KvReplica } from "../calls/kv-replica.js";
@@ -26,8 +25,6 @@ import { type MessageCodec, type Method, type UnaryCall, unary } from "../calls/
 import type { StoreCalls } from "./store-calls.js";
 
 const SECRET_BYTES = 32;
-/** Half of the cores are left for everything else. */
-const HASHES_AT_ONCE = Math.min(4, Math.ceil(availableParallelism() / 2));
 /** What etcd shows for the role `root`. */
 const EVERYTHING = {
   permType: Permission_Type.READWRITE,
@@ -55,17 +52,17 @@ export interface AuthServiceOptions {
   readonly store: StoreCalls;
   readonly access: Access;
   readonly tokens: TokenFormat;
-  readonly bcryptCost: number;
+  readonly passwords: PasswordHasher;
+  readonly randomHex: RandomHex;
 }
 
 export class AuthService {
   readonly #options: AuthServiceOptions;
-  readonly #passwords: Passwords;
-  readonly #queue = new LoginQueue(HASHES_AT_ONCE);
+  readonly #queue: LoginQueue;
 
   constructor(options: AuthServiceOptions) {
     this.#options = options;
-    this.#passwords = new Passwords(options.bcryptCost);
+    this.#queue = new LoginQueue(options.passwords.atOnce, options.store.clock);
   }
 
   methods(): Method[] {
@@ -111,7 +108,10 @@ export class AuthService {
     const { methods } = AuthDefinition;
     return [
       method(methods.authEnable, (_, call) =>
-        this.#change({ action: "enable", secret: randomBytes(SECRET_BYTES) }, call),
+        this.#change(
+          { action: "enable", secret: Buffer.from(this.#options.randomHex(SECRET_BYTES), "hex") },
+          call,
+        ),
       ),
       method(methods.authDisable, (_, call) => this.#change({ action: "disable" }, call)),
       method(methods.userAdd, async (request, call) => {
@@ -175,7 +175,7 @@ export class AuthService {
     }
     return this.#queue.run("new passwords", call.signal, () => {
       call.liftTimeLimit();
-      return this.#passwords.hash(password);
+      return this.#options.passwords.hash(password);
     });
   }
 
@@ -189,7 +189,7 @@ export class AuthService {
     const check = (): Promise<boolean> => {
       // The limit is for waiting. bcrypt itself may take longer, with a high cost or on a busy machine.
       call.liftTimeLimit();
-      return this.#passwords.matches(password, user?.hash ?? "");
+      return this.#options.passwords.matches(password, user?.hash ?? "");
     };
     if (!(await this.#queue.logIn(call.address, name, call.signal, check))) throw authFailed();
     return { header, token: await tokens.sign(user!, revision) };

@@ -1,6 +1,7 @@
 // gRPC's health checks, for the whole server (as in etcd) and for each service. `Watch` reports the current status and
 // every change until the client or the server ends it.
-import type { CancelSignal } from "../../../base/cancel.js";
+import type { Timers } from "../../../base/clock.js";
+import { sleep } from "../../../base/wait.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import {
   HealthCheckRequest,
@@ -12,7 +13,7 @@ import { type Call, type Method, serverStream, unary } from "../calls/service.js
 
 export const HEALTH_WATCH_MS = 500;
 
-export function healthMethods(replica: KvReplica, services: ReadonlySet<string>): Method[] {
+export function healthMethods(replica: KvReplica, services: ReadonlySet<string>, clock: Timers): Method[] {
   const statusOf = (service: string): ServingStatus => {
     if (service !== "" && !services.has(service)) return ServingStatus.SERVICE_UNKNOWN;
     return replica.status().isServing ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
@@ -28,7 +29,7 @@ export function healthMethods(replica: KvReplica, services: ReadonlySet<string>)
       const status = statusOf(service);
       if (status !== told) yield { status };
       told = status;
-      await pause(HEALTH_WATCH_MS, signal);
+      await sleep(clock, HEALTH_WATCH_MS, signal);
     }
   }
   const path = <Name extends string>(name: Name) => `/grpc.health.v1.Health/${name}` as const;
@@ -36,18 +37,4 @@ export function healthMethods(replica: KvReplica, services: ReadonlySet<string>)
     unary(path("Check"), HealthCheckRequest, HealthCheckResponse, check),
     serverStream(path("Watch"), HealthCheckRequest, HealthCheckResponse, watch),
   ];
-}
-
-/** Resolves after `ms`, or as soon as the signal is aborted. */
-function pause(ms: number, signal: CancelSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => {
-    const done = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", done);
-      resolve();
-    };
-    const timer = setTimeout(done, ms);
-    signal.addEventListener("abort", done);
-  });
 }

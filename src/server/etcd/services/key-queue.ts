@@ -4,6 +4,7 @@
 import { concatBytes } from "../../../base/bytes.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import { bytesOfLatin1 } from "../../../base/latin1.js";
+import { sleep } from "../../../base/wait.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { Event_EventType as EventType, type KeyValue } from "../../../transport/proto/gen/kv.js";
 import {
@@ -140,7 +141,7 @@ export class KeyQueue {
       // While no leader answers, the lease does not end either.
       const ttl = await this.#options.times.renew(lease, signal).catch(() => 1);
       if (ttl === 0) return;
-      await sleep((1000 * ttl) / 3, signal);
+      await sleep(this.#options.store.clock, (1000 * ttl) / 3, signal);
     }
   }
 
@@ -206,17 +207,4 @@ export function withoutCode(error: unknown): never {
     !isDenial(error) &&
     (error.code === GrpcCode.invalidArgument || error.code === GrpcCode.notFound);
   throw isRefusal ? new GrpcError(GrpcCode.unknown, error.message) : error;
-}
-
-function sleep(ms: number, signal: CancelSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = () => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const timer = setTimeout(end, ms);
-    signal.addEventListener("abort", end);
-    if (signal.aborted) end();
-  });
 }

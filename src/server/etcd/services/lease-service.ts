@@ -1,5 +1,5 @@
 // The Lease service. Grants and revocations are proposed; for what depends on time, the leader is asked.
-import { randomBytes } from "node:crypto";
+import type { RandomHex } from "../../../base/random.js";
 import {
   LeaseGrantRequest,
   LeaseGrantResponse,
@@ -35,10 +35,12 @@ const NO_LEASE = { left: -1, ttl: 0, keys: [] };
 export class LeaseService {
   readonly #store: StoreCalls;
   readonly #times: LeaseTimes;
+  readonly #randomHex: RandomHex;
   /** In seconds. A lease must outlive an election. */
   readonly #leastTtl: number;
 
-  constructor(store: StoreCalls, times: LeaseTimes, electionMs: number) {
+  constructor(store: StoreCalls, times: LeaseTimes, electionMs: number, randomHex: RandomHex) {
+    this.#randomHex = randomHex;
     this.#store = store;
     this.#times = times;
     this.#leastTtl = Math.max(LEAST_TTL, Math.ceil((1.5 * electionMs) / 1000));
@@ -61,14 +63,18 @@ export class LeaseService {
       ),
       unaryEncoded(path("Leases"), LeaseLeasesRequest, async (_request, call) => {
         const { revision, ids } = await this.#store.read({ kind: "leases" }, call);
-        return encodeLong((budget) => encodeLeases(this.#store.header(revision), ids, budget), call.signal);
+        return encodeLong(
+          this.#store.clock,
+          (budget) => encodeLeases(this.#store.header(revision), ids, budget),
+          call.signal,
+        );
       }),
     ];
   }
 
   /** Chooses an id if the request has none, and raises a TTL that is too short. */
   grant({ ID, TTL }: LeaseGrantRequest, call: Asker): Promise<LeaseGrantResponse> {
-    const request = { ID: ID === 0n ? randomId() : ID, TTL: Math.max(TTL, this.#leastTtl) };
+    const request = { ID: ID === 0n ? randomId(this.#randomHex) : ID, TTL: Math.max(TTL, this.#leastTtl) };
     return this.#store.change({ kind: "leaseGrant", request }, call);
   }
 
@@ -78,7 +84,11 @@ export class LeaseService {
     const header = this.#store.header(revision);
     const found = left === null || lease === null ? NO_LEASE : { ...lease, left };
     const start = { header, ID, TTL: found.left, grantedTTL: found.ttl, keys: [] };
-    return encodeLong((budget) => encodeTimeToLive(start, found.keys, budget), call.signal);
+    return encodeLong(
+      this.#store.clock,
+      (budget) => encodeTimeToLive(start, found.keys, budget),
+      call.signal,
+    );
   }
 
   /** Answers in the order of the requests. */
@@ -119,6 +129,6 @@ export class LeaseService {
 }
 
 /** A positive int64. */
-function randomId(): bigint {
-  return BigInt.asUintN(63, randomBytes(8).readBigUInt64BE()) || 1n;
+function randomId(randomHex: RandomHex): bigint {
+  return BigInt.asUintN(63, BigInt(`0x${randomHex(8)}`)) || 1n;
 }

@@ -1,8 +1,9 @@
 // Keeps the limits in the state up to date: each member enters its own flags, and the leader removes those of former
 // members and counts what compactions have freed. Every step may be repeated or arrive late, and is then corrected.
 
-import { setTimeout as sleep } from "node:timers/promises";
+import type { Timers } from "../../../base/clock.js";
 import { allKnow } from "../../../base/protocol-versions.js";
+import { every, sleep } from "../../../base/wait.js";
 import { LIMIT_NAMES, type LimitsChange, type LimitValues } from "../../kv/state/cluster-limits.js";
 import { quotaAlarms } from "../calls/alarms.js";
 import { failureOf, notAllUpgraded, refused } from "../calls/errors.js";
@@ -18,6 +19,7 @@ const START_STEP_MS = 10;
 
 export interface LimitsPorts {
   readonly replica: KvReplica;
+  readonly clock: Timers;
   /** The limits that this member was started with. */
   readonly flags: LimitValues;
   readonly onBug: (error: unknown) => void;
@@ -27,7 +29,7 @@ export interface LimitsPorts {
 
 export class LimitsKeeper {
   readonly #ports: LimitsPorts;
-  readonly #timer: NodeJS.Timeout;
+  readonly stop: () => void;
   #looking: Promise<void> | null = null;
   #counting: Promise<void> | null = null;
   #restsUntil = 0;
@@ -36,18 +38,14 @@ export class LimitsKeeper {
 
   constructor(ports: LimitsPorts) {
     this.#ports = ports;
-    this.#timer = setInterval(() => void this.look(), INTERVAL_MS).unref();
-  }
-
-  stop(): void {
-    clearInterval(this.#timer);
+    this.stop = every(ports.clock, INTERVAL_MS, () => void this.look());
   }
 
   /** Resolves when this member's flags are in the state, or cannot be soon, as during an upgrade. */
   async started(): Promise<void> {
     for (let ms = 0; ms < START_MS && !this.#areFlagsEntered(); ms += START_STEP_MS) {
       void this.look();
-      await sleep(START_STEP_MS);
+      await sleep(this.#ports.clock, START_STEP_MS);
     }
   }
 
@@ -87,10 +85,10 @@ export class LimitsKeeper {
   }
 
   async #count(): Promise<void> {
-    const start = performance.now();
+    const start = this.#ports.clock.now();
     const answer = await this.#ports.replica.read({ kind: "liveBytes" }, { local: true });
     if (answer.kind !== "liveBytes") throw new TypeError(`the machine answered with ${answer.kind}`);
-    const end = performance.now();
+    const end = this.#ports.clock.now();
     this.#restsUntil = end + (end - start) * REST_FACTOR;
     await this.change({ kind: "count", count: answer.count });
   }
@@ -108,7 +106,8 @@ export class LimitsKeeper {
       if (!hasStore) await this.change({ kind: "flags", member, values: {} });
     }
     const isUrgent = replica.limits().isNearlyFull;
-    if (this.#counting === null && (isUrgent || performance.now() >= this.#restsUntil)) void this.counted();
+    if (this.#counting === null && (isUrgent || this.#ports.clock.now() >= this.#restsUntil))
+      void this.counted();
   }
 
   #tell(): void {

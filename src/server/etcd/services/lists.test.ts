@@ -17,8 +17,8 @@ import {
   RangeRequest_SortOrder as SortOrder,
 } from "../../../transport/proto/gen/rpc.js";
 import { compact, del, put, putRequest, range } from "../../kv/requests/requests-for-tests.js";
+import type { EtcdServerOptions } from "../client-for-tests.js";
 import { call, failureOfCall, type Running, run } from "../client-for-tests.js";
-import type { EtcdServerOptions } from "../server.js";
 
 const KEYS = 40;
 const VALUE = "v".repeat(100_000);

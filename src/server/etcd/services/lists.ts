@@ -1,6 +1,8 @@
 // `Range` for more than one key, and `RangeStream`. Lists in key order are read piece by piece while they are sent.
 // Those that are sorted or filtered are read first, and are in memory until they have been sent.
+
 import { concatBytes } from "../../../base/bytes.js";
+import { every } from "../../../base/wait.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { encodeMessage } from "../../../transport/proto/encode.js";
 import {
@@ -84,13 +86,17 @@ export class Lists {
 
   /** Each piece must have been sent before the next one is requested. */
   async *#piecesOf(list: RangeList, first: Uint8Array, call: Call): AsyncGenerator<Uint8Array> {
-    const timer = setInterval(() => list.holdsUpCompaction && list.close(), MAX_HOLD_UP_MS).unref();
+    const stopLooking = every(
+      this.#store.clock,
+      MAX_HOLD_UP_MS,
+      () => list.holdsUpCompaction && list.close(),
+    );
     try {
       yield first;
       while (!list.isDone) yield (await this.#store.read({ kind: "list", list }, call, true)).piece;
       list.recycle();
     } finally {
-      clearInterval(timer);
+      stopLooking();
     }
   }
 }

@@ -1,5 +1,7 @@
 // Closes the sessions of clients that nobody has used for an hour. Every member watches its own state, so that the hour
 // does not start again with a new leader, but only the leader proposes to close them.
+import type { Timers } from "../../../base/clock.js";
+import { every } from "../../../base/wait.js";
 import { failureOf } from "../calls/errors.js";
 import type { KvReplica } from "../calls/kv-replica.js";
 
@@ -17,17 +19,13 @@ interface Seen {
 export class SessionKeeper {
   readonly #replica: KvReplica;
   readonly #onBug: (error: unknown) => void;
-  readonly #timer: NodeJS.Timeout;
+  readonly stop: () => void;
   #seen = new Map<number, Seen>();
 
-  constructor(replica: KvReplica, onBug: (error: unknown) => void) {
+  constructor(replica: KvReplica, clock: Timers, onBug: (error: unknown) => void) {
     this.#replica = replica;
     this.#onBug = onBug;
-    this.#timer = setInterval(() => void this.look(performance.now()), INTERVAL_MS);
-  }
-
-  stop(): void {
-    clearInterval(this.#timer);
+    this.stop = every(clock, INTERVAL_MS, () => void this.look(clock.now()));
   }
 
   async look(now: number): Promise<void> {

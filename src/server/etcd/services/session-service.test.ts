@@ -1,6 +1,8 @@
 // Sessions as clients see them, and how long they last.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { PassingTime } from "../../../testing/passing-time.js";
 import { PutRequest, PutResponse } from "../../../transport/proto/gen/rpc.js";
 import { SessionOpenRequest, SessionOpenResponse } from "../../../transport/proto/gen/session.js";
 import { call, failureOfCall, type Running, run } from "../client-for-tests.js";
@@ -41,7 +43,7 @@ test("a write of an unknown session, or with wrong metadata, is not executed", a
 
 test("the leader closes sessions that were unused for an hour", async (t) => {
   const replica = await ReplicaForTests.open();
-  const keeper = new SessionKeeper(replica, (error) => assert.fail(error as Error));
+  const keeper = new SessionKeeper(replica, new PassingTime(), (error) => assert.fail(error as Error));
   t.after(() => {
     keeper.stop();
     replica.leaseTimes.stop();

@@ -1,5 +1,5 @@
 // Sessions, in which clients can repeat writes (X4). A client opens one here, and its writes name it in their metadata.
-import { randomBytes } from "node:crypto";
+import type { RandomHex } from "../../../base/random.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { SessionOpenRequest, SessionOpenResponse } from "../../../transport/proto/gen/session.js";
 import { SESSION_WINDOW, type SessionWrite } from "../../kv/state/client-sessions.js";
@@ -10,14 +10,17 @@ import { type CallContext, type Method, unary } from "../calls/service.js";
 const WRITE = "synod-write";
 const WRITE_FORM = /^(\d{1,16})\.(\d{1,16})\.(\d{1,16})$/;
 
-export function sessionMethods(replica: KvReplica): Method[] {
+export function sessionMethods(replica: KvReplica, randomHex: RandomHex): Method[] {
   return [
     unary(
       "/synod.Session/Open",
       SessionOpenRequest,
       SessionOpenResponse,
       async (_request, { signal, caller }) => {
-        const result = await replica.propose({ kind: "sessionOpen", id: randomId(), caller }, { signal });
+        const result = await replica.propose(
+          { kind: "sessionOpen", id: randomId(randomHex), caller },
+          { signal },
+        );
         if (result.kind === "refused") throw refused(result.refusal);
         if (result.kind !== "sessionOpen") throw new TypeError(`the machine answered with ${result.kind}`);
         return { id: result.id, window: SESSION_WINDOW };
@@ -30,8 +33,8 @@ export function sessionMethods(replica: KvReplica): Method[] {
  * Random, because a cluster that was restored from a backup must not give the session of one client to another one: it
  * has forgotten the sessions that were opened after the backup.
  */
-function randomId(): number {
-  return Number(randomBytes(8).readBigUInt64LE() >> 12n) + 1;
+function randomId(randomHex: RandomHex): number {
+  return Number(BigInt(`0x${randomHex(8)}`) >> 12n) + 1;
 }
 
 /** Returns null for writes without a session. */

@@ -1,6 +1,7 @@
 // How services change and read the store: refusals become etcd's errors, and responses get their header.
 
 import type { CancelSignal } from "../../../base/cancel.js";
+import type { Clock } from "../../../base/clock.js";
 import { allKnow } from "../../../base/protocol-versions.js";
 import { Closed, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import type {
@@ -39,8 +40,16 @@ export class StoreCalls {
   readonly #maxRequestBytes: number;
   readonly #memory: MemberMemory;
   readonly proposals: ProposalCounts;
+  readonly clock: Clock;
 
-  constructor(replica: KvReplica, headers: Headers, maxRequestBytes: number, memory: MemberMemory) {
+  constructor(
+    replica: KvReplica,
+    headers: Headers,
+    maxRequestBytes: number,
+    memory: MemberMemory,
+    clock: Clock,
+  ) {
+    this.clock = clock;
     this.#replica = replica;
     this.#headers = headers;
     this.#maxRequestBytes = maxRequestBytes;

@@ -17,8 +17,8 @@ import {
   text,
   txn,
 } from "../../kv/requests/requests-for-tests.js";
+import type { EtcdServerOptions } from "../client-for-tests.js";
 import { type Running, run } from "../client-for-tests.js";
-import type { EtcdServerOptions } from "../server.js";
 
 class Watcher {
   readonly #call: ClientCall;
@@ -180,7 +180,7 @@ test("progress is reported when asked for, and from time to time", async (t) => 
 });
 
 test("a response is split only if the client allows it", async (t) => {
-  const { watcher, replica } = await open(t, { limits: { maxRequestBytes: 1_000 } });
+  const { watcher, replica } = await open(t, { maxRequestBytes: 1_000 });
   const value = "v".repeat(400_000);
   await watcher.create("a", { rangeEnd: bytes("z"), watchId: 1n });
   await watcher.create("a", { rangeEnd: bytes("z"), watchId: 2n, fragment: true });

@@ -1,7 +1,9 @@
 // A watch stream whose client misbehaves. `watch-service.test.ts` has what clients see.
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { NodeClock } from "../../../library/node/node-clock.js";
 import { WatchRequest, type WatchResponse } from "../../../transport/proto/gen/rpc.js";
 import { CallSignal } from "../calls/call-signal.js";
 import { Headers } from "../calls/header.js";
@@ -20,6 +22,7 @@ async function run(t: TestContext, exchange: Omit<Exchange<WatchRequest, WatchRe
   });
   const { watches, access } = replica;
   const host = {
+    ...{ clock: new NodeClock(), randomHex: () => "0" },
     ...{ replica, watches, access, gate: { ended: () => {} }, headers: new Headers(replica, CLUSTER_ID) },
     ...{ maxResponseBytes: 1000, progressIntervalMs: 1000, ofUsers: new UserCounts(access, () => 0) },
   };

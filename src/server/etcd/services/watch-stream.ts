@@ -1,6 +1,10 @@
 // The watches of one client on one stream: what it asks for, and the responses in etcd's form and order. Source: etcd's
 // api/v3rpc/watch.go.
+
+import type { Timers } from "../../../base/clock.js";
 import { bytesOfLatin1 } from "../../../base/latin1.js";
+import type { RandomHex } from "../../../base/random.js";
+import { every } from "../../../base/wait.js";
 import { Waiters } from "../../../transport/grpc/waiters.js";
 import { encodeMessage } from "../../../transport/proto/encode.js";
 import {
@@ -26,6 +30,8 @@ import { WatchOutbox } from "./watch-outbox.js";
 /** What the streams of a server share. */
 export interface WatchHost {
   readonly replica: KvReplica;
+  readonly clock: Timers;
+  readonly randomHex: RandomHex;
   readonly watches: Watches;
   readonly access: Access;
   readonly gate: Pick<Doorkeeper, "ended">;
@@ -116,7 +122,7 @@ export class WatchStream {
   /** Requests that were still waiting then must not open a watch, which nobody would close. */
   #isOver = false;
   #nextId: bigint;
-  #progressTimer: NodeJS.Timeout | undefined;
+  #stopProgress: (() => void) | undefined;
   /** Ends the search for a moment at which all watches are up to date. */
   #stopWaiting: (() => void) | null;
   /** Ends the call with an error. */
@@ -149,7 +155,7 @@ export class WatchStream {
       });
     } finally {
       this.#isOver = true;
-      clearTimeout(this.#progressTimer);
+      this.#stopProgress?.();
       this.#stopWaiting?.();
       for (const { watch } of this.#watches.values()) this.#host.watches.close(watch);
       this.#host.ofUsers.release(this.#call.caller, this.#watches.size);
@@ -285,7 +291,7 @@ export class WatchStream {
 
   /** Not for all streams at the same time. */
   #startTimer(): void {
-    if (this.#progressTimer !== undefined) return;
+    if (this.#stopProgress !== undefined) return;
     const tick = (): void => {
       for (const open of this.#watches.values()) {
         if (open.wantsProgress && open.isQuiet) {
@@ -294,10 +300,10 @@ export class WatchStream {
         }
         open.isQuiet = true;
       }
-      this.#progressTimer?.refresh();
     };
-    const ms = this.#host.progressIntervalMs * (1 + Math.random() / 10);
-    this.#progressTimer = setTimeout(tick, ms).unref();
+    const { clock, randomHex, progressIntervalMs } = this.#host;
+    const chance = Number.parseInt(randomHex(2), 16) / 2 ** 16;
+    this.#stopProgress = every(clock, progressIntervalMs * (1 + chance / 10), tick);
   }
 
   #resume(): void {

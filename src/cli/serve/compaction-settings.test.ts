@@ -1,7 +1,8 @@
 // Which revisions are compacted, and when.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type CompactionRule, compactionRuleOf, scheduleOf } from "./compaction-schedule.js";
+import { type CompactionRule, scheduleOf } from "../../server/member/compaction-schedule.js";
+import { compactionRuleOf } from "./compaction-settings.js";
 
 const given = (text: string) => ({ text, source: "--flag" });
 const ruleOf = (mode: string, retention: string) => compactionRuleOf(given(mode), given(retention));

@@ -1,8 +1,10 @@
 // Compacts the key history automatically. Every member keeps track of the schedule, but only the leader proposes.
 
-import type { Logger } from "pino";
-import type { KvReplica } from "../../server/etcd/calls/kv-replica.js";
-import type { Access } from "../../server/kv/requests/authorize.js";
+import type { Timers } from "../../base/clock.js";
+import { every } from "../../base/wait.js";
+import type { Logger } from "../../library/replica/status.js";
+import type { KvReplica } from "../etcd/calls/kv-replica.js";
+import type { Access } from "../kv/requests/authorize.js";
 import { type CompactionRule, type CompactionSchedule, scheduleOf } from "./compaction-schedule.js";
 
 type Replica = Pick<KvReplica, "propose" | "read" | "status">;
@@ -11,6 +13,7 @@ type Replica = Pick<KvReplica, "propose" | "read" | "status">;
 export function startAutoCompaction(
   rule: CompactionRule,
   replica: Replica,
+  clock: Timers,
   logger: Pick<Logger, "info" | "warn">,
   access?: Pick<Access, "member">,
 ): () => void {
@@ -29,10 +32,10 @@ export function startAutoCompaction(
     isBusy = false;
   };
   void tick();
-  const timer = setInterval(tick, schedule.intervalMs);
+  const stop = every(clock, schedule.intervalMs, () => void tick());
   return () => {
     isStopped = true;
-    clearInterval(timer);
+    stop();
   };
 }
 

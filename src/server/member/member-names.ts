@@ -3,7 +3,7 @@
 import { synodCommand } from "../../base/shell-words.js";
 import type { Logger } from "../../library/replica/status.js";
 import { REPLACE_LOST } from "../../library/wal/data-directory-error.js";
-import { memberIdOf } from "../../server/etcd/calls/member-id.js";
+import { memberIdOf } from "../etcd/calls/member-id.js";
 
 interface Listed {
   readonly id: number;

@@ -1,12 +1,12 @@
 // Keeps a member within the memory limit of its container or systemd unit, beyond which the kernel kills it. Clients
 // get a share of the limit. Near it, the member refuses what adds data, because the index of the keys is in memory.
-import { readFileSync } from "node:fs";
-import { totalmem } from "node:os";
-import { getHeapStatistics } from "node:v8";
-import { DEFAULT_LIMITS, MESSAGE_OVERHEAD_BYTES } from "../../server/etcd/calls/limits.js";
-import type { MemberMemory } from "../../server/etcd/calls/member-memory.js";
-import { formatSize } from "../format/byte-size.js";
-import { collectGarbage } from "./v8-tuning.js";
+
+import { formatSize } from "../../base/byte-size.js";
+import type { Timers } from "../../base/clock.js";
+import { every } from "../../base/wait.js";
+import type { Logger } from "../../library/replica/status.js";
+import { DEFAULT_LIMITS, MESSAGE_OVERHEAD_BYTES } from "../etcd/calls/limits.js";
+import type { MemberMemory } from "../etcd/calls/member-memory.js";
 
 /** The rest is for calls in progress, child processes and the page cache. */
 const SHORT_FROM = 0.8;
@@ -25,25 +25,6 @@ export interface MemoryPorts {
   /** The keys are on V8's heap, which has a limit of its own: about half of the container's. */
   heap(): { readonly used: number; readonly limit: number };
   collect(): void;
-  now(): number;
-}
-
-interface MemoryLogger {
-  info(fields: object, text: string): void;
-  warn(fields: object, text: string): void;
-}
-
-/** That of the process's control group in bytes, or 0. Node.js has several ways to say that there is none. */
-export function memoryLimit(): number {
-  const limit = process.constrainedMemory() ?? 0;
-  return limit < totalmem() ? limit : 0;
-}
-
-/** Without the pages of the store's file, which the kernel takes back when it needs them. */
-function usedMemory(): number {
-  if (process.platform !== "linux") return process.memoryUsage.rss();
-  const kibibytes = /^RssAnon:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "latin1"))?.[1];
-  return kibibytes === undefined ? process.memoryUsage.rss() : 1024 * Number(kibibytes);
 }
 
 export class MemoryWatch implements MemberMemory {
@@ -51,18 +32,20 @@ export class MemoryWatch implements MemberMemory {
   readonly used: () => number;
   isShort = false;
   readonly #ports: MemoryPorts;
-  readonly #logger: MemoryLogger;
-  readonly #timer: NodeJS.Timeout | undefined;
+  readonly #logger: Pick<Logger, "info" | "warn">;
+  readonly #clock: Timers;
+  readonly stop: () => void;
   #collectAt = 0;
   /** A burst of requests can also fill the memory. That is logged only if a collection has not ended it. */
   #collections = 0;
 
-  constructor(logger: MemoryLogger, ports: MemoryPorts = portsOfProcess()) {
+  constructor(logger: Pick<Logger, "info" | "warn">, ports: MemoryPorts, clock: Timers) {
+    this.#clock = clock;
     this.limit = ports.limit;
     this.used = ports.used;
     this.#ports = ports;
     this.#logger = logger;
-    if (this.limit > 0) this.#timer = setInterval(() => this.#check(), CHECK_MS).unref();
+    this.stop = this.limit > 0 ? every(clock, CHECK_MS, () => this.#check()) : () => {};
   }
 
   /** The memory for the requests of all clients. Two of the largest always fit. */
@@ -70,10 +53,6 @@ export class MemoryWatch implements MemberMemory {
     if (this.limit === 0) return DEFAULT_LIMITS.maxBytes;
     const least = 2 * (maxRequestBytes + MESSAGE_OVERHEAD_BYTES);
     return Math.min(DEFAULT_LIMITS.maxBytes, Math.max(least, Math.floor(this.limit * SHARE_OF_CALLS)));
-  }
-
-  stop(): void {
-    clearInterval(this.#timer);
   }
 
   #check(): void {
@@ -86,7 +65,7 @@ export class MemoryWatch implements MemberMemory {
       this.#collections = 0;
       return;
     }
-    const since = this.#ports.now();
+    const since = this.#clock.now();
     if (since < this.#collectAt) return;
     this.#collections += 1;
     if (this.#collections === 2) {
@@ -98,21 +77,7 @@ export class MemoryWatch implements MemberMemory {
     }
     // V8 would not do it by itself, because a member that refuses writes allocates little.
     this.#ports.collect();
-    const now = this.#ports.now();
+    const now = this.#clock.now();
     this.#collectAt = now + Math.max(LEAST_PAUSE_MS, PAUSE_FACTOR * (now - since));
   }
-}
-
-function portsOfProcess(): MemoryPorts {
-  const heap = () => {
-    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
-    return { used, limit };
-  };
-  return {
-    limit: memoryLimit(),
-    used: usedMemory,
-    heap,
-    collect: collectGarbage,
-    now: () => performance.now(),
-  };
 }

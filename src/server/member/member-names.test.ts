@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { REPLACE_LOST } from "../../library/wal/data-directory-error.js";
-import { memberIdOf } from "../../server/etcd/calls/member-id.js";
+import { memberIdOf } from "../etcd/calls/member-id.js";
 import { MemberNames } from "./member-names.js";
 
 const CLUSTER = "0123456789abcdef";

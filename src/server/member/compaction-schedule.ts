@@ -1,8 +1,5 @@
 // Decides when to compact, and up to which revision, by etcd's rules for --auto-compaction-mode and
 // --auto-compaction-retention. It counts ticks instead of reading a clock.
-import { UsageError } from "../failures.js";
-import { parseDuration } from "../format/go-duration.js";
-import type { Given } from "./settings.js";
 
 export type CompactionRule =
   /** Compacts history that is older than this. */
@@ -11,36 +8,9 @@ export type CompactionRule =
   | { readonly mode: "revision"; readonly kept: number };
 
 const HOUR_MS = 3_600_000;
-const SHORTEST_MS = 1_000;
 const REVISION_INTERVAL_MS = 300_000;
 /** Number of checks per period, or per hour for longer periods. */
 const TICKS = 10;
-
-/** Returns null if automatic compaction is off. Throws `UsageError`. */
-export function compactionRuleOf(mode: Given, retention: Given): CompactionRule | null {
-  const count = /^\d+$/.test(retention.text) ? Number(retention.text) : null;
-  switch (mode.text) {
-    case "periodic": {
-      const periodMs = count === null ? parseDuration(retention.text) : count * HOUR_MS;
-      if (periodMs === 0) return null;
-      if (periodMs === null || periodMs < SHORTEST_MS || !Number.isSafeInteger(Math.ceil(periodMs))) {
-        throw new UsageError(
-          `${retention.source}: "${retention.text}" is not a valid duration; use a number of hours or a duration such as 30m, at least 1s`,
-        );
-      }
-      return { mode: "periodic", periodMs };
-    }
-    case "revision":
-      if (count === null || !Number.isSafeInteger(count)) {
-        throw new UsageError(
-          `${retention.source}: "${retention.text}" is not a number of revisions, which ${mode.source} revision requires`,
-        );
-      }
-      return count === 0 ? null : { mode: "revision", kept: count };
-    default:
-      throw new UsageError(`${mode.source}: "${mode.text}" is not a valid mode; use periodic or revision`);
-  }
-}
 
 /** `due` must be called at the start, when nothing is due yet, and after each interval. */
 export interface CompactionSchedule {

@@ -1,6 +1,7 @@
 // Decides when a member's store gives unused space back: when a client asks, and when the disk is full. Rule: it waits
 // for the last compaction first, because that is what frees the space.
-import { setTimeout as sleep } from "node:timers/promises";
+import type { Timers } from "../../base/clock.js";
+import { every, sleep } from "../../base/wait.js";
 import type { KvMachine } from "../kv/machine.js";
 
 const LOOK_MS = 1_000;
@@ -12,6 +13,7 @@ const POLL_MS = 50;
 
 export interface DefragmenterPorts {
   readonly state: Pick<KvMachine, "hasUnsavedCompaction" | "settled" | "defragment">;
+  readonly clock: Timers;
   isOutOfSpace(): boolean;
   /** The disk space that the store's file takes, and how much of it holds data. */
   usage(): Promise<{ readonly onDisk: number; readonly inUse: number }>;
@@ -23,7 +25,7 @@ export interface DefragmenterPorts {
 
 export class Defragmenter {
   readonly #ports: DefragmenterPorts;
-  readonly #timer: NodeJS.Timeout;
+  readonly #stopLooking: () => void;
   /** The unused space that the last attempt has left on the full disk. Only more than that is worth another one. */
   #left = 0;
   #isLooking = false;
@@ -31,7 +33,7 @@ export class Defragmenter {
 
   constructor(ports: DefragmenterPorts) {
     this.#ports = ports;
-    this.#timer = setInterval(() => {
+    this.#stopLooking = every(ports.clock, LOOK_MS, () => {
       if (this.#isLooking) return;
       this.#isLooking = true;
       void this.#look()
@@ -39,13 +41,14 @@ export class Defragmenter {
         .finally(() => {
           this.#isLooking = false;
         });
-    }, LOOK_MS);
+    });
   }
 
   /** Resolves when the last compaction has freed its records, except those that reads in progress need. */
   async compacted(): Promise<void> {
-    const { state } = this.#ports;
-    for (let polls = 0; polls < SAVED_POLLS && state.hasUnsavedCompaction; polls += 1) await sleep(POLL_MS);
+    const { state, clock } = this.#ports;
+    for (let polls = 0; polls < SAVED_POLLS && state.hasUnsavedCompaction; polls += 1)
+      await sleep(clock, POLL_MS);
     await state.settled();
   }
 
@@ -76,6 +79,6 @@ export class Defragmenter {
 
   stop(): void {
     this.#isStopped = true;
-    clearInterval(this.#timer);
+    this.#stopLooking();
   }
 }

@@ -1,14 +1,16 @@
 // Automatic compaction with a fake replica: who proposes it, and what happens if it fails.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import type { KvReplicaStatus } from "../../server/etcd/calls/kv-replica.js";
+import { PassingTime } from "../../testing/passing-time.js";
+import type { KvReplicaStatus } from "../etcd/calls/kv-replica.js";
 import { startAutoCompaction } from "./auto-compaction.js";
 
 const HOUR_MS = 3_600_000;
 
-test("the leader compacts, retries after a failure, and accepts that a revision is already compacted", async (t) => {
-  t.mock.timers.enable({ apis: ["setInterval"] });
+test("the leader compacts, retries after a failure, and accepts that a revision is already compacted", async () => {
+  const time = new PassingTime();
   let role: KvReplicaStatus["role"] = "follower";
   let revision = 0;
   const answers: ("fails" | "compacted" | "done")[] = ["fails", "compacted", "done"];
@@ -31,13 +33,14 @@ test("the leader compacts, retries after a failure, and accepts that a revision 
   const stop = startAutoCompaction(
     { mode: "periodic", periodMs: HOUR_MS },
     replica as never,
+    time,
     logger as never,
   );
   const ticks = async (count: number): Promise<void> => {
     for (let i = 0; i < count; i += 1) {
       await setImmediate();
       revision += 1;
-      t.mock.timers.tick(HOUR_MS / 10);
+      await time.pass(HOUR_MS / 10);
       await setImmediate();
     }
   };

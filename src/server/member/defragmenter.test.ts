@@ -1,12 +1,15 @@
 // When a store is defragmented.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
+import { PassingTime } from "../../testing/passing-time.js";
 import { Defragmenter } from "./defragmenter.js";
 
 const MIB = 2 ** 20;
 
 function member(defragment: () => void) {
+  const time = new PassingTime();
   const seen: string[] = [];
   const disk = { isFull: false, onDisk: 100 * MIB, inUse: 50 * MIB };
   const state = {
@@ -16,35 +19,35 @@ function member(defragment: () => void) {
   };
   const defragmenter = new Defragmenter({
     state,
+    clock: time,
     isOutOfSpace: () => disk.isFull,
     usage: async () => ({ ...disk }),
     onDone: (before, after) => seen.push(`${before / MIB} to ${after / MIB}`),
     onFailed: (error) => seen.push(String(error)),
   });
-  return { seen, disk, state, defragmenter };
+  return { time, seen, disk, state, defragmenter };
 }
 
 test("a defragmentation waits until the last compaction is saved and carried out", async () => {
-  const { seen, state, defragmenter } = member(() => {});
+  const { time, seen, state, defragmenter } = member(() => {});
   state.hasUnsavedCompaction = true;
   const done = defragmenter.run();
   await turn();
   state.hasUnsavedCompaction = false;
-  await done;
+  await time.answer(done);
   defragmenter.stop();
   assert.deepEqual(seen, ["settled", "100 to 100"]);
 });
 
-test("a member defragments by itself only on a full disk, and tries again only when there is more to gain", async (t) => {
-  t.mock.timers.enable({ apis: ["setInterval"] });
+test("a member defragments by itself only on a full disk, and tries again only when there is more to gain", async () => {
   let fails = true;
-  const { seen, disk, defragmenter } = member(() => {
+  const { time, seen, disk, defragmenter } = member(() => {
     if (fails) throw new Error("no room");
     disk.onDisk = disk.inUse;
   });
   const afterSeconds = async () => {
     for (let second = 0; second < 3; second += 1) {
-      t.mock.timers.tick(1_000);
+      await time.pass(1_000);
       await turn();
     }
     return seen.splice(0);

@@ -1,0 +1,182 @@
+// etcd's API for one replica, without a transport: the services, and what keeps their part of the state up to date.
+
+import type { Clock } from "../../base/clock.js";
+import type { RandomHex } from "../../base/random.js";
+import type { LeaseTimes } from "../kv/expiry/lease-times.js";
+import type { Access } from "../kv/requests/authorize.js";
+import type { LimitName, LimitValues } from "../kv/state/cluster-limits.js";
+import type { Watches } from "../kv/watch/watches.js";
+import type { AuditEntry } from "./auth/audit.js";
+import { Gate } from "./auth/gate.js";
+import type { PasswordHasher } from "./auth/passwords.js";
+import { simpleTokens, type TokenFormat, Tokens } from "./auth/tokens.js";
+import type { BackupStatus } from "./calls/alarms.js";
+import { Dispatch } from "./calls/dispatch.js";
+import { Headers } from "./calls/header.js";
+import type { KvReplica } from "./calls/kv-replica.js";
+import { LeaderLoss } from "./calls/leader-loss.js";
+import { MESSAGE_OVERHEAD_BYTES } from "./calls/limits.js";
+import { type MemberMemory, UNLIMITED_MEMORY } from "./calls/member-memory.js";
+import type { StoreDisk } from "./calls/store-status.js";
+import { UserCounts } from "./calls/user-counts.js";
+import { AlarmBoard } from "./services/alarm-board.js";
+import { alarmMethods } from "./services/alarm-service.js";
+import { AuthService } from "./services/auth-service.js";
+import { ClusterService, type MemberInfo } from "./services/cluster-service.js";
+import { ElectionService } from "./services/election-service.js";
+import { healthMethods } from "./services/health-service.js";
+import { KeyQueue } from "./services/key-queue.js";
+import { KvService } from "./services/kv-service.js";
+import { leaderMethods } from "./services/leader-service.js";
+import { LeaseService } from "./services/lease-service.js";
+import { LimitsKeeper, type LimitsPorts } from "./services/limits-keeper.js";
+import { limitsMethods } from "./services/limits-service.js";
+import { lockMethods } from "./services/lock-service.js";
+import { maintenanceMethods } from "./services/maintenance-service.js";
+import { migrationMethods } from "./services/migration-service.js";
+import { quorumsMethods } from "./services/quorums-service.js";
+import { SessionKeeper } from "./services/session-keeper.js";
+import { sessionMethods } from "./services/session-service.js";
+import { type ProposalCounts, StoreCalls } from "./services/store-calls.js";
+import { WatchService } from "./services/watch-service.js";
+
+/** etcd's defaults. */
+const WATCH_PROGRESS_MS = 600_000;
+const TOKEN_TTL_MS = 300_000;
+
+export interface AuthOptions {
+  /** Of simple tokens. */
+  readonly tokenTtlMs?: number;
+  /** In place of simple tokens. */
+  readonly tokens?: TokenFormat | undefined;
+  /** Whether the common name of a client's certificate names a user. */
+  readonly hasCertificateUsers?: boolean;
+  readonly audit?: ((entry: AuditEntry) => void) | undefined;
+}
+
+export interface ApiOptions {
+  readonly clock: Clock;
+  readonly randomHex: RandomHex;
+  readonly passwords: PasswordHasher;
+  readonly replica: KvReplica;
+  /** The watches on the replica's state. */
+  readonly watches: Watches;
+  /** The users and their rights in that state. */
+  readonly access: Access;
+  readonly auth?: AuthOptions;
+  readonly leases: LeaseTimes;
+  readonly name: string;
+  /** Has 16 hex digits. */
+  readonly clusterId: string;
+  readonly disk: StoreDisk;
+  /** Returns what the settings say about the members, for those that have not told it themselves. */
+  readonly members: () => readonly MemberInfo[];
+  /** Only if this member takes part in scheduled backups. */
+  readonly backups?: BackupStatus | undefined;
+  readonly electionMs: number;
+  /** How often a watch without events reports its progress, if its client asks for that. */
+  readonly watchProgressMs?: number;
+  readonly maxRequestBytes: number;
+  readonly memory?: MemberMemory;
+  /** What the flags of this member say about the limits of the whole cluster. */
+  readonly limitFlags?: LimitValues;
+  readonly onLimitNotice?: LimitsPorts["onNotice"];
+  /** An unexpected error has ended a call. The server goes on. */
+  readonly onBug: (error: unknown, path: string) => void;
+}
+
+export interface EtcdApi {
+  readonly options: ApiOptions;
+  /** Takes the calls. */
+  readonly dispatch: Dispatch;
+  /** For the metrics. */
+  readonly measured: {
+    readonly headers: Headers;
+    readonly proposals: ProposalCounts;
+    readonly watch: WatchService;
+    readonly memory: MemberMemory;
+  };
+  /** Resolves when `limitFlags` have taken effect, or cannot do so soon. */
+  limitsEntered(): Promise<void>;
+  /** Refuses new calls and ends streams. Other calls may finish. */
+  close(): void;
+}
+
+export function startEtcdApi(options: ApiOptions): EtcdApi {
+  const { replica, clock, randomHex, passwords, electionMs, maxRequestBytes, onBug } = options;
+  const { memory = UNLIMITED_MEMORY } = options;
+  const headers = new Headers(replica, options.clusterId);
+  const store = new StoreCalls(replica, headers, maxRequestBytes, memory, clock);
+  const { access, auth = {} } = options;
+  const { hasCertificateUsers = false, audit } = auth;
+  const tokens =
+    auth.tokens ?? simpleTokens(access, options.clusterId, auth.tokenTtlMs ?? TOKEN_TTL_MS, clock);
+  const gate = new Gate({
+    replica,
+    access,
+    tokens: new Tokens(tokens, access, clock),
+    hasCertificateUsers,
+    audit,
+  });
+  const countsFor = (name: LimitName) => new UserCounts(options.access, () => replica.limits().values[name]);
+  const watch = new WatchService({
+    ofUsers: countsFor("max-watches-per-user"),
+    clock,
+    randomHex,
+    replica,
+    access,
+    gate,
+    watches: options.watches,
+    headers,
+    maxResponseBytes: maxRequestBytes + MESSAGE_OVERHEAD_BYTES,
+    progressIntervalMs: options.watchProgressMs ?? WATCH_PROGRESS_MS,
+  });
+  const { watches, leases: times } = options;
+  const leases = new LeaseService(store, times, electionMs, randomHex);
+  const queue = new KeyQueue({ store, watches, leases, times });
+  const alarms = new AlarmBoard(replica, clock);
+  const keeper = new LimitsKeeper({
+    replica,
+    clock,
+    flags: options.limitFlags ?? {},
+    onBug: (error) => onBug(error, "keeping the limits"),
+    onNotice: options.onLimitNotice ?? (() => {}),
+  });
+  const methods = [
+    ...new KvService(store, options.disk, keeper).methods(),
+    ...watch.methods(),
+    ...new AuthService({ replica, store, access, tokens, passwords, randomHex }).methods(),
+    ...sessionMethods(replica, randomHex),
+    ...quorumsMethods(replica),
+    ...leaderMethods(replica, (id) => headers.memberId(id)),
+    ...limitsMethods(replica, store, keeper),
+    ...migrationMethods(replica, store),
+    ...leases.methods(),
+    ...lockMethods(store, queue),
+    ...new ElectionService(store, queue, watches).methods(),
+    ...maintenanceMethods(replica, store, options.disk, headers, options.clusterId, options.backups),
+    ...alarmMethods(replica, headers, alarms, keeper, clock),
+    ...new ClusterService(replica, headers, options.members).methods(),
+  ];
+  const services = new Set(methods.map(({ path }) => path.split("/")[1]!));
+  const dispatch = new Dispatch([...methods, ...healthMethods(replica, services, clock)], {
+    clock,
+    gate,
+    ofUsers: countsFor("max-requests-per-user"),
+    refusalWithoutLeader: (isStream) => leaderLoss.refusal(isStream),
+    isLearner: () => replica.isLearner,
+    onBug,
+  });
+  // Not within the command, because ending a call calls the replica.
+  access.onChange(() => queueMicrotask(() => dispatch.rightsChanged()));
+  const sessions = new SessionKeeper(replica, clock, (error) => onBug(error, "closing sessions"));
+  const leaderLoss = new LeaderLoss(replica, clock, electionMs, (failure) => dispatch.leaderLost(failure));
+  return {
+    ...{ options, dispatch, measured: { headers, proposals: store.proposals, watch, memory } },
+    limitsEntered: () => keeper.started(),
+    close: () => {
+      for (const part of [sessions, alarms, keeper, leaderLoss]) part.stop();
+      dispatch.close();
+    },
+  };
+}

@@ -1,0 +1,35 @@
+// What a member gets from the machine on which it runs. Between these ports, nothing reads a clock, keeps a timer,
+// draws a random number or touches a file of its own, so the simulated server runs the member that we ship.
+import type { Platform } from "../../library/node/platform.js";
+import type { BackupOwner } from "../backup/backup-directory.js";
+import type { BackupPlan, Directory } from "../backup/scheduled-backups.js";
+import type { EtcdApi } from "../etcd/api.js";
+import type { PasswordHasher } from "../etcd/auth/passwords.js";
+import type { StoreDisk } from "../etcd/calls/store-status.js";
+import type { KvMachine } from "../kv/machine.js";
+import type { KvOpening } from "../lmdb/kv-opening.js";
+import type { MemoryPorts } from "./memory-watch.js";
+
+export interface MemberHost {
+  /** The clock, the peer network and the data directory. */
+  readonly platform: Platform;
+  readonly passwords: PasswordHasher;
+  readonly memory: MemoryPorts;
+  openStore(
+    dataDir: string,
+    options: Pick<KvOpening, "isAlone" | "tell" | "onCommitted">,
+  ): Promise<KvMachine>;
+  readonly storeRoom: StoreDisk["room"];
+  /** The disk space that the store's file takes. */
+  storeBytesOnDisk(): Promise<number>;
+  backupDirectory(plan: BackupPlan, owner: BackupOwner): Directory;
+  /** Lets clients call the API, with `maxBytes` of memory for all their requests. */
+  listen(api: EtcdApi, maxBytes: number): Promise<Listener>;
+}
+
+export interface Listener {
+  /** As `HOST:PORT`. */
+  readonly addresses: readonly string[];
+  /** Closes the API, lets calls in flight finish for a while, and closes the connections. */
+  close(): Promise<void>;
+}

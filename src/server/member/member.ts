@@ -1,0 +1,222 @@
+// A member of the key-value cluster: its replica, its store, etcd's API on top, and the work that they need done in the
+// background.
+import { isForeseen } from "../../base/thrown.js";
+import { type OwnOptions, type ReplicaOptions, startServerReplica } from "../../library/create-replica.js";
+import { diskTimes } from "../../library/node/directory/disk-times.js";
+import type { Logger } from "../../library/replica/status.js";
+import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { assignBackupTurns } from "../backup/backup-turns.js";
+import { type BackupPlan, ScheduledBackups } from "../backup/scheduled-backups.js";
+import { type ApiOptions, type AuthOptions, type EtcdApi, startEtcdApi } from "../etcd/api.js";
+import { AlarmBoard } from "../etcd/services/alarm-board.js";
+import { LeaseTimes } from "../kv/expiry/lease-times.js";
+import type { KvMachine } from "../kv/machine.js";
+import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../kv/state/commands.js";
+import { startAutoCompaction } from "./auto-compaction.js";
+import type { CompactionRule } from "./compaction-schedule.js";
+import { Defragmenter } from "./defragmenter.js";
+import type { MemberHost } from "./host.js";
+import { MemberNames, reworded, withReplaceCommand } from "./member-names.js";
+import { MemoryWatch } from "./memory-watch.js";
+
+const LEASE_CHECKPOINT_MS = 5_000;
+
+export interface MemberPlan
+  extends Pick<
+    ApiOptions,
+    "name" | "electionMs" | "maxRequestBytes" | "watchProgressMs" | "limitFlags" | "members"
+  > {
+  readonly dataDir: string;
+  /** Its place in the cluster, and how it talks to the others. */
+  readonly replica: Omit<ReplicaOptions<never>, "dataDir" | "electionMs" | "machine" | "logger">;
+  readonly ownOptions: Omit<OwnOptions, "platform" | "acknowledged">;
+  /** For the log: where it listens for other members. */
+  readonly peerPlaces: string;
+  auth(clusterId: string): AuthOptions;
+  readonly hasLeaseCheckpoints: boolean;
+  /** Null: no automatic compaction. */
+  readonly compaction: CompactionRule | null;
+  /** Null: no scheduled backups. */
+  readonly backups: BackupPlan | null;
+}
+
+export class Member {
+  readonly replica: ReturnType<typeof startServerReplica<KvCommand, KvResult, KvQuery, KvAnswer>>;
+  /** Undefined for a witness, and until it has started. */
+  store: KvMachine | undefined;
+  readonly #plan: MemberPlan;
+  readonly #host: MemberHost;
+  readonly #logger: Logger;
+  readonly #names: MemberNames;
+  readonly #commits = diskTimes();
+  /** What must be stopped besides the replica. */
+  readonly #parts: { stop(): unknown }[] = [];
+  /** Warnings that wait for the start to succeed. Null: it has. */
+  #early: (() => void)[] | null = [];
+  #api: EtcdApi | undefined;
+
+  /** Begins to open the data directory. Throws a `TypeError` if an option of the replica is invalid. */
+  constructor(plan: MemberPlan, host: MemberHost, logger: Logger) {
+    this.#plan = plan;
+    this.#host = host;
+    this.#logger = logger;
+    this.#names = new MemberNames(plan.name, () => this.replica);
+    const acknowledged = (): string | null => writesOf(this.store);
+    this.replica = startServerReplica(
+      { ...plan.ownOptions, platform: host.platform, acknowledged },
+      {
+        ...plan.replica,
+        ...{ dataDir: plan.dataDir, electionMs: plan.electionMs, logger: this.#replicaLogger() },
+        machine: async (dataDir, tell) => {
+          const isAlone = this.replica.status().members.length === 1;
+          const onCommitted = (ms: number): void => this.#commits.observe(ms / 1000);
+          this.store = await host.openStore(dataDir, { isAlone, tell, onCommitted });
+          return this.store;
+        },
+      },
+    );
+    // First in line, so that everyone else gets the error with names. The ids in a directory may be of another cluster.
+    void this.replica.crashed.then((error) => {
+      const { message } = error;
+      error.message =
+        error instanceof DataDirectoryError
+          ? withReplaceCommand(reworded(message, String), plan.name)
+          : this.#names.reword(message);
+    });
+  }
+
+  /** Errors that prevent the start or stop the replica are reported only once, as the reason for exiting. */
+  #replicaLogger(): Logger {
+    const named = this.#names.logger(this.#logger);
+    return {
+      info: named.info,
+      warn: (fields, text) => {
+        const { replica } = this;
+        if (replica.failure !== null && text.endsWith(`has stopped: ${replica.failure.message}`)) return;
+        const mayWait = this.#plan.replica.discover !== undefined || replica.status().isOutOfSpace;
+        if (this.#early === null || mayWait) named.warn(fields, text);
+        else this.#early.push(() => named.warn(fields, text));
+      },
+      error: (fields, text) =>
+        this.#early === null && !isForeseen(this.replica.failure) && named.error(fields, text),
+    };
+  }
+
+  /**
+   * Resolves with true when the member listens, with or without a quorum. It is closed if `stop` comes first, and if
+   * this rejects.
+   */
+  async start(stop: Promise<unknown>, beforeServing?: () => Promise<void>): Promise<boolean> {
+    let hasStarted = false;
+    try {
+      // On a full disk it waits until there is space or it is stopped.
+      if (await Promise.race([this.replica.started().then(() => false), stop.then(() => true)])) return false;
+      for (const tell of this.#early!) tell();
+      this.#early = null;
+      await beforeServing?.();
+      await this.#serve();
+      hasStarted = true;
+      return true;
+    } finally {
+      if (!hasStarted) await this.close();
+    }
+  }
+
+  /** Resolves when there is a leader and the member can serve requests. */
+  async ready(): Promise<void> {
+    await this.replica.ready();
+    await this.#api?.limitsEntered();
+  }
+
+  /** The replica hands over leadership while the client port closes, so that clients find another leader. */
+  async close(): Promise<void> {
+    await Promise.all([...this.#parts.splice(0).map((part) => part.stop()), this.replica.close()]);
+  }
+
+  /** The part is stopped when the member closes. */
+  keep<Part extends { stop(): unknown }>(part: Part): Part {
+    this.#parts.push(part);
+    return part;
+  }
+
+  async #serve(): Promise<void> {
+    const { replica, store } = this;
+    const [plan, host, logger] = [this.#plan, this.#host, this.#logger];
+    const { clock, randomHex } = host.platform;
+    const { id, clusterId } = replica.status();
+    const ids = { clusterId, memberId: this.#names.idOf(id) };
+    assignBackupTurns(replica, clock);
+    if (store === undefined) {
+      this.keep(new AlarmBoard(replica, clock));
+      logger.info(
+        ids,
+        `listening for members on ${plan.peerPlaces}; this member is a witness, and serves no clients`,
+      );
+      return;
+    }
+    const timeoutMs = 5_000 + 2 * plan.electionMs;
+    const checkpointMs = plan.hasLeaseCheckpoints ? LEASE_CHECKPOINT_MS : undefined;
+    const defragmenter = this.keep(this.#defragmenterOf(store));
+    const memory = this.keep(new MemoryWatch(logger, host.memory, clock));
+    this.#api = startEtcdApi({
+      ...plan,
+      ...{ clock, randomHex, passwords: host.passwords, clusterId, memory, auth: plan.auth(clusterId) },
+      replica: Object.assign(replica, {
+        reword: (text: string) => this.#names.reword(text),
+        limits: () => store.limits,
+      }),
+      watches: store.watches,
+      access: store.access,
+      leases: this.keep(new LeaseTimes({ replica, state: store, clock, timeoutMs, checkpointMs })),
+      backups: plan.backups === null ? undefined : this.keep(this.#backupsOf(store, plan.backups)),
+      disk: {
+        commits: this.#commits,
+        room: host.storeRoom,
+        compacted: () => defragmenter.compacted(),
+        defragment: () => defragmenter.run(),
+      },
+      onLimitNotice: (level, text) => logger[level]({}, text),
+      onBug: (error, path) => logger.error({ error }, `${path} failed`),
+    });
+    const listener = await host.listen(this.#api, memory.bytesForCalls(plan.maxRequestBytes));
+    this.keep({ stop: () => listener.close() });
+    logger.info(
+      ids,
+      `listening for clients on ${listener.addresses.join(", ")} and for members on ${plan.peerPlaces}`,
+    );
+    if (plan.compaction !== null)
+      this.keep({ stop: startAutoCompaction(plan.compaction, replica, clock, logger, store.access) });
+  }
+
+  #defragmenterOf(store: KvMachine): Defragmenter {
+    const logger = this.#logger;
+    return new Defragmenter({
+      state: store,
+      clock: this.#host.platform.clock,
+      isOutOfSpace: () => this.replica.status().isOutOfSpace,
+      usage: async () => ({ inUse: store.bytesInUse, onDisk: await this.#host.storeBytesOnDisk() }),
+      onDone: (bytesBefore, bytesAfter) => logger.info({ bytesBefore, bytesAfter }, "defragmented the store"),
+      onFailed: (error) => logger.warn({}, `could not defragment the store: ${(error as Error).message}`),
+    });
+  }
+
+  #backupsOf(store: KvMachine, plan: BackupPlan): ScheduledBackups {
+    const { replica } = this;
+    const { dataDir } = this.#plan;
+    return new ScheduledBackups(plan, {
+      ...{ replica, clock: this.#host.platform.clock, logger: this.#names.logger(this.#logger) },
+      migration: () => store.limits.state.migration,
+      directory: () => {
+        const { id, clusterId } = replica.status();
+        const diskIds = replica.firstDiskIds;
+        return diskIds && this.#host.backupDirectory(plan, { clusterId, diskIds, replica: id, dataDir });
+      },
+    });
+  }
+}
+
+/** An empty store has revision 1, and a witness has no store. */
+function writesOf(store: KvMachine | undefined): string | null {
+  const revision = store?.revision ?? 1;
+  return revision === 1 ? null : `the writes up to revision ${revision}`;
+}

@@ -1,0 +1,103 @@
+// Runs a member until it stops. Two things restart it in the same process, so that they work without a supervisor: a
+// damaged store, which any restart replaces, and another id in the cluster after its disk was lost.
+import type { Clock } from "../../base/clock.js";
+import { StateCorrupt } from "../../library/machine/machine.js";
+import { Ousted } from "../../library/replica/health/ousted-file.js";
+import { MemberRemoved } from "../../library/replica/members/member-error.js";
+import type { Logger } from "../../library/replica/status.js";
+import type { Member } from "./member.js";
+
+/** After this time a graceful shutdown is abandoned. */
+export const STOP_MS = 10_000;
+/** If more stores are damaged within an hour, the disk is not worth another attempt. */
+const MOST_REPAIRS = 3;
+const REPAIRS_WITHIN_MS = 3_600_000;
+
+/** The member had started, and has stopped by itself because of `cause`. */
+export class MemberCrashed extends Error {}
+export class DamagedAgain extends Error {}
+
+export interface RestartPorts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Resolves with the reason when the member is to stop. */
+  readonly stop: Promise<string>;
+  /** Null if it was stopped first. */
+  start(): Promise<Member | null>;
+  onReady(member: Member): void;
+  /** Called after `STOP_MS` of a shutdown. */
+  onStuck(): void;
+  /** Whether the next start may be the first after the loss of the disk. */
+  mayHaveLostDisk(): Promise<boolean>;
+  /** Resolves when the others have reserved an id for this member's address, unless the signal comes first. */
+  untilReplaced(signal: AbortSignal): Promise<void>;
+  /** From now on the member joins the cluster that exists. */
+  joinNext(): void;
+  /** Resolves with true when the member can join its cluster, or with false if it is stopped first. */
+  outlastOusting(ousted: Ousted): Promise<boolean>;
+}
+
+/** Resolves after an orderly stop. Rejects with the error of a start, `MemberCrashed` or `DamagedAgain`. */
+export async function keepRunning(ports: RestartPorts): Promise<void> {
+  const { clock, logger } = ports;
+  let repairs: number[] = [];
+  for (let end = await runOnce(ports); end !== "stopped"; end = await runOnce(ports)) {
+    if (end instanceof Ousted) {
+      if (!(await ports.outlastOusting(end))) return;
+    } else if (end === "lost disk") {
+      logger.info({}, "this member has lost its data directory: it joins its cluster as a new member");
+      ports.joinNext();
+    } else {
+      repairs = [...repairs.filter((at) => at > clock.now() - REPAIRS_WITHIN_MS), clock.now()];
+      if (repairs.length > MOST_REPAIRS) {
+        throw new DamagedAgain(
+          `the store was damaged ${repairs.length} times within an hour, most recently: ${end.message}. ` +
+            "Check this machine's disk and memory, then restart the member",
+        );
+      }
+      logger.warn({ error: end }, "the store is damaged; restarting this member to rebuild it");
+    }
+  }
+}
+
+async function runOnce(ports: RestartPorts): Promise<StateCorrupt | Ousted | "lost disk" | "stopped"> {
+  const { clock, logger, stop } = ports;
+  const mayBeReplaced = await ports.mayHaveLostDisk();
+  const mendable = (error: unknown, otherwise = error): StateCorrupt | Ousted | "lost disk" => {
+    if (error instanceof StateCorrupt || error instanceof Ousted) return error;
+    // Without its data, it may have started with the id of an earlier member.
+    if (error instanceof MemberRemoved && mayBeReplaced) return "lost disk";
+    throw otherwise;
+  };
+  let member: Member | null;
+  try {
+    member = await ports.start();
+  } catch (error) {
+    return mendable(error);
+  }
+  if (member === null) {
+    logger.info({}, `stopped during startup: ${await stop}`);
+    return "stopped";
+  }
+  const search = new AbortController();
+  const ended = Promise.race([
+    stop.then(() => "stopped" as const),
+    member.replica.crashed.then((cause) => mendable(cause, new MemberCrashed(cause.message, { cause }))),
+    ...(mayBeReplaced ? [ports.untilReplaced(search.signal).then(() => "lost disk" as const)] : []),
+  ]).finally(() => search.abort());
+  // If the member stops before it is ready, `crashed` has the reason.
+  const ready = member.ready().then(
+    () => true,
+    () => false,
+  );
+  if (await Promise.race([ready, ended.then(() => false)])) {
+    search.abort();
+    ports.onReady(member);
+  }
+  const end = await ended;
+  if (end === "stopped") logger.info({}, `stopping: ${await stop}`);
+  const deadline = clock.at(clock.now() + STOP_MS, () => ports.onStuck());
+  await member.close();
+  clock.cancel(deadline);
+  return end;
+}
