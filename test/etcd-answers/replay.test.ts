@@ -9,6 +9,7 @@ import { KvMachine } from "../../src/server/kv/machine.js";
 import { MemoryMedium, MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
 import type { KvRefusal } from "../../src/server/kv/state/commands.js";
 import * as rpc from "../../src/transport/proto/gen/rpc.js";
+import { checkpointing } from "../support/checkpointing.js";
 import { type Answered, type Plain, plain, withoutTopHeader } from "./answers.js";
 import { isPutReportedFirst, withoutLeasesIfKeysOnly } from "./differences.js";
 import type { Operation } from "./operations.js";
@@ -31,7 +32,7 @@ const ERRORS: Partial<Record<KvRefusal, string>> = {
 };
 
 /** Makes checkpoints of the index take several commits. */
-const PACE = { records: 50, keys: 3, keysPerRecord: 0, chunkKeys: 3 };
+const PACE = checkpointing(50, 3, 0, 3);
 
 const BYTES = new Set(["key", "rangeEnd", "value"]);
 

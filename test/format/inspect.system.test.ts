@@ -15,6 +15,7 @@ import { KvMachine } from "../../src/server/kv/machine.js";
 import { SEAL_BYTES, sealedCopy } from "../../src/server/kv/records/record-store.js";
 import { compact, put } from "../../src/server/kv/requests/requests-for-tests.js";
 import { LmdbRecordStore } from "../../src/server/lmdb/record-store.js";
+import { checkpointing } from "../support/checkpointing.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { copyGolden, GOLDEN, goldenDisk } from "./golden-disk.js";
 import { readDirectory } from "./read-directory.js";
@@ -234,7 +235,7 @@ test("a store that lacks a record which one of its keys refers to", async () => 
 
 test("records that a compaction removed are not missing, even if the checkpoint of the index still has them", async () => {
   const found = await inspected("killed", async (directory) => {
-    const pace = { records: 4, keys: 100, keysPerRecord: 4, chunkKeys: 2 };
+    const pace = checkpointing(4, 100, 4, 2);
     const machine = await KvMachine.open(await LmdbRecordStore.open(join(directory, "store")), pace);
     for (const value of ["1", "2", "3"]) for (const key of ["a", "b"]) machine.apply(put(key, value));
     await machine.commit(1, metaOf(1, 0));

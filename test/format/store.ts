@@ -19,8 +19,9 @@ import {
 } from "../../src/server/kv/requests/requests-for-tests.js";
 import { openLmdb } from "../../src/server/lmdb/database.js";
 import { LmdbRecordStore } from "../../src/server/lmdb/record-store.js";
+import { checkpointing } from "../support/checkpointing.js";
 
-const PACE = { records: 4, keys: 100, keysPerRecord: 4, chunkKeys: 2 };
+const PACE = checkpointing(4, 100, 4, 2);
 
 /** In the format of `encodeMeta`: one origin that has executed `settled` commands, and the digest if one was noted. */
 export function metaOf(settled: number, notedSlot: number): Uint8Array {

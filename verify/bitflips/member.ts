@@ -13,6 +13,7 @@ import { Paxos } from "../../src/paxos/paxos.js";
 import { put, range } from "../../src/server/kv/requests/requests-for-tests.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../src/server/kv/state/commands.js";
 import { openKv } from "../../src/server/lmdb/kv-opening.js";
+import { checkpointing } from "../../test/support/checkpointing.js";
 
 interface MemberPlan {
   readonly id: number;
@@ -40,7 +41,7 @@ export type Report =
 type KvReplica = Replica<KvCommand, KvResult, KvQuery, KvAnswer>;
 
 /** Frequent checkpoints of the index, so that damage hits them too. */
-const PACE = { records: 150, keys: 100, keysPerRecord: 1, chunkKeys: 40 };
+const PACE = checkpointing(150, 100, 1, 40);
 
 function newReplica({ id, dataDir, ports }: MemberPlan): KvReplica {
   const counters = networkCounters();
@@ -56,7 +57,7 @@ function newReplica({ id, dataDir, ports }: MemberPlan): KvReplica {
       digestInterval: DEFAULT_DIGEST_INTERVAL,
     },
     openStorage: (prepare) =>
-      openStorage(dataDir, (path, tell) => openKv(path, { isAlone: false, pace: PACE, tell }), prepare),
+      openStorage(dataDir, (path, tell) => openKv(path, { isAlone: false, sizes: PACE, tell }), prepare),
     network: new TcpNetwork({ listen: members.get(id)!, members, counters }),
     clock: new NodeClock(),
     randomHex,

@@ -5,6 +5,7 @@ import type { StateMachine } from "../../src/library/machine/machine.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { MemoryMedium, MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
 import type { RecordBatch, RecordStore, RevisionKey } from "../../src/server/kv/records/record-store.js";
+import { checkpointing } from "../../test/support/checkpointing.js";
 import type { RecordingDisk } from "./recording-disk.js";
 import type { MachineOfTest } from "./replica-life.js";
 
@@ -94,7 +95,7 @@ export class RecordedStore extends MemoryRecordStore {
 }
 
 /** Checkpoints of the index every few records, in several chunks over several commits. */
-const PACE = { records: 6, keys: 2, keysPerRecord: 1, chunkKeys: 2 };
+const PACE = checkpointing(6, 2, 1, 2);
 
 export async function kvMachine(store: RecordStore): Promise<MachineOfTest> {
   const machine = await KvMachine.open(store, PACE);

@@ -3,6 +3,7 @@
 import type { StateMachine } from "../../src/library/machine/machine.js";
 import { type Opened, open } from "../../src/library/replica/engine/open-directory.js";
 import { StateTransfer } from "../../src/library/replica/engine/state-transfer.js";
+import { REPLICA_SIZES } from "../../src/library/replica/sizes.js";
 import { DiskSpace } from "../../src/library/wal/disk-space.js";
 import type { Wal } from "../../src/library/wal/wal.js";
 import type { PeerMessage } from "../../src/library/wire/peer-message.js";
@@ -61,6 +62,7 @@ export class ReplicaLife implements Life {
     this.transfer = new StateTransfer(opened, {
       clock,
       network: { send: (_, message) => void this.sent.push(message) },
+      sizes: REPLICA_SIZES,
       tailBytes,
       post: (event) => {
         // There is no core that might need the log, so it can be dropped at once.

@@ -4,11 +4,9 @@
 
 import { type Ballot, LAST_SLOT, type Slot } from "../terms/ballot.js";
 import type { Accepted, Faulty, PromiseMessage } from "../terms/message.js";
+import { CORE_SIZES } from "../terms/sizes.js";
 import type { Value } from "../terms/value.js";
 import { mayAccept, mayPromise } from "./acceptor-rules.js";
-
-/** The size at which a promise is split into another part, in bytes of values. */
-const PART_BYTES = 1 << 20;
 
 export class Acceptor {
   /** Every `prepare` and `accept` with a lower ballot is rejected. Never decreases, not even across restarts. */
@@ -112,6 +110,7 @@ export class Acceptor {
     chosenUpTo: Slot,
     compactedUpTo: Slot,
     above: ReadonlyMap<Slot, Value> = new Map(),
+    sizes = CORE_SIZES,
   ): PromiseMessage[] {
     const first = Math.max(fromSlot, chosenUpTo + 1);
     const votes = [...this.votes.values()].filter((vote) => !this.isFaulty(vote.slot));
@@ -141,7 +140,7 @@ export class Acceptor {
       bytes = 0;
     };
     for (const vote of told) {
-      if (bytes > 0 && bytes + vote.value.length > PART_BYTES) part(vote.slot - 1);
+      if (bytes > 0 && bytes + vote.value.length > sizes.promiseBytes) part(vote.slot - 1);
       accepted.push(vote);
       bytes += vote.value.length;
     }

@@ -2,10 +2,9 @@
 // chosen, a chunk at a time. Values that are no longer in memory are read from the log on disk.
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import type { ChosenEntry } from "../terms/message.js";
+import type { CoreSizes } from "../terms/sizes.js";
 import type { Learner } from "./learner.js";
 
-const CHUNK_BYTES = 1 << 20;
-const CHUNK_ENTRIES = 4096;
 /** How often the wait for an answer may double. */
 const MOST_DOUBLINGS = 4;
 
@@ -89,12 +88,12 @@ export class CatchUp {
 }
 
 /** The chosen values from `fromSlot` on that are still in memory, at most one chunk. */
-export function recentEntries(learner: Learner, fromSlot: Slot): ChosenEntry[] {
+export function recentEntries(learner: Learner, fromSlot: Slot, sizes: CoreSizes): ChosenEntry[] {
   const entries: ChosenEntry[] = [];
   let bytes = 0;
-  for (let slot = fromSlot; slot <= learner.chosenUpTo && entries.length < CHUNK_ENTRIES; slot += 1) {
+  for (let slot = fromSlot; slot <= learner.chosenUpTo && entries.length < sizes.catchUpEntries; slot += 1) {
     const value = learner.recent.get(slot);
-    if (value === undefined || (bytes > 0 && bytes + value.length > CHUNK_BYTES)) break;
+    if (value === undefined || (bytes > 0 && bytes + value.length > sizes.catchUpBytes)) break;
     entries.push({ slot, value });
     bytes += value.length;
   }

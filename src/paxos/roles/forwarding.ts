@@ -2,11 +2,10 @@
 // to the leader, and again to each later leader (X1). If a command is chosen twice, sessions ensure that it takes
 // effect only once.
 import type { Ballot, ReplicaId } from "../terms/ballot.js";
+import { CORE_SIZES } from "../terms/sizes.js";
 import { type Command, commandSize } from "../terms/value.js";
 import { retransmitTimeout } from "./retransmit-timeout.js";
 
-/** The size at which commands are split into another `forward` message. */
-const FORWARD_BYTES = 1 << 20;
 const NOTHING: readonly Command[][] = [];
 
 export class Forwarding {
@@ -85,7 +84,7 @@ export class Forwarding {
   }
 
   /** The commands to send to the leader of `ballot` through `via`, in parts of limited size. */
-  take(ballot: Ballot, via: ReplicaId): readonly Command[][] {
+  take(ballot: Ballot, via: ReplicaId, sizes = CORE_SIZES): readonly Command[][] {
     if (ballot !== this.handedTo || via !== this.handedVia) {
       this.handAgain();
       this.oldest = 0;
@@ -99,7 +98,7 @@ export class Forwarding {
     for (const number of this.unsent) {
       const command = this.pending.get(number);
       if (command === undefined) continue;
-      if (part.length > 0 && bytes + commandSize(command) > FORWARD_BYTES) {
+      if (part.length > 0 && bytes + commandSize(command) > sizes.forwardBytes) {
         parts.push(part);
         part = [];
         bytes = 0;

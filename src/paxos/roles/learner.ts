@@ -4,10 +4,8 @@
 import { assert } from "../../base/assert.js";
 import type { Slot } from "../terms/ballot.js";
 import type { ChosenEntry } from "../terms/message.js";
+import { CORE_SIZES } from "../terms/sizes.js";
 import { sameValue, type Value } from "../terms/value.js";
-
-/** Bytes of chosen values kept in memory for other replicas. Older values are read from the log on disk. */
-const RECENT_BYTES = 2 << 20;
 
 export class Learner {
   /** All slots up to this one are known to be chosen, including their values. */
@@ -53,7 +51,7 @@ export class Learner {
   /**
    * Returns the next value to execute and advances `chosenUpTo`; undefined if the next slot is not known to be chosen.
    */
-  next(): ChosenEntry | undefined {
+  next(sizes = CORE_SIZES): ChosenEntry | undefined {
     const slot = this.chosenUpTo + 1;
     const value = this.above.get(slot);
     if (value === undefined) return undefined;
@@ -61,7 +59,7 @@ export class Learner {
     this.chosenUpTo = slot;
     this.recent.set(slot, value);
     this.recentBytes += value.length;
-    while (this.recentBytes > RECENT_BYTES && this.recentFrom < slot) this.#dropOldest();
+    while (this.recentBytes > sizes.recentBytes && this.recentFrom < slot) this.#dropOldest();
     return { slot, value };
   }
 

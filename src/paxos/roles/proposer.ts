@@ -3,17 +3,12 @@
 import { assert } from "../../base/assert.js";
 import { type Ballot, LAST_SLOT, type ReplicaId, type Slot } from "../terms/ballot.js";
 import { isPhase2Quorum, type Memberships } from "../terms/membership.js";
+import type { CoreSizes } from "../terms/sizes.js";
 import { type Command, commandSize, encodeBatch, NOOP, type Value } from "../terms/value.js";
 import { IN_FLIGHT_BYTES } from "./flow.js";
 import { HeldCommands } from "./held-commands.js";
 import { PhaseOne } from "./phase-one.js";
 
-/**
- * Commands are combined into values up to this size; a longer one gets a value to itself. Larger values would gain
- * nothing, because all values of a turn are written together anyway.
- */
-const VALUE_BYTES = 256 << 10;
-const VALUE_COMMANDS = 4096;
 /**
  * How much may wait for a slot. Beyond this, commands of other replicas are dropped, and those replicas send them
  * again.
@@ -171,14 +166,17 @@ export class Proposer {
   }
 
   /** Takes waiting commands from the queue and encodes them as one value, up to its maximum size. */
-  takeBatch(self: ReplicaId): { readonly value: Value; readonly callers: readonly Caller[] } {
+  takeBatch(
+    self: ReplicaId,
+    sizes: CoreSizes,
+  ): { readonly value: Value; readonly callers: readonly Caller[] } {
     const commands: Command[] = [];
     const callers: Caller[] = [];
     let bytes = 0;
-    while (this.isWaiting && commands.length < VALUE_COMMANDS) {
+    while (this.isWaiting && commands.length < sizes.valueCommands) {
       const { command, via } = this.waiting[this.waitingFrom]!;
       const size = commandSize(command);
-      if (commands.length > 0 && bytes + size > VALUE_BYTES) break;
+      if (commands.length > 0 && bytes + size > sizes.valueBytes) break;
       this.waitingFrom += 1;
       this.waitingBytes -= size;
       bytes += size;
@@ -188,7 +186,7 @@ export class Proposer {
     if (!this.isWaiting) {
       this.waiting = [];
       this.waitingFrom = 0;
-    } else if (this.waitingFrom > VALUE_COMMANDS) {
+    } else if (this.waitingFrom > sizes.valueCommands) {
       this.waiting = this.waiting.slice(this.waitingFrom);
       this.waitingFrom = 0;
     }

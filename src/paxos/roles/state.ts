@@ -5,6 +5,7 @@ import type { ReplicaId, Slot } from "../terms/ballot.js";
 import { type LostSlots, NONE_LOST } from "../terms/lost-slots.js";
 import type { Membership, Memberships } from "../terms/membership.js";
 import type { Accepted, ChosenEntry, Faulty } from "../terms/message.js";
+import { CORE_SIZES, type CoreSizes } from "../terms/sizes.js";
 import { Acceptor } from "./acceptor.js";
 import { CatchUp } from "./catch-up.js";
 import { Digests } from "./digests.js";
@@ -48,6 +49,11 @@ export interface PaxosOptions {
   readonly electionMs: number;
 }
 
+/** What the library passes on top of the public options. */
+export interface CoreOptions extends PaxosOptions {
+  readonly sizes?: CoreSizes;
+}
+
 /** The replicas to tell that their commands are chosen, as soon as `chosenUpTo` reaches the slot. */
 interface Told {
   readonly slot: Slot;
@@ -60,6 +66,7 @@ export class PaxosState {
   memberships: Memberships;
   readonly heartbeatMs: number;
   readonly electionMs: number;
+  readonly sizes: CoreSizes;
   readonly acceptor: Acceptor;
   readonly proposer: Proposer;
   /** The values in flight at the ballot that this replica leads. */
@@ -123,12 +130,13 @@ export class PaxosState {
   noticedLeader: ReplicaId;
   noticedBallot: number;
 
-  constructor(options: PaxosOptions) {
+  constructor(options: CoreOptions) {
     const { recovered } = options;
     this.self = options.self;
     this.memberships = options.memberships;
     this.heartbeatMs = options.heartbeatMs;
     this.electionMs = options.electionMs;
+    this.sizes = options.sizes ?? CORE_SIZES;
     this.acceptor = new Acceptor(recovered.promised, recovered.accepted, recovered.faulty);
     this.proposer = new Proposer();
     this.flows = new Flows([], 0, options.electionMs);

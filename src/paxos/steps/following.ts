@@ -33,7 +33,14 @@ export function onPrepare(p: PaxosState, from: ReplicaId, m: PrepareMessage, now
     p.election.support(now);
   }
   const { chosenUpTo, compactedUpTo, above } = p.learner;
-  for (const part of p.acceptor.promiseParts(m.ballot, m.fromSlot, chosenUpTo, compactedUpTo, above)) {
+  for (const part of p.acceptor.promiseParts(
+    m.ballot,
+    m.fromSlot,
+    chosenUpTo,
+    compactedUpTo,
+    above,
+    p.sizes,
+  )) {
     out.sendAfterSync([from], part);
   }
 }

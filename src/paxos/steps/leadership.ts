@@ -102,7 +102,7 @@ export function onOwnPromiseSynced(p: PaxosState, now: number, out: Outbox): voi
   const { ballot, firstSlot, phaseOne } = p.proposer;
   if (p.acceptor.promised !== ballot) return;
   const { chosenUpTo, compactedUpTo, above } = p.learner;
-  for (const part of p.acceptor.promiseParts(ballot, firstSlot, chosenUpTo, compactedUpTo, above)) {
+  for (const part of p.acceptor.promiseParts(ballot, firstSlot, chosenUpTo, compactedUpTo, above, p.sizes)) {
     phaseOne.add(p.self, part);
   }
   tryLead(p, now, out);

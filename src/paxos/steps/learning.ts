@@ -42,7 +42,7 @@ export function onWatermark(
 export function advance(p: PaxosState, out: Outbox): void {
   const before = p.learner.chosenUpTo;
   for (;;) {
-    const entry = p.learner.next();
+    const entry = p.learner.next(p.sizes);
     if (entry === undefined) break;
     p.acceptor.settle(entry.slot);
     noteChange(p, entry, out);
@@ -75,7 +75,7 @@ export function onLearn(p: PaxosState, from: ReplicaId, m: LearnMessage, out: Ou
   const { chosenUpTo, compactedUpTo, recentFrom } = p.learner;
   if (m.fromSlot > chosenUpTo) return;
   if (m.fromSlot >= recentFrom) {
-    out.send([from], { kind: "learned", entries: recentEntries(p.learner, m.fromSlot) });
+    out.send([from], { kind: "learned", entries: recentEntries(p.learner, m.fromSlot, p.sizes) });
   } else if (m.fromSlot > compactedUpTo) {
     out.notices.push({ kind: "serveLog", to: from, fromSlot: m.fromSlot });
   } else {

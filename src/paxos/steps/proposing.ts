@@ -13,8 +13,6 @@ import { onOwnPromiseSynced, sendPrepare, startPrepare, transfer } from "./leade
 import { advance, markChosen } from "./learning.js";
 import { isWitness } from "./witnessing.js";
 
-/** The most bytes of values in one `accept` message. */
-const ACCEPT_BYTES = 4 << 20;
 /**
  * Busy disks differ somewhat by chance. A disk that is this many times slower than another has a problem of its own.
  */
@@ -31,7 +29,7 @@ export function proposeWaiting(p: PaxosState, now: number, out: Outbox): void {
     while (p.proposer.isWaiting) {
       const slot = freeSlot(p);
       if (slot === 0) break;
-      const { value, callers } = p.proposer.takeBatch(p.self);
+      const { value, callers } = p.proposer.takeBatch(p.self, p.sizes);
       fresh.push(propose(p, slot, value, callers, now, out));
     }
     if (isChanging) fillUp(p, now, fresh, out);
@@ -205,7 +203,7 @@ function sendAccepts(
     bytes = 0;
   };
   for (const { slot, value } of proposals) {
-    if (slot !== firstSlot + values.length || bytes + value.length > ACCEPT_BYTES) flush();
+    if (slot !== firstSlot + values.length || bytes + value.length > p.sizes.acceptBytes) flush();
     if (values.length === 0) firstSlot = slot;
     values.push(value);
     bytes += value.length;

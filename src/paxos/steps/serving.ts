@@ -25,7 +25,7 @@ export function handOver(p: PaxosState, now: number, out: Outbox): void {
   const { forwarding, reads, proposer, election } = p;
   if (reads.attempts.length > 0) reads.retry(now - p.electionMs / 4);
   if (p.isLeading) {
-    for (const part of forwarding.take(proposer.ballot, p.self)) {
+    for (const part of forwarding.take(proposer.ballot, p.self, p.sizes)) {
       for (const command of part) proposer.enqueue(command, p.self, true);
     }
     const id = reads.begin(proposer.ballot, p.self, now);
@@ -35,7 +35,7 @@ export function handOver(p: PaxosState, now: number, out: Outbox): void {
   const way = election.way;
   if (way === 0 || proposer.phase !== "idle") return;
   forwarding.repeatLate(now, p.electionMs);
-  for (const commands of forwarding.take(election.leaderBallot, way)) {
+  for (const commands of forwarding.take(election.leaderBallot, way, p.sizes)) {
     out.send([way], { kind: "forward", commands, hops: 1 });
   }
   const id = reads.begin(election.leaderBallot, way, now);

@@ -1,6 +1,7 @@
 // The state machine as its driver uses it: results and revisions, commits, restarts, snapshots and compaction.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { checkpointing } from "../../../test/support/checkpointing.js";
 import { KvMachine } from "./machine.js";
 import { MemoryMedium, MemoryRecordStore } from "./records/memory-record-store.js";
 import {
@@ -187,7 +188,7 @@ describe("kv machine", () => {
   test("after a checkpoint of the index, a restart reads only the later records", async () => {
     const medium = new MemoryMedium();
     const store = new MemoryRecordStore(medium);
-    const machine = await KvMachine.open(store, { records: 100, keys: 40, keysPerRecord: 0, chunkKeys: 15 });
+    const machine = await KvMachine.open(store, checkpointing(100, 40, 0, 15));
     let slot = 0;
     for (let i = 0; i < 5_000; i += 1) {
       apply(machine, i % 7 === 0 ? del(`key-${i % 50}`) : put(`key-${i % 400}`, `${i}`));
@@ -213,7 +214,7 @@ describe("kv machine", () => {
   });
 
   test("checkpoints count records, not revisions: in transactions, after a restart and from a snapshot", async () => {
-    const pace = { records: 100, keys: 1_000, keysPerRecord: 0, chunkKeys: 100 };
+    const pace = checkpointing(100, 1_000, 0, 100);
     let medium = new MemoryMedium();
     let machine = await KvMachine.open(new MemoryRecordStore(medium), pace);
     const grow = async (slot: number): Promise<number> => {
@@ -288,7 +289,7 @@ test("snapshot frames are not much larger than a record, whether the records are
 });
 
 test("if a commit meets damage while adding to a checkpoint, it fails, and the machine can still be closed", async () => {
-  const pace = { records: 8, keys: 1, keysPerRecord: 0, chunkKeys: 1 };
+  const pace = checkpointing(8, 1, 0, 1);
   const medium = new MemoryMedium();
   const machine = await KvMachine.open(new MemoryRecordStore(medium), pace);
   for (let i = 0; i < 8; i += 1) apply(machine, put(`key-${i}`, "old"));
@@ -327,7 +328,7 @@ async function* iterate(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Arra
 }
 
 test("a commit without space changes nothing, and the next one includes everything, even a checkpoint", async () => {
-  const pace = { records: 4, keys: 2, keysPerRecord: 1, chunkKeys: 1 };
+  const pace = checkpointing(4, 2, 1, 1);
   const kept = new Set<number>();
   for (let fullAt = 1; fullAt <= 25; fullAt += 1) {
     const medium = new MemoryMedium();

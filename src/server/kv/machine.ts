@@ -13,7 +13,7 @@ import {
 } from "../../library/machine/machine.js";
 import type { MigrationStep } from "../../transport/proto/gen/migration.js";
 import { type LoadedSnapshot, loadSnapshot, loadStore } from "./persistence/loader.js";
-import { type CheckpointPace, RecordCommitter } from "./persistence/record-committer.js";
+import { RecordCommitter } from "./persistence/record-committer.js";
 import { Scrub } from "./persistence/scrub.js";
 import {
   BadSnapshot,
@@ -38,6 +38,7 @@ import { decodeCommand, encodeCommand } from "./requests/codec.js";
 import { listKeys } from "./requests/lease-steps.js";
 import { importStep } from "./requests/migration.js";
 import { type PresentState, readAtOnce, readInSteps, readTxn } from "./requests/reading.js";
+import { STORE_SIZES, type StoreSizes } from "./sizes.js";
 import type { ClusterLimits } from "./state/cluster-limits.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "./state/commands.js";
 import type { Leases, StoredLease } from "./state/leases.js";
@@ -45,10 +46,6 @@ import { encodeLimits } from "./state/limits-codec.js";
 import type { MvccStore } from "./state/mvcc-store.js";
 import { Watches } from "./watch/watches.js";
 
-/** Leases encoded between two pauses: about 1 ms. */
-const LEASES_AT_ONCE = 4_000;
-/** What the commands of a slot may spend between two pauses, in the unit of `Budget`: about 5 ms. */
-const SLOT_SLICE = 50_000;
 /** Leases, sessions and limits have no history, so while a command is in progress, these queries wait for its end. */
 const UNVERSIONED: ReadonlySet<KvQuery["kind"]> = new Set([
   "lease",
@@ -73,7 +70,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   readonly access = new Access(() => this.#store);
   readonly #now: () => PresentState;
   #isClosed = false;
-  readonly #slice: number;
+  readonly sizes: StoreSizes;
   /** What is left of the slice, and the slot that spends it. */
   readonly #budget: Budget = { left: 0 };
   #slot = 0;
@@ -83,21 +80,21 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
   readonly #waiting: { readonly ask: () => void; readonly reject: (error: unknown) => void }[] = [];
   onLeasesReplaced: () => void = () => {};
 
-  private constructor(records: RecordStore, store: MvccStore, committer: RecordCommitter, slice: number) {
-    this.#slice = slice;
+  private constructor(records: RecordStore, store: MvccStore, committer: RecordCommitter) {
+    this.sizes = store.sizes;
     this.#records = records;
     this.#store = store;
     this.#committer = committer;
     this.#scrub = new Scrub(records, store);
-    this.#readScheduler = new ReadScheduler(() => records.yieldToLoop());
+    this.#readScheduler = new ReadScheduler(() => records.yieldToLoop(), store.sizes);
     this.#now = () => ({ store: this.#store, compactor: this.#committer.compactor });
     this.watches = new Watches(records, this.#now);
   }
 
   /** Loads the state from `records`, which the machine closes when it is closed itself. Throws `StoreCorrupt`. */
-  static async open(records: RecordStore, pace?: CheckpointPace, slice = SLOT_SLICE): Promise<KvMachine> {
-    const { head, store } = await loadStore(records);
-    return new KvMachine(records, store, new RecordCommitter(records, store, head, pace), slice);
+  static async open(records: RecordStore, sizes: Partial<StoreSizes> = {}): Promise<KvMachine> {
+    const { head, store } = await loadStore(records, { ...STORE_SIZES, ...sizes });
+    return new KvMachine(records, store, new RecordCommitter(records, store, head));
   }
 
   get revision(): number {
@@ -144,7 +141,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
    */
   applyInSteps(command: KvCommand, slot: number): Iterator<undefined, KvResult, undefined> {
     const budget = this.#budget;
-    if (slot !== this.#slot) budget.left = this.#slice;
+    if (slot !== this.#slot) budget.left = this.sizes.commandBudget;
     this.#slot = slot;
     if (budget.left <= 0) return this.#afterPause(command, slot);
     if (!isLong(command)) return this.#finished(applyShort(this.#store, command, budget));
@@ -163,7 +160,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
 
   *#afterPause(command: KvCommand, slot: number): Steps<KvResult> {
     yield;
-    this.#budget.left = this.#slice;
+    this.#budget.left = this.sizes.commandBudget;
     return yield* { [Symbol.iterator]: () => this.applyInSteps(command, slot) };
   }
 
@@ -173,7 +170,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     try {
       do {
         yield;
-        this.#budget.left = this.#slice;
+        this.#budget.left = this.sizes.commandBudget;
         step = steps.next();
       } while (step.done !== true);
     } catch (error) {
@@ -331,8 +328,8 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     );
     const leases = store.leases.all();
     const others = [
-      encodeSessionsFrames([...store.sessions.all()]),
-      encodeAccountsFrames(store.accounts.all()),
+      encodeSessionsFrames([...store.sessions.all()], this.sizes.journalChunkBytes),
+      encodeAccountsFrames(store.accounts.all(), this.sizes.journalChunkBytes),
     ];
     const keys = (hasIndex ? framesOfStore : framesOfRecords)(store, this.#recordsOf(store));
     const frames = this.#frames(store, keys, header, leases, others);
@@ -349,8 +346,8 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     const records = this.#recordsOf(store);
     yield header;
     await records.yieldToLoop();
-    for (let at = 0; at < leases.length; at += LEASES_AT_ONCE) {
-      yield encodeLeasesFrame(leases.slice(at, at + LEASES_AT_ONCE));
+    for (let at = 0; at < leases.length; at += this.sizes.sliceLeases) {
+      yield encodeLeasesFrame(leases.slice(at, at + this.sizes.sliceLeases));
       await records.yieldToLoop();
     }
     for (const part of others) {
@@ -382,7 +379,7 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     const replacement = await this.#records.replacement(meta && this.#records.mayPack?.(meta));
     let loaded: LoadedSnapshot;
     try {
-      loaded = await loadSnapshot(chunks, this.#records, replacement);
+      loaded = await loadSnapshot(chunks, this.#records, replacement, this.sizes);
     } catch (error) {
       await replacement.abandon();
       throw error;

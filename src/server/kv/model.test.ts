@@ -2,6 +2,7 @@
 // runs without interruption, and one that commits, crashes, restarts, compacts and moves to another store by snapshot.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { checkpointing } from "../../../test/support/checkpointing.js";
 import { fc } from "../../../test/support/seeded.js";
 import type { KeyValue } from "../../transport/proto/gen/kv.js";
 import { KvMachine } from "./machine.js";
@@ -22,7 +23,7 @@ import {
 import type { ClientCommand, KvCommand, KvResult } from "./state/commands.js";
 
 /** A checkpoint takes several commits, and the next one follows soon. */
-const PACE = { records: 4, keys: 2, keysPerRecord: 0, chunkKeys: 1 };
+const PACE = checkpointing(4, 2, 0, 1);
 
 /** Long enough for the next commands to be applied in the meantime. */
 function aWhile(): Promise<void> {
@@ -348,7 +349,7 @@ class Trial {
 
   async #open(): Promise<void> {
     this.#store = new MemoryRecordStore(this.#medium, aWhile);
-    this.#tossed = await KvMachine.open(this.#store, PACE, 1);
+    this.#tossed = await KvMachine.open(this.#store, { ...PACE, commandBudget: 1 });
     for (let slot = this.#tossed.held().slot; slot < this.log.length; slot += 1) {
       assert.deepEqual(this.#apply(this.#tossed, this.log[slot]!), this.results[slot]);
     }

@@ -1,5 +1,7 @@
 // Copies the entries of one file into another, in order and in steps, between which the first file is written to. Keys
 // that change after they were copied are copied again. Values keep their seals, so damage stays detectable.
+
+import type { StoreSizes } from "../kv/sizes.js";
 import type { LmdbStats } from "./database.js";
 import type { Environment } from "./environment.js";
 import { damaged } from "./errors.js";
@@ -8,11 +10,6 @@ import type { StoreWatch } from "./store-watch.js";
 import type { ValueCopies } from "./values.js";
 import { LmdbWrites } from "./writes.js";
 
-/** Written and flushed at once. A larger sync would delay those of the log. */
-const BATCH_BYTES = 4 << 20;
-/** Read between two pauses: about 2 ms. */
-const SLICE_BYTES = 1 << 20;
-const SLICE_ENTRIES = 1_000;
 /** What an entry counts as in addition to its value, because small ones take time too. */
 const ENTRY_BYTES = 256;
 
@@ -23,6 +20,7 @@ export class EntryCopy {
   readonly #to: Environment;
   readonly #values: ValueCopies;
   readonly #watch: StoreWatch;
+  readonly #sizes: StoreSizes;
   /** The last key that was copied in order; null before the first. */
   #last: Buffer | null = null;
   /** Keys up to there that have changed since, as latin1. */
@@ -32,15 +30,17 @@ export class EntryCopy {
   /** The next batch. Its values share a buffer, because copies would become garbage that takes long to collect. */
   #added: { readonly key: Buffer; readonly sealed: Uint8Array }[] = [];
   #removed: Buffer[] = [];
-  readonly #buffer = Buffer.allocUnsafeSlow(BATCH_BYTES + SLICE_BYTES);
+  readonly #buffer: Buffer;
   #batchBytes = 0;
 
   /** `values` decodes for `from`. */
-  constructor(from: Environment, to: Environment, values: ValueCopies, watch: StoreWatch) {
+  constructor(from: Environment, to: Environment, values: ValueCopies, watch: StoreWatch, sizes: StoreSizes) {
     this.#from = from;
     this.#to = to;
     this.#values = values;
     this.#watch = watch;
+    this.#sizes = sizes;
+    this.#buffer = Buffer.allocUnsafeSlow(sizes.batchBytes + sizes.sliceBytes);
   }
 
   /** To be called for every key that is written or removed. */
@@ -56,7 +56,7 @@ export class EntryCopy {
   async step(): Promise<boolean> {
     this.#from.db.resetReadTxn();
     while (this.#changed.size > 0) await this.#slice(() => this.#readChanged());
-    let left = BATCH_BYTES + this.#addedBytes;
+    let left = this.#sizes.batchBytes + this.#addedBytes;
     this.#addedBytes = 0;
     let bytes: number;
     do {
@@ -79,7 +79,7 @@ export class EntryCopy {
 
   /** Adds to the batch what `read` takes, and returns how many bytes that counts as. */
   async #slice(read: () => void): Promise<number> {
-    if (this.#batchBytes >= BATCH_BYTES) await this.#write();
+    if (this.#batchBytes >= this.#sizes.batchBytes) await this.#write();
     const before = this.#batchBytes;
     this.#watch.risks?.(true);
     try {
@@ -94,22 +94,22 @@ export class EntryCopy {
   }
 
   #readChanged(): void {
-    const until = this.#batchBytes + SLICE_BYTES;
+    const until = this.#batchBytes + this.#sizes.sliceBytes;
     let keys = 0;
     for (const name of this.#changed) {
       this.#changed.delete(name);
       const key = Buffer.from(name, "latin1");
       this.#take(key, this.#from.db.get(key));
       keys += 1;
-      if (keys === SLICE_ENTRIES || this.#batchBytes >= until) return;
+      if (keys === this.#sizes.sliceEntries || this.#batchBytes >= until) return;
     }
   }
 
   #readFurther(): void {
-    const until = this.#batchBytes + SLICE_BYTES;
+    const until = this.#batchBytes + this.#sizes.sliceBytes;
     // The lowest key after the last one.
     const start = Buffer.concat([this.#last ?? Buffer.of(), Buffer.of(0)]);
-    for (const { key, value } of this.#from.db.getRange({ start, limit: SLICE_ENTRIES })) {
+    for (const { key, value } of this.#from.db.getRange({ start, limit: this.#sizes.sliceEntries })) {
       // In a damaged tree, lmdb may loop forever.
       if (this.#last !== null && this.#last.compare(key) >= 0) throw new Error("its keys are out of order");
       this.#last = Buffer.from(key);
@@ -137,7 +137,7 @@ export class EntryCopy {
     await this.#to.writing({ added, removed: removed.length }, async () => {
       const writes = new LmdbWrites();
       for (let i = 0; i < removed.length + added.length; i += 1) {
-        if (i > 0 && i % SLICE_ENTRIES === 0) await pause();
+        if (i > 0 && i % this.#sizes.sliceEntries === 0) await pause();
         const entry = i < removed.length ? undefined : added[i - removed.length];
         writes.add(entry === undefined ? db.remove(removed[i]!) : db.put(entry.key, entry.sealed));
       }

@@ -8,6 +8,7 @@ import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { metaWithVersion } from "../../../test/format/store.js";
+import { checkpointing } from "../../../test/support/checkpointing.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { KvMachine } from "../kv/machine.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";
@@ -15,7 +16,7 @@ import { compact, del, put } from "../kv/requests/requests-for-tests.js";
 import type { KvCommand } from "../kv/state/commands.js";
 import { LmdbRecordStore } from "./record-store.js";
 
-const PACE = { records: 500, keys: 60, keysPerRecord: 0, chunkKeys: 25 };
+const PACE = checkpointing(500, 60, 0, 25);
 const KILLS = 6;
 
 /** The command for a slot, which is the same every time. */

@@ -7,6 +7,7 @@ import { existsSync } from "node:fs";
 import { mkdir, open, readdir, readFile, rename, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test } from "node:test";
+import { checkpointing } from "../../../test/support/checkpointing.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
 import { createLog } from "../../library/wal/open-log.js";
@@ -20,7 +21,7 @@ import { StoreMark } from "./store-mark.js";
 const RECORDS = 200;
 /** The index checkpoint covers earlier records, so they are not read when the store is opened. */
 const CHECKPOINTED = 150;
-const PACE = { records: 100, keys: 1_000, keysPerRecord: 0, chunkKeys: 40 };
+const PACE = checkpointing(100, 1_000, 0, 40);
 
 interface Lab {
   readonly dataDir: string;
@@ -41,7 +42,7 @@ async function withLab(run: (lab: Lab) => Promise<void>): Promise<void> {
     file: join(dataDir, "store", "data.mdb"),
     mark: join(dataDir, "store", "mark"),
     faults,
-    open: (isAlone = false) => openKv(dataDir, { isAlone, pace: PACE, tell: (fault) => faults.push(fault) }),
+    open: (isAlone = false) => openKv(dataDir, { isAlone, sizes: PACE, tell: (fault) => faults.push(fault) }),
     stores: async () => (await readdir(dataDir)).filter((name) => name.startsWith("store")).sort(),
   };
   await createLog(await NodeDisk.open(dataDir));

@@ -11,8 +11,8 @@ import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { compactedUpToOf } from "../../library/wal/open-log.js";
 import { KvMachine } from "../kv/machine.js";
 import { decodeHead } from "../kv/persistence/head.js";
-import type { CheckpointPace } from "../kv/persistence/record-committer.js";
 import { StoreCorrupt } from "../kv/records/record-store.js";
+import { STORE_SIZES, type StoreSizes } from "../kv/sizes.js";
 import { spareAddressSpace } from "./address-space.js";
 import { isCutShort } from "./file.js";
 import type { Allocate } from "./growth.js";
@@ -30,7 +30,7 @@ const SUSPICIOUS_DEATHS = 2;
 export interface KvOpening {
   /** There are no peers that could have what the log lacks. */
   readonly isAlone: boolean;
-  readonly pace?: CheckpointPace;
+  readonly sizes?: Partial<StoreSizes>;
   readonly allocate?: Allocate | undefined;
   readonly deallocate?: Allocate | undefined;
   /** Called with the duration of each commit. */
@@ -118,12 +118,12 @@ async function openOnce(directory: string, mark: StoreMark, options: KvOpening):
       risks: (isInProgress) => mark.risks(isInProgress),
       committed: (ms) => options.onCommitted?.(ms),
     };
-    records = await LmdbRecordStore.open(directory, watch, decodeHead, {
-      allocate: options.allocate,
-      deallocate: options.deallocate,
-      spareAddressSpace,
+    const room = { allocate: options.allocate, deallocate: options.deallocate, spareAddressSpace };
+    records = await LmdbRecordStore.open(directory, watch, decodeHead, room, {
+      ...STORE_SIZES,
+      ...options.sizes,
     });
-    const machine = await KvMachine.open(records, options.pace);
+    const machine = await KvMachine.open(records, options.sizes);
     await mark.opened();
     return machine;
   } catch (error) {

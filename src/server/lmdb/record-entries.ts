@@ -19,13 +19,6 @@ import type { StoreFile } from "./store-file.js";
 import type { ValueCopies } from "./values.js";
 import { LmdbWrites } from "./writes.js";
 
-/** Entries written between two pauses: about 2 ms. */
-const SLICE_PUTS = 500;
-/** Keys that are read after one search, in the hope that the next records to remove are among them. */
-const KEYS_AT_ONCE = 32;
-/** Records that are sorted at once to remove them, so that each of their packs is written only once. */
-const SORTED_REMOVALS = 4_096;
-
 /** Used again and again, since lmdb copies keys at once. */
 const RECORD_KEY = recordKey(0, 0, 0);
 const PACK_KEY = packKey(0, 0, 0);
@@ -149,9 +142,10 @@ export class RecordEntries {
 
   /** The records are ascending, and above all others of the area. */
   async append(area: number, records: readonly StoredRecord[], mayPack: boolean): Promise<void> {
+    const { packRecords, appendedEntries } = this.#file.sizes;
     const writes = new LmdbWrites();
     for (let from = 0, puts = 1; from < records.length; puts += 1) {
-      const to = mayPack ? packEnd(records, from) : from + 1;
+      const to = mayPack ? packEnd(records, from, packRecords) : from + 1;
       const first = records[from]!;
       const last = records[to - 1]!;
       if (first === last) {
@@ -162,7 +156,7 @@ export class RecordEntries {
         this.#hints.add(last.main, first, last);
       }
       from = to;
-      if (puts % SLICE_PUTS === 0) await this.#pause();
+      if (puts % appendedEntries === 0) await this.#pause();
     }
     await this.#file.answered(writes.done());
   }
@@ -174,9 +168,10 @@ export class RecordEntries {
 
   /** A pack is written again with the records that are left, so it gives their space back. */
   remove(area: number, revisions: readonly RevisionKey[], rest: () => Promise<void>): Promise<void> {
+    const { sortedRemovals } = this.#file.sizes;
     const removal = this.#removal.then(async () => {
-      for (let from = 0; from < revisions.length; from += SORTED_REMOVALS) {
-        const sorted = revisions.slice(from, from + SORTED_REMOVALS).sort(byRevision);
+      for (let from = 0; from < revisions.length; from += sortedRemovals) {
+        const sorted = revisions.slice(from, from + sortedRemovals).sort(byRevision);
         // Written in one turn, because lmdb begins a transaction for each turn, and syncs it.
         const writes = new LmdbWrites();
         for (const write of await this.#writesToRemove(area, sorted, rest)) writes.add(write());
@@ -195,7 +190,12 @@ export class RecordEntries {
     const writes: Write[] = [];
     this.#file.db.resetReadTxn();
     for (let from = 0; from < revisions.length; await rest()) {
-      const keys = this.#keysFrom(area, revisions[from]!.main, revisions[from]!.sub, KEYS_AT_ONCE);
+      const keys = this.#keysFrom(
+        area,
+        revisions[from]!.main,
+        revisions[from]!.sub,
+        this.#file.sizes.searchedKeys,
+      );
       if (keys.length === 0) break;
       // At least one is dealt with, because a damaged tree may return lower keys.
       let to = from + 1;

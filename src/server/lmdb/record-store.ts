@@ -19,6 +19,7 @@ import {
   type TakeRecord,
   unseal,
 } from "../kv/records/record-store.js";
+import { STORE_SIZES } from "../kv/sizes.js";
 import { spareAddressSpace } from "./address-space.js";
 import { BackgroundPace } from "./background-pace.js";
 import type { LmdbStats } from "./database.js";
@@ -32,16 +33,12 @@ import { type StoreWatch, UNWATCHED } from "./store-watch.js";
 import { ValueCopies } from "./values.js";
 import { LmdbWrites, sizeOf } from "./writes.js";
 
-/** Keys removed between two pauses: about 2 ms. */
-const SLICE_WRITES = 1_000;
 /** To remove a record changes a page of the tree, and perhaps that of a pack. */
 const PAGES_PER_REMOVAL = 2;
 /** The head begins with area and revision, followed by the owner's bytes. */
 const HEAD_FACTS = 10;
 const PASS: (head: Uint8Array) => void = () => {};
 const SYSTEM: RoomSource = { spareAddressSpace };
-/** For writes that remove a range of keys, slice by slice. */
-const CLEARING: Change = { added: [], removed: SLICE_WRITES };
 
 export class LmdbRecordStore implements RecordStore {
   /** Even a small commit takes several syncs, which delay those of the log. */
@@ -50,6 +47,8 @@ export class LmdbRecordStore implements RecordStore {
   readonly #values: ValueCopies;
   readonly #watch: StoreWatch;
   readonly #entries: RecordEntries;
+  /** For writes that remove a range of keys, slice by slice. */
+  readonly #clearing: Change;
   readonly #pace = new BackgroundPace();
   /** A replacement's records are in another area, which becomes this one with a commit. */
   #area: number;
@@ -62,6 +61,7 @@ export class LmdbRecordStore implements RecordStore {
 
   private constructor(file: StoreFile, values: ValueCopies, watch: StoreWatch) {
     this.#file = file;
+    this.#clearing = { added: [], removed: file.sizes.sliceEntries };
     this.#values = values;
     this.#watch = watch;
     this.#entries = new RecordEntries(file, values, () => this.yieldToLoop());
@@ -81,9 +81,14 @@ export class LmdbRecordStore implements RecordStore {
     watch = UNWATCHED,
     look = PASS,
     room = SYSTEM,
+    sizes = STORE_SIZES,
   ): Promise<LmdbRecordStore> {
     const values = new ValueCopies();
-    const store = new LmdbRecordStore(await StoreFile.open(directory, values, watch, room), values, watch);
+    const store = new LmdbRecordStore(
+      await StoreFile.open(directory, values, watch, room, sizes),
+      values,
+      watch,
+    );
     try {
       await store.#takeUp(look);
     } catch (error) {
@@ -124,7 +129,7 @@ export class LmdbRecordStore implements RecordStore {
       this.#area = view.readUInt16BE(0);
       revision = view.readUInt32BE(2) * 2 ** 32 + view.readUInt32BE(6);
     }
-    await this.#writing(CLEARING, async () => {
+    await this.#writing(this.#clearing, async () => {
       await this.#removeKeys(recordKey(0, 0, 0), recordKey(this.#area, 0, 0));
       await this.#removeKeys(recordKey(this.#area, revision + 1, 0), Buffer.of(TAG_CHUNK));
     });
@@ -140,7 +145,7 @@ export class LmdbRecordStore implements RecordStore {
       const writes = new LmdbWrites();
       let key: Uint8Array = from;
       this.#db.resetReadTxn();
-      for (key of this.#db.getKeys({ start, end, limit: SLICE_WRITES })) {
+      for (key of this.#db.getKeys({ start, end, limit: this.#file.sizes.sliceEntries })) {
         // In a damaged tree, lmdb may return removed keys again and again.
         if (Buffer.compare(key, from) < 0) throw damaged(new Error("it returns keys that were removed"));
         writes.add(this.#file.remove(key as Buffer));
@@ -220,7 +225,7 @@ export class LmdbRecordStore implements RecordStore {
     try {
       const change = {
         added: [],
-        removed: Math.max(PAGES_PER_REMOVAL * this.#needless.length, SLICE_WRITES),
+        removed: Math.max(PAGES_PER_REMOVAL * this.#needless.length, this.#file.sizes.sliceEntries),
       };
       await this.#writing(change, () => this.#tidy(batch.keepGenerations), sizeOf(added));
     } catch (error) {
@@ -290,11 +295,11 @@ export class LmdbRecordStore implements RecordStore {
 
   async replacement(mayPack = false): Promise<Replacement> {
     const area = (this.#area + 1) % AREAS;
-    await this.#writing(CLEARING, () => this.#forget(area));
+    await this.#writing(this.#clearing, () => this.#forget(area));
     return new LmdbReplacement(area, mayPack, {
       file: this.#file,
       pause: () => this.yieldToLoop(),
-      forget: () => this.#writing(CLEARING, () => this.#forget(area)),
+      forget: () => this.#writing(this.#clearing, () => this.#forget(area)),
     });
   }
 

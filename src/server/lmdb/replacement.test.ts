@@ -3,10 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { isNoSpace, noSpace } from "../../base/no-space.js";
+import { STORE_SIZES } from "../kv/sizes.js";
 import { mainOf } from "./keys.js";
 import { LmdbReplacement } from "./replacement.js";
 
-const BATCH = 4 << 20;
+const BATCH = STORE_SIZES.batchBytes;
 const record = (main: number, length = BATCH) => ({ main, sub: 0, sealed: Buffer.alloc(length, main) });
 
 /** Each write waits until the test ends it, and only then looks at its values. */
@@ -15,6 +16,7 @@ function slow() {
   const ends: ((error?: Error) => void)[] = [];
   const replacement = new LmdbReplacement(1, false, {
     file: {
+      sizes: STORE_SIZES,
       writing: (_, write) =>
         new Promise((resolve, reject) => ends.push((error) => (error ? reject(error) : resolve(write())))),
       async put(key, value) {

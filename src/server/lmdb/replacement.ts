@@ -3,22 +3,21 @@
 import { isNoSpace } from "../../base/no-space.js";
 import { encodePack, packEnd, recordsIn } from "../kv/records/pack.js";
 import type { Replacement, StoredEntry } from "../kv/records/record-store.js";
+import type { StoreSizes } from "../kv/sizes.js";
 import { packKey, recordKey } from "./keys.js";
 import type { StoreFile } from "./store-file.js";
 import { LmdbWrites } from "./writes.js";
-
-/** A write takes about as long for a few records as for many. */
-const BATCH_BYTES = 4 << 20;
-/** Room for the records that complete a batch. */
-const SPARE_BYTES = 1 << 20;
-/** Entries written between two pauses: about 2 ms. */
-const SLICE_PUTS = 1_000;
 
 /** Its values share a buffer, because as much garbage as the snapshot is long would take long to collect. */
 class Batch {
   entries: StoredEntry[] = [];
   bytes = 0;
-  readonly #memory = Buffer.allocUnsafeSlow(BATCH_BYTES + SPARE_BYTES).buffer;
+  readonly #memory: ArrayBufferLike;
+
+  /** It has room for the slice of records that completes it. */
+  constructor({ batchBytes, sliceBytes }: StoreSizes) {
+    this.#memory = Buffer.allocUnsafeSlow(batchBytes + sliceBytes).buffer;
+  }
 
   allocate(length: number): Uint8Array {
     const at = this.bytes;
@@ -30,7 +29,7 @@ class Batch {
 }
 
 export interface ReplacementPorts {
-  readonly file: Pick<StoreFile, "writing" | "put" | "answered">;
+  readonly file: Pick<StoreFile, "writing" | "put" | "answered" | "sizes">;
   pause(): Promise<void>;
   /** Removes everything from the area. */
   forget(): Promise<void>;
@@ -40,8 +39,8 @@ export class LmdbReplacement implements Replacement {
   readonly area: number;
   readonly #mayPack: boolean;
   readonly #ports: ReplacementPorts;
-  #filling = new Batch();
-  #other = new Batch();
+  #filling: Batch;
+  #other: Batch;
   /** The write of the other batch. */
   #written: Promise<void> = Promise.resolve();
 
@@ -49,13 +48,16 @@ export class LmdbReplacement implements Replacement {
     this.area = area;
     this.#mayPack = mayPack;
     this.#ports = ports;
+    this.#filling = new Batch(ports.file.sizes);
+    this.#other = new Batch(ports.file.sizes);
   }
 
   async load(entries: readonly StoredEntry[], hasMore = false): Promise<void> {
+    const { packRecords, batchBytes } = this.#ports.file.sizes;
     const batch = this.#filling;
     const records: readonly StoredEntry[] = this.#mayPack ? entries : entries.flatMap(recordsIn);
     for (let from = 0, to = 0; from < records.length; from = to) {
-      to = this.#mayPack ? packEnd(records, from) : from + 1;
+      to = this.#mayPack ? packEnd(records, from, packRecords) : from + 1;
       const last = records[to - 1]!;
       const isNewPack = to - from > 1;
       const sealed = isNewPack
@@ -69,7 +71,7 @@ export class LmdbReplacement implements Replacement {
         isPack: isNewPack || last.isPack === true,
       });
     }
-    if (hasMore && batch.bytes < BATCH_BYTES) return;
+    if (hasMore && batch.bytes < batchBytes) return;
     await this.#written;
     this.#filling = this.#other;
     this.#other = batch;
@@ -85,7 +87,7 @@ export class LmdbReplacement implements Replacement {
     await file.writing({ added: entries, removed: 0 }, async () => {
       const writes = new LmdbWrites();
       for (const [i, { main, sub, sealed, isPack }] of entries.entries()) {
-        if (i > 0 && i % SLICE_PUTS === 0) await pause();
+        if (i > 0 && i % file.sizes.sliceEntries === 0) await pause();
         writes.add(file.put((isPack ? packKey : recordKey)(this.area, main, sub), sealed));
       }
       await file.answered(writes.done());

@@ -12,6 +12,7 @@ import fs, {
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { checkpointing } from "../../../test/support/checkpointing.js";
 import { pretendPlatform } from "../../../test/support/platform.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { isNoSpace, noSpace } from "../../base/no-space.js";
@@ -23,7 +24,7 @@ import type { Allocate } from "./growth.js";
 import { type KvOpening, openKv } from "./kv-opening.js";
 
 const MIB = 2 ** 20;
-const PACE = { records: 500, keys: 200, keysPerRecord: 0, chunkKeys: 50 };
+const PACE = checkpointing(500, 200, 0, 50);
 
 /** A machine on lmdb, and one in memory that gets the same commands. */
 class Twins {
@@ -54,7 +55,7 @@ class Twins {
   }
 
   async open(room: Partial<KvOpening> = {}): Promise<void> {
-    this.machine = await openKv(this.dataDir, { isAlone: false, pace: PACE, tell: assert.fail, ...room });
+    this.machine = await openKv(this.dataDir, { isAlone: false, sizes: PACE, tell: assert.fail, ...room });
   }
 
   apply(...commands: KvCommand[]): void {

@@ -7,6 +7,7 @@ import type { Database } from "lmdb";
 import { isNoSpace, noSpace } from "../../base/no-space.js";
 import { StateClosed } from "../../library/machine/machine.js";
 import { StoreCorrupt } from "../kv/records/record-store.js";
+import type { StoreSizes } from "../kv/sizes.js";
 import { EntryCopy } from "./entry-copy.js";
 import { Environment } from "./environment.js";
 import { assertIsLmdb } from "./file.js";
@@ -39,6 +40,7 @@ export type ReadDatabase = Pick<
 >;
 
 export class StoreFile {
+  readonly sizes: StoreSizes;
   readonly #directory: string;
   readonly #values: ValueCopies;
   readonly #watch: StoreWatch;
@@ -56,12 +58,14 @@ export class StoreFile {
     values: ValueCopies,
     watch: StoreWatch,
     room: RoomSource,
+    sizes: StoreSizes,
     environment: Environment,
   ) {
     this.#directory = directory;
     this.#values = values;
     this.#watch = watch;
     this.#room = room;
+    this.sizes = sizes;
     this.#environment = environment;
   }
 
@@ -70,9 +74,10 @@ export class StoreFile {
     values: ValueCopies,
     watch: StoreWatch,
     room: RoomSource,
+    sizes: StoreSizes,
   ): Promise<StoreFile> {
     const environment = await Environment.open(directory, await assertIsLmdb(directory), values, room);
-    return new StoreFile(directory, values, watch, room, environment);
+    return new StoreFile(directory, values, watch, room, sizes, environment);
   }
 
   /** It may be another one after any pause, except during `writing`. */
@@ -194,7 +199,7 @@ export class StoreFile {
       await removeCopy(this.#directory);
       const opened = await Environment.open(folder, old.extent().inUse, this.#values, this.#room);
       next = opened;
-      const copy = new EntryCopy(old, opened, this.#values, this.#watch);
+      const copy = new EntryCopy(old, opened, this.#values, this.#watch, this.sizes);
       this.#copy = copy;
       while (this.#environment === old) {
         await this.#turns.alone(async () => {

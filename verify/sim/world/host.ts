@@ -15,6 +15,7 @@ import { LeaseTimes } from "../../../src/server/kv/expiry/lease-times.js";
 import { KvMachine } from "../../../src/server/kv/machine.js";
 import { decodeHead } from "../../../src/server/kv/persistence/head.js";
 import { MemoryMedium, MemoryRecordStore } from "../../../src/server/kv/records/memory-record-store.js";
+import { STORE_SIZES } from "../../../src/server/kv/sizes.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../../src/server/kv/state/commands.js";
 import type { Watches } from "../../../src/server/kv/watch/watches.js";
 import type { EventQueue } from "../../../src/testing/virtual/event-queue.js";
@@ -32,11 +33,16 @@ import { SimDisk } from "./disk.js";
 import type { InstalledRelease } from "./installed-release.js";
 
 /** Small checkpoints of the key index, so that a run has several, each in several parts. */
-const CHECKPOINTS = { records: 40, keys: 4, keysPerRecord: 4, chunkKeys: 3 };
+const CHECKPOINTS = {
+  checkpointRecords: 40,
+  checkpointKeys: 4,
+  checkpointKeysPerRecord: 4,
+  checkpointChunkKeys: 3,
+};
 /** Short enough for the leases of this world, which last a second or two. */
 const LEASE_CHECKPOINT_MS = 300;
 /** Replicas pause at different places: after every key, after a few, and only where a server would. */
-const SLICES = [undefined, 1, 50];
+const SLICES = [STORE_SIZES.commandBudget, 1, 50];
 
 const SNAPSHOT = "snapshot-";
 
@@ -216,7 +222,10 @@ export class Host {
             new InvariantBroken(`role: ${this.id} starts as ${isWitness ? "" : "no "}witness`),
           );
         if (isWitness) return { disk, machine: new WitnessMachine(), release: async () => {} };
-        const machine = await KvMachine.open(store, CHECKPOINTS, SLICES[this.id % SLICES.length]);
+        const machine = await KvMachine.open(store, {
+          ...CHECKPOINTS,
+          commandBudget: SLICES[this.id % SLICES.length]!,
+        });
         const watched = new WatchedMachine(machine, this.id, executions, isVolatile, {
           onUse: () => life.mayAnswer(),
           onRestored: () => this.onRestored(),

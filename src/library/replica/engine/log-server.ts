@@ -4,12 +4,10 @@ import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { ChosenEntry } from "../../../paxos/terms/message.js";
 import type { Network } from "../ports.js";
 
-/** How many bytes one answer has at most, except for a single larger value. */
-const SERVE_BYTES = 1 << 20;
-
 export interface LogServerPorts {
   readonly network: Pick<Network, "send">;
-  readChosen(fromSlot: Slot, maxBytes: number): Promise<ChosenEntry[]>;
+  /** The values for one answer. */
+  readChosen(fromSlot: Slot): Promise<ChosenEntry[]>;
   onFault(text: string): void;
 }
 
@@ -28,7 +26,7 @@ export class LogServer {
   serve(to: ReplicaId, fromSlot: Slot): void {
     if (this.#serving.has(to)) return;
     this.#serving.add(to);
-    this.#ports.readChosen(fromSlot, SERVE_BYTES).then(
+    this.#ports.readChosen(fromSlot).then(
       (entries) => {
         this.#serving.delete(to);
         if (entries.length > 0 && !this.#isStopped) {

@@ -36,6 +36,7 @@ import { type Fence, readFence } from "../health/fence-file.js";
 import { Ousted, readOusting } from "../health/ousted-file.js";
 import type { OwnPlace } from "../own-place.js";
 import type { Clock, Identity } from "../ports.js";
+import type { ReplicaSizes } from "../sizes.js";
 import { SnapshotFiles } from "../snapshots/files.js";
 import { checkFormats } from "../snapshots/heads.js";
 import { Committer } from "../state/committer.js";
@@ -99,6 +100,7 @@ export interface OpeningOptions<R> extends OwnPlace {
   /** Size of a log file. Default: 16 MiB. */
   readonly segmentBytes?: number | undefined;
   readonly snapshotBytes?: number | undefined;
+  readonly sizes?: ReplicaSizes | undefined;
   readonly heartbeatMs: number;
   readonly knownVersion?: number | undefined;
   readonly timeSync?: WalOptions["timeSync"];
@@ -380,6 +382,7 @@ function machineSide<C, R, Q, A>(
     // A witness has no state to compare.
     digestInterval: witness === undefined ? cluster.digestInterval : 0,
     isCopying,
+    sizes: options.sizes,
     replies,
     readChosen: (fromSlot, maxBytes) => wal.readChosen(fromSlot, maxBytes),
     now: () => clock.now(),

@@ -1,13 +1,14 @@
 // What the engine of a replica is made of, and what it tells its owner.
 
 import type { LeaderOptions } from "../../../paxos/cluster/roster.js";
-import type { PaxosOptions } from "../../../paxos/roles/state.js";
+import type { CoreOptions } from "../../../paxos/roles/state.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { GivenSettings } from "../../wal/identity.js";
 import type { WalOptions } from "../../wal/wal-options.js";
 import type { About, CheckAddress } from "../members/requests.js";
 import type { OwnPlace, PlaceFinder } from "../own-place.js";
 import type { Clock, FaultEvents, Network } from "../ports.js";
+import type { ReplicaSizes } from "../sizes.js";
 import type { Core } from "./command-path.js";
 import type { OpenStorage } from "./open-directory.js";
 
@@ -35,7 +36,7 @@ export interface EngineOptions<C, R, Q, A> extends OwnPlace, ServerOptions {
   readonly clock: Clock;
   /** Random bytes as hex digits, two for each. */
   readonly randomHex: (bytes: number) => string;
-  readonly makeCore: (options: PaxosOptions) => Core;
+  readonly makeCore: (options: CoreOptions) => Core;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   /** Measures the syncs of the log, as `WalOptions` has it. */
@@ -46,6 +47,8 @@ export interface EngineOptions<C, R, Q, A> extends OwnPlace, ServerOptions {
   readonly tailBytes?: number;
   /** A volatile machine is written to a snapshot after so many bytes of commands, or as many as it has; 32 MiB. */
   readonly snapshotBytes?: number;
+  /** For searches. Default: `REPLICA_SIZES`. */
+  readonly sizes?: ReplicaSizes | undefined;
   /** For tests: the newest protocol version that this program claims to know. Default: `PROTOCOL_VERSION`. */
   readonly knownVersion?: number | undefined;
 }

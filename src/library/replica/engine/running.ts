@@ -10,6 +10,7 @@ import type { Notice } from "../../../paxos/terms/outbox.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
+import { REPLICA_SIZES } from "../sizes.js";
 import type { StateSnapshot } from "../status.js";
 import { type AppliedListener, CommandPath, type Core } from "./command-path.js";
 import { Divergence } from "./divergence.js";
@@ -102,6 +103,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
       post: (event) => path.post(event),
       refuseAll: (reason) => this.#refuseAll(reason),
     });
+    const { sizes = REPLICA_SIZES } = options;
     const tailBytes = options.tailBytes ?? TAIL_SEGMENTS * (options.segmentBytes ?? SEGMENT_BYTES);
     const { witness } = opened.held;
     this.#keeper =
@@ -128,6 +130,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     this.#transfer = new StateTransfer(opened, {
       clock,
       network,
+      sizes,
       tailBytes: witness === undefined ? tailBytes : 0,
       keep: (info) => this.#keeper!.keep(info),
       post: (event) => path.post(event),
@@ -143,7 +146,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     });
     this.#logServer = new LogServer({
       network,
-      readChosen: (fromSlot, maxBytes) => wal.readChosen(fromSlot, maxBytes),
+      readChosen: (fromSlot) => wal.readChosen(fromSlot, sizes.catchUpBytes),
       onFault: (text) => events.onFault(text),
     });
     this.reconciler = new MembershipReconciler(joined, core, path);
@@ -439,5 +442,6 @@ function makeCore<C, R, Q, A>({ surroundings, opened }: Joining<C, R, Q, A>): Co
     now: clock.now(),
     heartbeatMs,
     electionMs,
+    sizes: surroundings.options.sizes ?? REPLICA_SIZES,
   });
 }

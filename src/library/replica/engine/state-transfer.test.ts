@@ -6,6 +6,7 @@ import { noSpace } from "../../../base/no-space.js";
 import { Sessions } from "../../../paxos/cluster/sessions.js";
 import { DiskSpace } from "../../wal/disk-space.js";
 import type { SnapshotMessage } from "../../wire/snapshot-messages.js";
+import { REPLICA_SIZES } from "../sizes.js";
 import { SnapshotFiles } from "../snapshots/files.js";
 import { SECTOR } from "../snapshots/format.js";
 import { encodeMeta } from "../state/meta.js";
@@ -114,6 +115,7 @@ async function fixture(compactedUpTo = 0, isReceived = false) {
   const transfer = new StateTransfer(opened, {
     clock: { now: () => time.now } as never,
     network: { send: (_to, message) => void sent.push(message as SnapshotMessage) },
+    sizes: REPLICA_SIZES,
     tailBytes: 64,
     linked: () => [2],
     post: (event) => {

@@ -10,6 +10,7 @@ import type { SnapshotMessage } from "../../wire/snapshot-messages.js";
 import { Unavailable } from "../calls/errors.js";
 import { Scrubber } from "../health/scrubber.js";
 import type { Clock, Network } from "../ports.js";
+import type { ReplicaSizes } from "../sizes.js";
 import type { SnapshotInfo } from "../snapshots/format.js";
 import { install } from "../snapshots/installing.js";
 import { SnapshotReceiver } from "../snapshots/receiver.js";
@@ -27,6 +28,7 @@ export interface StateTransferPorts {
   readonly network: Pick<Network, "send">;
   /** Bytes of log that stay, for replicas that were away for a while. */
   readonly tailBytes: number;
+  readonly sizes: ReplicaSizes;
   post(event: Event): void;
   /** Replicas that can be asked. */
   linked(): readonly ReplicaId[];
@@ -69,6 +71,7 @@ export class StateTransfer<C, R, Q, A> {
     this.#scrubber = new Scrubber({
       durable: held.durable,
       log: wal,
+      sizes: ports.sizes,
       checkFiles: () => this.#checkFiles(),
       appliedUpTo: () => executor.appliedUpTo,
       isBusy: () => this.#isStopped || executor.isReplacing,
@@ -86,6 +89,7 @@ export class StateTransfer<C, R, Q, A> {
     const isOfCommit = held.durable.snapshotsLastCommit === true;
     this.#sender = new SnapshotSender({
       ...common,
+      sizes: ports.sizes,
       areMachines: held.isSnapshotted,
       compactedUpTo: () => wal.compactedUpTo,
       appliedUpTo: () => (isOfCommit ? committer.heldUpTo : executor.appliedUpTo),

@@ -4,6 +4,7 @@
 
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { DurableState } from "../../machine/machine.js";
+import { REPLICA_SIZES, type ReplicaSizes } from "../sizes.js";
 
 const PASS_MS = 12 * 3_600_000;
 /** A start has better things to do. */
@@ -11,8 +12,6 @@ const FIRST_AFTER_MS = 60_000;
 const SLICE_MS = 2;
 /** Between two slices, however much there is. */
 const LEAST_PAUSE_MS = 20;
-/** Checking so many bytes takes a slice. */
-const LOG_SLICE_BYTES = 256 << 10;
 const NEVER = Number.POSITIVE_INFINITY;
 
 export interface ScrubbedLog {
@@ -24,6 +23,7 @@ export interface ScrubbedLog {
 export interface ScrubberPorts {
   readonly durable: DurableState;
   readonly log: ScrubbedLog;
+  readonly sizes?: ReplicaSizes;
   /** What only a start reads: what of it is damaged is made good, and told. Once a pass. */
   checkFiles(): Promise<void>;
   /** Values of higher slots are still in use. */
@@ -112,7 +112,7 @@ export class Scrubber {
     this.#isReadingLog = true;
     const before = isBegin ? checkFiles() : Promise.resolve();
     this.#step = before
-      .then(() => log.check(this.#nextSlot, upTo, LOG_SLICE_BYTES))
+      .then(() => log.check(this.#nextSlot, upTo, (this.#ports.sizes ?? REPLICA_SIZES).scrubBytes))
       .then(
         ({ next, bytes }) => {
           this.#isReadingLog = false;

@@ -7,14 +7,13 @@ import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
 import type { SnapshotRequestMessage } from "../../wire/snapshot-messages.js";
 import { Unavailable } from "../calls/errors.js";
+import { REPLICA_SIZES, type ReplicaSizes } from "../sizes.js";
 import type { StateSnapshot } from "../status.js";
 import { SnapshotCheck } from "./check.js";
 import type { SnapshotFiles } from "./files.js";
 import { isSame, type SnapshotInfo } from "./format.js";
 import { PiecePace } from "./piece-pace.js";
 
-/** Longest piece. Commands and heartbeats get through between pieces. */
-const PIECE_BYTES = 256 << 10;
 /** If nobody has requested a snapshot for so long, neither it nor the log after it is needed any more. */
 const KEPT_MS = 60_000;
 /** How often to check whether old snapshots that are being fetched take space that something else needs. */
@@ -32,6 +31,7 @@ export interface Captured {
 
 export interface SnapshotSenderPorts {
   readonly files: SnapshotFiles;
+  readonly sizes?: ReplicaSizes;
   /** The snapshots are the durable state of the machine, which writes and deletes them itself. */
   readonly areMachines: boolean;
   /** The log no longer has the slots up to this one. An older snapshot is of no use. */
@@ -60,6 +60,7 @@ export interface SnapshotSenderPorts {
 
 export class SnapshotSender {
   readonly #ports: SnapshotSenderPorts;
+  readonly #pieceBytes: number;
   /** When the snapshot of a slot was last offered or requested. */
   readonly #usedAt: Map<Slot, number>;
   /**
@@ -89,6 +90,7 @@ export class SnapshotSender {
 
   constructor(ports: SnapshotSenderPorts) {
     this.#ports = ports;
+    this.#pieceBytes = (ports.sizes ?? REPLICA_SIZES).pieceBytes;
     this.#usedAt = new Map();
     this.#fetched = new Map();
     this.#lookAt = NEVER;
@@ -246,7 +248,7 @@ export class SnapshotSender {
   async *#piecesOf(info: SnapshotInfo, areLent: boolean): AsyncGenerator<Uint8Array> {
     const { files, now } = this.#ports;
     let left = info.bytes;
-    for await (const piece of files.pieces(info, PIECE_BYTES, areLent)) {
+    for await (const piece of files.pieces(info, this.#pieceBytes, areLent)) {
       // If the reader is so slow that the file has been deleted, it can still read the open file.
       if (this.#usedAt.has(info.slot)) this.#usedAt.set(info.slot, now());
       left -= piece.length;
@@ -335,7 +337,7 @@ export class SnapshotSender {
     const { files, now, isTrusted } = this.#ports;
     const { slot, bytes, sum } = message;
     const info = { slot, bytes, sum };
-    const pace = this.#paces.get(from) ?? new PiecePace(PIECE_BYTES);
+    const pace = this.#paces.get(from) ?? new PiecePace(this.#pieceBytes);
     this.#paces.set(from, pace);
     let offset = message.offset;
     let length = pace.next(info, offset, now());

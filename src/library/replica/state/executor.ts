@@ -19,14 +19,12 @@ import { APPLY_IS_ASYNC, handleRejectionsIn, isPromise } from "../../machine/syn
 import { releaseTooOld } from "../../wal/data-directory-error.js";
 import { releaseOf } from "../../wire/handshake.js";
 import { CommandRefused } from "../calls/errors.js";
+import { REPLICA_SIZES, type ReplicaSizes } from "../sizes.js";
 import { Digesting } from "./digesting.js";
 import { encodeMeta, membershipsWith, type NotedDigest, periodsOf, type StateMeta } from "./meta.js";
 
 /** How long `run` may take; it finishes the slot, unless the machine pauses. */
 const SLICE_MS = 5;
-/** Chosen values that wait in memory. The rest is read back from the log. */
-const QUEUE_BYTES = 64 << 20;
-const READ_BYTES = 1 << 20;
 /** Digests kept until the core takes them, as while the log is replayed. */
 const UNTOLD = 16;
 const NOTHING: readonly Event[] = [];
@@ -55,6 +53,7 @@ export interface Execution<Result> {
 
 export interface ExecutorOptions<C, R, Q, A> {
   readonly machine: StateMachine<C, R, Q, A>;
+  readonly sizes?: ReplicaSizes | undefined;
   /** Which commands have been executed; part of the state. */
   readonly sessions: Sessions;
   readonly self: ReplicaId;
@@ -80,6 +79,7 @@ export interface ExecutorOptions<C, R, Q, A> {
 
 export class Executor<C, R, Q, A> implements Execution<R> {
   readonly #options: ExecutorOptions<C, R, Q, A>;
+  readonly #sizes: ReplicaSizes;
   /** From `#next` on, the slots after `appliedUpTo`, without gaps. It may end before `chosenUpTo`. */
   #queue: ChosenEntry[];
   #next: number;
@@ -119,6 +119,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
 
   constructor(options: ExecutorOptions<C, R, Q, A>) {
     this.#options = options;
+    this.#sizes = options.sizes ?? REPLICA_SIZES;
     this.#queue = [];
     this.#next = 0;
     this.#queuedBytes = 0;
@@ -191,7 +192,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
       assert(entry.slot === this.chosenUpTo + 1, "chosen values come in slot order, without gaps (L3)");
       const follows = entry.slot === this.appliedUpTo + 1 + this.#queue.length - this.#next;
       this.chosenUpTo = entry.slot;
-      if (follows && this.#queuedBytes < QUEUE_BYTES) this.#push(entry);
+      if (follows && this.#queuedBytes < this.#sizes.queuedBytes) this.#push(entry);
     }
   }
 
@@ -268,7 +269,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   /** Fills the queue from the log. Resolves with false if nothing was found. */
   async refill(): Promise<boolean> {
     this.#isReading = true;
-    const entries = await this.#options.readChosen(this.appliedUpTo + 1, READ_BYTES);
+    const entries = await this.#options.readChosen(this.appliedUpTo + 1, this.#sizes.replayBytes);
     this.#isReading = false;
     let slot = this.appliedUpTo;
     for (const entry of entries) {

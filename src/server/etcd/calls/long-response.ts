@@ -2,8 +2,9 @@
 
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
-import { type Budget, SLICE } from "../../kv/reads/read-scheduler.js";
+import type { Budget } from "../../kv/reads/read-scheduler.js";
 import type { Steps } from "../../kv/reads/steps.js";
+import { STORE_SIZES } from "../../kv/sizes.js";
 
 /** So many bytes that are copied into new memory cost one unit of `Budget`. */
 const BYTES_PER_COST = 128;
@@ -14,14 +15,14 @@ export async function encodeLong(
   encode: (budget: Budget) => Steps<Uint8Array[]>,
   signal: CancelSignal,
 ): Promise<Uint8Array> {
-  const budget = { left: SLICE };
+  const budget = { left: STORE_SIZES.readBudget };
   const steps = joined(encode(budget), budget);
   for (;;) {
     const { done, value } = steps.next();
     if (done === true) return value;
     await new Promise<void>((resolve) => clock.soon(resolve));
     if (signal.aborted) throw signal.reason;
-    budget.left = SLICE;
+    budget.left = STORE_SIZES.readBudget;
   }
 }
 

@@ -4,10 +4,9 @@
 import type { KvCommand } from "../state/commands.js";
 import type { GrantedLease, LeaseCheckpoint, Leases } from "../state/leases.js";
 
-/** Checkpoints in one command, so that executing it takes about a millisecond. */
-const BATCH = 1_000;
-
 export interface CheckpointsPorts {
+  /** Checkpoints in one command. */
+  readonly batch: number;
   /** Whether the replica still leads with the ballot. */
   isLeading(): boolean;
   /** In the state as it is now. */
@@ -38,7 +37,7 @@ export class LeaseCheckpoints {
 
   /** Resolves when the checkpoint is in the state, or the replica leads no longer. */
   write({ id, grant }: GrantedLease, remainingMs: number): Promise<void> {
-    if (this.#open === null || this.#open.checkpoints.size === BATCH) {
+    if (this.#open === null || this.#open.checkpoints.size === this.#ports.batch) {
       const checkpoints = new Map<number, LeaseCheckpoint>();
       const before = this.#batches.at(-1)?.written ?? Promise.resolve();
       this.#open = { checkpoints, written: before.then(() => this.#propose(checkpoints)) };

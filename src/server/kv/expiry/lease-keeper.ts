@@ -3,6 +3,7 @@
 // then starts with its full TTL (F18), or with what its checkpoint says; a lease is renewed only after a quorum has
 // confirmed who leads.
 import { allKnow } from "../../../base/protocol-versions.js";
+import type { StoreSizes } from "../sizes.js";
 import { MEMBER } from "../state/accounts.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../state/commands.js";
 import type { Lease } from "../state/lease.js";
@@ -13,16 +14,12 @@ import { INTERVAL_MS, LeaseDeadlines } from "./lease-deadlines.js";
 
 /** Leases that are ended per millisecond, so that clients' commands keep most of the time. */
 const PACE = 6;
-/** Leases that one command ends at most, so that executing it takes a few milliseconds. */
-const BATCH = 1_000;
 /** While so many leases are being ended, no more are begun. */
 const MOST_IN_FLIGHT = 5_000;
 /** The pace is kept over this time: what is late by more is not made up for. */
 const LATEST_MS = 1_000;
 const PAUSE_MS = 25;
 const RETRY_MS = 50;
-/** Leases that are looked at between two pauses. */
-const SLICE = 10_000;
 /** A checkpoint is due when the next leader would add this part of the TTL to a lease, or this much time. */
 const CHECKPOINT_PART = 0.1;
 const CHECKPOINT_LATEST_MS = 300_000;
@@ -52,6 +49,7 @@ export interface LeaseReplica {
 
 /** The part of the state that has the leases: `KvMachine`. */
 export interface LeaseState {
+  readonly sizes: StoreSizes;
   readonly leases: Leases;
   /** Their clients renew them in another cluster. The migration's last step grants them anew. */
   readonly isMigrating: boolean;
@@ -108,7 +106,12 @@ export class LeaseKeeper {
       );
     const proposed: Proposed = {
       expiries: new Expiries(ballot, { isLeading, propose, exists: (lease) => state.leases.has(lease) }),
-      checkpoints: new LeaseCheckpoints(ballot, { isLeading, propose, leases: () => state.leases }),
+      checkpoints: new LeaseCheckpoints(ballot, {
+        isLeading,
+        propose,
+        leases: () => state.leases,
+        batch: state.sizes.commandLeases,
+      }),
     };
     return proposed;
   }
@@ -259,9 +262,10 @@ class Term {
 
   async #forEachLease(visit: (lease: Lease) => void): Promise<void> {
     const leases = [...this.#leases.values()];
+    const slice = this.#options.state.sizes.visitedLeases;
     for (let i = 0; i < leases.length && this.isCurrent; i += 1) {
       if (!leases[i]!.hasEnded) visit(leases[i]!);
-      if (i % SLICE === SLICE - 1) await pause(this.#options.clock, 0);
+      if (i % slice === slice - 1) await pause(this.#options.clock, 0);
     }
   }
 
@@ -304,7 +308,9 @@ class Term {
     let pacedUntil = clock.now() - PAUSE_MS;
     while (this.isCurrent) {
       pacedUntil = Math.max(pacedUntil, clock.now() - LATEST_MS);
-      const { leases, cost } = this.#takeExpired(Math.min(BATCH, PACE * (clock.now() - pacedUntil)));
+      const { leases, cost } = this.#takeExpired(
+        Math.min(this.#options.state.sizes.commandLeases, PACE * (clock.now() - pacedUntil)),
+      );
       if (leases.length === 0) break;
       pacedUntil += cost / PACE;
       void this.#expired.end(leases, !this.#hasNewCommands);

@@ -75,6 +75,7 @@ class Member {
     const { clock, state } = world;
     // The members have one state here, but each has its own view of what was replaced.
     const own = {
+      sizes: state.sizes,
       get leases() {
         return state.leases;
       },

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
+import { checkpointing } from "../../../../test/support/checkpointing.js";
 import { until } from "../../../../test/support/until.js";
 import { KvMachine } from "../machine.js";
 import { MemoryMedium, MemoryRecordStore } from "../records/memory-record-store.js";
@@ -52,12 +53,7 @@ const NO_META = new Uint8Array(0);
 
 /** Writes every key twice, not in key order, and commits a compaction of the first values. */
 async function compacting(records: MemoryRecordStore): Promise<KvMachine> {
-  const machine = await KvMachine.open(records, {
-    records: 1,
-    keys: 2 * KEYS,
-    keysPerRecord: 1,
-    chunkKeys: KEYS,
-  });
+  const machine = await KvMachine.open(records, checkpointing(1, 2 * KEYS, 1, KEYS));
   for (let i = 0; i < 2 * KEYS; i += 1) machine.apply(put(`key ${(i * 997) % KEYS}`, "value"));
   machine.apply(compact(machine.revision));
   await machine.commit(1, NO_META);

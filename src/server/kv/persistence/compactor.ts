@@ -5,14 +5,6 @@ import type { RecordStore, RevisionKey } from "../records/record-store.js";
 import { type MvccStore, NEVER_COMPACTED } from "../state/mvcc-store.js";
 import { RevisionQueue } from "./revision-queue.js";
 
-/** Keys visited, and changes dropped, between two pauses: about 0.2 ms. */
-const SLICE_KEYS = 100;
-const SLICE_CHANGES = 1_000;
-/** Deferred revisions that are looked at between two pauses. */
-const SLICE_DEFERRED = 10_000;
-/** So many revisions are collected and then removed in order, because neighbours share the pages of the store. */
-const ROUND_REMOVALS = 100_000;
-
 export class Compactor {
   readonly #store: MvccStore;
   readonly #records: RecordStore;
@@ -88,7 +80,7 @@ export class Compactor {
   defer(revisions: readonly RevisionKey[]): void {
     let last = this.#deferred.at(-1);
     for (const revision of revisions) {
-      if (last === undefined || last.length === SLICE_DEFERRED) {
+      if (last === undefined || last.length === this.#store.sizes.deferredRevisions) {
         last = [];
         this.#deferred.push(last);
       }
@@ -133,8 +125,8 @@ export class Compactor {
 
   async #pruneAll(target: number): Promise<void> {
     for (let next: string | null = ""; next !== null; ) {
-      const removed = new RevisionQueue();
-      while (next !== null && removed.size < ROUND_REMOVALS) {
+      const removed = new RevisionQueue(this.#store.sizes);
+      while (next !== null && removed.size < this.#store.sizes.roundRemovals) {
         next = this.#pruneSlice(next, target, removed);
         this.isRemoving = removed.size > 0;
         await this.#records.rest();
@@ -166,7 +158,7 @@ export class Compactor {
     const ids: number[] = [];
     let next: string | null = null;
     index.visit(start, null, (key, id) => {
-      if (keys.length === SLICE_KEYS) {
+      if (keys.length === this.#store.sizes.prunedKeys) {
         next = key;
         return false;
       }
@@ -174,7 +166,7 @@ export class Compactor {
       ids.push(id);
       return true;
     });
-    let left = SLICE_CHANGES;
+    let left = this.#store.sizes.prunedChanges;
     const deferred: RevisionKey[] = [];
     const drop = (main: number, sub: number, isTombstone: boolean): void => {
       left -= 1;

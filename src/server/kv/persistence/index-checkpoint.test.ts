@@ -2,6 +2,7 @@
 // not depend on what happens between two slices.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { checkpointing } from "../../../../test/support/checkpointing.js";
 import { latin1OfBytes } from "../../../base/latin1.js";
 import { Random } from "../../../base/random.js";
 import { KvMachine } from "../machine.js";
@@ -68,7 +69,7 @@ function told(index: KeyIndex) {
 test("a commit pauses within a key that has very many changes, and a restart finds all of them", async () => {
   const medium = new MemoryMedium();
   const records = new MemoryRecordStore(medium);
-  const pace = { records: CHANGES, keys: 4_000, keysPerRecord: 8, chunkKeys: 1_000 };
+  const pace = checkpointing(CHANGES, 4_000, 8, 1_000);
   const machine = await KvMachine.open(records, pace);
   for (const command of puts("k", CHANGES)) machine.apply(command);
   let turns = 0;

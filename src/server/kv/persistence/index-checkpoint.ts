@@ -7,10 +7,6 @@ import { NO_KEY } from "../state/key-index.js";
 import { writeLeaseId } from "../state/lease-codec.js";
 import type { MvccStore } from "../state/mvcc-store.js";
 
-/** A chunk takes no more keys once it has this many bytes. */
-const CHUNK_BYTES = 256 * 1024;
-/** Changes written between two pauses: less than 1 ms, or about 3 ms before the JIT has compiled this code. */
-const SLICE_CHANGES = 16_000;
 /** Cost of reading a record, counted in changes, and how many of its bytes cost as much as one change. */
 const RECORD_COST = 64;
 const BYTES_A_CHANGE = 64;
@@ -80,13 +76,13 @@ export class ChunkEncoder {
   step(): boolean {
     assert(this.next !== null, "a complete chunk is not continued");
     const { index } = this.#store;
-    this.#left = SLICE_CHANGES;
+    this.#left = this.#store.sizes.encodedChanges;
     if (this.#open !== null && !this.#writeChanges(this.#open, index.find(this.#open))) return false;
     const start = this.next;
     this.next = null;
     let isWhole = true;
     index.visit(start, null, (key, id) => {
-      const isFull = this.keys >= this.#maxKeys || this.#writer.length >= CHUNK_BYTES;
+      const isFull = this.keys >= this.#maxKeys || this.#writer.length >= this.#store.sizes.indexChunkBytes;
       if (isFull || this.#left <= 0) {
         isWhole = isFull;
         this.next = key;

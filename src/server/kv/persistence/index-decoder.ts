@@ -5,12 +5,12 @@ import { ByteReader } from "../../../base/bytes.js";
 import { latin1OfBytes } from "../../../base/latin1.js";
 import type { Steps } from "../reads/steps.js";
 import { StoreCorrupt } from "../records/record-store.js";
+import { STORE_SIZES } from "../sizes.js";
 import { type KeyIndex, NO_KEY } from "../state/key-index.js";
 import type { KeyMap } from "../state/key-map.js";
 import { readLeaseId } from "../state/lease-codec.js";
 
-/** Changes decoded between two pauses, about 2 ms. A key counts as `CHANGES_A_KEY`. */
-const SLICE_CHANGES = 32_000;
+/** Decoding a key takes as long as this many changes. */
 const CHANGES_A_KEY = 8;
 
 export class IndexDecoder {
@@ -28,16 +28,16 @@ export class IndexDecoder {
   }
 
   /** Adds the next chunk, in steps, because a key may have any number of changes. Throws `StoreCorrupt`. */
-  *add(body: Uint8Array): Steps<void> {
+  *add(body: Uint8Array, sizes = STORE_SIZES): Steps<void> {
     const reader = new ByteReader(body);
-    let left = SLICE_CHANGES;
+    let left = sizes.decodedChanges;
     while (!reader.atEnd && !reader.failed) {
       const id = this.#addKey(body, reader);
       left -= CHANGES_A_KEY;
       for (;;) {
         if (left <= 0) {
           yield;
-          left = SLICE_CHANGES;
+          left = sizes.decodedChanges;
         }
         const step = reader.varint();
         if (step === 0) break;

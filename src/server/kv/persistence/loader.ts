@@ -12,6 +12,7 @@ import {
   seal,
 } from "../records/record-store.js";
 import { FRESH_DIGEST } from "../records/running-digest.js";
+import { STORE_SIZES } from "../sizes.js";
 import { readAccountChange } from "../state/account-codec.js";
 import type { AccountChange } from "../state/accounts.js";
 import { ClientSessions } from "../state/client-sessions.js";
@@ -28,17 +29,13 @@ import { IndexDecoder } from "./index-decoder.js";
 import { BadSnapshot, framesOf } from "./snapshot.js";
 import { StoredStateReader } from "./stored-state-reader.js";
 
-/** Records read between two pauses: about 4 ms. */
-const SLICE_RECORDS = 500;
-
-/** Keys or bytes of a snapshot's records read between two pauses. */
-const SLICE_TAKEN = 1_000;
-const SLICE_BYTES = 1 << 20;
-
 /**
  * Loads the state from the store. This reads the whole index, but only the records that its checkpoint does not cover.
  */
-export async function loadStore(records: RecordStore): Promise<{ head: Head; store: MvccStore }> {
+export async function loadStore(
+  records: RecordStore,
+  sizes = STORE_SIZES,
+): Promise<{ head: Head; store: MvccStore }> {
   const bytes = records.head();
   const head = bytes === undefined ? FRESH_HEAD : decodeHead(bytes);
   const leases = new Leases(head.leases.lastGrant, head.leases.begun, head.leases.lastCheckpoint);
@@ -52,7 +49,7 @@ export async function loadStore(records: RecordStore): Promise<{ head: Head; sto
   for (let number = 0; number < checkpoint.chunks; number += 1) {
     const chunk = records.chunk(checkpoint.generation, number);
     if (chunk === undefined) throw new StoreCorrupt(`chunk ${number} of the index checkpoint is missing`);
-    for (const _ of decoder.add(chunk)) await records.yieldToLoop();
+    for (const _ of decoder.add(chunk, sizes)) await records.yieldToLoop();
     await records.yieldToLoop();
   }
   decoder.end();
@@ -60,7 +57,7 @@ export async function loadStore(records: RecordStore): Promise<{ head: Head; sto
   let sub = 0;
   let indexed = 0;
   while (main <= head.revision) {
-    const slice = records.scan(main, sub, SLICE_RECORDS);
+    const slice = records.scan(main, sub, sizes.loadedRecords);
     for (const record of slice) {
       // Reading a damaged store may return the same records again and again.
       if (record.main < main || (record.main === main && record.sub < sub))
@@ -87,7 +84,17 @@ export async function loadStore(records: RecordStore): Promise<{ head: Head; sto
   if (!leases.restoreKeys(leaseOfKey, index))
     throw new StoreCorrupt("a key is attached to a lease that is missing");
   const { revision, compactRevision, digest } = head;
-  const store = new MvccStore(records, index, revision, compactRevision, digest, indexed, leases, sessions);
+  const store = new MvccStore(
+    records,
+    index,
+    revision,
+    compactRevision,
+    digest,
+    indexed,
+    leases,
+    sessions,
+    sizes,
+  );
   if (!restoreLimits(store.limits, head.limits))
     throw new StoreCorrupt("the limits in the head of the store cannot be decoded");
   await loadJournal(records, head.accounts, readAccountChange, store.accounts);
@@ -134,6 +141,7 @@ export async function loadSnapshot(
   chunks: AsyncIterable<Uint8Array>,
   records: RecordStore,
   replacement: Replacement,
+  sizes = STORE_SIZES,
 ): Promise<LoadedSnapshot> {
   const index = new KeyIndex();
   const leaseOfKey = new KeyMap<bigint>();
@@ -174,13 +182,13 @@ export async function loadSnapshot(
       }
       await replacement.load(frame.records, true);
       count += frame.records.length;
-      if (sliceTaken >= SLICE_TAKEN || sliceBytes >= SLICE_BYTES) {
+      if (sliceTaken >= sizes.receivedKeys || sliceBytes >= sizes.sliceBytes) {
         await records.yieldToLoop();
         sliceTaken = 0;
         sliceBytes = 0;
       }
     } else if (frame.kind !== "end") {
-      count += await stored.add(frame, revision);
+      count += await stored.add(frame, revision, sizes);
     } else {
       stored.end();
       if (frame.count !== count)
@@ -192,7 +200,17 @@ export async function loadSnapshot(
   await replacement.load([]);
   if (!leases.restoreKeys(leaseOfKey, index))
     throw new BadSnapshot("a key is attached to a lease that is missing in the snapshot");
-  const store = new MvccStore(records, index, revision, compactRevision, digest, count, leases, sessions);
+  const store = new MvccStore(
+    records,
+    index,
+    revision,
+    compactRevision,
+    digest,
+    count,
+    leases,
+    sessions,
+    sizes,
+  );
   if (!restoreLimits(store.limits, limits)) throw new BadSnapshot("the snapshot contains invalid limits");
   for (const change of accounts) store.accounts.restore(change);
   return { store, checkpoint: stored.chunks };

@@ -2,6 +2,7 @@
 // requested. Damage to lmdb's tree makes reads skip records, which nothing else would reveal.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { checkpointing } from "../../../../test/support/checkpointing.js";
 import { KvMachine } from "../machine.js";
 import { MemoryMedium, MemoryRecordStore } from "../records/memory-record-store.js";
 import { StoreCorrupt, sealedCopy } from "../records/record-store.js";
@@ -10,8 +11,8 @@ import type { KvCommand } from "../state/commands.js";
 import { encodeHead, FRESH_HEAD } from "./head.js";
 
 /** Makes a checkpoint of the index every few records. */
-const PACE = { records: 6, keys: 100, keysPerRecord: 0, chunkKeys: 3 };
-const NEVER_CHECKPOINTED = { ...PACE, records: 1_000 };
+const PACE = checkpointing(6, 100, 0, 3);
+const NEVER_CHECKPOINTED = checkpointing(1_000, 100, 0, 3);
 
 const grant = (id: bigint): KvCommand => ({ kind: "leaseGrant", request: { ID: id, TTL: 10 } });
 

@@ -14,26 +14,6 @@ import { type Checkpoint, encodeHead, FRESH_HEAD, type Head } from "./head.js";
 import { ChunkEncoder } from "./index-checkpoint.js";
 import type { LoadedSnapshot } from "./loader.js";
 
-/** When index checkpoints are made, and how fast. Results do not depend on it. */
-export interface CheckpointPace {
-  /**
-   * A checkpoint is due when a restart would read this many records, and at least a quarter as many as there are keys.
-   */
-  readonly records: number;
-  /**
-   * Keys that a commit adds to a checkpoint in progress: `keysPerRecord` for each record of the commit, but at least
-   * `keys`.
-   */
-  readonly keys: number;
-  readonly keysPerRecord: number;
-  /** Maximum number of keys in a chunk: about 2 ms of work. */
-  readonly chunkKeys: number;
-}
-
-const PACE: CheckpointPace = { records: 200_000, keys: 4_000, keysPerRecord: 8, chunkKeys: 1_000 };
-
-/** A checkpoint is also due when about this many tombstones wait for one. */
-const CHECKPOINT_TOMBSTONES = 50_000;
 /** What an uncommitted compaction counts as in `uncommittedBytes`, so that it gets committed. */
 const COMPACTION_BYTES = 64;
 /** The same for a change of a lease, a client's session, a user or a role. */
@@ -60,7 +40,6 @@ export class RecordCommitter {
   readonly #store: MvccStore;
   compactor: Compactor;
   #head: Head;
-  readonly #pace: CheckpointPace;
   #pending: PendingCheckpoint | null = null;
   /** `MvccStore.indexed` at the base of the last checkpoint. A restart reads the records added after it. */
   #covered = 0;
@@ -70,9 +49,8 @@ export class RecordCommitter {
   /** The chunks of the checkpoint that came with that snapshot, which the next commit writes. */
   #received: Uint8Array[] = [];
 
-  constructor(records: RecordStore, store: MvccStore, head: Head, pace = PACE) {
+  constructor(records: RecordStore, store: MvccStore, head: Head) {
     this.#records = records;
-    this.#pace = pace;
     this.#store = store;
     this.#head = head;
     this.compactor = new Compactor(store, records, head.compactRevision, head.checkpoint.base);
@@ -86,7 +64,7 @@ export class RecordCommitter {
       checkpoint: { ...FRESH_HEAD.checkpoint, generation: this.#nextGeneration() },
     };
     const ofRestored = { ...head, compactRevision: FRESH_HEAD.compactRevision };
-    const next = new RecordCommitter(this.#records, store, ofRestored, this.#pace);
+    const next = new RecordCommitter(this.#records, store, ofRestored);
     next.#isReplaced = true;
     next.#received = checkpoint;
     if (checkpoint.length > 0) next.#pending = next.#newCheckpoint(store.revision, null);
@@ -131,7 +109,7 @@ export class RecordCommitter {
     assert(slot >= this.#head.slot, "commits never go back");
     if (this.compactor.failure !== null) throw this.compactor.failure;
     this.#isCommitting = true;
-    const { revision, compactRevision, overlay, index, leases, sessions, accounts } = this.#store;
+    const { revision, compactRevision, overlay, index, leases, sessions, accounts, sizes } = this.#store;
     const { lastGrant, begun, lastCheckpoint } = leases;
     const { uses } = sessions;
     const digest = this.#store.digest.lanes;
@@ -140,9 +118,15 @@ export class RecordCommitter {
     const append = overlay.beginCommit();
     const { leases: leasesBefore, sessions: sessionsBefore } = this.#head;
     const isNew = this.#isReplaced;
-    const leaseCommit = new JournalCommit(leases, writeLeaseChange, leasesBefore.journal, isNew);
-    const sessionCommit = new JournalCommit(sessions, writeSessionChange, sessionsBefore.journal, isNew);
-    const accountCommit = new JournalCommit(accounts, writeAccountChange, this.#head.accounts, isNew);
+    const leaseCommit = new JournalCommit(leases, writeLeaseChange, leasesBefore.journal, isNew, sizes);
+    const sessionCommit = new JournalCommit(
+      sessions,
+      writeSessionChange,
+      sessionsBefore.journal,
+      isNew,
+      sizes,
+    );
+    const accountCommit = new JournalCommit(accounts, writeAccountChange, this.#head.accounts, isNew, sizes);
     let remove: RevisionKey[] = [];
     let head: Head;
     let finished: Finished | null = null;
@@ -221,10 +205,11 @@ export class RecordCommitter {
       return this.#records.yieldToLoop();
     };
     for (const bytes of this.#received.splice(0)) await add(bytes);
-    let budget = Math.max(this.#pace.keys, recordsInCommit * this.#pace.keysPerRecord);
+    const { sizes } = this.#store;
+    let budget = Math.max(sizes.checkpointKeys, recordsInCommit * sizes.checkpointKeysPerRecord);
     while (budget > 0 && pending.next !== null) {
       const { next, base } = pending;
-      const encoder = new ChunkEncoder(this.#store, next, base, revision, this.#pace.chunkKeys);
+      const encoder = new ChunkEncoder(this.#store, next, base, revision, sizes.checkpointChunkKeys);
       while (!encoder.step()) await this.#records.yieldToLoop();
       pending.next = encoder.next;
       budget -= encoder.keys;
@@ -235,9 +220,9 @@ export class RecordCommitter {
 
   /** Counts records, not revisions, because a transaction can add many records at one revision. */
   #isDue(): boolean {
-    const records = this.#store.indexed - this.#covered;
-    if (records >= Math.max(this.#pace.records, this.#store.index.size / 4)) return true;
-    return this.compactor.deferredCount >= CHECKPOINT_TOMBSTONES;
+    const { indexed, index, sizes } = this.#store;
+    if (indexed - this.#covered >= Math.max(sizes.checkpointRecords, index.size / 4)) return true;
+    return this.compactor.deferredCount >= sizes.checkpointTombstones;
   }
 
   #finishedCheckpoint(): Finished | null {

@@ -1,13 +1,14 @@
 // A scrub checks everything that is on disk, however short its steps are, and while commands are executed.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { checkpointing } from "../../../../test/support/checkpointing.js";
 import { KvMachine } from "../machine.js";
 import { MemoryMedium, MemoryRecordStore } from "../records/memory-record-store.js";
 import { type RecordBatch, StoreCorrupt } from "../records/record-store.js";
 import { compact, del, put } from "../requests/requests-for-tests.js";
 import type { KvCommand } from "../state/commands.js";
 
-const PACE = { records: 30, keys: 8, keysPerRecord: 0, chunkKeys: 3 };
+const PACE = checkpointing(30, 8, 0, 3);
 const ALWAYS = () => true;
 const NEVER = () => false;
 
@@ -141,7 +142,7 @@ test("commands, commits, compactions and restored snapshots during a pass are no
 test("records that a compaction removed are not reported as lost, even if the index checkpoint has them", async () => {
   // More keys than the compactor visits in its first slice, which runs when the store is opened.
   const keys = Array.from({ length: 1_200 }, (_, i) => `key-${i}`);
-  const pace = { records: 10, keys: 5_000, keysPerRecord: 0, chunkKeys: 1_000 };
+  const pace = checkpointing(10, 5_000, 0, 1_000);
   const medium = new MemoryMedium();
   const machine = await KvMachine.open(new MemoryRecordStore(medium), pace);
   for (const value of ["old", "new"]) for (const key of keys) machine.apply(put(key, value));

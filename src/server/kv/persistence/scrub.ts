@@ -6,9 +6,6 @@ import { chunkName, headName, type RecordStore, recordName, StoreCorrupt } from 
 import type { MvccStore } from "../state/mvcc-store.js";
 import type { Head } from "./head.js";
 
-/** A step also ends after this many records, in case the clock stands still. */
-const MOST_RECORDS = 1_000;
-
 export class Scrub {
   readonly #records: RecordStore;
   readonly #store: MvccStore;
@@ -79,7 +76,7 @@ export class Scrub {
    * compactor has visited every key.
    */
   #checkKeys(isOver: () => boolean): { records: number; skipped: number; isEnd: boolean } {
-    const { index, compactRevision } = this.#store;
+    const { index, compactRevision, sizes } = this.#store;
     const first = this.#key;
     let records = 0;
     let skipped = 0;
@@ -102,12 +99,12 @@ export class Scrub {
         this.#doneSub = sub;
         this.#left -= 1;
         records += 1;
-        isStopped = records >= MOST_RECORDS || isOver();
+        isStopped = records >= sizes.scrubRecords || isOver();
         return !isStopped;
       });
       // Many keys in a row may have no records to check, so a step can end here too, but never at its first key: the
       // next step would start there again and make no progress.
-      if (records === before && key !== first) isStopped = keys >= MOST_RECORDS || isOver();
+      if (records === before && key !== first) isStopped = keys >= sizes.scrubRecords || isOver();
       if (isStopped) return false;
       keys += 1;
       skipped += this.#left;

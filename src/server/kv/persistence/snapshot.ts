@@ -9,6 +9,7 @@ import { crc32 } from "../../../base/crc32.js";
 import type { ReadChange, WriteChange } from "../records/journal.js";
 import { SEAL_BYTES, type StoredEntry } from "../records/record-store.js";
 import type { DigestLanes } from "../records/running-digest.js";
+import { STORE_SIZES } from "../sizes.js";
 import { readAccountChange, writeAccountChange } from "../state/account-codec.js";
 import type { AccountChange } from "../state/accounts.js";
 import type { SessionChange } from "../state/client-sessions.js";
@@ -39,10 +40,6 @@ const LARGEST_FRAME = 64 << 20;
 
 /** Initial size of the buffer for frames of records. It grows for larger ones. */
 const RECORDS_BYTES = 128 << 10;
-/** A frame of sessions or accounts ends when it has this length. */
-const SESSIONS_BYTES = 64 << 10;
-/** A longer chunk of the index, which has a key with very many changes, takes several frames. */
-const INDEX_BYTES = 1 << 20;
 
 /** A snapshot that cannot be installed: truncated, damaged, or in another format. Nothing has been changed. */
 export class BadSnapshot extends Error {
@@ -144,19 +141,30 @@ export function encodeHeaderFrame(
   });
 }
 
-export function encodeSessionsFrames(sessions: readonly SessionChange[]): Iterable<Uint8Array> {
-  return framesWith(KIND_SESSIONS, sessions, writeSessionChange);
+export function encodeSessionsFrames(
+  sessions: readonly SessionChange[],
+  bytes: number,
+): Iterable<Uint8Array> {
+  return framesWith(KIND_SESSIONS, sessions, writeSessionChange, bytes);
 }
 
-export function encodeAccountsFrames(accounts: readonly AccountChange[]): Iterable<Uint8Array> {
-  return framesWith(KIND_ACCOUNTS, accounts, writeAccountChange);
+export function encodeAccountsFrames(
+  accounts: readonly AccountChange[],
+  bytes: number,
+): Iterable<Uint8Array> {
+  return framesWith(KIND_ACCOUNTS, accounts, writeAccountChange, bytes);
 }
 
-function* framesWith<T>(kind: number, changes: readonly T[], write: WriteChange<T>): Iterable<Uint8Array> {
+function* framesWith<T>(
+  kind: number,
+  changes: readonly T[],
+  write: WriteChange<T>,
+  bytes: number,
+): Iterable<Uint8Array> {
   for (let at = 0; at < changes.length; ) {
     yield framed((writer) => {
       writer.u8(kind);
-      for (; at < changes.length && writer.length < SESSIONS_BYTES; at += 1) write(writer, changes[at]!);
+      for (; at < changes.length && writer.length < bytes; at += 1) write(writer, changes[at]!);
     });
   }
 }
@@ -169,12 +177,15 @@ export function encodeLeasesFrame(leases: readonly LeaseChange[]): Uint8Array {
 }
 
 /** `chunk` is one of an index checkpoint, with space for its seal. */
-export function* encodeIndexFrames(chunk: Uint8Array): Iterable<Uint8Array> {
-  for (let at = 0; at < chunk.length; at += INDEX_BYTES) {
+export function* encodeIndexFrames(
+  chunk: Uint8Array,
+  bytes = STORE_SIZES.indexFrameBytes,
+): Iterable<Uint8Array> {
+  for (let at = 0; at < chunk.length; at += bytes) {
     yield framed((writer) => {
       writer.u8(KIND_INDEX);
-      writer.u8(Number(at + INDEX_BYTES >= chunk.length));
-      writer.raw(chunk.subarray(at, at + INDEX_BYTES));
+      writer.u8(Number(at + bytes >= chunk.length));
+      writer.raw(chunk.subarray(at, at + bytes));
     });
   }
 }

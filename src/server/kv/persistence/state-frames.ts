@@ -11,17 +11,14 @@ import {
   type StoredRecord,
   unseal,
 } from "../records/record-store.js";
+import type { StoreSizes } from "../sizes.js";
 import type { MvccStore } from "../state/mvcc-store.js";
 import type { KeyCount } from "./head.js";
 import { ChunkEncoder } from "./index-checkpoint.js";
 import { encodeEndFrame, encodeIndexEndFrame, encodeIndexFrames, RecordsFrames } from "./snapshot.js";
 
-/** Keys in a chunk of the index, which is written without a pause unless they have many changes: about 2 ms. */
-const CHUNK_KEYS = 4_000;
-/** Work between two pauses, about 2 ms: a record costs 1, and fetching an entry from the store `ENTRY_COST`. */
-const SLICE_COST = 4_000;
+/** Fetching an entry from the store takes as long as copying this many records. */
 const ENTRY_COST = 4;
-const SLICE_BYTES = 1 << 20;
 
 /**
  * Only the records, which every release can read. They are those of the moment of the call; the caller must keep them
@@ -49,8 +46,8 @@ export function framesOfStore(store: MvccStore, records: SlicedRecords): AsyncIt
   const uncommitted = overlay.scan(first, 0, Number.POSITIVE_INFINITY);
   return (async function* () {
     yield* indexFrames(store, records, revision, keys);
-    const kept = await KeptRevisions.of(index, revision, compactRevision, () => records.yieldToLoop());
-    const frames = new EntryFrames(records, kept);
+    const kept = await KeptRevisions.of(store, revision, compactRevision, () => records.yieldToLoop());
+    const frames = new EntryFrames(records, kept, store.sizes);
     yield* frames.ofStore(first);
     yield* frames.of(uncommitted);
     kept.checkAllFound();
@@ -66,10 +63,16 @@ async function* indexFrames(
 ): AsyncGenerator<Uint8Array> {
   let chunks = 0;
   for (let next: string | null = ""; next !== null; chunks += 1) {
-    const encoder: ChunkEncoder = new ChunkEncoder(store, next, revision, revision, CHUNK_KEYS);
+    const encoder: ChunkEncoder = new ChunkEncoder(
+      store,
+      next,
+      revision,
+      revision,
+      store.sizes.snapshotChunkKeys,
+    );
     while (!encoder.step()) await records.yieldToLoop();
     next = encoder.next;
-    for (const frame of encodeIndexFrames(encoder.take())) {
+    for (const frame of encodeIndexFrames(encoder.take(), store.sizes.indexFrameBytes)) {
       yield frame;
       await records.yieldToLoop();
     }
@@ -81,6 +84,7 @@ async function* indexFrames(
 class EntryFrames {
   readonly #records: SlicedRecords;
   readonly #kept: KeptRevisions;
+  readonly #sizes: StoreSizes;
   readonly #frames = new RecordsFrames();
   /** The entries below this revision are done. */
   #next: RevisionKey = { main: 0, sub: 0 };
@@ -89,7 +93,8 @@ class EntryFrames {
   /** Records copied in all. */
   count = 0;
 
-  constructor(records: SlicedRecords, kept: KeptRevisions) {
+  constructor(records: SlicedRecords, kept: KeptRevisions, sizes: StoreSizes) {
+    this.#sizes = sizes;
     this.#records = records;
     this.#kept = kept;
   }
@@ -118,7 +123,7 @@ class EntryFrames {
   }
 
   get #isSliceOver(): boolean {
-    return this.#cost >= SLICE_COST || this.#frames.length >= SLICE_BYTES;
+    return this.#cost >= this.#sizes.snapshotRecords || this.#frames.length >= this.#sizes.sliceBytes;
   }
 
   async *#endSlice(): AsyncGenerator<Uint8Array> {

@@ -9,6 +9,7 @@ import {
   StoreCorrupt,
   type StoredEntry,
 } from "../records/record-store.js";
+import type { StoreSizes } from "../sizes.js";
 import type { KeyIndex } from "../state/key-index.js";
 import type { KeyMap } from "../state/key-map.js";
 import type { KeyCount } from "./head.js";
@@ -38,12 +39,12 @@ export class StoredStateReader {
   }
 
   /** `revision` is that of the snapshot. Returns the number of records in the frame. Throws `BadSnapshot`. */
-  async add(frame: StoredFrame, revision: number): Promise<number> {
+  async add(frame: StoredFrame, revision: number, sizes: StoreSizes): Promise<number> {
     const isInOrder = frame.kind === "entries" ? this.#hasIndex : !this.#hasIndex && this.#index.size === 0;
     if (!isInOrder) throw new BadSnapshot("the frames of the snapshot are out of order");
     let count = 0;
     try {
-      if (frame.kind === "index") await this.#addPiece(frame.bytes, frame.endsChunk);
+      if (frame.kind === "index") await this.#addPiece(frame.bytes, frame.endsChunk, sizes);
       else if (frame.kind === "indexEnd") this.#endIndex(frame.chunks, frame.keys);
       else for (const entry of frame.entries) count += this.#recordsIn(entry, revision);
     } catch (error) {
@@ -55,13 +56,13 @@ export class StoredStateReader {
     return count;
   }
 
-  async #addPiece(bytes: Uint8Array, endsChunk: boolean): Promise<void> {
+  async #addPiece(bytes: Uint8Array, endsChunk: boolean, sizes: StoreSizes): Promise<void> {
     this.#pieces.push(bytes);
     if (!endsChunk) return;
     const pieces = this.#pieces.splice(0);
     const chunk = pieces.length === 1 ? bytes : concatBytes(pieces);
     this.chunks.push(chunk);
-    for (const _ of this.#decoder.add(chunk.subarray(SEAL_BYTES))) await this.#pause();
+    for (const _ of this.#decoder.add(chunk.subarray(SEAL_BYTES), sizes)) await this.#pause();
   }
 
   #endIndex(chunks: number, { live, sum }: KeyCount): void {

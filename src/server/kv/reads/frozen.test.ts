@@ -6,6 +6,7 @@ import { KvMachine } from "../machine.js";
 import { MemoryRecordStore } from "../records/memory-record-store.js";
 import { StoreCorrupt } from "../records/record-store.js";
 import { compact, del, put } from "../requests/requests-for-tests.js";
+import { STORE_SIZES } from "../sizes.js";
 import { KeyIndex } from "../state/key-index.js";
 import { NEVER_COMPACTED } from "../state/mvcc-store.js";
 import { KeptRevisions } from "./kept-revisions.js";
@@ -46,7 +47,7 @@ test("a slice of the index does not end between two changes of a key in one revi
     index.delete("a", id, main, 0);
     index.put("a", main, 1);
   }
-  const kept = await KeptRevisions.of(index, last, NEVER_COMPACTED, async () => {});
+  const kept = await KeptRevisions.of({ index, sizes: STORE_SIZES }, last, NEVER_COMPACTED, async () => {});
   const ofPut = Uint8Array.of(1);
   index.forEachKept(id, NEVER_COMPACTED, 0, (main, sub) => {
     kept.found(main, sub, ofPut);

@@ -6,9 +6,6 @@ import { type RecordStore, SEAL_BYTES } from "../records/record-store.js";
 import type { MvccStore } from "../state/mvcc-store.js";
 import { KeptRevisions } from "./kept-revisions.js";
 
-/** Records read between two pauses: about 2 ms. A slice also ends once it has this many bytes. */
-const SLICE_RECORDS = 400;
-const SLICE_BYTES = 1 << 20;
 /** Number of small records that may be read before the limits are checked again. */
 const MOST_AT_ONCE = 16;
 
@@ -27,7 +24,7 @@ export async function* frozenRecords(
   compactRevision: number,
   take: (main: number, sub: number, body: Uint8Array) => void,
 ): AsyncGenerator<number> {
-  const kept = await KeptRevisions.of(store.index, revision, compactRevision, () => records.yieldToLoop());
+  const kept = await KeptRevisions.of(store, revision, compactRevision, () => records.yieldToLoop());
   let taken = 0;
   const takeOne = (main: number, sub: number, body: Uint8Array) => {
     if (!kept.has(main, sub)) return;
@@ -55,6 +52,7 @@ export function readSlice(
   at: { main: number; sub: number },
   take: (main: number, sub: number, body: Uint8Array) => void,
 ): boolean {
+  const { sliceRecords, sliceBytes } = store.sizes;
   const overlayFirst = store.overlay.first;
   let count = 0;
   let bytes = 0;
@@ -73,13 +71,13 @@ export function readSlice(
       left -= 1;
       if (left > 0) return true;
       const average = bytes / count;
-      left = Math.min(MOST_AT_ONCE, Math.max(1, Math.floor((SLICE_BYTES - bytes) / average)));
-      return count < SLICE_RECORDS && bytes < SLICE_BYTES;
+      left = Math.min(MOST_AT_ONCE, sliceRecords, Math.max(1, Math.floor((sliceBytes - bytes) / average)));
+      return count < sliceRecords && bytes < sliceBytes;
     });
     if (count > 0) return true;
   }
-  for (const { main, sub, sealed } of store.overlay.scan(at.main, at.sub, SLICE_RECORDS)) {
-    if (bytes >= SLICE_BYTES) break;
+  for (const { main, sub, sealed } of store.overlay.scan(at.main, at.sub, sliceRecords)) {
+    if (bytes >= sliceBytes) break;
     moveOn(main, sub);
     bytes += sealed.length;
     take(main, sub, sealed.subarray(SEAL_BYTES));

@@ -8,10 +8,6 @@ import type { MvccStore } from "../state/mvcc-store.js";
 import { frozenRecords, type SlicedRecords } from "./frozen.js";
 import { StateHash } from "./state-hash.js";
 
-/** Leases and sessions hashed between two pauses: about 1 ms. */
-const LEASES_AT_ONCE = 4_000;
-const SESSIONS_AT_ONCE = 1_000;
-
 /** Covers the whole logical state. */
 export async function hashState(store: MvccStore, records: SlicedRecords): Promise<KvAnswer> {
   const { revision, compactRevision } = store;
@@ -24,15 +20,15 @@ export async function hashState(store: MvccStore, records: SlicedRecords): Promi
   const accounts = store.accounts.all();
   for (let i = 0; i < leases.length; i += 1) {
     hash.lease(leases[i]!);
-    if (i % LEASES_AT_ONCE === 0) await records.yieldToLoop();
+    if (i % store.sizes.sliceLeases === 0) await records.yieldToLoop();
   }
   for (let i = 0; i < sessions.length; i += 1) {
     hash.session(sessions[i]!);
-    if (i % SESSIONS_AT_ONCE === 0) await records.yieldToLoop();
+    if (i % store.sizes.sliceSessions === 0) await records.yieldToLoop();
   }
   for (let i = 0; i < accounts.length; i += 1) {
     hash.bytes(encodeAccountChange(accounts[i]!));
-    if (i % SESSIONS_AT_ONCE === 0) await records.yieldToLoop();
+    if (i % store.sizes.sliceSessions === 0) await records.yieldToLoop();
   }
   const take = (main: number, sub: number, body: Uint8Array): void => {
     hash.number(main);

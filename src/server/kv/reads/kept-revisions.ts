@@ -1,13 +1,11 @@
 // The revisions of the records that make up the state at one revision, according to the index. A read of the whole
 // state uses them to leave out compacted records that have not been removed yet, and to detect missing ones.
 import { StoreCorrupt } from "../records/record-store.js";
-import { type KeyIndex, mixOf } from "../state/key-index.js";
+import { mixOf } from "../state/key-index.js";
+import type { MvccStore } from "../state/mvcc-store.js";
 import { isTombstone, outlinesOf } from "../state/record.js";
 
-/**
- * Work on the index between two pauses, about 2 ms: a key with one change costs `CHANGES_A_KEY`, each further change 1.
- */
-const SLICE_CHANGES = 64_000;
+/** A key with one change takes as long as this many further changes. */
 const CHANGES_A_KEY = 16;
 /** No record has this main revision. */
 const FREE = 0;
@@ -34,7 +32,7 @@ export class KeptRevisions {
 
   /** Of the state at `revision`, compacted at `compactRevision`. The caller must keep both from being pruned. */
   static async of(
-    index: KeyIndex,
+    { index, sizes }: Pick<MvccStore, "index" | "sizes">,
     revision: number,
     compactRevision: number,
     pause: () => Promise<void>,
@@ -55,7 +53,7 @@ export class KeptRevisions {
     let next: string | null = "";
     while (next !== null) {
       const start: string = next;
-      left = SLICE_CHANGES;
+      left = sizes.keptChanges;
       next = null;
       index.visit(start, null, (key, id) => {
         // If the last slice stopped within the changes of `start`, this one continues there.

@@ -7,8 +7,7 @@ import type { MvccStore } from "../state/mvcc-store.js";
 import type { SlicedRecords } from "./frozen.js";
 import { costOfRecord } from "./steps.js";
 
-/** Work between two pauses, about 2 ms, in the unit of `Budget`, and the cost of a key whose records are not read. */
-const SLICE = 20_000;
+/** In the unit of `Budget`: to count a key whose records are not read. */
 const KEY_COST = 2;
 
 /** The caller must keep the compacted revision from being pruned. Throws `StoreCorrupt`. */
@@ -60,7 +59,7 @@ export async function countLiveBytes(store: MvccStore, records: SlicedRecords): 
 
   do {
     await records.yieldToLoop();
-    left = SLICE;
+    left = store.sizes.liveBytesBudget;
     isCut = false;
     index.visit(key, null, visit);
   } while (isCut);

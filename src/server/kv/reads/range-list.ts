@@ -20,11 +20,8 @@ import { RECORD_COST } from "./range.js";
 import type { Budget } from "./read-scheduler.js";
 import type { Steps } from "./steps.js";
 
-/** A piece ends with the key that makes it this long. It then still fits into the buffer, and into one socket write. */
-const PIECE_BYTES = 224 << 10;
+/** Enough for a piece, with the key that ends it. */
 const BUFFER_BYTES = 256 << 10;
-/** What follows the first piece has to be measured, which for keys without values takes as long as encoding them. */
-const FIRST_KEYS_BYTES = 2 << 20;
 /** Room before a piece for the tag and the length that make it a field of a `RangeStreamResponse`. */
 const HEADROOM = 6;
 const TAG = { rangeResponse: 0x0a, kvs: 0x12 } as const;
@@ -127,7 +124,8 @@ export class RangeList {
       this.#left = countOnly ? 0 : this.more ? limit : this.count;
     }
     const announces = !this.hasBegun && !this.#isStream;
-    const bytes = announces && this.request.keysOnly ? FIRST_KEYS_BYTES : PIECE_BYTES;
+    const bytes =
+      announces && this.request.keysOnly ? store.sizes.listFirstKeysBytes : store.sizes.listPieceBytes;
     const end = this.#left === 0 ? HEADROOM : yield* this.#fill(store, budget, bytes);
     if (announces)
       this.length = end - HEADROOM + (this.#left === 0 ? 0 : yield* this.#measure(store, budget));

@@ -2,7 +2,10 @@
 // cancelled read stops.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Budget, ReadScheduler, SLICE } from "./read-scheduler.js";
+import { STORE_SIZES } from "../sizes.js";
+import { type Budget, ReadScheduler } from "./read-scheduler.js";
+
+const SLICE = STORE_SIZES.readBudget;
 
 /** A read with a fixed total cost. */
 class Work {

@@ -2,16 +2,13 @@
 // heartbeats, commands and single-key reads are never delayed by more. Rules: short reads go before long ones;
 // only a few long reads run at a time, and the others hold no memory; a cancelled read stops at once.
 import type { CancelSignal } from "../../../base/cancel.js";
+import { STORE_SIZES, type StoreSizes } from "../sizes.js";
 
 /** What a read may still spend before it has to pause. One unit is the time to step over a key, about 0.1 us. */
 export interface Budget {
   left: number;
 }
 
-/** Per turn of the event loop, once for new reads and once for long ones: about 1 ms each. */
-export const SLICE = 10_000;
-/** A read that needs more, about a hundred records, counts as long. */
-const SHORT = 2_000;
 /** Long reads that run at the same time and share a slice. */
 const LONG_AT_ONCE = 8;
 
@@ -28,6 +25,7 @@ interface Waiting {
 
 export class ReadScheduler {
   readonly #yieldToLoop: () => Promise<void>;
+  readonly #sizes: StoreSizes;
   readonly #budget: Budget = { left: 0 };
   readonly #untried = new Set<Waiting>();
   /** In order of arrival; only the first `LONG_AT_ONCE` have started. */
@@ -35,7 +33,8 @@ export class ReadScheduler {
   #isScheduled = false;
 
   /** `yieldToLoop` resolves once other pending work has had a chance to run. */
-  constructor(yieldToLoop: () => Promise<void>) {
+  constructor(yieldToLoop: () => Promise<void>, sizes = STORE_SIZES) {
+    this.#sizes = sizes;
     this.#yieldToLoop = yieldToLoop;
   }
 
@@ -77,10 +76,10 @@ export class ReadScheduler {
   }
 
   #tryNew(): void {
-    let left = SLICE;
+    let left = this.#sizes.readBudget;
     for (const waiting of this.#untried) {
       if (left <= 0) return;
-      left -= this.#step(waiting, SHORT);
+      left -= this.#step(waiting, this.#sizes.shortReadBudget);
       if (!this.#untried.delete(waiting)) continue;
       if (this.#long.size >= LONG_AT_ONCE) end(waiting);
       this.#long.add(waiting);
@@ -89,7 +88,7 @@ export class ReadScheduler {
 
   #goOn(): void {
     let turns = Math.min(this.#long.size, LONG_AT_ONCE);
-    const share = SLICE / turns;
+    const share = this.#sizes.readBudget / turns;
     for (const waiting of this.#long) {
       if (turns === 0) return;
       turns -= 1;

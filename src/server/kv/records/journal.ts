@@ -2,6 +2,7 @@
 // changed. When most of that is outdated, a commit writes everything again, under another generation. Rule: no chunk
 // that a durable head counts is overwritten, because a crash could leave the new chunk with the old head.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import type { StoreSizes } from "../sizes.js";
 import { type CheckpointChunk, chunkName, type RecordStore, StoreCorrupt, seal } from "./record-store.js";
 
 /** Where the journal is. */
@@ -31,11 +32,6 @@ export type WriteChange<Change> = (writer: ByteWriter, change: Change) => void;
 /** What it returns means nothing if the reader has failed. */
 export type ReadChange<Change> = (reader: ByteReader) => Change;
 
-/** A chunk ends when it has this length: about 1 ms of work. */
-const CHUNK_BYTES = 64 << 10;
-/** A journal is not written again before this much of it is outdated. */
-const LEAST_OUTDATED = 64 << 10;
-
 /** What one commit adds to the journal. */
 export interface JournalEntry {
   readonly place: JournalPlace;
@@ -49,6 +45,7 @@ export class JournalCommit<Change> {
   readonly #place: JournalPlace;
   readonly #taken: readonly Change[];
   readonly #written: readonly Change[];
+  readonly #chunkBytes: number;
 
   /** `isReplaced`: the journal belongs to another state. */
   constructor(
@@ -56,12 +53,14 @@ export class JournalCommit<Change> {
     write: WriteChange<Change>,
     before: JournalPlace,
     isReplaced: boolean,
+    sizes: StoreSizes,
   ) {
+    this.#chunkBytes = sizes.journalChunkBytes;
     this.#state = state;
     this.#write = write;
     this.#taken = state.takeUncommitted();
     const outdated = before.bytes - state.journalBytes;
-    const isRewrite = isReplaced || outdated > Math.max(LEAST_OUTDATED, state.journalBytes);
+    const isRewrite = isReplaced || outdated > Math.max(sizes.journalOutdatedBytes, state.journalBytes);
     this.#place = isRewrite ? { generation: before.generation + 1, chunks: 0, bytes: 0 } : before;
     this.#written = isRewrite ? [...state.all()] : this.#taken;
   }
@@ -75,7 +74,7 @@ export class JournalCommit<Change> {
       const writer = ByteWriter.forShort();
       // For the seal.
       writer.u32(0);
-      for (; at < this.#written.length && writer.length < CHUNK_BYTES; at += 1) {
+      for (; at < this.#written.length && writer.length < this.#chunkBytes; at += 1) {
         this.#write(writer, this.#written[at]!);
       }
       const body = writer.take();

@@ -5,6 +5,7 @@
 // sub revision (4), and where it ends (2). Then the records. Numbers are little-endian.
 import type { ByteBlocks } from "../../../base/byte-blocks.js";
 import { setU32, u32At } from "../../../base/bytes.js";
+import { STORE_SIZES } from "../sizes.js";
 import {
   type RevisionKey,
   recordName,
@@ -17,19 +18,21 @@ import {
 
 /** A page of 4 KB without its header. lmdb copies a whole value to read it, so larger packs would slow down reads. */
 const PACK_BYTES = 4_072;
-/** A read searches the table row by row. */
-const MOST_RECORDS = 32;
 const TABLE_AT = SEAL_BYTES + 1;
 const ROW_BYTES = 10;
 const MOST_DISTANCE = 2 ** 32 - 1;
 
 /** Where the pack that begins with `records[from]` ends. It has at least that one, however large. */
-export function packEnd(records: readonly StoredEntry[], from: number): number {
+export function packEnd(
+  records: readonly StoredEntry[],
+  from: number,
+  most = STORE_SIZES.packRecords,
+): number {
   const first = records[from]!;
   if (first.isPack === true) return from + 1;
   let bytes = TABLE_AT + ROW_BYTES + first.sealed.length;
   let to = from + 1;
-  for (const end = Math.min(records.length, from + MOST_RECORDS); to < end; to += 1) {
+  for (const end = Math.min(records.length, from + most); to < end; to += 1) {
     const { main, sealed, isPack } = records[to]!;
     bytes += ROW_BYTES + sealed.length;
     if (isPack === true || bytes > PACK_BYTES || main - first.main > MOST_DISTANCE) break;

@@ -1,6 +1,7 @@
 // Commands that pause: they have the same effect as without a pause, and nobody sees a part of one.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { checkpointing } from "../../../../test/support/checkpointing.js";
 import {
   Compare_CompareResult,
   Compare_CompareTarget,
@@ -25,7 +26,7 @@ import {
 const KEYS = 1_200;
 const SLICE = 2_000;
 /** The first commit writes a whole checkpoint, in many steps. */
-const PACE = { records: 1, keys: 2 * KEYS, keysPerRecord: 0, chunkKeys: 100 };
+const PACE = checkpointing(1, 2 * KEYS, 0, 100);
 
 const turn = () => new Promise<void>(setImmediate);
 const all = range("k", { rangeEnd: "l" });
@@ -42,7 +43,10 @@ const inSession = (command: ClientCommand): KvCommand => ({
 
 /** Every tenth key has lease 2, the others lease 1. They are not put in key order. */
 async function filled(medium = new MemoryMedium(), value = "old"): Promise<KvMachine> {
-  const machine = await KvMachine.open(new MemoryRecordStore(medium, turn), PACE, SLICE);
+  const machine = await KvMachine.open(new MemoryRecordStore(medium, turn), {
+    ...PACE,
+    commandBudget: SLICE,
+  });
   for (const ID of [1n, 2n]) machine.apply({ kind: "leaseGrant", request: { ID, TTL: 60 } });
   machine.apply({ kind: "leaseTimes", ballot: 1 });
   machine.apply({ kind: "sessionOpen", id: 1 });

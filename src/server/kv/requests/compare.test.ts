@@ -1,12 +1,13 @@
 // Comparisons of revisions and versions, which Kubernetes makes with every write.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { checkpointing } from "../../../../test/support/checkpointing.js";
 import { type Compare, Compare_CompareTarget as Target } from "../../../transport/proto/gen/rpc.js";
 import { KvMachine } from "../machine.js";
 import { MemoryMedium, MemoryRecordStore } from "../records/memory-record-store.js";
 import { bytes, compare, del, put, txn } from "./requests-for-tests.js";
 
-const WITH_CHECKPOINT = { records: 1, keys: 100, keysPerRecord: 4, chunkKeys: 2 };
+const WITH_CHECKPOINT = checkpointing(1, 100, 4, 2);
 
 for (const pace of [undefined, WITH_CHECKPOINT]) {
   test(`no record is read for them, after a start ${pace ? "from" : "without"} a checkpoint`, async (t) => {

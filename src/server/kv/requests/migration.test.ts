@@ -1,6 +1,7 @@
 // The steps of a migration: what they refuse, and that a store with gaps in its history is like any other.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { checkpointing } from "../../../../test/support/checkpointing.js";
 import { SEED } from "../../../../test/support/seeded.js";
 import { until } from "../../../../test/support/until.js";
 import { Random } from "../../../base/random.js";
@@ -217,7 +218,7 @@ function randomHistory(random: Random, last: number): { changes: KeyValue[]; sta
 
 test("a compacted history reads the same from memory, after commits and restarts, and from snapshots", async () => {
   const random = new Random(SEED);
-  const pace = { records: 10, keys: 4, keysPerRecord: 1, chunkKeys: 3 };
+  const pace = checkpointing(10, 4, 1, 3);
   for (let round = 0; round < 30; round += 1) {
     const last = 120;
     const compactRevision = 1 + random.below(last);

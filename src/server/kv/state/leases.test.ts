@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { describe, test } from "node:test";
+import { checkpointing } from "../../../../test/support/checkpointing.js";
 import { KvMachine } from "../machine.js";
 import { decodeHead } from "../persistence/head.js";
 import { MemoryMedium, MemoryRecordStore } from "../records/memory-record-store.js";
@@ -83,7 +84,7 @@ describe("leases that expire together, before protocol version 5", () => {
   /** The revision in which they end. */
   const END = COUNT + 2;
   /** A checkpoint of the index with every commit. */
-  const PACE = { records: 1, keys: 1_000, keysPerRecord: 0, chunkKeys: 1_000 };
+  const PACE = checkpointing(1, 1_000, 0, 1_000);
 
   /** Each lease has a key. Returns the state after they have ended, and what happened then. */
   async function ended() {

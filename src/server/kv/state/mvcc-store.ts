@@ -9,6 +9,7 @@ import type { KeyValue } from "../../../transport/proto/gen/kv.js";
 import { Overlay } from "../records/overlay.js";
 import { type RecordStore, recordName, StoreCorrupt } from "../records/record-store.js";
 import { type DigestLanes, RunningDigest } from "../records/running-digest.js";
+import { STORE_SIZES, type StoreSizes } from "../sizes.js";
 import { Accounts } from "./accounts.js";
 import { ClientSessions } from "./client-sessions.js";
 import { ClusterLimits } from "./cluster-limits.js";
@@ -31,6 +32,7 @@ export class MvccStore {
   /** Filled by whoever loads the state. */
   readonly accounts = new Accounts();
   readonly overlay: Overlay;
+  readonly sizes: StoreSizes;
   /** Covers every change since the cluster was created. */
   readonly digest: RunningDigest;
   readonly #records: RecordStore;
@@ -55,7 +57,9 @@ export class MvccStore {
     indexed = 0,
     leases = new Leases(),
     sessions = new ClientSessions(),
+    sizes = STORE_SIZES,
   ) {
+    this.sizes = sizes;
     this.#records = records;
     this.index = index;
     this.leases = leases;

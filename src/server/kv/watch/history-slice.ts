@@ -14,8 +14,6 @@ import type { Audience, WatchGroup } from "./watch-group.js";
 const RECORD_COST = 5;
 const EVENT_COST = 30;
 const BYTES_PER_COST = 1_000;
-/** A slice ends with the revision in which its events reach this size. */
-const SLICE_BYTES = 1 << 20;
 
 /** Holds the records of one step, whatever group it is for. */
 const KEPT = new Uint8Array(1_250_000);
@@ -93,14 +91,14 @@ export class HistorySlice {
     for (const one of found) {
       const { modRevision } = one.kv;
       // Previous values can make the events far larger than the records that were read.
-      if (this.#bytes >= SLICE_BYTES && modRevision > this.#lastAdded) {
+      if (this.#bytes >= this.#store.sizes.eventBytes && modRevision > this.#lastAdded) {
         this.#main = modRevision - 1;
         return true;
       }
       this.#add(one, budget);
       this.#lastAdded = modRevision;
     }
-    if (this.#main < limit && this.#bytes < SLICE_BYTES) return false;
+    if (this.#main < limit && this.#bytes < this.#store.sizes.eventBytes) return false;
     if (this.#at.main === this.#part.oldest) return !isFound;
     return this.#at.main > this.#main || !this.#continues();
   }

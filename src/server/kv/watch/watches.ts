@@ -3,7 +3,7 @@
 // they have caught up. Rules: each watch gets every event that concerns it once, in order, and whole revisions at a
 // time; a watcher that takes nothing delays nobody and costs no memory; long work is done in short steps.
 import type { Compactor } from "../persistence/compactor.js";
-import { type Budget, SLICE } from "../reads/read-scheduler.js";
+import type { Budget } from "../reads/read-scheduler.js";
 import type { RecordStore } from "../records/record-store.js";
 import type { PresentState } from "../requests/reading.js";
 import { FIRST_REVISION } from "../state/mvcc-store.js";
@@ -130,7 +130,7 @@ export class Watches {
 
   #run(): void {
     if (this.#isClosed) return;
-    this.#budget.left = SLICE;
+    this.#budget.left = this.#now().store.sizes.readBudget;
     this.#steps ??= this.#work();
     try {
       this.#isRunning = this.#steps.next().done !== true;

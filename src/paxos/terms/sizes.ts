@@ -1,0 +1,22 @@
+// The sizes at which the core splits its messages and values. Replicas need not agree on them.
+
+const DEFAULTS = {
+  /** Bytes of values in one part of a promise, and in one `accept`; bytes of commands in one `forward`. */
+  promiseBytes: 1 << 20,
+  acceptBytes: 4 << 20,
+  forwardBytes: 1 << 20,
+  /**
+   * Commands are combined into values up to this size; a longer one gets a value to itself. Larger values would gain
+   * nothing, because all values of a turn are written together anyway.
+   */
+  valueBytes: 256 << 10,
+  valueCommands: 4096,
+  /** One answer to a replica that catches up, except for a single larger value. */
+  catchUpBytes: 1 << 20,
+  catchUpEntries: 4096,
+  /** Bytes of chosen values kept in memory for other replicas. Older values are read from the log on disk. */
+  recentBytes: 2 << 20,
+};
+
+export type CoreSizes = Readonly<typeof DEFAULTS>;
+export const CORE_SIZES: CoreSizes = DEFAULTS;
