@@ -33,7 +33,8 @@ const STORE: Record<keyof StoreSizes, Span> = {
   checkpointKeysPerRecord: [0, 0, 2],
   checkpointChunkKeys: COUNT,
   snapshotChunkKeys: COUNT,
-  indexChunkBytes: BYTES,
+  // More than its seal.
+  indexChunkBytes: [5, 64, 2_000],
   encodedChanges: COUNT,
   decodedChanges: COUNT,
   journalChunkBytes: BYTES,

@@ -53,7 +53,8 @@ export class KeptRevisions {
     let next: string | null = "";
     while (next !== null) {
       const start: string = next;
-      left = sizes.keptChanges;
+      // The first key is free, so that even the shortest slice gets on.
+      left = sizes.keptChanges + CHANGES_A_KEY;
       next = null;
       index.visit(start, null, (key, id) => {
         // If the last slice stopped within the changes of `start`, this one continues there.
