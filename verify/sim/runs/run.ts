@@ -18,6 +18,7 @@ import { restoreMajorities } from "../trials/majorities.js";
 import { probe } from "../trials/probes.js";
 import { demandProgress, isLeftAlone } from "../trials/progress.js";
 import { settleStates } from "../trials/settle-states.js";
+import { outlastSickness } from "../trials/sick-member.js";
 import { Client } from "../world/client.js";
 import { DeposedReader } from "../world/deposed-reader.js";
 import { form } from "../world/forming.js";
@@ -147,6 +148,7 @@ class Run {
   async form(): Promise<void> {
     await formInVain(this.world);
     if (this.world.violation === null) await keepBusy(this.world);
+    if (this.world.violation === null) await outlastSickness(this.world);
     if (this.world.violation !== null) return;
     const { hasLeaderLease } = this.schedule;
     if (hasLeaderLease) skewClocks(this.world);

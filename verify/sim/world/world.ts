@@ -36,6 +36,8 @@ export interface WorldOptions {
   readonly segmentBytes?: number;
   /** How much log compaction keeps; chosen by the seed if not given. */
   readonly tailBytes?: number;
+  /** Whether replicas start with older releases; chosen by the seed if not given. */
+  readonly isUpgraded?: boolean;
   /** Whether old messages may be replayed; true by default. */
   readonly keepsPast?: boolean;
   /** Receives the lines of the trace: time, replica, what happened. */
@@ -171,7 +173,7 @@ export class World {
       reached: (what: string) => this.reach(what),
       tell: (id: ReplicaId, text: string) => this.tell(id, text),
     };
-    const isUpgraded = options.seed % UPGRADED_EVERY === 1;
+    const { isUpgraded = options.seed % UPGRADED_EVERY === 1 } = options;
     // Each host has its own random generator, so that events on one do not change what happens to the others.
     this.#newHost = (id) =>
       new Host(id, {
