@@ -1,7 +1,9 @@
 // The state and messages as text, for reading traces, and a digest of the state, for comparing runs.
+
 import { EMPTY_DIGEST, mixBytes, mixNumber } from "../base/digest.js";
 import type { PaxosState } from "./roles/state.js";
 import { describeBallot, LAST_SLOT, type Slot } from "./terms/ballot.js";
+import { grantsLease } from "./terms/lease-terms.js";
 import type { Memberships } from "./terms/membership.js";
 import { changeIn } from "./terms/membership-change.js";
 import type { Message } from "./terms/message.js";
@@ -53,7 +55,7 @@ export function describeMessage(m: Message): string {
       return `heartbeat ${describeBallot(m.ballot)} chosenUpTo=${m.chosenUpTo}${notes}`;
     }
     case "heartbeatAck":
-      return `heartbeatAck ${describeBallot(m.ballot)}${m.leaseUntil === undefined ? "" : " granted"}`;
+      return `heartbeatAck ${describeBallot(m.ballot)}${grantsLease(m) ? " granted" : ""}`;
     case "canvass":
       return `canvass chosenUpTo=${m.chosenUpTo}`;
     case "canvassReply": {

@@ -22,7 +22,7 @@ import {
   transfer,
 } from "./steps/leadership.js";
 import { onLearn, onLearned } from "./steps/learning.js";
-import { noteWrites } from "./steps/leasing.js";
+import { isBarred, noteWrites } from "./steps/leasing.js";
 import { onAccepted, onSynced, proposeWaiting, watchProposals } from "./steps/proposing.js";
 import {
   announceChosen,
@@ -114,11 +114,21 @@ export class Paxos {
     return holdsLease(this.state, now);
   }
 
-  /**
-   * Whether it leads, and still waits for the first grant of `replica`, which may be unable to take over until then.
-   */
+  /** Whether it leads, and still waits for the first grant of `replica`. */
   awaitsGrant(replica: ReplicaId): boolean {
     return this.isLeading && this.state.lease.isAwaitedFrom(replica);
+  }
+
+  /** Whether it leads, and `replica` may be unable to take over: it is silent, or bound to an earlier leader (R5). */
+  mayRefuse(replica: ReplicaId, now: number): boolean {
+    const { heartbeats, electionMs } = this.state;
+    const isSilent = (heartbeats.ackedSentAt.get(replica) ?? -NEVER) <= now - electionMs;
+    return this.awaitsGrant(replica) || (this.isLeading && isSilent);
+  }
+
+  /** Whether it cannot vote for the present leader, because it may have granted a lease to an earlier one (R4). */
+  waitsToVote(now: number): boolean {
+    return isBarred(this.state, this.state.election.leaderBallot, now);
   }
 
   /** While this replica leads: the slot up to which `replica` has told it that everything is on its disk. */
@@ -204,6 +214,10 @@ export class Paxos {
       case "stalled":
         discountPause(p, event.ms);
         return;
+      case "slept":
+        p.lease.giveUp();
+        p.lease.sleptAfter = p.heartbeats.round;
+        return;
       case "tick":
         return;
       default:
@@ -219,6 +233,7 @@ export class Paxos {
     const p = this.state;
     watchDigests(p, now, outbox);
     watchDiskSpace(p, now, outbox);
+    if (!p.election.hearsLeader(now)) p.grant.miss(p.election.leader, now);
     elapse(p, now, outbox);
     watchWitness(p, now);
     watchProposals(p, now, outbox);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import type { LeaderLease } from "../../src/library/replica/members/leader-settings.js";
 import type { LeaderOptions } from "../../src/paxos/cluster/roster.js";
+import type { ProcessLife } from "../../src/testing/virtual/process-life.js";
 import { MemoryCluster, type MemoryClusterOptions } from "../support/memory-cluster.js";
 
 const LEASE = { ms: 2000, drift: 0.1 };
@@ -220,8 +221,70 @@ test("a handover to a member that grants no lease fails, and the leader stays", 
   c.crash(down);
   await c.clock.settle(c.replica(leader).transferLeadership(next));
   const { ballot } = c.replica(next).status();
-  await assert.rejects(c.clock.settle(c.replica(next).transferLeadership(down)), /has not granted the lease/);
+  await assert.rejects(c.clock.settle(c.replica(next).transferLeadership(down)), /cannot take over yet/);
   assert.equal(c.replica(next).leadingBallot, ballot);
+  await c.closeAll();
+});
+
+/** Returns the leader, and a member that has just started and is bound to an earlier one. Leases are off by now. */
+async function boundAfterLeases(c: Counters): Promise<{ leader: number; bound: number }> {
+  const first = await c.holder();
+  const [leader, bound] = c.ids.filter((id) => id !== first) as [number, number];
+  await c.pass(200);
+  c.crash(bound);
+  await c.clock.settle(c.replica(first).transferLeadership(leader));
+  await c.clock.settle(c.replica(leader).changeLeaderLease({ ms: 0 }));
+  await c.start(bound);
+  await c.pass(300);
+  return { leader, bound };
+}
+
+test("with leases just turned off, a handover waits for a bound member too, and holds up no command", async () => {
+  const c = await started([{ lease: LEASE }]);
+  const { leader, bound } = await boundAfterLeases(c);
+  const moved = c.replica(leader).transferLeadership(bound);
+  for (let i = 0; i < 60; i += 1) {
+    const ms = await c.time(c.replica(leader).propose(1));
+    assert.ok(ms < 100, `${ms} ms`);
+    await c.pass(50);
+  }
+  await moved;
+  assert.equal(await c.leader(), bound);
+  await c.closeAll();
+});
+
+test("a handover that cannot wait for a bound member says so, and the leader stays", async () => {
+  const c = await started([{ lease: { ms: 10_000, drift: 0.1 } }]);
+  const { leader, bound } = await boundAfterLeases(c);
+  const { ballot } = c.replica(leader).status();
+  const moved = c.replica(leader).transferLeadership(bound);
+  await assert.rejects(c.clock.settle(moved), /waits for an earlier leader's lease/);
+  assert.equal(c.replica(leader).leadingBallot, ballot);
+  await c.closeAll();
+});
+
+test("a bound member says that it cannot vote, for as long as that is so", async () => {
+  const c = await started([{ lease: LEASE }]);
+  const { bound } = await boundAfterLeases(c);
+  const waiting = () => c.ids.filter((id) => c.replica(id).status().waitsToVote);
+  assert.deepEqual(waiting(), [bound]);
+  await c.pass(LEASE.ms);
+  assert.deepEqual(waiting(), []);
+  await c.closeAll();
+});
+
+test("R7 set back: a sleep ends the lease also after the time of day was set back", async () => {
+  const c = await started([{ lease: LEASE }]);
+  const leader = await c.holder();
+  const life = c.replica(leader).clock as ProcessLife;
+  const isHeld = () => c.replica(leader).status().leaderLease?.isHeld;
+  c.isolate(leader);
+  life.wallAhead -= 60_000;
+  await c.pass(100);
+  assert.equal(isHeld(), true);
+  life.wallAhead += 5000;
+  await c.pass(100);
+  assert.equal(isHeld(), false);
   await c.closeAll();
 });
 

@@ -285,9 +285,62 @@ test("a leader does not hand over to a replica that is still bound to an earlier
   // Now replica 2 is the one that was heard from last.
   cluster.now += 50;
   cluster.step(3, { kind: "tick" });
-  cluster.pass(3, 2, "heartbeat");
-  cluster.pass(2, 3, "heartbeatAck");
+  // It stays silent, so this is the answer that release 0.3.0 would give.
+  const { proposer, heartbeats } = cluster.core(3).state;
+  const ack = { syncedUpTo: 0, digestSlot: 0, digest: 0, damaged: false, full: false };
+  const message = { kind: "heartbeatAck", ballot: proposer.ballot, round: heartbeats.round, ...ack } as const;
+  cluster.step(3, { kind: "message", from: 2, message });
   cluster.step(3, { kind: "transfer", to: 0 });
   cluster.settle();
   assert.deepEqual(cluster.leaders, [1]);
+});
+
+test("R5 silent: a replica that is bound to an earlier leader does not acknowledge the present one", () => {
+  const cluster = leased();
+  cluster.crash(2);
+  cluster.step(1, { kind: "transfer", to: 3 });
+  setTerms(cluster, null);
+  cluster.run(2 * T);
+  cluster.restart(2);
+  const { core } = cluster.replica(3);
+  cluster.run(200);
+  assert.equal(core!.mayRefuse(2, cluster.now), true);
+  cluster.run(T);
+  assert.equal(core!.mayRefuse(2, cluster.now), false);
+});
+
+test("a handover also ends a grant for an earlier ballot of the same leader", () => {
+  const cluster = leased();
+  cluster.crash(2);
+  cluster.crash(1);
+  setTerms(cluster, null);
+  cluster.restart(1);
+  cluster.elect(1);
+  cluster.restart(2);
+  cluster.run(120);
+  cluster.step(1, { kind: "transfer", to: 2 });
+  cluster.settle();
+  assert.deepEqual(cluster.leaders, [2]);
+});
+
+test("R6 for good: a leader whose grants held up an election has no lease for a while, but can hand over", () => {
+  const cluster = leased();
+  cutOff(cluster, 1);
+  cluster.run(100);
+  for (const peer of [2, 3]) cluster.setLink(1, peer, "up");
+  cluster.run(2 * T);
+  assert.deepEqual([cluster.leaders, holds(cluster, 1)], [[1], false]);
+  assert.equal(cluster.core(1).mayRefuse(2, cluster.now), false);
+  assert.ok(cluster.run(10 * T, () => holds(cluster, 1)));
+});
+
+test("R7 late: grants that were asked for before a sleep do not count after it", () => {
+  const cluster = leased();
+  cluster.now += 50;
+  cluster.step(1, { kind: "tick" });
+  cluster.pass(1, 2, "heartbeat");
+  cluster.step(1, { kind: "slept" });
+  cluster.pass(2, 1, "heartbeatAck");
+  assert.equal(holds(cluster, 1), false);
+  assert.ok(cluster.run(T, () => holds(cluster, 1)));
 });

@@ -6,6 +6,7 @@ const LEASE = "src/paxos/roles/lease.ts";
 const LEASING = "src/paxos/steps/leasing.ts";
 const FOLLOWING = "src/paxos/steps/following.ts";
 const SERVING = "src/paxos/steps/serving.ts";
+const PATH = "src/library/replica/engine/command-path.ts";
 const PAXOS = "src/paxos/paxos.ts";
 /** For races that the simulator reaches too rarely. */
 const tests = "test/traps/leader-leases.test.ts";
@@ -73,7 +74,7 @@ const SIMULATED: readonly Mutant[] = [
   {
     name: "F19 restart",
     what: "a granter that restarts has forgotten its grant",
-    file: "src/library/replica/engine/command-path.ts",
+    file: PATH,
     find: "if (outbox.leaseMs !== null)",
     replace: "if (false)",
   },
@@ -90,6 +91,45 @@ const SIMULATED: readonly Mutant[] = [
     file: FOLLOWING,
     find: "if (m.released !== undefined)",
     replace: "if (false)",
+  },
+  {
+    name: "R7",
+    what: "a lease outlasts a sleep of the leader's machine",
+    file: PATH,
+    find: "if (this.#hasSlept(now))",
+    replace: "if (false)",
+  },
+  {
+    name: "R7 granter",
+    what: "a step forward of the time of day also ends a grant",
+    file: PAXOS,
+    find: "p.lease.giveUp();",
+    replace: "p.lease.giveUp(); p.grant.release(p.grant.ballot);",
+  },
+];
+
+/** The trial with a sick member draws its own lease. */
+const SICK: readonly Mutant[] = [
+  {
+    name: "R6",
+    what: "a leader that keeps failing gets a new lease each time it is back",
+    file: LEASING,
+    find: "if (grant.distrusts(replicaOf(m.ballot), now))",
+    replace: "if (false)",
+  },
+  {
+    name: "R6 silence",
+    what: "a leader is distrusted only if its connection closes, not if it falls silent",
+    file: PAXOS,
+    find: "if (!p.election.hearsLeader(now))",
+    replace: "if (p.election.isSuspected)",
+  },
+  {
+    name: "E7",
+    what: "a preferred member gets the leadership back at once, however often it has lost it",
+    file: "src/library/replica/engine/preferred-leader.ts",
+    find: " * 2 ** this.#lossesOf(id)",
+    replace: "",
   },
 ];
 
@@ -143,9 +183,39 @@ const SCRIPTED: readonly Mutant[] = [
     find: "? NEEDS_QUORUM : 0",
     replace: "? 0 : 0",
   },
+  {
+    name: "R5 silent",
+    what: "a replica acknowledges a leader for which it cannot vote",
+    file: FOLLOWING,
+    find: "if (waitsToVote)",
+    replace: "if (false)",
+  },
+  {
+    name: "R6 for good",
+    what: "a leader that was missed once never gets a lease again",
+    file: LEASE,
+    find: " && now < this.distrustedUntil",
+    replace: "",
+  },
+  {
+    name: "R7 late",
+    what: "grants that were asked for before a sleep count after it",
+    file: SERVING,
+    find: " && m.round > p.lease.sleptAfter",
+    replace: "",
+  },
 ];
 
 export const LEADER_LEASE_MUTANTS: readonly Mutant[] = [
   ...SIMULATED.map((mutant) => ({ ...mutant, hasLeaderLease: true })),
+  ...SICK,
   ...SCRIPTED.map((mutant) => ({ ...mutant, tests })),
+  {
+    name: "R7 set back",
+    what: "after a step back of the time of day, a sleep goes unnoticed",
+    file: PATH,
+    find: "ahead < this.#wallAhead",
+    replace: "this.#wallAhead === Infinity",
+    tests: "test/cluster/leadership.test.ts",
+  },
 ];

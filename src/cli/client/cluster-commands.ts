@@ -1,5 +1,6 @@
 // `endpoint status|health|hashkv` and `defrag`: the commands that go to each of the endpoints.
 import { Command, Option } from "commander";
+import { HealthCheckResponse_ServingStatus, HealthDefinition } from "../../transport/proto/gen/health.js";
 import {
   KVDefinition,
   MaintenanceDefinition,
@@ -10,6 +11,7 @@ import { formatDuration } from "../format/go-duration.js";
 import { clusterNotes } from "../print/cluster-notes.js";
 import type { EndpointHash, EndpointHealth, EndpointStatus } from "../print/printer.js";
 import { clusterPrinter } from "../print/printers.js";
+import type { Connection } from "./connection.js";
 import { membersToShow } from "./member-list.js";
 import { integerFlag } from "./request-commands.js";
 import { getRequest } from "./requests.js";
@@ -118,17 +120,24 @@ function endpointHealth(): Command {
   });
 }
 
-/** An endpoint is healthy if it answers a linearizable read, with any result. A denial counts as one, as in etcdctl. */
+/**
+ * An endpoint is healthy if it passes gRPC's health check and answers a linearizable read, with any result. A denial
+ * counts as one, as in etcdctl.
+ */
 async function healthOf(flags: ClientFlags, endpoint: string): Promise<EndpointHealth> {
   const request = getRequest(["health"], { rev: 0, limit: 0, sortBy: "", order: "", consistency: "l" });
   const start = process.hrtime.bigint();
-  const error = await withConnection(
-    flags,
-    (to) => to.read(KVDefinition, KVDefinition.methods.range, request).then(() => "", failureText),
-    [endpoint],
-  );
-  const isHealthy = error === "" || error === "etcdserver: permission denied";
-  return { endpoint, isHealthy, took: process.hrtime.bigint() - start, error: isHealthy ? "" : error };
+  const check = async (to: Connection): Promise<string> => {
+    const error = await to
+      .read(KVDefinition, KVDefinition.methods.range, request)
+      .then(() => "", failureText);
+    if (error !== "" && error !== "etcdserver: permission denied") return error;
+    const { status } = await to.read(HealthDefinition, HealthDefinition.methods.check, { service: "" });
+    const isServing = status === HealthCheckResponse_ServingStatus.SERVING;
+    return isServing ? "" : "the member is not ready yet; `synod endpoint status` says why";
+  };
+  const error = await withConnection(flags, (to) => check(to).catch(failureText), [endpoint]);
+  return { endpoint, isHealthy: error === "", took: process.hrtime.bigint() - start, error };
 }
 
 function failureText(error: unknown): string {

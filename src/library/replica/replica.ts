@@ -519,10 +519,11 @@ export class Replica<C, R, Q, A> {
     if (this.members().some((member) => member.id === to && member.isWitness)) {
       throw new Unavailable(`replica ${to} is a witness, which never leads: choose another one`);
     }
-    for (let ms = 0; to !== 0 && phase.mayRefuse(to) && this.isOpen; ms += heartbeatMs) {
+    const successor = to === 0 ? "the successor" : `replica ${to}`;
+    for (let ms = 0; phase.mayRefuse(to) && this.isOpen; ms += heartbeatMs) {
       if (ms >= requestTimeoutMs) {
         throw new Unavailable(
-          `replica ${to} has not granted the lease yet: it is not connected to the leader, or has just started; try again later`,
+          `${successor} cannot take over yet: it does not answer the leader, or has just started and waits for an earlier leader's lease to end; try again later`,
         );
       }
       await sleep(clock, heartbeatMs);
@@ -530,6 +531,8 @@ export class Replica<C, R, Q, A> {
     this.#checkOpen();
     if (!phase.isLeading) throw new Unavailable(`replica ${id} has lost the leadership meanwhile`);
     if (!(await this.#isTakenOver(phase, requestTimeoutMs, () => phase.transfer(to)))) {
+      if (phase.isLeading && phase.canBeReplaced)
+        throw new Unavailable(`${successor} did not take over, and replica ${id} leads as before`);
       throw new Unavailable("no other replica has taken the leadership over: is a majority running?");
     }
     if (to !== 0 && phase.leader !== to) {

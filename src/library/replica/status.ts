@@ -31,6 +31,11 @@ export interface ReplicaStatus {
   readonly logBytes: number;
   /** Whether this replica serves reads: it has joined its cluster, and is neither fenced nor being rebuilt. */
   readonly isServing: boolean;
+  /**
+   * Present while this replica cannot vote, because it may have granted a leader lease to an earlier leader before its
+   * start. That ends after the length of that lease. Until then, do not stop another replica.
+   */
+  readonly waitsToVote?: true;
   /** Its state differs from the majority's: it stops serving and copies the state from one of them. */
   readonly isFenced: boolean;
   /**

@@ -5,6 +5,9 @@ import { type Ballot, NO_BALLOT, type ReplicaId, replicaOf } from "../terms/ball
 import type { LeaseTerms } from "../terms/lease-terms.js";
 import { type Membership, makesPhase2Quorum } from "../terms/membership.js";
 
+/** In lengths of a grant: how long a leader gets none after its grant has held up an election (R6). */
+const PROBATION = 10;
+
 /** The leader's side. Times are those of its own clock, and a pause of its process counts like any other time. */
 export class Lease {
   /** Null: the leader asks for no lease. */
@@ -13,6 +16,8 @@ export class Lease {
   wasAsked = false;
   /** Until when the leader may rely on the grant of each replica, at the current ballot. */
   grants: Map<ReplicaId, number> = new Map();
+  /** The last round of heartbeats before this machine slept. Their grants may be over, whatever its clock says (R7). */
+  sleptAfter = 0;
 
   add(from: ReplicaId, until: number): void {
     this.grants.set(from, Math.max(until, this.grants.get(from) ?? until));
@@ -55,6 +60,9 @@ export class Grant {
   savedMs: number;
   /** The last turn that wrote the promise or `savedMs`; 0 once it is synced. */
   unsyncedTurn = 0;
+  /** The last leader whose grant held up an election, and until when it gets no other (R6). */
+  distrusted: ReplicaId = 0;
+  distrustedUntil = 0;
 
   /** An earlier run may have granted a lease at `promised` just before it ended, unless that ballot is its own. */
   constructor(self: ReplicaId, promised: Ballot, savedMs: number, now: number) {
@@ -68,9 +76,20 @@ export class Grant {
     this.ballot = ballot;
   }
 
-  /** The leader of `ballot` has stopped leading it for good, so it has no lease any more (R5). */
+  /** The leader of `ballot` has stopped leading it for good, and its earlier ones too, so it has no lease (R5). */
   release(ballot: Ballot): void {
-    if (ballot === this.ballot) this.ballot = NO_BALLOT;
+    if (ballot >= this.ballot && replicaOf(ballot) === replicaOf(this.ballot)) this.ballot = NO_BALLOT;
+  }
+
+  /** `leader` is not heard any more. */
+  miss(leader: ReplicaId, now: number): void {
+    if (this.ballot === NO_BALLOT || leader !== replicaOf(this.ballot) || now >= this.until) return;
+    this.distrusted = leader;
+    this.distrustedUntil = now + PROBATION * this.savedMs;
+  }
+
+  distrusts(leader: ReplicaId, now: number): boolean {
+    return leader === this.distrusted && now < this.distrustedUntil;
   }
 
   /** Whether it keeps out a new ballot of `candidate`. The holder gives its lease up when it takes a new ballot. */

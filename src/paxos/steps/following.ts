@@ -106,7 +106,10 @@ export function onHeartbeat(
   onWatermark(p, from, m.ballot, m.chosenUpTo, now + p.heartbeatMs, out);
   onVoices(p, m.digests, now, out);
   p.isQuorumFull = m.full;
-  const damaged = !isBarred(p, m.ballot, now) && voidsByHeartbeat(p, m, out);
+  // R3: it ignores this leader's values, so the leader must not count on it, as a voter or as its successor.
+  const waitsToVote = isBarred(p, m.ballot, now);
+  if (waitsToVote) return;
+  const damaged = voidsByHeartbeat(p, m, out);
   const own = p.digests.of(p.self, slotOfVoice(m.digests, from));
   const ack: HeartbeatAckMessage = {
     kind: "heartbeatAck",
@@ -118,5 +121,6 @@ export function onHeartbeat(
     damaged,
     full: p.isFull,
   };
-  out.send([from], grantLease(p, m, now, out) ? { ...ack, leaseUntil: m.lease!.until } : ack);
+  const leaseUntil = grantLease(p, m, now, out);
+  out.send([from], leaseUntil === null ? ack : { ...ack, leaseUntil });
 }

@@ -181,7 +181,8 @@ export function onHeartbeatAck(
   const isVoter = p.others.includes(from);
   // A learner's damage must not make the leader take a new ballot.
   p.heartbeats.acknowledge(from, m.round, isVoter ? m : { ...m, damaged: false });
-  if (m.leaseUntil !== undefined && p.isLeading) p.lease.add(from, m.leaseUntil);
+  if (m.leaseUntil !== undefined && p.isLeading && m.round > p.lease.sleptAfter)
+    p.lease.add(from, m.leaseUntil);
   confirmReads(p, out);
   renewBallot(p, now, out);
 }

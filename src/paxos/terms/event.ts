@@ -61,5 +61,7 @@ export type Event =
   | { readonly kind: "room"; readonly isFull: boolean }
   /** This process was suspended for `ms` milliseconds: the event loop woke up that much after its deadline. */
   | { readonly kind: "stalled"; readonly ms: number }
+  /** The time of day has advanced more than `now`, so the machine may have slept while that clock stood still (R7). */
+  | { readonly kind: "slept" }
   /** The deadline has come, and nothing else has happened. */
   | { readonly kind: "tick" };

@@ -113,7 +113,7 @@ export interface HeartbeatAckMessage {
   readonly damaged: boolean;
   /** The sender's disk is full (F29). */
   readonly full: boolean;
-  /** Grants the lease that the heartbeat asked for, and repeats its `until` (R2). */
+  /** Grants the lease that the heartbeat asked for, and repeats its `until` (R2), or names a time long past (R6). */
   readonly leaseUntil?: number;
 }
 

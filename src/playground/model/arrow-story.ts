@@ -1,5 +1,7 @@
 // Explains an arrow or a disk write of the space-time diagram: what it says, and what has become of it.
+
 import { unreachable } from "../../base/assert.js";
+import { grantsLease } from "../../paxos/terms/lease-terms.js";
 import { textOf } from "./replica.js";
 import type { Step } from "./run.js";
 import type { Arrow } from "./space-time.js";
@@ -59,9 +61,7 @@ function wordsOf({ message, purpose }: Flight): string {
         return `Grant me a lease: promise nothing to others for ${Math.round(message.lease.ms)} ms.`;
       return `I still lead${message.chosenUpTo === 0 ? "" : `, and ${chosenText(message.chosenUpTo)}`}.`;
     case "heartbeatAck":
-      return message.leaseUntil === undefined
-        ? "I still follow you."
-        : "I still follow you, and grant you the lease.";
+      return !grantsLease(message) ? "I still follow you." : "I still follow you, and grant you the lease.";
     case "canvass":
       return "I hear no leader. Would you follow me?";
     case "canvassReply":

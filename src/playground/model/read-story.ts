@@ -1,4 +1,5 @@
 // Tells the steps that are about reads and leader leases.
+import { grantsLease } from "../../paxos/terms/lease-terms.js";
 import { isRoutine, type Step } from "./run.js";
 import { type Flight, holdsLease, type Reading, type WorldView } from "./view.js";
 import { quoted, type Story, story } from "./wording.js";
@@ -60,7 +61,7 @@ function tellPurpose({ from, to, purpose }: Flight, sent: readonly Flight[]): St
       "R1",
     );
   }
-  if (answer.leaseUntil === undefined) {
+  if (!grantsLease(answer)) {
     return story(
       `Acceptor ${to} grants no lease yet.`,
       "First the length of the lease must be on its disk, so that it keeps to it even after a restart.",

@@ -1,4 +1,5 @@
 // Short names for messages in flight, and the phase that gives them their colour.
+import { grantsLease } from "../../paxos/terms/lease-terms.js";
 import type { Message } from "../../paxos/terms/message.js";
 import { textOf } from "../model/replica.js";
 import { type Phase, phaseOf } from "../model/space-time.js";
@@ -52,7 +53,7 @@ export function labelOf({ message, purpose }: Flight): string {
     case "canvassReply":
       return message.willing ? "would follow" : "would not";
     case "heartbeatAck":
-      if (purpose === "lease") return message.leaseUntil === undefined ? "not yet" : "granted";
+      if (purpose === "lease") return grantsLease(message) ? "granted" : "not yet";
       return purpose === "read" ? "yes" : "ok";
     case "learn":
       return `asks for slot ${message.fromSlot}`;

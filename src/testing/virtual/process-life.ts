@@ -18,12 +18,16 @@ export class ProcessLife implements Clock, TaskOwner {
   readonly #queue: EventQueue;
   readonly #random: Random | null;
   readonly #rate: number;
-  readonly #bornAt: number;
+  /** True time at the start, plus all the time that the machine has slept. */
+  #bornAt: number;
   readonly #bornReading: number;
   /** The highest reading so far: the clock never goes back. */
   #shown: number;
   /** Tasks that became due during a pause. */
   #backlog: Task[];
+  #asleepSince: number | null = null;
+  /** By how much the time of day has moved while the monotonic clock did not. */
+  wallAhead = 0;
   isAlive: boolean;
   isPaused: boolean;
   /** Promises of this process that somebody awaits. While there are any, microtasks run after each of its tasks. */
@@ -50,20 +54,34 @@ export class ProcessLife implements Clock, TaskOwner {
   }
 
   now(): number {
-    const reading = this.#bornReading + (this.#queue.now - this.#bornAt) * this.#rate;
+    const reading = this.#bornReading + ((this.#asleepSince ?? this.#queue.now) - this.#bornAt) * this.#rate;
     return Math.max(this.#shown, Math.floor(reading * TICKS) / TICKS);
   }
 
   wallNow(): number {
-    return EPOCH + Math.floor(this.now());
+    return EPOCH + Math.floor(this.now() + this.wallAhead);
   }
 
   at(at: number, task: () => void): Task {
-    return this.after((at - this.now()) / this.#rate, () => {
+    const bornAt = this.#bornAt;
+    const timer = this.after((at - this.now()) / this.#rate, () => {
+      if (this.#bornAt !== bornAt) {
+        // The machine has slept, so the timer has longer to go. It can still be canceled.
+        timer.run = task;
+        this.at(at, () => timer.run?.(timer));
+        return;
+      }
       // Rounding must not let a timer fire too early: the replica would set it again for the same time, forever.
       this.#shown = Math.max(this.#shown, Math.ceil(at * TICKS) / TICKS);
       task();
     });
+    return timer;
+  }
+
+  /** A pause in which the monotonic clock stands still. */
+  sleep(): void {
+    this.isPaused = true;
+    this.#asleepSince ??= this.#queue.now;
   }
 
   cancel(handle: unknown): void {
@@ -120,6 +138,10 @@ export class ProcessLife implements Clock, TaskOwner {
    * earlier one of them cancels.
    */
   resume(): void {
+    const sleptMs = this.#queue.now - (this.#asleepSince ?? this.#queue.now);
+    this.#bornAt += sleptMs;
+    this.wallAhead += sleptMs;
+    this.#asleepSince = null;
     this.isPaused = false;
     const backlog = this.#backlog;
     this.#backlog = [];

@@ -1,5 +1,5 @@
 // What runs with leader leases add: the others try to replace a leader that still runs, while granters restart, the
-// terms and the quorums change, or the leader is paused.
+// terms and the quorums change, the leader is paused or sleeps, or the time of day jumps.
 import { GOOD_WIRE, type Wire } from "../../../src/testing/virtual/network.js";
 import type { Host } from "../world/host.js";
 import { changeLease, request } from "../world/leader-lease.js";
@@ -7,6 +7,7 @@ import { type Fault, restartLater, type Scene, someHost } from "./fault.js";
 
 /** The time between two heartbeats, by a slow clock. */
 const HEARTBEAT_MS = 63;
+const STEP_MS = 5000;
 
 /** A fault that begins at the leader. */
 function atLeader(name: string, begin: (scene: Scene, leader: Host, others: readonly Host[]) => void): Fault {
@@ -102,5 +103,24 @@ export const LEASE_FAULTS: readonly Fault[] = [
       separate({ ...scene, duration: scene.duration + 100 }, [leader], others);
       scene.later(scene.duration, () => leader.resume());
     });
+  }),
+  atLeader("leader asleep and cut off", (scene, leader, others) => {
+    // Sometimes grants are on their way, and are there when it wakes up.
+    const back = others.map(({ id }) => scene.world.network.wire(id, leader.id));
+    const delay = scene.random.next() < 0.5 ? HEARTBEAT_MS : 0;
+    for (const wire of back) wire.delay += delay;
+    scene.later(2 * HEARTBEAT_MS * (1 + scene.random.next()), () => {
+      for (const wire of back) wire.delay = GOOD_WIRE.delay;
+      if (!leader.isUp || leader.isPaused) return;
+      leader.sleep();
+      scene.later(delay, () => separate({ ...scene, duration: scene.duration + 100 }, [leader], others));
+      scene.later(scene.duration, () => leader.resume());
+    });
+  }),
+  atLeader("leader cut off, the time of day jumps", (scene, leader, others) => {
+    // In the directions that would lengthen its lease, and shorten the wait of the others.
+    leader.stepTimeOfDay(-scene.random.below(STEP_MS));
+    separate(scene, [leader], others);
+    for (const host of others) host.stepTimeOfDay(scene.random.below(STEP_MS));
   }),
 ];

@@ -79,8 +79,11 @@ export class CoreWatch implements Core {
   holdsLease(now: number): boolean {
     return this.paxos.holdsLease(now);
   }
-  awaitsGrant(replica: ReplicaId): boolean {
-    return this.paxos.awaitsGrant(replica);
+  mayRefuse(replica: ReplicaId, now: number): boolean {
+    return this.paxos.mayRefuse(replica, now);
+  }
+  waitsToVote(now: number): boolean {
+    return this.paxos.waitsToVote(now);
   }
   get leader(): ReplicaId {
     return this.paxos.leader;

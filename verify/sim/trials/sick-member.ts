@@ -1,6 +1,6 @@
-// One sick member never keeps a healthy majority from serving (E8). In a separate world, one member crashes in a loop,
+// One sick member never keeps a healthy majority from serving (R6). In a separate world, one member crashes in a loop,
 // is cut off or paused again and again, or has a slow disk. The others get some time to draw their conclusions. After
-// that, they must answer nearly all requests promptly.
+// that, they must answer nearly all requests promptly, and leadership must not keep returning to it.
 import { Random } from "../../../src/base/random.js";
 import { keptMs } from "../../../src/paxos/terms/lease-terms.js";
 import type { Recorded } from "../observer/execution-order.js";
@@ -20,6 +20,8 @@ const ASK_MS = 230;
 /** A silence of up to T is no failure yet, so a request may have to wait for that long. */
 const PROMPT_MS = 700;
 const LEAST_SHARE = 0.8;
+/** How often leadership may move to the sick member in that time: its wait doubles from 6 s on (E7). */
+const MOST_RETURNS = 2;
 
 /** Makes `host` fail for about `ms`, and returns what ends that. */
 type Attack = (world: World, host: Host, ms: number) => () => void;
@@ -63,9 +65,9 @@ const ATTACKS = {
   "has a slow disk": slowDisk,
 } as const;
 
-export const SICKNESSES = Object.keys(ATTACKS) as (keyof typeof ATTACKS)[];
+const SICKNESSES = Object.keys(ATTACKS) as (keyof typeof ATTACKS)[];
 
-export interface Case {
+interface Case {
   readonly sickness: keyof typeof ATTACKS;
   /** How long each attack lasts, and the time between two. */
   readonly downMs: number;
@@ -116,15 +118,17 @@ export async function sickMember(options: Omit<WorldOptions, "replicas">, drawn:
   attackForever(world, sick, drawn);
   const healthy = [...world.hosts.values()].filter((host) => host !== sick && !host.isWitness);
   await askFor(world, healthy, GRACE_MS + GRACE_LEASES * keptMs({ ms: leaseMs, drift: DRIFT }));
+  const returns = countReturns(healthy[0]!, sick);
   const judged = await askFor(world, healthy, JUDGED_MS);
   await world.run(world.queue.now + PROMPT_MS);
   const prompt = judged.filter((one) => one.outcome.kind === "ok" && one.return - one.call <= PROMPT_MS);
-  if (prompt.length < LEAST_SHARE * judged.length) {
-    const served = `${prompt.length} of ${judged.length} requests are answered within ${PROMPT_MS} ms`;
+  const fail = (text: string) =>
     world.violate(
-      new InvariantBroken(`majorityServes: ${served} while ${sick.id} is sick: ${JSON.stringify(drawn)}`),
+      new InvariantBroken(`majorityServes: ${text}; ${sick.id} is sick: ${JSON.stringify(drawn)}`),
     );
-  }
+  if (prompt.length < LEAST_SHARE * judged.length)
+    fail(`${prompt.length} of ${judged.length} requests are answered within ${PROMPT_MS} ms`);
+  if (returns() > MOST_RETURNS) fail(`leadership returns to the sick member ${returns()} times`);
   world.checkAll();
   return world;
 }
@@ -150,6 +154,17 @@ async function setUp(world: World, { leaseMs, role }: Case): Promise<Host | null
   if (!isSet) return null;
   const followers = hosts.filter((host) => host !== leader);
   return role === "follower" ? followers[world.options.seed % followers.length]! : leader;
+}
+
+/** Counts from now on how often `observer` sees `sick` take over from another leader. */
+function countReturns(observer: Host, sick: Host): () => number {
+  let last = observer.replica?.leader;
+  let returns = 0;
+  observer.replica?.on("leader", ({ leader }) => {
+    if (leader === sick.id && last !== sick.id) returns += 1;
+    if (leader !== 0) last = leader;
+  });
+  return () => returns;
 }
 
 function attackForever(world: World, sick: Host, drawn: Case): void {

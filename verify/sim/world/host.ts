@@ -82,6 +82,8 @@ interface Running {
   readonly store: MemoryRecordStore;
   readonly cluster: ClusterConfig;
   isClosing: boolean;
+  /** How far the time of day was set back since the last sleep. */
+  steppedBackMs: number;
   core: CoreWatch | null;
   /** Null until the state has been read. */
   watches: Watches | null;
@@ -273,6 +275,7 @@ export class Host {
       store,
       cluster: own,
       isClosing: false,
+      steppedBackMs: 0,
       core: null,
       watches: null,
     };
@@ -438,6 +441,23 @@ export class Host {
     if (this.#running === null) return;
     this.#options.tell(this.id, "* is paused");
     this.#running.life.isPaused = true;
+  }
+
+  /** Like `pause`, but the monotonic clock stands still, too. */
+  sleep(): void {
+    const running = this.#running;
+    if (running === null) return;
+    this.#options.tell(this.id, "* sleeps");
+    // A step back that the replica has not seen yet would hide the sleep, and nothing can help that (R7).
+    this.stepTimeOfDay(running.steppedBackMs);
+    running.steppedBackMs = 0;
+    running.life.sleep();
+  }
+
+  stepTimeOfDay(ms: number): void {
+    if (this.#running === null) return;
+    this.#running.life.wallAhead += ms;
+    if (ms < 0) this.#running.steppedBackMs -= ms;
   }
 
   resume(): void {

@@ -28,7 +28,8 @@ function fixture(step: Step, isProposing = true) {
     memberships: new Memberships(majorityOf([1]), 1),
     syncedUpTo: () => 0,
     holdsLease: () => false,
-    awaitsGrant: () => false,
+    mayRefuse: () => false,
+    waitsToVote: () => false,
   };
   const requests: Event[] = [];
   const executed = { upTo: 0 };

@@ -38,7 +38,8 @@ export interface Core {
   readonly memberships: Memberships;
   syncedUpTo(replica: ReplicaId): Slot;
   holdsLease(now: number): boolean;
-  awaitsGrant(replica: ReplicaId): boolean;
+  mayRefuse(replica: ReplicaId, now: number): boolean;
+  waitsToVote(now: number): boolean;
 }
 
 /** Called after commands were executed or a snapshot was installed, with the slot that the state here goes up to. */
@@ -67,6 +68,8 @@ export interface CommandPathPorts {
 
 /** If a turn is later than this, the process was paused. Timers are always a little late. */
 const LATE_MS = 20;
+/** The time of day comes in whole milliseconds, and is read a moment after the monotonic clock. */
+const CLOCK_NOISE_MS = 2;
 /** How long to wait before reading the log again if the next slot was not there yet. */
 const REREAD_MS = 10;
 const NEVER = Number.POSITIVE_INFINITY;
@@ -85,6 +88,8 @@ export class CommandPath implements Timed {
   #unsynced: Outbox[];
   /** An outbox without records, to be used again. */
   #spare: Outbox | null;
+  /** The least by which the time of day was ahead of the monotonic clock, since the machine last slept. */
+  #wallAhead = Number.POSITIVE_INFINITY;
   /** Created only once, because there are many turns. */
   readonly #runTurn: () => void;
 
@@ -150,6 +155,7 @@ export class CommandPath implements Timed {
     this.#spare = null;
     // Every read of this turn has arrived by now, which a lease relies on (R2).
     const now = clock.now();
+    if (this.#hasSlept(now)) core.step({ kind: "slept" }, now, outbox);
     // The core must know of a pause before the events, because they may be as old as that.
     const ms = now - core.deadline;
     if (ms > LATE_MS) core.step({ kind: "stalled", ms }, now, outbox);
@@ -158,6 +164,14 @@ export class CommandPath implements Timed {
     for (let i = 0; i < requests.length; i += 1) this.#stepAll(requests[i]!.take(), now, outbox);
     core.endTurn(now, outbox);
     this.#carryOut(outbox);
+  }
+
+  /** R7: a step forward of the time of day looks the same, and only costs the lease. A step back has no effect. */
+  #hasSlept(now: number): boolean {
+    const ahead = this.#ports.clock.wallNow() - now;
+    const hasSlept = ahead > this.#wallAhead + CLOCK_NOISE_MS;
+    if (hasSlept || ahead < this.#wallAhead) this.#wallAhead = ahead;
+    return hasSlept;
   }
 
   // These loops use indexes because they are faster than `for ... of` for lists that are mostly empty.

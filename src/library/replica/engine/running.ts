@@ -6,6 +6,7 @@ import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { LeaseTerms } from "../../../paxos/terms/lease-terms.js";
+import { holdersOf } from "../../../paxos/terms/membership.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
@@ -286,9 +287,12 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     return this.#path.subscribe(listener);
   }
 
-  /** Whether `to` may have to refuse a handover (R4). Nobody would lead then, until the lease has ended. */
+  /** Whether a handover to `to`, or if that is 0 to anybody, may fail (R5). Nobody would lead until an election. */
   mayRefuse(to: ReplicaId): boolean {
-    return this.#core.awaitsGrant(to);
+    const { id, clock } = this.#joined.surroundings.options;
+    if (to !== 0) return this.#core.mayRefuse(to, clock.now());
+    const others = holdersOf(this.#core.memberships.newest.membership).filter((voter) => voter !== id);
+    return this.canBeReplaced && others.every((voter) => this.mayRefuse(voter));
   }
 
   /** Hands leadership over to `to`, or to the most suitable replica if that is 0. */
@@ -331,7 +335,8 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     const divergence = this.#divergence;
     const joined = this.#joined.status();
     const { lease } = this.roster;
-    const isHeld = core.holdsLease(this.#joined.surroundings.options.clock.now());
+    const now = this.#joined.surroundings.options.clock.now();
+    const isHeld = core.holdsLease(now);
     return {
       ...joined,
       role: core.isLeading ? "leader" : "follower",
@@ -343,6 +348,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
       quorums: quorumsOf(core.memberships.newest.membership),
       ...(lease !== undefined && { leaderLease: { ...lease, isHeld } }),
       isServing: this.unsoundReason === null && !this.isWitness,
+      ...(core.waitsToVote(now) && { waitsToVote: true }),
       isFenced: divergence.isFenced,
       copyProgress: this.#transfer.copyProgress,
       toleratedFailures: Math.max(0, this.#joined.peers.toleratedFailures),

@@ -7,9 +7,13 @@ import { type KvReplica, type KvReplicaStatus, withNames } from "./kv-replica.js
 
 export type BackupStatus = Pick<ScheduledBackups, "lastAt" | "intervalMs" | "alarms">;
 
+export const WAITS_TO_VOTE =
+  "this member has just started, and cannot vote until the lease of an earlier leader has ended";
+
 /** Everything that an operator should know about, as sentences. */
 export function alarmTexts(replica: KvReplica, backups: BackupStatus | undefined): string[] {
-  const own = [...replica.status().alarms, ...(backups?.alarms() ?? [])];
+  const { alarms, waitsToVote } = replica.status();
+  const own = [...alarms, ...(waitsToVote ? [WAITS_TO_VOTE] : []), ...(backups?.alarms() ?? [])];
   return [...own.map((text) => withNames(replica, text)), ...quotaAlarms(replica.limits())];
 }
 

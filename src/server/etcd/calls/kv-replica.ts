@@ -20,6 +20,7 @@ export interface KvReplicaStatus {
   readonly leaderLease?: NonNullable<ReplicaStatus["leaderLease"]>;
   /** Whether reads are served: the replica has joined its cluster, and its state is correct. */
   readonly isServing: boolean;
+  readonly waitsToVote?: true;
   /** The state differs from the majority's. The replica serves nothing until it has replaced it. */
   readonly isFenced: boolean;
   /** A damaged state is being rebuilt up to this slot, and no reads are served until then. 0: it is intact. */

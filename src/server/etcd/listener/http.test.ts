@@ -132,6 +132,14 @@ test("a member that is replacing its state is not ready, but should not be resta
   assert.equal((await get(address, "/livez")).status, 200);
 });
 
+test("a member that cannot vote yet is neither healthy nor ready, but should not be restarted", async (t) => {
+  const { address, replica } = await run(t);
+  const status = { ...replica.status(), waitsToVote: true };
+  t.mock.method(replica, "status", () => status);
+  for (const path of ["/health", "/readyz"]) assert.match((await get(address, path)).text, /cannot vote/);
+  assert.equal((await get(address, "/livez")).status, 200);
+});
+
 test("HEAD is answered like GET, without the body", async (t) => {
   const { address, replica } = await run(t);
   for (const path of ["/metrics", "/health", "/livez", "/readyz", "/version"]) {

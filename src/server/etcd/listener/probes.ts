@@ -1,7 +1,7 @@
 // Health checks over HTTP for load balancers and Kubernetes, as in etcd: /health covers the whole member, /livez says
 // whether a restart would help, /readyz whether it can serve requests.
 import { AlarmType } from "../../../transport/proto/gen/rpc.js";
-import { activeAlarms } from "../calls/alarms.js";
+import { activeAlarms, WAITS_TO_VOTE } from "../calls/alarms.js";
 import { type KvReplica, withNames } from "../calls/kv-replica.js";
 import { storeStatusOf } from "../calls/store-status.js";
 import type { Target } from "./target.js";
@@ -34,7 +34,7 @@ export class Probes {
         ["data_corruption", async () => this.#corruption()],
         ["serializable_read", () => this.#read(true)],
         ["linearizable_read", () => this.#read(false)],
-        ["non_learner", async () => (this.#replica.isLearner ? "not supported for learner" : null)],
+        ["non_learner", async () => this.#lacksVote()],
       ]),
     };
   }
@@ -53,16 +53,18 @@ export class Probes {
   }
 
   /**
-   * Healthy means: no alarm, a known leader, and a successful quorum read. With `serializable` a local read is enough.
+   * Healthy means: no alarm, a known leader, a vote that counts, and a successful quorum read. With `serializable` a
+   * local read is enough.
    */
   async #health(isSerializable: boolean, excluded: readonly string[]): Promise<Reply> {
-    const { isOutOfSpace, leader } = this.#replica.status();
+    const { isOutOfSpace, leader, waitsToVote } = this.#replica.status();
     const limits = this.#replica.limits();
     const isFull = isOutOfSpace || limits.isFull || limits.isRaised(AlarmType.NOSPACE);
     if (isFull && !excluded.includes("NOSPACE")) return unhealthy("ALARM NOSPACE");
     if (limits.isRaised(AlarmType.CORRUPT) && !excluded.includes("CORRUPT"))
       return unhealthy("ALARM CORRUPT");
     if (!isSerializable && leader === 0) return unhealthy("RAFT NO LEADER");
+    if (!isSerializable && waitsToVote) return unhealthy(WAITS_TO_VOTE);
     // Not the member's own alarm CORRUPT: the read fails with an error that says more.
     const fault = await this.#read(isSerializable);
     if (fault !== null) return unhealthy(`QGET ERROR:${fault}`);
@@ -72,6 +74,11 @@ export class Probes {
   /** A member that is replacing its state refuses reads, but a restart would only make it begin again. */
   async #isAlive(): Promise<string | null> {
     return faultOf(() => storeStatusOf(this.#replica));
+  }
+
+  #lacksVote(): string | null {
+    if (this.#replica.isLearner) return "not supported for learner";
+    return this.#replica.status().waitsToVote ? WAITS_TO_VOTE : null;
   }
 
   #corruption(): string | null {

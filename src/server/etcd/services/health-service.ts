@@ -16,7 +16,8 @@ export const HEALTH_WATCH_MS = 500;
 export function healthMethods(replica: KvReplica, services: ReadonlySet<string>, clock: Timers): Method[] {
   const statusOf = (service: string): ServingStatus => {
     if (service !== "" && !services.has(service)) return ServingStatus.SERVICE_UNKNOWN;
-    return replica.status().isServing ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
+    const { isServing, waitsToVote } = replica.status();
+    return isServing && !waitsToVote ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
   };
   const check = async ({ service }: HealthCheckRequest): Promise<HealthCheckResponse> => {
     const status = statusOf(service);
