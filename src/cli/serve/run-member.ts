@@ -11,6 +11,7 @@ import type { Member } from "../../server/member/member.js";
 import { DamagedAgain, keepRunning, MemberCrashed, STOP_MS } from "../../server/member/restarts.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
 import { CommandFailed, REMOVED_STATUS } from "../failures.js";
+import { makeExitCertain } from "./certain-exit.js";
 import { dataDirFailure } from "./data-dir-failure.js";
 import { useFastChecksums } from "./fast-checksums.js";
 import type { Note } from "./foreign-settings.js";
@@ -37,6 +38,7 @@ export async function runMember(plan: ServePlan, logger: Logger, notes: readonly
   for (const { level, text } of notes) logger[level]({}, text);
   const stop = stopAsked();
   // Before there are sockets: ffi-rs creates a diagnostic report when it loads, which would look up their host names.
+  await makeExitCertain().catch((error) => logger.debug({ error }, "cannot exit without Node.js's cleanup"));
   await keepReturningFreedMemory().catch((error) =>
     logger.debug({ error }, "cannot return freed memory to the system"),
   );
