@@ -2,13 +2,13 @@
 // sent one after the other.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Paxos } from "../../src/paxos/paxos.js";
+import type { Event } from "../../src/paxos/terms/event.js";
+import { Memberships, majorityOf } from "../../src/paxos/terms/membership.js";
+import type { Message } from "../../src/paxos/terms/message.js";
+import { Outbox } from "../../src/paxos/terms/outbox.js";
+import { commandsOf } from "../../src/paxos/terms/value.js";
 import { syncedUpTo } from "../../verify/explore/proof.js";
-import { Paxos } from "./paxos.js";
-import type { Event } from "./terms/event.js";
-import { Memberships, majorityOf } from "./terms/membership.js";
-import type { Message } from "./terms/message.js";
-import { Outbox } from "./terms/outbox.js";
-import { commandsOf } from "./terms/value.js";
 
 /** Three replicas with a perfect network and instant disks. Time passes only in `run`. */
 class World {
