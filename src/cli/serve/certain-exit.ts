@@ -1,6 +1,6 @@
 // Makes sure that the process ends when it exits. Node.js first waits for its threads, and can deadlock there
-// (https://github.com/nodejs/node/issues/54918) or wait for a disk that hangs; lmdb waits for its writer. A member needs
-// none of that: its log is written synchronously, and its data survives a kill.
+// (https://github.com/nodejs/node/issues/54918) or wait for a disk that hangs; lmdb waits for its writer. A member
+// needs none of that: its log is written synchronously, and its data survives a kill.
 import { spawn } from "node:child_process";
 import { openCLibrary } from "./c-library.js";
 

@@ -17,7 +17,7 @@ export function keptMs({ ms, drift }: LeaseTerms): number {
   return Math.ceil(ms * (1 + drift));
 }
 
-/** The earliest `leaseUntil` that can be encoded. It is long past on every leader's clock, so it grants nothing (R6). */
+/** The earliest `leaseUntil` that can be encoded. It is long past on any leader's clock, so it grants nothing (R6). */
 export const EXPIRED = 1;
 
 export function grantsLease({ leaseUntil = EXPIRED }: { readonly leaseUntil?: number }): boolean {
