@@ -1,11 +1,12 @@
 // Creates `test/golden/format/release-<version>`: small data directories written by this version, which later versions
 // must be able to open completely, with their contents and the machines' answers to every command. Run it once for each
-// release, with that release's build:
+// release, with that release's build and a Node.js that has `node:sqlite`:
 //   node dist/test/format/record.js VERSION
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, op } from "../../src/client/index.js";
@@ -22,10 +23,13 @@ import {
 } from "../../src/server/kv/requests/requests-for-tests.js";
 import { PROGRAM } from "../support/checkout.js";
 import { freePort } from "../support/free-port.js";
+import { addUser, enableAuth, ROOT } from "../support/gateway-calls.js";
 import { startSynod } from "../support/process.js";
-import { RealCluster } from "../support/real-cluster.js";
+import { type Launch, RealCluster } from "../support/real-cluster.js";
+import { until } from "../support/until.js";
 import { packDirectory, unpackDirectory } from "./packed-directory.js";
 import {
+  APP,
   type Expected,
   jobs,
   kvMachine,
@@ -35,10 +39,12 @@ import {
   ONE,
   type Outcomes,
   released,
+  settingsOf,
   shown,
   startMembers,
   TOKEN,
 } from "./released-members.js";
+import { openShop } from "./released-shop.js";
 
 const [version] = process.argv.slice(2);
 assert.ok(version !== undefined, "name the version of this release");
@@ -125,16 +131,16 @@ async function recordAlone(scratch: string): Promise<void> {
 }
 
 /** Real `synod serve` processes. Those with the ids 1 to 3 found the cluster, and 4 can join it. */
-async function servers(scratch: string, name: string, flags: readonly string[] = []) {
-  const cluster = await RealCluster.create(3, { parent: scratch, spares: 1, flags });
+async function servers(scratch: string, name: string, launch: Launch = {}) {
+  const cluster = await RealCluster.create(3, { parent: scratch, spares: 1, ...launch });
   const address = (id: number) => new URL(cluster.peerUrl(id - 1)).host;
   const endpoint = (id: number) => cluster.endpoint(id - 1);
   await Promise.all([0, 1, 2].map((i) => cluster.launch(i).line("ready")));
   const synod = (...args: string[]) =>
     execFileSync(process.execPath, [PROGRAM, ...args, "--endpoints", endpoint(1)], { encoding: "utf8" });
-  const stop = async (id: number, signal: NodeJS.Signals) => {
+  const stop = async (id: number, signal: NodeJS.Signals, newId = id) => {
     await cluster.signal(id - 1, signal);
-    packDirectory(cluster.dataDir(id - 1), join(RELEASED, name, `${id}`));
+    packDirectory(cluster.dataDir(id - 1), join(RELEASED, name, `${newId}`));
   };
   return { cluster, address, endpoint, synod, stop };
 }
@@ -150,7 +156,12 @@ async function saveCluster(scratch: string, name: string, members: { id: number;
   });
   const machine = (path: string) => kvMachine(path, false, path === directories[0] ? outcomes : []);
   const replicas = await startMembers({ members, directories, machine });
-  save(name, { outcomes, state: await kvState(replicas[0]!), members: replicas[0]!.members() });
+  save(name, {
+    outcomes,
+    state: await kvState(replicas[0]!),
+    settings: await settingsOf(replicas[0]!),
+    members: replicas[0]!.members(),
+  });
   await Promise.all(replicas.map((replica) => replica.close()));
 }
 
@@ -210,7 +221,9 @@ async function recordCluster(scratch: string): Promise<void> {
 
 /** Member 2 is down during the last writes, so only member 1 and the witness have them. */
 async function recordWitness(scratch: string): Promise<void> {
-  const { address, endpoint, stop } = await servers(scratch, "witness", ["--witness", "replica-3"]);
+  const { address, endpoint, stop } = await servers(scratch, "witness", {
+    flags: ["--witness", "replica-3"],
+  });
   const client = connect({ endpoints: endpoint(1) });
   for (let i = 0; i < 5; i += 1) await client.put(`both-${i % 3}`, `value ${i}`);
   await stop(2, "SIGTERM");
@@ -222,6 +235,70 @@ async function recordWitness(scratch: string): Promise<void> {
     "witness",
     [1, 2, 3].map((id) => ({ id, address: address(id) })),
   );
+}
+
+/**
+ * Users, a quota, packs, a leader lease and a priority, in a cluster that was formed by discovery and has taken back a
+ * member without its disk; and its backup.
+ */
+async function recordSecured(scratch: string): Promise<void> {
+  const { cluster, address, endpoint, synod, stop } = await servers(scratch, "secured", {
+    discovers: true,
+    env: { SYNOD_PEER_SECRET: "a secret that only the members know" },
+    flags: ["--quota-backend-bytes", "200000"],
+  });
+  synod("leader", "lease", "400ms");
+  synod("leader", "priority", "replica-2", "5");
+  synod("limits", "set", "max-txn-ops", "60");
+  await addUser(endpoint(1), APP, "app/");
+  await enableAuth(endpoint(1));
+  const asRoot = ["--user", `${ROOT.name}:${ROOT.password}`];
+  const client = connect({ endpoints: endpoint(1), auth: { username: APP.name, password: APP.password } });
+  // Small records that follow each other share packs, and a compaction leaves some of those half empty.
+  const putMany = (round: string, every: number) =>
+    client
+      .txn()
+      .do(...Array.from({ length: 60 / every }, (_, i) => op.put(`app/${i * every}`, `${round} ${i}`)))
+      .commit();
+  await putMany("first", 1);
+  await client.put("app/large", "x".repeat(5000));
+  await putMany("second", 2);
+  await client.delete({ prefix: "app/1" });
+  await putMany("third", 3);
+  synod("compaction", "5", "--physical", ...asRoot);
+
+  await cluster.signal(2, "SIGKILL");
+  rmSync(cluster.dataDir(2), { recursive: true });
+  await cluster.restart(2);
+  // The list has three members again, and none of them is a learner.
+  await until(() => /^(.*, false\n){3}$/.test(synod("member", "list", ...asRoot)));
+  await putMany("fourth", 5);
+  client.close();
+  synod("snapshot", "save", join(RELEASED, "secured.backup"), ...asRoot);
+  await stop(2, "SIGKILL");
+  await Promise.all([stop(1, "SIGTERM"), stop(3, "SIGTERM", 4)]);
+  await saveCluster(
+    scratch,
+    "secured",
+    [1, 2, 4].map((id) => ({ id, address: address(Math.min(id, 3)) })),
+  );
+}
+
+/** An SQLite machine with commands from before and after a migration; and its backup. */
+async function recordShop(scratch: string): Promise<void> {
+  const dataDir = join(scratch, "shop");
+  const first = await openShop(dataDir, 1);
+  for (const item of ["tea", "ü \u{1f642}", "cake"]) await first.commands.order(item);
+  await assert.rejects(first.commands.order(""), /CHECK constraint failed/);
+  await first.close();
+  const second = await openShop(dataDir, 2);
+  await until(async () => (await second.queries.all()).version === 2);
+  await second.commands.ship(2);
+  await second.commands.order("milk");
+  await writeFile(join(RELEASED, "shop.backup"), (await second.snapshot()).pieces);
+  save("shop", { outcomes: [], state: [JSON.stringify(await second.queries.all())] });
+  await second.close();
+  packDirectory(dataDir, join(RELEASED, "shop"));
 }
 
 /** A snapshot, and a log that goes on after it. */
@@ -285,6 +362,8 @@ mkdirSync(RELEASED);
 await recordAlone(scratch);
 await recordCluster(scratch);
 await recordWitness(scratch);
+await recordSecured(scratch);
+await recordShop(scratch);
 await recordJobs(scratch);
 await recordLedger(scratch, "ledger", 1 << 20);
 await recordLedger(scratch, "ledger-snapshots", 100);

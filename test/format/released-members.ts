@@ -12,6 +12,7 @@ import { Replica } from "../../src/library/replica/replica.js";
 import { type ClusterMember, defaultConfig } from "../../src/paxos/cluster/genesis.js";
 import { Paxos } from "../../src/paxos/paxos.js";
 import { range } from "../../src/server/kv/requests/requests-for-tests.js";
+import { MEMBER } from "../../src/server/kv/state/accounts.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../src/server/kv/state/commands.js";
 import { openKv } from "../../src/server/lmdb/kv-opening.js";
 import { EventQueue } from "../../src/testing/virtual/event-queue.js";
@@ -22,6 +23,9 @@ import { GOLDEN } from "./golden-disk.js";
 /** The folder with the data of a release. */
 export const released = (version: string): string => join(GOLDEN, `release-${version}`);
 export const TOKEN = "synod-cluster";
+
+/** A user of the recorded cluster `secured`, who may use the keys under `app/`. */
+export const APP = { name: "app", password: "the password of app" };
 
 /** The address of a `synod serve` without flags. */
 export const ONE = numbered(["localhost:2380"]);
@@ -38,6 +42,8 @@ export interface Expected {
   /** The machine's answer to each command that it executes at the start. */
   readonly outcomes: Outcomes;
   readonly state: readonly string[];
+  /** Since 0.3.0: see `settingsOf`. */
+  readonly settings?: readonly string[];
   /** Only for clusters of real processes. */
   readonly members?: readonly MemberStatus[];
 }
@@ -159,31 +165,36 @@ export type KvReplica = Replica<KvCommand, KvResult, KvQuery, KvAnswer>;
  * the leases and the sessions of clients.
  */
 export async function kvState(replica: KvReplica): Promise<string[]> {
-  const status = await replica.read({ kind: "status" });
+  const read = (query: KvQuery) => replica.read({ ...query, caller: MEMBER });
+  const status = await read({ kind: "status" });
   if (status.kind !== "status") throw new Error(status.kind);
   const { revision, compactRevision, keys } = status;
   const lines = [`revision ${revision}, compacted ${compactRevision}, ${keys} keys`];
   for (let at = Math.max(1, compactRevision); at <= revision; at += 1) {
-    const all = await replica.read({
-      kind: "range",
-      request: range("\0", { rangeEnd: "\0", revision: at }),
-    });
+    const all = await read({ kind: "range", request: range("\0", { rangeEnd: "\0", revision: at }) });
     if (all.kind !== "range") throw new Error(all.kind);
     const { kvs } = all.response;
     const changed = at === revision ? kvs : kvs.filter((kv) => kv.modRevision === at);
     lines.push(`revision ${at}, ${kvs.length} keys: ${withBytes(changed)}`);
   }
-  const leases = await replica.read({ kind: "leases" });
+  const leases = await read({ kind: "leases" });
   if (leases.kind !== "leases") throw new Error(leases.kind);
   for (const id of leases.ids) {
-    lines.push(`lease ${id}: ${withBytes(await replica.read({ kind: "lease", id, keys: true }))}`);
+    lines.push(`lease ${id}: ${withBytes(await read({ kind: "lease", id, keys: true }))}`);
   }
   return [...lines, ...(await sessionsOf(replica)).map((session) => `session ${withBytes(session)}`)];
 }
 
+/** The leader lease, the priorities, and the hash of the whole state, which covers users, roles and limits. */
+export async function settingsOf(replica: KvReplica): Promise<string[]> {
+  const hash = await replica.read({ kind: "hash", caller: MEMBER });
+  const { lease, members } = replica.roster!;
+  return [{ lease, priorities: members.map(({ priority = 0 }) => priority) }, hash].map(withBytes);
+}
+
 /** In the order of their last use. */
 export async function sessionsOf(replica: KvReplica) {
-  const answer = await replica.read({ kind: "sessions" });
+  const answer = await replica.read({ kind: "sessions", caller: MEMBER });
   if (answer.kind !== "sessions") throw new Error(answer.kind);
   return answer.sessions;
 }

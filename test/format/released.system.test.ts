@@ -10,9 +10,14 @@ import type { ClusterMember } from "../../src/paxos/cluster/genesis.js";
 import { restoreBackup } from "../../src/server/backup/restore-backup.js";
 import { inspectDirectory } from "../../src/server/inspect/inspect-directory.js";
 import { put, text } from "../../src/server/kv/requests/requests-for-tests.js";
+import { MEMBER } from "../../src/server/kv/state/accounts.js";
+import { callGateway, logIn, postToGateway, ROOT } from "../support/gateway-calls.js";
+import { startSynod } from "../support/process.js";
+import { RealCluster } from "../support/real-cluster.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { unpackDirectory } from "./packed-directory.js";
 import {
+  APP,
   type Expected,
   jobs,
   type KvReplica,
@@ -24,13 +29,16 @@ import {
   type Outcomes,
   released,
   sessionsOf,
+  settingsOf,
   shown,
   startMembers,
   TOKEN,
 } from "./released-members.js";
 
+/** The releases with users, a quota, packs, leader leases and discovery. */
+const SECURED = ["0.3.0"];
 /** The releases after the first one. `record.ts` has recorded the same kinds of data with each of them. */
-const LATER = ["0.2.0"];
+const LATER = ["0.2.0", ...SECURED];
 const ALL = ["0.1.0", ...LATER];
 /** The members that `npm start` creates. */
 const THREE = numbered(["127.0.0.1:2380", "127.0.0.1:12380", "127.0.0.1:22380"]);
@@ -70,16 +78,20 @@ async function withMembers<C, R, Q, A>(
 const isWitness = (replica: KvReplica): boolean =>
   replica.members().some(({ id, isWitness }) => id === replica.status().id && isWitness === true);
 
-async function assertHolds(replicas: readonly KvReplica[], { state, members }: Expected): Promise<void> {
+async function assertHolds(
+  replicas: readonly KvReplica[],
+  { state, settings, members }: Expected,
+): Promise<void> {
   for (const replica of replicas.filter((each) => !isWitness(each))) {
     assert.deepEqual(await kvState(replica), state);
+    if (settings !== undefined) assert.deepEqual(await settingsOf(replica), settings);
     if (members !== undefined) assert.deepEqual(replica.members(), members);
   }
 }
 
 async function assertTakesWrite(replica: KvReplica): Promise<void> {
-  const { revision } = await replica.read({ kind: "revision" });
-  const result = await replica.propose(put("after the upgrade", "1"));
+  const { revision } = await replica.read({ kind: "revision", caller: MEMBER });
+  const result = await replica.propose({ ...put("after the upgrade", "1"), caller: MEMBER });
   assert.deepEqual([result.kind, result.revision], ["put", revision + 1]);
 }
 
@@ -102,6 +114,7 @@ for (const [version, name] of [
   ["0.1.0", "three"] as const,
   ...ALL.map((version) => [version, "alone"] as const),
   ...LATER.flatMap((version) => [[version, "cluster"] as const, [version, "witness"] as const]),
+  ...SECURED.map((version) => [version, "secured"] as const),
 ]) {
   const isAlone = name === "alone";
 
@@ -212,6 +225,47 @@ for (const version of ALL) {
       });
     });
   }
+}
+
+for (const version of SECURED) {
+  test(`a backup of ${version} keeps its keys, its users and their rights, and its limits`, async (t) => {
+    const cluster = await RealCluster.create(1);
+    t.after(() => cluster.close());
+    const [dataDir, endpoint] = [cluster.dataDir(0), cluster.endpoint(0)];
+    const place = [
+      "--name",
+      "replica-1",
+      "--data-dir",
+      dataDir,
+      "--initial-cluster",
+      cluster.initialCluster(),
+    ];
+    await startSynod([
+      "snapshot",
+      "restore",
+      join(released(version), "secured.backup"),
+      ...place,
+    ]).succeeded();
+    const members = numbered([new URL(cluster.peerUrl(0)).host]);
+    const machine = (path: string) => kvMachine(path, true, []);
+    await withMembers({ members, directories: [dataDir], machine }, async ([replica]) => {
+      assert.deepEqual(await kvState(replica!), expected(version, "secured").state);
+    });
+
+    await cluster.restart(0, { flags: ["--quota-backend-bytes", "200000"] });
+    const token = await logIn(endpoint, APP);
+    const ask = async (method: string, request: object, as = token) =>
+      (await postToGateway(endpoint, method, request, as)).text();
+    const entry = (key: string, bytes = 1) => ({ key: btoa(key), value: btoa("x".repeat(bytes)) });
+    assert.match(await ask("kv/put", entry("other")), /permission denied/);
+    assert.match(await ask("kv/put", entry("app/new"), ""), /user name is empty/);
+    await callGateway(endpoint, "kv/put", entry("other"), await logIn(endpoint, ROOT));
+    const success = Array.from({ length: 61 }, (_, i) => ({ request_put: entry(`app/${i}`) }));
+    assert.match(await ask("kv/txn", { success }), /too many operations/);
+    // This reaches the quota only together with what the backup has.
+    await callGateway(endpoint, "kv/put", entry("app/new", 195_000), token);
+    assert.match(await ask("kv/put", entry("app/last")), /database space exceeded/);
+  });
 }
 
 for (const version of LATER) {

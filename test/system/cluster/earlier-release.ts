@@ -6,13 +6,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "../../support/checkout.js";
 
-export const LAST_RELEASE = { name: "0.2.0", commit: "c9bd82e03984d8d1aa469681a8761a81d182366c", version: 4 };
+/** The releases from which a cluster is upgraded while it serves, each with the newest protocol version that it knows. */
+export const RELEASES = {
+  "0.2.0": { commit: "c9bd82e03984d8d1aa469681a8761a81d182366c", version: 4 },
+  "0.3.0": { commit: "2585bf19d73b66f277898001f9897aa284acf129", version: 5 },
+};
 
 const CACHE = join(ROOT, "node_modules/.cache/synod-releases");
 const PROGRAM = "bin/synod.js";
 
-/** Returns the program of the release at `commit`, to be run by Node.js. Only the first call in a checkout builds. */
-export function earlierRelease(commit: string): string {
+/** Returns the program of a release, to be run by Node.js. Only the first call in a checkout builds. */
+export function earlierRelease(name: keyof typeof RELEASES): string {
+  const { commit } = RELEASES[name];
   const release = join(CACHE, commit);
   if (!existsSync(release)) {
     mkdirSync(CACHE, { recursive: true });

@@ -1,14 +1,14 @@
-// A program with named commands is upgraded while it serves: first its Synod, from the last release, and then its
-// state, by a migration. One replica has a snapshot from the last release; the others replay their logs.
+// A program with named commands is upgraded while it serves: first its Synod, from an earlier release, and then its
+// state, by a migration. One replica has a snapshot from that release; the others replay their logs.
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import * as present from "../../../src/index.js";
 import { freePorts } from "../../support/free-port.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
-import { earlierRelease, LAST_RELEASE } from "./earlier-release.js";
+import { earlierRelease, type RELEASES } from "./earlier-release.js";
 
 type Synod = typeof present;
 type Shop = { orders: string[]; count?: number };
@@ -32,8 +32,8 @@ function shop({ jsonMachine }: Synod, hasCount: boolean) {
   });
 }
 
-test(`replicas of ${LAST_RELEASE.name} get this release, and then a migration`, async (t) => {
-  const entry = join(earlierRelease(LAST_RELEASE.commit), "../../dist/src/index.js");
+async function upgradeFrom(release: keyof typeof RELEASES, t: TestContext): Promise<void> {
+  const entry = join(earlierRelease(release), "../../dist/src/index.js");
   const last = (await import(pathToFileURL(entry).href)) as Synod;
   const [folder, port] = [scratchFolder(), await freePorts(IDS)];
   const members = Object.fromEntries(IDS.map((id) => [id, `127.0.0.1:${port + id}`]));
@@ -69,4 +69,8 @@ test(`replicas of ${LAST_RELEASE.name} get this release, and then a migration`, 
   for (const replica of replicas)
     assert.deepEqual(await replica.queries.all(), { orders, count: orders.length });
   assert.doesNotMatch(faults.join("\n"), /differ|migration/);
-});
+}
+
+for (const release of ["0.2.0", "0.3.0"] as const) {
+  test(`replicas of ${release} get this release, and then a migration`, (t) => upgradeFrom(release, t));
+}

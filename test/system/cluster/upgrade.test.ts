@@ -1,4 +1,4 @@
-// Three real processes under load are upgraded, one after the other: from the last release to this one, and from this
+// Three real processes under load are upgraded, one after the other: from earlier releases to this one, and from this
 // one to a release that pretends to be newer. That one computes digests differently and writes commands that this
 // release cannot read, but not before all members know them.
 
@@ -15,7 +15,7 @@ import { startSynod } from "../../support/process.js";
 import { RealCluster } from "../../support/real-cluster.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
-import { earlierRelease, LAST_RELEASE } from "./earlier-release.js";
+import { earlierRelease, RELEASES } from "./earlier-release.js";
 import { Workload } from "./workload.js";
 
 const NOW = PROTOCOL_VERSION;
@@ -77,6 +77,10 @@ interface Release {
 
 function releaseAt(program: string, version: number): Release {
   return { command: [process.execPath, program, "serve"], version };
+}
+
+function released(name: keyof typeof RELEASES): Release {
+  return releaseAt(earlierRelease(name), RELEASES[name].version);
 }
 
 /** The protocol version that the data directory of member `i` names. */
@@ -206,25 +210,51 @@ async function restartWithTls(cluster: RealCluster, certificates: CertificateFol
 }
 
 for (const transport of ["TCP", "TLS"]) {
-  test(`members of ${LAST_RELEASE.name} are upgraded one after the other, and no put at the others fails: ${transport}`, async (t) => {
-    const last = releaseAt(earlierRelease(LAST_RELEASE.commit), LAST_RELEASE.version);
+  test(`members of 0.2.0 are upgraded one after the other, and no put at the others fails: ${transport}`, async (t) => {
+    const old = released("0.2.0");
     const present = releaseAt(PROGRAM, NOW);
-    const cluster = await RealCluster.start(3, { command: last.command });
+    const cluster = await RealCluster.start(3, { command: old.command });
     t.after(() => cluster.close());
     if (transport === "TLS") await restartWithTls(cluster, await CertificateFolder.make(t));
     await underLoad(cluster, async (workload) => {
-      // So that the last release has written something on its own.
+      // So that 0.2.0 has written something on its own.
       await compareStates(cluster);
       // The digests do not depend on the transport.
-      await upgrade(cluster, workload, last, present, transport === "TCP" ? USUAL_INTERVAL : SHORT_INTERVAL);
+      await upgrade(cluster, workload, old, present, transport === "TCP" ? USUAL_INTERVAL : SHORT_INTERVAL);
       if (transport === "TLS") await turnOnLeaseAndPriority(cluster, workload);
     });
   });
 }
 
+test("so are members of 0.3.0, with discovery, a leader lease, a quota and users", async (t) => {
+  const old = released("0.3.0");
+  const cluster = await RealCluster.start(3, {
+    command: old.command,
+    discovers: true,
+    env: { SYNOD_PEER_SECRET: "a secret that only the members know" },
+    flags: ["--leader-lease", "400ms", "--quota-backend-bytes", "1000000000"],
+  });
+  t.after(() => cluster.close());
+  const app = { name: "app", password: "secret" };
+  await until(() => [0, 1, 2].every((i) => versionOf(cluster, i) === old.version));
+  await addUser(cluster.endpoint(0), app, "app/");
+  await underLoad(cluster, async (workload) => {
+    await compareStates(cluster);
+    await upgrade(cluster, workload, old, releaseAt(PROGRAM, NOW), USUAL_INTERVAL);
+  });
+  // The workload does not log in, so this waits for its end.
+  await enableAuth(cluster.endpoint(0));
+  await callGateway(
+    cluster.endpoint(1),
+    "kv/put",
+    { key: btoa("app/a") },
+    await logIn(cluster.endpoint(1), app),
+  );
+});
+
 test("beside a witness, users and a quota wait for the end of the upgrade, and then survive the leader", async (t) => {
-  const last = releaseAt(earlierRelease(LAST_RELEASE.commit), LAST_RELEASE.version);
-  const cluster = await RealCluster.start(3, { command: last.command, witness: 2 });
+  const old = released("0.2.0");
+  const cluster = await RealCluster.start(3, { command: old.command, witness: 2 });
   t.after(() => cluster.close());
   const present = { command: releaseAt(PROGRAM, NOW).command, flags: ["--quota-backend-bytes", "100000"] };
   const put = async (i: number, key: string, bytes: number, token = "") => {
@@ -251,7 +281,7 @@ test("beside a witness, users and a quota wait for the end of the upgrade, and t
   assert.match(await put(other, "app/new", 10, token), /"revision":"3"/);
   assert.match(await put(other, "other", 10, token), /permission denied/);
   assert.match(await put(other, "app/new", 10), /user name is empty/);
-  // With what the last release has stored, this reaches the quota.
+  // With what 0.2.0 has stored, this reaches the quota.
   assert.match(await put(other, "app/large", 60_000, token), /"revision":"4"/);
   await until(async () => /database space exceeded/.test(await put(other, "app/new", 0, token)));
 });

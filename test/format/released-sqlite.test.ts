@@ -1,0 +1,25 @@
+// The data that a released version's SQLite machine has left on disk after a migration can be opened completely.
+import assert from "node:assert/strict";
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { scratchFolder } from "../support/scratch-folder.js";
+import { unpackDirectory } from "./packed-directory.js";
+import { type Expected, released } from "./released-members.js";
+import { openShop } from "./released-shop.js";
+
+for (const version of ["0.3.0"]) {
+  for (const source of ["database", "log", "backup"]) {
+    test(`an SQLite machine of ${version} keeps its rows, times and random numbers: from the ${source}`, async (t) => {
+      const dataDir = join(scratchFolder(), "shop");
+      const recorded = join(released(version), "shop");
+      if (source !== "backup") unpackDirectory(recorded, dataDir);
+      if (source === "log") rmSync(join(dataDir, "sqlite"), { recursive: true });
+      const replica = await openShop(dataDir, 2, source === "backup" ? `${recorded}.backup` : undefined);
+      t.after(() => replica.close());
+      const { state } = JSON.parse(readFileSync(`${recorded}.json`, "utf8")) as Expected;
+      assert.deepEqual([JSON.stringify(await replica.queries.all())], state);
+      assert.equal(await replica.commands.ship(Number(await replica.commands.order("after the upgrade"))), 1);
+    });
+  }
+}
