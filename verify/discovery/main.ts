@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import { helpIfAsked } from "../../test/support/help.js";
 import { runDiscovery, SITUATIONS } from "./run.js";
 
-const USAGE = "npm run sim:discovery -- [--seeds A-B | --seeds N --trace] [--json]";
+const USAGE = "npm run sim:discovery -- [--seeds A-B | --seeds N --trace] [--json] [--first N]";
 /** With this many seeds, every situation must come up. */
 const FULL_CAMPAIGN = 200;
 
@@ -13,6 +13,7 @@ const { values } = parseArgs({
   options: {
     seeds: { type: "string", default: `1-${FULL_CAMPAIGN}` },
     trace: { type: "boolean", default: false },
+    first: { type: "string" },
     json: { type: "boolean", default: false },
   },
 });
@@ -26,7 +27,9 @@ else {
 
 async function campaign(): Promise<number> {
   const counts = new Map(SITUATIONS.map((situation) => [situation, 0]));
-  for (let seed = first; seed <= last; seed += 1) {
+  const seeds = Array.from({ length: last - first + 1 }, (_, i) => first + i);
+  seeds.sort((a, b) => Number(`${b}` === values.first) - Number(`${a}` === values.first));
+  for (const seed of seeds) {
     const { violation, reached } = await runDiscovery(seed, values.trace ? console.log : undefined);
     for (const situation of reached) counts.set(situation, counts.get(situation)! + 1);
     if (violation === null) continue;

@@ -1,16 +1,19 @@
 // `npm run mutants`: plants known bugs one at a time in scratch copies, and runs the same campaign on each. A bug is
 // caught if the campaign fails with it; without a bug it must pass. Exit status 0: all caught; 1: not all; 2: wrong
-// usage.
-//   --only M10,F4    default: all    --quick    all but those in slow.ts
+// usage. It plants all of them, and notes in catches.txt what has caught each, as it goes.
+//   --only M10,F4    only these
+//   --changed        only those whose files have changed since they were caught, or that a full run has not reached
+//   --quick          as --changed, but for at most --budget S CPU seconds (default 240), and without notes
 //   --seeds A-B      default 1-100
 //   --walks N        random walks of the core between the seeds; default 1500
-//   --workers N      default: all cores    --limit S    seconds for each bug; default 300
+//   --workers N      default: all cores    --limit S    CPU seconds for each bug; default 400
+//   --no-control     leaves out the campaign without a bug
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { helpIfAsked } from "../../test/support/help.js";
+import { type Catches, changedAmong, DUE, readCatches, sourcesOf, writeCatches } from "./catches.js";
 import type { Mutant } from "./mutant.js";
 import { MUTANTS } from "./mutants.js";
-import { SLOW } from "./slow.js";
 import { type Campaign, tryOut, type Verdict } from "./trial.js";
 
 /** The rest of a violation is evidence, which replaying the seed shows. */
@@ -20,17 +23,24 @@ interface Plan {
   readonly campaign: Campaign;
   readonly workers: number;
   readonly limit: number;
+  /** CPU seconds for all bugs together. The rest is left to a later run. */
+  readonly budget: number;
   readonly mutants: readonly Mutant[];
+  readonly hasControl: boolean;
+  /** `anew`: every bug is due until this run has caught it. */
+  readonly notes: "none" | "some" | "anew";
 }
 
-const only = { type: "string", default: "" } as const;
 const OPTIONS = {
   seeds: { type: "string", default: "1-100" },
   walks: { type: "string", default: "1500" },
   workers: { type: "string", default: String(availableParallelism()) },
-  only,
+  only: { type: "string", default: "" },
+  changed: { type: "boolean", default: false },
   quick: { type: "boolean", default: false },
-  limit: { type: "string", default: "300" },
+  budget: { type: "string", default: "240" },
+  limit: { type: "string", default: "400" },
+  "no-control": { type: "boolean", default: false },
 } as const;
 
 /** Returns a sentence if the arguments are invalid. */
@@ -44,9 +54,19 @@ function readPlan(): Plan | string {
   if (!Number.isInteger(workers) || workers < 1) return `--workers ${values.workers} is not a number from 1`;
   if (!Number.isInteger(walks) || walks < 0) return `--walks ${values.walks} is not a number from 0`;
   if (!(limit > 0)) return `--limit ${values.limit} is not a number of seconds`;
-  const mutants = values.quick ? MUTANTS.filter(({ name }) => !SLOW.includes(name)) : chosen(values.only);
-  if (typeof mutants === "string") return mutants;
-  return { campaign: { walks, firstSeed, lastSeed }, workers, limit, mutants };
+  if (!(Number(values.budget) > 0)) return `--budget ${values.budget} is not a number of seconds`;
+  const named = chosen(values.only);
+  if (typeof named === "string") return named;
+  const { quick, changed } = values;
+  return {
+    campaign: { walks, firstSeed, lastSeed },
+    workers,
+    limit,
+    budget: quick ? Number(values.budget) : Number.POSITIVE_INFINITY,
+    mutants: quick || changed ? changedAmong(named, readCatches()) : named,
+    hasControl: !values["no-control"],
+    notes: quick ? "none" : changed || values.only !== "" ? "some" : "anew",
+  };
 }
 
 function chosen(wanted: string): readonly Mutant[] | string {
@@ -80,43 +100,88 @@ function inSeconds(seconds: number): string {
   return `${seconds.toFixed(1).padStart(5)} s`;
 }
 
-/** Returns the exit status. */
-async function runAll({ campaign, workers, limit, mutants }: Plan): Promise<number> {
+function note(catches: Catches, mutant: Mutant, { by, seconds }: Verdict): void {
+  const last = catches.get(mutant.name);
+  if (by === null) catches.delete(mutant.name);
+  else
+    catches.set(mutant.name, {
+      by,
+      seconds: by === last?.by ? last.seconds : seconds,
+      sources: sourcesOf(mutant),
+    });
+}
+
+/** Runs the campaign without a bug, and returns whether it passes. */
+async function control({ campaign, limit }: Plan): Promise<boolean> {
   const { walks, firstSeed, lastSeed } = campaign;
-  // Without a bug the whole campaign runs to its end, which takes longest, so that trial starts first.
-  const waiting = [null, ...mutants];
-  const verdicts: Verdict[] = [];
-  let sound!: Verdict;
-  const work = async (): Promise<void> => {
-    for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
-      if (mutant === null) {
-        sound = await tryOut(null, campaign, Math.max(limit, (lastSeed - firstSeed + 1) * 30));
-        continue;
-      }
-      const verdict = await tryOut(mutant, campaign, limit);
-      verdicts.push(verdict);
+  const verdict = await tryOut(null, campaign, {
+    limit: Math.max(limit, (lastSeed - firstSeed + 1) * 30),
+    spend: () => {},
+    signal: new AbortController().signal,
+  });
+  const passes = verdict.violation === null && verdict.trouble === null;
+  console.log(
+    passes
+      ? `without any planted bug: ${walks} walks and seeds ${firstSeed}-${lastSeed} pass, ${inSeconds(verdict.seconds).trim()}`
+      : `the campaign fails without any planted bug, so it has shown nothing: ${verdict.trouble ?? shown(verdict)}`,
+  );
+  return passes;
+}
+
+/** Returns the exit status. */
+async function runAll(plan: Plan): Promise<number> {
+  const { campaign, workers, limit, budget, mutants, notes } = plan;
+  const before = readCatches();
+  const catches = new Map(before);
+  if (notes === "anew") for (const [name, last] of before) catches.set(name, { ...last, sources: DUE });
+  const save = (all: Catches): void => (notes === "none" ? undefined : writeCatches(all, MUTANTS));
+  save(catches);
+  console.log(`planting ${mutants.length} of ${MUTANTS.length} bugs`);
+
+  const stop = new AbortController();
+  let spent = 0;
+  const spend = (seconds: number): void => {
+    spent += seconds;
+    if (spent > budget) stop.abort();
+  };
+  const waiting = [...mutants];
+  const verdicts = new Map<Mutant, Verdict>();
+  let isSound = true;
+  const work = async (_: unknown, worker: number): Promise<void> => {
+    // It runs to its end, which takes longest, so it starts first.
+    if (worker === 0 && plan.hasControl) isSound = await control(plan);
+    if (!isSound) stop.abort();
+    while (waiting.length > 0 && !stop.signal.aborted) {
+      const mutant = waiting.shift()!;
+      const allowance = { limit, spend, signal: stop.signal };
+      const verdict = await tryOut(mutant, campaign, allowance, before.get(mutant.name)?.by);
+      if (verdict.isCutShort) break;
+      verdicts.set(mutant, verdict);
       tell(mutant, verdict);
+      note(catches, mutant, verdict);
+      save(catches);
     }
   };
   await Promise.all(Array.from({ length: workers }, work));
-  if (sound.violation !== null || sound.trouble !== null) {
-    console.log(
-      `the campaign fails without any planted bug, so it has shown nothing: ${sound.trouble ?? shown(sound)}`,
-    );
+  if (!isSound) {
+    save(before);
     return 1;
   }
-  const all = `${walks} walks and seeds ${firstSeed}-${lastSeed}`;
-  console.log(`without any planted bug: ${all} pass, ${inSeconds(sound.seconds).trim()}`);
-  const caught = verdicts.filter(({ violation }) => violation !== null).length;
-  const times = verdicts.map(({ seconds }) => seconds).sort((a, b) => a - b);
-  const median = times[Math.floor(times.length / 2)] ?? 0;
-  console.log(`median ${inSeconds(median).trim()}, longest ${inSeconds(times.at(-1) ?? 0).trim()}`);
-  console.log(`${caught} passed, ${mutants.length - caught} failed`);
-  return caught === mutants.length ? 0 : 1;
+  const left = mutants.filter((mutant) => !verdicts.has(mutant)).map(({ name }) => name);
+  if (left.length > 0) {
+    console.log(
+      `the budget of ${budget} s is spent, and ${left.length} bugs have no verdict: ${left.join(", ")}`,
+    );
+    console.log("run `npm run mutants -- --changed`, and commit verify/mutants/catches.txt");
+  }
+  const missed = [...verdicts.values()].filter(({ violation }) => violation === null).length;
+  console.log(`${inSeconds(spent).trim()} of CPU time for the bugs`);
+  console.log(`${verdicts.size - missed} passed, ${missed} failed`);
+  return missed === 0 ? 0 : 1;
 }
 
 const USAGE =
-  "npm run mutants -- [--only NAMES | --quick] [--seeds A-B] [--walks N] [--workers W] [--limit SECONDS]";
+  "npm run mutants -- [--only NAMES] [--changed | --quick [--budget SECONDS]] [--seeds A-B] [--walks N] [--workers W] [--limit SECONDS] [--no-control]";
 
 helpIfAsked(USAGE);
 const plan = planOrUsage();

@@ -8,7 +8,10 @@ export interface Mutant extends Edit {
   readonly what: string;
   /** For what the simulator does not run: a file of quick tests, of which the one with the bug's name must fail. */
   readonly tests?: string;
-  /** For what has a simulator of its own: the program, which prints its verdict with `--json`. */
+  /**
+   * For what has a search of its own: the program and its arguments, separated by spaces. With `--json`, its last line
+   * is a `Found` and its status is 0. If `by` contains `seed N`, the next trial adds `--first N`.
+   */
   readonly program?: string;
   /** It can show only with leader leases, so the campaign has only runs with those. */
   readonly hasLeaderLease?: boolean;

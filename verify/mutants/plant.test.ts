@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { occurrences } from "../../test/support/patched-tree.js";
 import { MUTANTS } from "./mutants.js";
-import { SLOW } from "./slow.js";
 import { SMALL_LIMITS } from "./small-limits.js";
 
 test("every text that a planted bug replaces occurs once in the compiled code", () => {
@@ -13,14 +12,6 @@ test("every text that a planted bug replaces occurs once in the compiled code", 
     wrong.map(({ file, find }) => `${file}: ${find}`),
     [],
   );
-});
-
-test("the list of the slow ones names planted bugs, each once", () => {
-  assert.deepEqual(
-    SLOW.filter((name) => !MUTANTS.some((mutant) => mutant.name === name)),
-    [],
-  );
-  assert.equal(new Set(SLOW).size, SLOW.length);
 });
 
 test("every planted bug changes something and has its own name", () => {

@@ -1,8 +1,8 @@
 // One trial: a scratch copy with or without a planted bug, and a process that runs the campaign in it.
-import { spawn } from "node:child_process";
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../test/support/checkout.js";
+import { type Allowance, runMetered } from "./metered-process.js";
 import type { Mutant } from "./mutant.js";
 import { plant } from "./plant.js";
 import type { Found } from "./until-broken.js";
@@ -17,45 +17,57 @@ export interface Campaign {
 export interface Verdict extends Found {
   /** Why there is no verdict, because time ran out or the simulator itself failed; null: there is one. */
   readonly trouble: string | null;
+  /** It was ended by the signal of its allowance. */
+  readonly isCutShort: boolean;
+  /** CPU time. */
   readonly seconds: number;
 }
 
-/** `limit`: the process is ended after this many seconds. */
-export async function tryOut(mutant: Mutant | null, campaign: Campaign, limit: number): Promise<Verdict> {
-  const begun = performance.now();
+/** `first` is what caught the bug last time. */
+export async function tryOut(
+  mutant: Mutant | null,
+  campaign: Campaign,
+  allowance: Allowance,
+  first?: string,
+): Promise<Verdict> {
   const planted = plant(mutant);
   try {
-    const { output, isLate, code } = await run(
-      planted.directory,
-      argumentsFor(planted.directory, mutant, campaign),
-      limit,
-    );
-    const seconds = (performance.now() - begun) / 1000;
-    const none = { by: null, violation: null, seconds };
-    if (isLate) return { ...none, trouble: `no verdict after ${limit} s` };
-    if (mutant?.tests !== undefined) return { ...failedTestIn(output), trouble: null, seconds };
+    const args = argumentsFor(planted.directory, mutant, campaign, first);
+    const { output, code, seconds, killedFor } = await runMetered(planted.directory, args, allowance);
+    const none = { by: null, violation: null, trouble: null, isCutShort: killedFor === "signal", seconds };
+    if (killedFor !== null)
+      return { ...none, trouble: `no verdict after ${seconds.toFixed(0)} s of CPU time` };
+    if (mutant?.tests !== undefined) return { ...none, ...failedTestIn(output) };
     if (code !== 0) return { ...none, trouble: `the simulator failed: ${lastLine(output)}` };
-    return { ...(JSON.parse(lastLine(output)) as Found), trouble: null, seconds };
+    return { ...none, ...(JSON.parse(lastLine(output)) as Found) };
   } finally {
     planted.remove();
   }
 }
 
+const compiled = (source: string): string => join("dist", source.replace(/\.ts$/, ".js"));
+
 function argumentsFor(
   directory: string,
   mutant: Mutant | null,
   { walks, firstSeed, lastSeed }: Campaign,
+  first = "",
 ): string[] {
-  if (mutant?.program !== undefined) return [join("dist", mutant.program.replace(/\.ts$/, ".js")), "--json"];
+  if (mutant?.program !== undefined) {
+    const [program, ...args] = mutant.program.split(" ");
+    const seed = /\bseed (\d+)/.exec(first)?.[1];
+    return [compiled(program!), ...args, "--json", ...(seed === undefined ? [] : ["--first", seed])];
+  }
   if (mutant?.tests === undefined) {
     return [
-      join(directory, "dist/verify/mutants/until-broken.js"),
+      compiled("verify/mutants/until-broken.ts"),
       ...[walks, firstSeed, lastSeed].map(String),
       ...(mutant?.hasLeaderLease ? ["--leases"] : []),
+      `--first=${first}`,
     ];
   }
   // The copy has no tests.
-  const file = join("dist", mutant.tests.replace(/\.ts$/, ".js"));
+  const file = compiled(mutant.tests);
   copyFileSync(join(ROOT, file), join(directory, file));
   return ["--test-reporter=tap", `--test-name-pattern=^${mutant.name}:`, file];
 }
@@ -64,35 +76,6 @@ function argumentsFor(
 function failedTestIn(output: string): Found {
   const name = /^not ok \d+ - (.*)$[\s\S]*code: 'ERR_ASSERTION'/m.exec(output)?.[1];
   return name === undefined ? { by: null, violation: null } : { by: "test", violation: name };
-}
-
-interface Ended {
-  readonly output: string;
-  readonly isLate: boolean;
-  readonly code: number | null;
-}
-
-function run(directory: string, args: readonly string[], limit: number): Promise<Ended> {
-  const child = spawn(process.execPath, args, { cwd: directory });
-  let output = "";
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding("utf8");
-    stream.on("data", (text: string) => {
-      output += text;
-    });
-  }
-  return new Promise((resolve, reject) => {
-    let isLate = false;
-    const timer = setTimeout(() => {
-      isLate = true;
-      child.kill("SIGKILL");
-    }, limit * 1000);
-    child.on("error", reject);
-    child.on("close", (code) => {
-      clearTimeout(timer);
-      resolve({ output, isLate, code });
-    });
-  });
 }
 
 function lastLine(output: string): string {

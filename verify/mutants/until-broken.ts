@@ -1,8 +1,10 @@
 // The campaign, in a scratch copy; it does not know which bug is planted. It stops at the first failure. Each round has
 // random walks over the bare core, which find races of the protocol fastest, and one seed of the simulator. The network
-// over TCP, which no simulation includes, is tested once. Arguments: walks, first seed, last seed, and `--leases` for
-// nothing but seeds with leader leases. The last line of the output is a `Found`.
+// over TCP, which no simulation includes, is tested once. Arguments: walks, first seed, last seed, `--leases` for
+// nothing but seeds with leader leases, and `--first` with the name of a run that is moved to the front.
+// The last line of the output is a `Found`.
 
+import { parseArgs } from "node:util";
 import { NETWORK_CONTRACT } from "../../src/library/replica/network-contract.js";
 import { TcpLab } from "../../test/support/tcp-lab.js";
 import { runSeed } from "../sim/cli/seed-outcome.js";
@@ -15,8 +17,18 @@ export interface Found {
   readonly violation: string | null;
 }
 
-const [walks = 0, first = 1, last = 0] = process.argv.slice(2).map(Number);
-const hasLeases = process.argv.includes("--leases");
+/** A walk, a seed or the test of TCP. */
+interface Run {
+  readonly name: string;
+  /** Returns the violation, if any. */
+  run(): string | null | Promise<string | null>;
+}
+
+const { values, positionals } = parseArgs({
+  options: { leases: { type: "boolean", default: false }, first: { type: "string" } },
+  allowPositionals: true,
+});
+const [walks = 0, first = 1, last = 0] = positionals.map(Number);
 
 /** Each kind of run finds most of its bugs early, so no kind should wait until another has finished. */
 const ROUNDS = last - first + 1;
@@ -24,14 +36,27 @@ const ROUNDS = last - first + 1;
 const TCP_ROUND = Math.min(6, ROUNDS - 1);
 
 async function campaign(): Promise<Found> {
-  for (let round = 0; round < ROUNDS; round += 1) {
-    const found =
-      walkAll(hasLeases ? [] : walksOf(round)) ??
-      (await simulate(first + round)) ??
-      (round === TCP_ROUND && !hasLeases ? await overTcp() : null);
-    if (found !== null) return found;
+  const runs = Array.from({ length: ROUNDS }, (_, round) => runsOf(round)).flat();
+  runs.sort((a, b) => Number(b.name === values.first) - Number(a.name === values.first));
+  for (const { name, run } of runs) {
+    const violation = await run();
+    if (violation !== null) return { by: name, violation };
   }
   return { by: null, violation: null };
+}
+
+function runsOf(round: number): Run[] {
+  const seed = first + round;
+  const simulate = async () => (await runSeed(seed, 0, values.leases)).violation;
+  if (values.leases) return [{ name: `seed ${seed} with leases`, run: simulate }];
+  return [
+    ...walksOf(round).flatMap((number) => [
+      { name: `walk ${number}`, run: () => violationOf(() => walk(walkOf(number))) },
+      { name: `walk ${number} with changes`, run: () => violationOf(() => walk(changingWalkOf(number))) },
+    ]),
+    { name: `seed ${seed}`, run: simulate },
+    ...(round === TCP_ROUND ? [{ name: "tcp", run: overTcp }] : []),
+  ];
 }
 
 function walksOf(round: number): number[] {
@@ -39,34 +64,22 @@ function walksOf(round: number): number[] {
   return Array.from({ length: start(round + 1) - start(round) }, (_, i) => start(round) + i);
 }
 
-function walkAll(seeds: readonly number[]): Found | null {
-  for (const seed of seeds) {
-    for (const of of [walkOf, changingWalkOf]) {
-      try {
-        walk(of(seed));
-      } catch (error) {
-        return {
-          by: `walk ${seed}${of === walkOf ? "" : " with changes"}`,
-          violation: messageOf(error),
-        };
-      }
-    }
+function violationOf(run: () => unknown): string | null {
+  try {
+    run();
+    return null;
+  } catch (error) {
+    return messageOf(error);
   }
-  return null;
 }
 
-async function simulate(seed: number): Promise<Found | null> {
-  const { violation } = await runSeed(seed, 0, hasLeases);
-  return violation === null ? null : { by: `seed ${seed}${hasLeases ? " with leases" : ""}`, violation };
-}
-
-async function overTcp(): Promise<Found | null> {
+async function overTcp(): Promise<string | null> {
   for (const { name, run } of NETWORK_CONTRACT) {
     const lab = await TcpLab.open();
     try {
       await run(lab);
     } catch (error) {
-      return { by: "tcp", violation: `${name}: ${messageOf(error)}` };
+      return `${name}: ${messageOf(error)}`;
     } finally {
       await lab.close();
     }
