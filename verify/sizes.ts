@@ -9,6 +9,8 @@ type Span = readonly [least: number, tiny: number, small: number];
 
 const COUNT: Span = [1, 4, 40];
 const BYTES: Span = [1, 64, 2_000];
+/** A chunk or frame must have room for more than its own head. */
+const CHUNK_BYTES: Span = [10, 64, 2_000];
 const BUDGET: Span = [1, 40, 400];
 
 const STORE: Record<keyof StoreSizes, Span> = {
@@ -33,11 +35,10 @@ const STORE: Record<keyof StoreSizes, Span> = {
   checkpointKeysPerRecord: [0, 0, 2],
   checkpointChunkKeys: COUNT,
   snapshotChunkKeys: COUNT,
-  // More than its seal.
-  indexChunkBytes: [5, 64, 2_000],
+  indexChunkBytes: CHUNK_BYTES,
   encodedChanges: COUNT,
   decodedChanges: COUNT,
-  journalChunkBytes: BYTES,
+  journalChunkBytes: CHUNK_BYTES,
   journalOutdatedBytes: BYTES,
   loadedRecords: COUNT,
   receivedKeys: COUNT,
