@@ -6,6 +6,7 @@ import { setTimeout as after, setImmediate as turn } from "node:timers/promises"
 import { fileURLToPath } from "node:url";
 import { PROTOCOL_VERSION } from "../src/base/protocol-versions.js";
 import { networkCounters, TcpNetwork } from "../src/library/node/network/tcp-network.js";
+import type { LinkFault } from "../src/library/replica/ports.js";
 import type { PeerMessage } from "../src/library/wire/peer-message.js";
 
 const SECONDS = 3;
@@ -33,7 +34,7 @@ async function open(replica: number, peer: number, port: number, onMessage: () =
     run: replica,
     knownVersion: PROTOCOL_VERSION,
   };
-  const onFault = ({ text }: { text: string }) => console.error(text);
+  const onFault = ({ text }: LinkFault) => console.error(String(text));
   const nothing = () => {};
   const onInquiry = () => ({ refusal: "there is nothing to join" });
   const handlers = {

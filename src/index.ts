@@ -14,6 +14,7 @@ export {
   type DiscoverOptions,
   type ReplicaOptions,
 } from "./library/create-replica.js";
+export type { FaultCode } from "./library/faults/fault-code.js";
 export { type ContractCase, type ContractSubject, machineContract } from "./library/machine/contract.js";
 export { type JsonMachineOptions, jsonMachine } from "./library/machine/json-machine.js";
 export {

@@ -171,7 +171,7 @@ test("a damaged directory is refused with a sentence", async () => {
   await empty.close();
   assert.match(
     await refusalOf(behind.dataDir),
-    /slots 1-\d+ are missing, because this replica was rebuilding/,
+    /slots 1-\d+ are missing, because this member was rebuilding/,
   );
 });
 

@@ -251,7 +251,7 @@ test("a store with nonsense in it, or none at all", async () => {
   const nonsense = await withStore((directory) =>
     writeFileSync(join(directory, "store", "data.mdb"), Buffer.alloc(20_000, "nonsense")),
   );
-  assert.match(lines(nonsense)[0]!, /^store.data\.mdb null: it is damaged or not a store; when the replica/);
+  assert.match(lines(nonsense)[0]!, /^store.data\.mdb null: it is damaged or not a store; when the member/);
   assert.equal(nonsense.state, null);
   const pages = await withStore((directory) => {
     const path = join(directory, "store", "data.mdb");

@@ -77,7 +77,7 @@ export class ReplicaLife implements Life {
       onInstalled: () => this.#held(),
       onEnded: () => {},
       onDeadline: () => {},
-      onFault: (text) => void failures.push(new Error(text)),
+      onFault: (text) => void failures.push(new Error(String(text))),
       onBroken: (error) => void failures.push(error),
     });
   }

@@ -51,7 +51,7 @@ export async function peerTarget(): Promise<Target> {
     },
     async settle() {
       for (const { text } of told.faults)
-        assert.match(text, /^[ -~]{0,4000}$/, "a line of the log is not plain text");
+        assert.match(String(text), /^[ -~]{0,4000}$/, "a line of the log is not plain text");
       for (const list of [told.links, told.identities, told.messages, told.faults]) list.length = 0;
     },
   };

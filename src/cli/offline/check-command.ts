@@ -2,8 +2,6 @@
 import { existsSync } from "node:fs";
 import { Command } from "commander";
 import type { Finding } from "../../server/inspect/inspect-directory.js";
-import type { Inspection } from "../../server/inspect/inspection.js";
-import { reworded } from "../../server/member/member-names.js";
 import { perfCommand } from "../client/perf-command.js";
 import { inspected, onlyArgument } from "./directory-argument.js";
 
@@ -23,16 +21,14 @@ export function checkCommand(): Command {
   if (!isDirectory) command.addCommand(perfCommand());
   return command.action(async () => {
     const found = await inspected(onlyArgument(command.args), true);
-    for (const note of found.notes) console.log(`note: ${lineOf(note, found)}`);
-    for (const finding of found.findings) console.log(lineOf(finding, found));
+    for (const note of found.notes) console.log(`note: ${lineOf(note)}`);
+    for (const finding of found.findings) console.log(lineOf(finding));
     const count = found.findings.length;
     console.log(count === 0 ? "ok" : `${count} ${count === 1 ? "problem" : "problems"}`);
     if (count > 0) process.exitCode = 1;
   });
 }
 
-function lineOf({ file, offset, text }: Finding, { identity }: Inspection): string {
-  const nameOf = (id: number) => identity?.cluster?.members.find((one) => one.id === id)?.name ?? String(id);
-  const named = identity?.cluster?.members.some(({ name }) => name) === true ? reworded(text, nameOf) : text;
-  return `${file}${offset === null ? "" : `, offset ${offset}`}: ${named}`;
+function lineOf({ file, offset, text }: Finding): string {
+  return `${file}${offset === null ? "" : `, offset ${offset}`}: ${text}`;
 }

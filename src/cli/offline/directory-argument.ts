@@ -1,8 +1,10 @@
 // The data directory argument of the commands that work offline.
+
 import { statSync } from "node:fs";
 import { fileErrorIn, fileSentence } from "../../library/node/directory/file-errors.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type Inspection, inspectDirectory } from "../../server/inspect/inspect-directory.js";
+import { messageForOperator } from "../../server/wording.js";
 import { CommandFailed, UsageError } from "../failures.js";
 
 /** Throws `UsageError` if `path` is not a directory, `CommandFailed` if it cannot be inspected. */
@@ -17,7 +19,7 @@ export async function inspected(given: string | undefined, isDeep: boolean): Pro
 
 /** Turns an error of the directory or its disk into `CommandFailed`. */
 export function failureIn(path: string, error: unknown): unknown {
-  if (error instanceof DataDirectoryError) return new CommandFailed(error.message);
+  if (error instanceof DataDirectoryError) return new CommandFailed(messageForOperator(error));
   const ofDisk = fileErrorIn(error);
   return ofDisk === null ? error : new CommandFailed(fileSentence(ofDisk, path));
 }

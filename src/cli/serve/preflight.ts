@@ -1,10 +1,13 @@
 // Checks the ports and the location of the data before anything on disk changes.
+
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, resolve } from "node:path";
+import { worded } from "../../library/faults/sentence.js";
 import { otherStoreIn } from "../../library/node/directory/other-stores.js";
 import { memberDataIn } from "../../library/node/directory/whole-directory.js";
 import { listenAt } from "../../library/node/network/listen.js";
+import { serverWording } from "../../server/wording.js";
 import { CommandFailed } from "../failures.js";
 import { dataDirFailure } from "./data-dir-failure.js";
 import { checkCertificates } from "./open-tls.js";
@@ -42,7 +45,7 @@ async function checkDataDir({ dataDir, isExisting, name, members }: ServePlan): 
   accessSync(place, constants.R_OK | constants.W_OK | constants.X_OK);
   if (place === resolve(dataDir) && (await memberDataIn(place)).length > 0) return;
   const other = await otherStoreIn(dataDir);
-  if (other !== null) throw new CommandFailed(`--data-dir ${dataDir} ${other}`);
+  if (other !== null) throw new CommandFailed(`--data-dir ${dataDir} ${worded(other, serverWording())}`);
   if (isExisting && members.length === 1) {
     throw new CommandFailed(
       `--data-dir ${dataDir} has no data for ${name}; to join a cluster, list its members in --initial-cluster; to ` +

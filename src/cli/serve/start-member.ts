@@ -71,7 +71,7 @@ async function hostOf(
   const deallocate = allocate && (await openDeallocate());
   const warn = (text: string): void => logger.warn({}, text);
   // A refused client usually tries again and again.
-  const refusals = new FaultLog(NODE_PLATFORM.clock, ({ text }) => warn(text));
+  const refusals = new FaultLog(NODE_PLATFORM.clock, ({ text }) => warn(String(text)));
   return {
     platform: NODE_PLATFORM,
     passwords: new Passwords(plan.auth.bcryptCost),

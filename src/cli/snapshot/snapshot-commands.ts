@@ -1,5 +1,6 @@
 // `snapshot save`, `snapshot status` and `snapshot restore`, with etcdctl's flags and output, for Synod's backups and
 // etcd's snapshots; and `snapshot extract` for the backups of `synod/sqlite`.
+
 import { existsSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command } from "commander";
@@ -16,6 +17,7 @@ import { checkBackup } from "../../server/backup/backup-file.js";
 import { isOfEtcd } from "../../server/backup/etcd-snapshot.js";
 import { restoreBackup } from "../../server/backup/restore-backup.js";
 import { checkSource, type RestoreSource } from "../../server/backup/restore-source.js";
+import { messageForOperator } from "../../server/wording.js";
 import { extractDatabase } from "../../sqlite/extract-database.js";
 import { integerFlag } from "../client/request-commands.js";
 import { type ClientFlags, print } from "../client/session.js";
@@ -295,7 +297,7 @@ async function mended<T>(file: string, work: () => Promise<T>): Promise<T> {
     return await work();
   } catch (error) {
     if (error instanceof BadBackup || error instanceof DataDirectoryError)
-      throw new CommandFailed(error.message);
+      throw new CommandFailed(messageForOperator(error));
     const ofDisk = isNoSpace(error) ? error : fileErrorIn(error);
     throw ofDisk === null ? error : new CommandFailed(fileSentence(ofDisk, file));
   }

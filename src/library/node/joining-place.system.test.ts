@@ -89,10 +89,7 @@ test("a member that has started before is not given its place again with another
   await until(() => alone.members().every(({ hasStarted }) => hasStarted));
   await second.close();
   const again = joining(scratch, "again", port + 1, [port]);
-  await assert.rejects(
-    again.started(),
-    /member second at .* has started before, .*synod member replace second/,
-  );
+  await assert.rejects(again.started(), /member second at .* has started before, .*addMember with replaces/);
   await again.close();
   await alone.close();
 });

@@ -1,7 +1,9 @@
 // The place of a replica that joins a cluster: from its data directory if it has taken part before, otherwise from
 // another member, which knows the id that was reserved for its address. After a lost disk, a start with the old
 // settings may have created a directory that the cluster refuses. It is as good as an empty one.
+
 import type { PeerTls } from "../../transport/tls/peer-tls.js";
+import { advice, errorOf, say, type Words } from "../faults/sentence.js";
 import { Closed, Unavailable } from "../replica/calls/errors.js";
 import type { ReplicaNetwork } from "../replica/custom/network.js";
 import { clusterOf, placedAt } from "../replica/engine/given-place.js";
@@ -31,7 +33,7 @@ export interface JoiningOptions {
 export class JoiningPlace implements PlaceFinder {
   readonly #options: JoiningOptions;
   /** Why the last attempt to join has failed; null if none has. */
-  #reason: string | null;
+  #reason: Words | null;
   /** Whether a member has said so, and its cluster is formed. */
   #isRefused: boolean;
   #isStopped: boolean;
@@ -98,7 +100,7 @@ export class JoiningPlace implements PlaceFinder {
       if (places[0] !== undefined) return places[0];
       this.#reason = reasonOf(members, replies);
       this.#isRefused = replies.some((reply) => "refusal" in reply && reply.isFinal === true);
-      if (performance.now() > end) throw new Unavailable(`cannot join the cluster: ${this.#reason}`);
+      if (performance.now() > end) throw errorOf(Unavailable, "cannot join the cluster: ", this.#reason);
       await this.#pause();
     }
   }
@@ -113,8 +115,8 @@ export class JoiningPlace implements PlaceFinder {
     });
   }
 
-  explain(): string | null {
-    return this.#reason === null ? null : `: it cannot join the cluster yet: ${this.#reason}`;
+  explain(): Words | null {
+    return this.#reason === null ? null : say`: it cannot join the cluster yet: ${this.#reason}`;
   }
 
   stop(): void {
@@ -124,14 +126,11 @@ export class JoiningPlace implements PlaceFinder {
 }
 
 /** What a member says is more useful than that others cannot be reached. */
-function reasonOf(asked: readonly string[], replies: readonly Reply[]): string {
+function reasonOf(asked: readonly string[], replies: readonly Reply[]): Words {
   const said = new Set(replies.flatMap((reply) => ("refusal" in reply ? [reply.refusal] : [])));
   if (said.size > 0) return [...said].join("; ");
   const silent = replies.map((reply, i) => {
     return `${asked[i]} (${"silence" in reply ? reply.silence : ""})`;
   });
-  return (
-    `no member has answered at ${silent.join(", ")}: start one, or correct the addresses; to create a cluster, use ` +
-    "--initial-cluster-state new (in programs: id and members)"
-  );
+  return say`no member has answered at ${silent.join(", ")}: start one, or correct the addresses; to create a cluster, ${advice("createCluster")}`;
 }

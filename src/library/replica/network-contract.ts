@@ -47,7 +47,7 @@ export class NetworkRecorder implements NetworkHandlers {
   readonly identities: Identity[];
   /** `from:round` of each canvass. */
   readonly messages: string[];
-  readonly faults: LinkFault[];
+  readonly faults: { readonly peer: ReplicaId; readonly text: string }[];
   /** Peers with whom a long message was on its way. */
   readonly carried: Set<ReplicaId>;
   /** Replicas that `onLinkUp` refuses. */
@@ -97,7 +97,7 @@ export class NetworkRecorder implements NetworkHandlers {
   }
 
   onFault(fault: LinkFault): void {
-    this.faults.push(fault);
+    this.faults.push({ peer: fault.peer, text: String(fault.text) });
   }
 
   onInquiry({ address }: Inquiry): Answer {

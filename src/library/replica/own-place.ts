@@ -2,6 +2,7 @@
 
 import type { ClusterConfig } from "../../paxos/cluster/genesis.js";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import type { Words } from "../faults/sentence.js";
 import type { Disk } from "../wal/disk.js";
 
 export interface OwnPlace {
@@ -20,7 +21,7 @@ export interface PlaceFinder {
   /** `disk`: the data directory. It is changed only if its replica has never taken part and gets another id. */
   find(disk: Disk): Promise<OwnPlace>;
   /** Why it takes a while, as the end of a sentence; null if it does not. */
-  explain(): string | null;
+  explain(): Words | null;
   /** `find` rejects with `Closed`. */
   stop(): void;
 }

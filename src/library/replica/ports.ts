@@ -1,5 +1,8 @@
 // The driver's ports to the world: time, and the other replicas. `node/` has them for Node.js.
+
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import type { Words } from "../faults/sentence.js";
+import type { Wording } from "../faults/wording.js";
 import type { Caller, Hello } from "../wire/handshake.js";
 import type { Answer, Inquiry } from "../wire/newcomer.js";
 import type { PeerMessage } from "../wire/peer-message.js";
@@ -24,10 +27,12 @@ export interface Identity {
 /** Why a link was refused or closed for good, for logs and the `fault` event. */
 export interface LinkFault {
   readonly peer: ReplicaId;
-  readonly text: string;
+  readonly text: Words;
 }
 
 export interface NetworkHandlers {
+  /** For refusals that are sent. Default: the library's. */
+  readonly wording?: Wording | undefined;
   /** What to add to the hello when this replica connects to `to`. */
   caller?(to: ReplicaId): Caller | undefined;
   /** Gets every hello, before it is accepted or refused. */
@@ -65,7 +70,7 @@ export interface Network {
 }
 
 export interface FaultEvents {
-  onFault(text: string): void;
+  onFault(text: Words): void;
   /** A fault that was reported is over, as `text` says. */
   onWell(text: string): void;
 }

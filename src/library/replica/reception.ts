@@ -1,7 +1,9 @@
 // The handshake between replicas, over TCP and over the network of a program alike: what this replica says, whom it
 // accepts (G2), when another one counts as up or down (F31), and which faults are reported. A transport only makes
 // connections, carries frames, and finds out when both sides have accepted each other.
+
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import { fault, REPLICA, replicaOf, say, type Words, worded } from "../faults/sentence.js";
 import { Admission } from "../wire/admission.js";
 import { FRAME_KINDS } from "../wire/frame.js";
 import { decodeHello, decodeRefusal, encodeHello, type Hello, otherReleaseText } from "../wire/handshake.js";
@@ -28,9 +30,9 @@ export interface Transport<C extends Connection> {
   /** Whether `replica` may connect. */
   isMember(replica: ReplicaId): boolean;
   /** How the logs name a member; null for other replicas. */
-  nameOf(replica: ReplicaId): string | null;
+  nameOf(replica: ReplicaId): Words | null;
   /** Why the other side cannot be `replica`, judging by its certificate; null if it can. */
-  nameFault?(connection: C, replica: ReplicaId): string | null;
+  nameFault?(connection: C, replica: ReplicaId): Words | null;
   /** Sends a refusal, and ends the link or the attempt to make one. */
   refuse(connection: C, text: string): void;
   onBadFrame(connection: C, what: string): void;
@@ -53,7 +55,7 @@ export class Reception<C extends Connection> {
       isMember: (replica) => transport.isMember(replica),
       refusal: (peer) => handlers.refusal(peer),
     });
-    this.faults = new FaultLog(transport.clock, (fault) => handlers.onFault(fault));
+    this.faults = new FaultLog(transport.clock, (found) => handlers.onFault(found));
     this.#identity = identity;
     this.#transport = transport;
   }
@@ -83,29 +85,34 @@ export class Reception<C extends Connection> {
     return hello;
   }
 
-  #nameRefusal(connection: C, { replica }: Hello): string | null {
-    const fault = this.#transport.nameFault?.(connection, replica) ?? null;
-    return fault && `replica ${this.self} refuses replica ${replica} (${connection.address}): ${fault}`;
+  #nameRefusal(connection: C, { replica }: Hello): Words | null {
+    const why = this.#transport.nameFault?.(connection, replica) ?? null;
+    return why && say`${replicaOf(this.self)} refuses ${replicaOf(replica)} (${connection.address}): ${why}`;
   }
 
   /** Reports a member of another release only once, because it keeps trying until it is stopped. */
   #refuseRelease(connection: C, peer: ReplicaId, version: number): void {
     const name = this.#transport.nameOf(peer);
-    const text = otherReleaseText(this.self, name ?? `the replica at ${connection.address}`, version);
+    const text = otherReleaseText(this.self, name ?? say`the ${REPLICA} at ${connection.address}`, version);
     const isNew = name === null || this.#otherVersions.get(peer) !== version;
     this.#otherVersions.set(peer, version);
     this.refuse(connection, peer, text, isNew);
   }
 
   /** Gives the reason to both sides. */
-  refuse(connection: C, peer: ReplicaId, text: string, isReported = true): void {
+  refuse(connection: C, peer: ReplicaId, words: Words, isReported = true): void {
     this.#transport.counters.refusedHellos += 1;
-    if (isReported) this.faults.tell(peer, text);
-    this.#transport.refuse(connection, text);
+    if (isReported) this.faults.tell(peer, fault("REFUSED", words));
+    this.#transport.refuse(connection, this.forPeer(words));
+  }
+
+  forPeer(words: Words): string {
+    return worded(words, this.handlers.wording, true);
   }
 
   onRefusal(peer: ReplicaId, payload: Uint8Array): void {
-    this.faults.tell(peer, decodeRefusal(payload));
+    const text = decodeRefusal(payload);
+    this.faults.tell(peer, fault("REFUSED", say`${(wording) => wording.received(text)}`));
   }
 
   onMessage(connection: C, from: ReplicaId, payload: Uint8Array): void {
@@ -206,7 +213,7 @@ export class FaultLog {
     this.#tell = tell;
   }
 
-  tell(peer: ReplicaId, text: string): void {
+  tell(peer: ReplicaId, text: Words): void {
     const now = this.#clock.now();
     const key = `${peer} ${text}`;
     const before = this.#told.get(key);

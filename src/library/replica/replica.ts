@@ -9,6 +9,7 @@ import { isNoSpace } from "../../base/no-space.js";
 import type { Roster } from "../../paxos/cluster/roster.js";
 import { type Ballot, type ReplicaId, roundOf } from "../../paxos/terms/ballot.js";
 import type { GivenQuorums } from "../../paxos/terms/quorum-sizes.js";
+import { fault, inWording, REPLICA, replicaOf, say, type Words, worded } from "../faults/sentence.js";
 import { copyOf } from "../machine/copy.js";
 import { type MachineControl, StateClosed, StateCorrupt, type StateMachine } from "../machine/machine.js";
 import type { Disk } from "../wal/disk.js";
@@ -268,7 +269,7 @@ export class Replica<C, R, Q, A> {
   notReady(cause?: unknown): Unavailable {
     const { unsoundReason } = this.#phase;
     const why = unsoundReason === null ? this.#phase.explain() : `: ${unsoundReason}`;
-    return new Unavailable(`replica ${this.options.id} is not ready yet${why}`, { cause });
+    return new Unavailable(`${this.#self} is not ready yet${why}`, { cause });
   }
 
   /** As `EmbeddedReplica` says. */
@@ -379,8 +380,7 @@ export class Replica<C, R, Q, A> {
     await this.#started;
     this.#checkOpen();
     const phase = this.#phase;
-    if (!(phase instanceof Running))
-      throw new Unavailable(`replica ${this.options.id} has not joined its cluster yet`);
+    if (!(phase instanceof Running)) throw new Unavailable(`${this.#self} has not joined its cluster yet`);
     this.#checkSound();
     const snapshot = await phase.snapshot();
     // What was found out meanwhile is true of what was written, too.
@@ -390,7 +390,7 @@ export class Replica<C, R, Q, A> {
   }
 
   status(): ReplicaStatus {
-    const { id, counters } = this.options;
+    const { id, counters, wording } = this.options;
     const status = this.#phase.status();
     const isOver = this.#stage === "closed" || this.#stage === "crashed";
     return {
@@ -398,10 +398,16 @@ export class Replica<C, R, Q, A> {
       ...status,
       ...(isOver && status.role === "leader" ? { role: "follower" } : {}),
       ...(isOver ? { leader: 0, isServing: false } : {}),
+      alarms: status.alarms.map((alarm) => worded(alarm, wording)),
       round: roundOf(status.ballot),
       members: this.members().map(({ id, address, name }) => ({ id, address, ...(name && { name }) })),
       counters: { ...status.counters, faults: this.#faults, ...counters?.() },
     };
+  }
+
+  /** Unlike `status`, this does not word the alarms, so a `Wording` may use it. */
+  get clusterId(): string {
+    return this.#phase.status().clusterId;
   }
 
   /** The members of the cluster, as far as this replica knows. */
@@ -609,8 +615,8 @@ export class Replica<C, R, Q, A> {
   }
 
   /** Tells the operator of a problem. `error` is what was thrown, if anything was. */
-  report(fault: string, error?: unknown): void {
-    this.#onFault(fault, error);
+  report(text: string, error?: unknown): void {
+    this.#onFault(text, error);
   }
 
   on<Name extends keyof ReplicaEvents>(name: Name, listener: (event: ReplicaEvents[Name]) => void): this {
@@ -632,6 +638,10 @@ export class Replica<C, R, Q, A> {
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
+  }
+
+  get #self(): string {
+    return worded(replicaOf(this.options.id), this.options.wording);
   }
 
   get #machine(): StateMachine<C, R, Q, A> {
@@ -656,12 +666,12 @@ export class Replica<C, R, Q, A> {
     if (error instanceof StateClosed) throw this.#closed();
     if (!(error instanceof StateCorrupt)) throw error;
     this.#crash(error);
-    throw new Unavailable(`replica ${this.options.id} has stopped, for its state is damaged`);
+    throw new Unavailable(`${this.#self} has stopped, for its state is damaged`);
   }
 
   #closed(): Closed {
     const what = this.#failure === null ? "is closed" : `has stopped: ${this.#failure.message}`;
-    return new Closed(`replica ${this.options.id} ${what}`);
+    return new Closed(`${this.#self} ${what}`);
   }
 
   #checkOpen(): void {
@@ -676,7 +686,6 @@ export class Replica<C, R, Q, A> {
   }
 
   async #close(): Promise<void> {
-    const { id } = this.options;
     this.#phase.endWaiting();
     await this.#started;
     const isOrderly = this.#stage === "running";
@@ -691,7 +700,7 @@ export class Replica<C, R, Q, A> {
       await this.#leave();
     }
     this.#stop();
-    this.#failAll(`replica ${id} was closed`);
+    this.#failAll(`${this.#self} was closed`);
     await this.#phase.close(this.#failure);
     if (this.#stage === "closing") this.#stage = "closed";
   }
@@ -746,29 +755,31 @@ export class Replica<C, R, Q, A> {
     this.waiters.wake();
   }
 
-  #onFault(text: string, error?: unknown): void {
+  #onFault(words: Words, error?: unknown): void {
     this.#faults += 1;
+    const text = worded(words, this.options.wording);
+    const data = typeof words !== "string" && words.code && { code: words.code, members: words.members };
     const thrown = error === undefined ? {} : { error };
-    this.options.logger?.warn({ replica: this.options.id, ...thrown }, text);
+    this.options.logger?.warn({ replica: this.options.id, ...data, ...thrown }, text);
     if (this.options.logger === undefined && !this.#listeners.has("fault")) this.options.onUnheard?.(text);
-    this.#listeners.emit("fault", { text, ...thrown });
+    this.#listeners.emit("fault", { text, ...data, ...thrown });
     this.waiters.wake();
   }
 
   #crash(error: Error, recorded?: Promise<void>): void {
     if (this.#stage === "crashed" || this.#stage === "closed") return;
-    const { id, logger } = this.options;
+    const { id, logger, wording } = this.options;
     this.#stage = "crashed";
-    this.#failure = error;
+    this.#failure = inWording(error, wording);
     this.#stop();
-    this.#failAll(`replica ${id} stopped (${error.message})`);
+    this.#failAll(`${this.#self} stopped (${error.message})`);
     const isForeseen = error instanceof MemberRemoved || error instanceof Ousted;
-    if (!isForeseen) logger?.error({ replica: id, error }, "the replica has stopped");
-    this.#onFault(`replica ${id} has stopped: ${error.message}`);
+    if (!isForeseen) logger?.error({ replica: id, error }, worded(say`the ${REPLICA} has stopped`, wording));
+    this.#onFault(fault("STOPPED", say`${replicaOf(id)} has stopped: ${error.message}`));
     if (recorded === undefined) this.#tellCrashed(error);
     else void recorded.then(() => this.#tellCrashed(error));
     this.close().catch((failure: Error) =>
-      this.#onFault(`replica ${id} did not stop cleanly: ${failure.message}`),
+      this.#onFault(`${this.#self} did not stop cleanly: ${failure.message}`),
     );
   }
 }

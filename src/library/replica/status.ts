@@ -2,6 +2,7 @@
 
 import type { Distribution } from "../../base/histogram.js";
 import type { Ballot, ReplicaId, Slot } from "../../paxos/terms/ballot.js";
+import type { FaultCode } from "../faults/fault-code.js";
 import type { Clock } from "./ports.js";
 
 export interface ReplicaStatus {
@@ -102,6 +103,10 @@ export interface ReplicaEvents {
   /** A problem that an operator should know about, in one sentence. */
   readonly fault: {
     readonly text: string;
+    /** For problems that concern particular replicas. Unlike the text, it stays the same in later releases. */
+    readonly code?: FaultCode;
+    /** With `code`: the ids of the replicas that the text names, unless another replica has sent the text. */
+    readonly members?: readonly ReplicaId[];
     /** What a function of your program has thrown, if that is the problem. */
     readonly error?: unknown;
   };

@@ -1,14 +1,13 @@
 // Thrown when a data directory cannot be trusted, so the replica refuses to start. The message says what is wrong,
 // where, and what to do. Nothing on disk has been changed.
-import { shareErrors } from "../../base/shared-errors.js";
 
-/** The way out for a member whose disk is lost, if there are others. */
-export const REPLACE_LOST = 'replace the member ("synod member replace NAME", or addMember with replaces)';
+import { shareErrors } from "../../base/shared-errors.js";
+import { errorOf, say, type Words } from "../faults/sentence.js";
 
 /** The way out for a member whose votes may be lost. */
-export const REPLACE_MEMBER = `${REPLACE_LOST}; if it is the only one, restore a snapshot`;
+export const REPLACE_MEMBER = say`replace the member: ${(wording) => wording.replace()}; if it is the only one, restore a snapshot`;
 
-export const IF_LOST = `if that is impossible, ${REPLACE_MEMBER}`;
+export const IF_LOST = say`if that is impossible, ${REPLACE_MEMBER}`;
 
 export class DataDirectoryError extends Error {
   override readonly name = "DataDirectoryError";
@@ -16,6 +15,10 @@ export class DataDirectoryError extends Error {
 }
 
 shareErrors("library", { DataDirectoryError });
+
+export function directoryError(...words: readonly Words[]): DataDirectoryError {
+  return errorOf(DataDirectoryError, ...words);
+}
 
 /** The error of a release that is too old for the member's cluster. `release`: the oldest one that is not. */
 export function releaseTooOld(release: string): DataDirectoryError {

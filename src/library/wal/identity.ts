@@ -9,8 +9,9 @@ import { PROTOCOL_VERSION } from "../../base/protocol-versions.js";
 import { decodeUtf8 } from "../../base/utf8.js";
 import { versionInForce } from "../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId, Slot } from "../../paxos/terms/ballot.js";
+import { say } from "../faults/sentence.js";
 import { releaseOf } from "../wire/handshake.js";
-import { DataDirectoryError, IF_LOST, releaseTooOld } from "./data-directory-error.js";
+import { DataDirectoryError, directoryError, IF_LOST, releaseTooOld } from "./data-directory-error.js";
 import type { Disk } from "./disk.js";
 import { RESERVE_NAMES } from "./disk-space.js";
 import { isMemberFile } from "./member-files.js";
@@ -334,9 +335,9 @@ export async function checkNew(disk: Disk, files: readonly string[]): Promise<vo
 
 /** The error for a directory that contains files of a member, `found`, but does not say which member. */
 export function identityMissing(found: readonly string[]): DataDirectoryError {
-  return new DataDirectoryError(
-    `this data directory contains ${found.slice(0, 3).join(", ")}, but the file "${IDENTITY_NAME}" is missing: restore it ` +
-      `(${IF_LOST}); to start a new cluster, use other data directories`,
+  return directoryError(
+    `this data directory contains ${found.slice(0, 3).join(", ")}, but the file "${IDENTITY_NAME}" is missing: restore it `,
+    say`(${IF_LOST}); to start a new cluster, use other data directories`,
   );
 }
 
@@ -346,15 +347,15 @@ export async function readGenesis(
   files: readonly string[],
   crc: number,
 ): Promise<Uint8Array | null> {
-  const advice = `restore it (${IF_LOST})`;
+  const way = say`restore it (${IF_LOST})`;
   if (!files.includes(GENESIS_NAME)) {
     if (crc === 0) return null;
-    throw new DataDirectoryError(`the file "${GENESIS_NAME}" of this data directory is missing: ${advice}`);
+    throw directoryError(say`the file "${GENESIS_NAME}" of this data directory is missing: ${way}`);
   }
   const all = await readIntact(disk, GENESIS_NAME);
   const bytes = all === null ? null : unsealed(all);
   if (bytes !== null && (crc === 0 || crc === crc32(bytes))) return bytes;
-  throw new DataDirectoryError(`the file "${GENESIS_NAME}" of this data directory is damaged: ${advice}`);
+  throw directoryError(say`the file "${GENESIS_NAME}" of this data directory is damaged: ${way}`);
 }
 
 /** The file has either its old content or `bytes`, whenever the process dies. */
@@ -410,8 +411,8 @@ function asciiBytes(text: string): Uint8Array {
 function decodeIdentity(bytes: Uint8Array | null): IdentityFile {
   const [line = "", crc = ""] = (bytes === null ? "" : (decodeUtf8(bytes) ?? "")).split("\n");
   if (bytes === null || crc32(bytes, 0, 0, line.length).toString(16) !== crc) {
-    throw new DataDirectoryError(
-      `the file "${IDENTITY_NAME}" of this data directory is damaged: restore it (${IF_LOST})`,
+    throw directoryError(
+      say`the file "${IDENTITY_NAME}" of this data directory is damaged: restore it (${IF_LOST})`,
     );
   }
   const file = JSON.parse(line) as IdentityFile;

@@ -1,9 +1,11 @@
 // Opens the log of a data directory: finds its files, recovers their content, and prepares for new records. If the log
 // must be refused, that happens before anything on disk changes. Everything that was read is durable before the log is
 // used (D2, F10).
+
 import type { Ballot, Slot } from "../../paxos/terms/ballot.js";
+import { REPLICA, say } from "../faults/sentence.js";
 import { Compaction, type SegmentSize } from "./compaction.js";
-import { DataDirectoryError, IF_LOST, REPLACE_MEMBER } from "./data-directory-error.js";
+import { type DataDirectoryError, directoryError, IF_LOST, REPLACE_MEMBER } from "./data-directory-error.js";
 import type { Disk } from "./disk.js";
 import type { DiskSpace } from "./disk-space.js";
 import {
@@ -227,13 +229,13 @@ async function prepare(disk: Disk, found: Found): Promise<LogParts> {
 
 function promiseLost(files: readonly string[]): DataDirectoryError {
   const missing = PROMISE_NAMES.filter((name) => !files.includes(name));
-  return new DataDirectoryError(
+  return directoryError(
     missing.length === 0
-      ? `the files ${PROMISE_NAMES.join(" and ")} are damaged, so the earlier votes of this replica are unknown: ${REPLACE_MEMBER}`
-      : `${missing.join(" and ")} missing, so the earlier votes of this replica are unknown: put the files back (${IF_LOST})`,
+      ? say`the files ${PROMISE_NAMES.join(" and ")} are damaged, so the earlier votes of this ${REPLICA} are unknown: ${REPLACE_MEMBER}`
+      : say`${missing.join(" and ")} missing, so the earlier votes of this ${REPLICA} are unknown: put the files back (${IF_LOST})`,
   );
 }
 
 function segmentLost(index: number): DataDirectoryError {
-  return new DataDirectoryError(`the log file ${segmentName(index)} is missing: put it back (${IF_LOST})`);
+  return directoryError(say`the log file ${segmentName(index)} is missing: put it back (${IF_LOST})`);
 }

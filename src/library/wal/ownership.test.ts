@@ -93,7 +93,7 @@ test("another token, number of members or replica is refused, whether or not the
     assert.match(named!, /which consists of a, b, not of b: correct the members/);
     assert.match(both!, /which has a at 10\.0\.0\.1:2380, not b at .*: correct the members/);
     for (const refusal of refusals(ownerOf("t", members, 2)).slice(1)) {
-      assert.match(refusal!, /belongs to (replica 1|member a), not to member b: give each replica its own/);
+      assert.match(refusal!, /belongs to (replica 1|member a), not to member b: give each member its own/);
     }
   }
 });

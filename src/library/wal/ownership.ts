@@ -41,7 +41,7 @@ export function ownershipRefusal(claim: Claim, genesis: Uint8Array | null, owner
   }
   if (claim.replica === owner.replica) return null;
   const [theirs, given] = [whoIs(claim), whoIs(owner)];
-  return `this data directory belongs to ${theirs}, not to ${given}: give each replica its own`;
+  return `this data directory belongs to ${theirs}, not to ${given}: give each member its own`;
 }
 
 function whoIs({ replica, cluster }: Claim | Owner): string {

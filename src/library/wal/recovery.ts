@@ -10,10 +10,12 @@
 // A restart also settles what happened at the end of the log. If the last batch is incomplete, it is discarded by
 // reusing its sequence number for the next one. If we cannot tell, that number is skipped, which marks the place as
 // damaged.
+
 import { crc32 } from "../../base/crc32.js";
 import { type Ballot, LAST_SLOT, type Slot } from "../../paxos/terms/ballot.js";
+import { say } from "../faults/sentence.js";
 import { lowered, type SegmentStart } from "./compaction.js";
-import { DataDirectoryError, IF_LOST } from "./data-directory-error.js";
+import { DataDirectoryError, directoryError, IF_LOST } from "./data-directory-error.js";
 import type { Manifest } from "./promise-file.js";
 import {
   type BatchHeader,
@@ -189,9 +191,9 @@ export class Recovery {
     while (pending.length > 0 && pending[0]!.header.sequence < sequence - restates)
       this.#settle(pending.shift()!);
     if (sequence <= this.#sequence) {
-      throw new DataDirectoryError(
-        `${segmentName(batch.header.segment)}, offset ${batch.header.offset}: batch ${sequence} comes after batch ` +
-          `${this.#sequence}, so the log files do not belong together: put the original files back (${IF_LOST})`,
+      throw directoryError(
+        `${segmentName(batch.header.segment)}, offset ${batch.header.offset}: batch ${sequence} comes after batch `,
+        say`${this.#sequence}, so the log files do not belong together: put the original files back (${IF_LOST})`,
       );
     }
     pending.push(batch);

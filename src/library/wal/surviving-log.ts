@@ -33,7 +33,7 @@ export class SurvivingLog {
     const { compactedUpTo } = index;
     if (compactedUpTo > heldUpTo) {
       throw new DataDirectoryError(
-        `slots ${heldUpTo + 1}-${compactedUpTo} are missing, because this replica was rebuilding its state`,
+        `slots ${heldUpTo + 1}-${compactedUpTo} are missing, because this member was rebuilding its state`,
       );
     }
     index.compact(heldUpTo);

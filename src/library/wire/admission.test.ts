@@ -46,7 +46,7 @@ describe("admission of a hello", () => {
     test(what, () => {
       const refusal = admission().refusal(hello(changed), dialled, "10.0.0.2");
       if (expected === null) assert.equal(refusal, null);
-      else assert.match(refusal!, expected);
+      else assert.match(String(refusal), expected);
     });
   }
 });
@@ -62,13 +62,13 @@ describe("admission of runs", () => {
   test("a lower incarnation means a restored copy", () => {
     const door = admission();
     door.admit(hello());
-    assert.match(door.refusal(hello({ incarnation: 4 }), 0, "")!, /older copy/);
+    assert.match(String(door.refusal(hello({ incarnation: 4 }), 0, "")), /older copy/);
   });
 
   test("another run with the same incarnation means a copied directory", () => {
     const door = admission();
     door.admit(hello());
-    assert.match(door.refusal(hello({ run: 23 }), 0, "")!, /copies of one data directory/);
+    assert.match(String(door.refusal(hello({ run: 23 }), 0, "")), /copies of one data directory/);
   });
 
   test("another disk counts its own incarnations; whether it may vote is decided elsewhere", () => {
@@ -80,18 +80,18 @@ describe("admission of runs", () => {
   test("runs seen by another replica count as seen", () => {
     const door = admission();
     assert.equal(door.told(hello()), null);
-    assert.match(door.refusal(hello({ run: 23 }), 0, "")!, /copies/);
-    assert.match(door.refusal(hello({ incarnation: 1 }), 0, "")!, /older copy/);
+    assert.match(String(door.refusal(hello({ run: 23 }), 0, "")), /copies/);
+    assert.match(String(door.refusal(hello({ incarnation: 1 }), 0, "")), /older copy/);
     assert.equal(door.refusal(hello(), 0, ""), null);
   });
 
   test("two runs seen by two replicas are both refused until one of them restarts", () => {
     const door = admission();
     door.admit(hello());
-    assert.match(door.told(hello({ run: 23 }))!, /runs twice/);
+    assert.match(String(door.told(hello({ run: 23 }))), /runs twice/);
     assert.equal(door.told(hello({ run: 23 })), null, "reported once");
-    assert.match(door.refusal(hello(), 0, "")!, /copies/);
-    assert.match(door.refusal(hello({ run: 23 }), 0, "")!, /copies/);
+    assert.match(String(door.refusal(hello(), 0, "")), /copies/);
+    assert.match(String(door.refusal(hello({ run: 23 }), 0, "")), /copies/);
     assert.equal(door.refusal(hello({ incarnation: 6, run: 24 }), 0, ""), null);
   });
 
@@ -99,7 +99,7 @@ describe("admission of runs", () => {
     const door = admission();
     assert.equal(door.told(SELF), null);
     assert.equal(door.told({ ...SELF, incarnation: 2, run: 5 }), null, "an earlier run of it");
-    assert.match(door.told({ ...SELF, run: 12 })!, /replica 1 runs twice/);
+    assert.match(String(door.told({ ...SELF, run: 12 })), /replica 1 runs twice/);
   });
 
   test("runs are passed on, and the number remembered for one replica is limited", () => {

@@ -1,7 +1,9 @@
 // Decides which replicas may connect. It checks their hello, and remembers their previous starts to notice a data
 // directory that was restored from an older copy, or copied and started twice. This is best effort; disk ids protect
 // the votes.
+
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import { advice, fault, REPLICA, replicaOf, type Sentence, say } from "../faults/sentence.js";
 import type { Hello, Sighting } from "./handshake.js";
 
 /** How many disks are remembered for each replica. There are more only if someone wipes it repeatedly. */
@@ -10,6 +12,9 @@ const MAX_DISKS = 8;
 /** Either of the two directories may be the only one with the latest votes. */
 const ONLY_ONE =
   "stop both, keep both directories, and replace the member; if one of them has never been used, start only the other";
+
+const TO_CREATE = say`to create a cluster, start all ${REPLICA}s with the same members, token and quorum sizes, and if you restore a snapshot, ${advice("restoreAlike")}`;
+const TO_JOIN = say`to join this cluster, add the ${REPLICA} first, or replace it if its disk is lost, and ${advice("joinCluster")}`;
 
 interface SeenRun {
   incarnation: number;
@@ -38,47 +43,44 @@ export class Admission {
   }
 
   /**
-   * Why `hello` is refused, as text for the logs of both sides; null if it is accepted. `dialled` is the replica that
+   * Why `hello` is refused, for the logs of both sides; null if it is accepted. `dialled` is the replica that
    * we tried to reach, or 0 if the other side connected to us.
    */
-  refusal(hello: Hello, dialled: ReplicaId, address: string): string | null {
+  refusal(hello: Hello, dialled: ReplicaId, address: string): Sentence | null {
     const { clusterId, replica, run } = this.#self;
-    const who = `replica ${replica} refuses replica ${hello.replica} (${address})`;
+    const who = say`${replicaOf(replica)} refuses ${replicaOf(hello.replica)} (${address})`;
     if (hello.replica === replica) {
       return hello.run === run
-        ? `replica ${replica} connected to itself at ${address}: give every member its own peer address`
-        : `replica ${replica} found another replica ${replica} (${address}): stop one of them, because every replica needs its own id`;
+        ? say`${replicaOf(replica)} connected to itself at ${address}: give every member its own peer address`
+        : say`${replicaOf(replica)} found another ${replicaOf(replica)} (${address}): stop one of them, because every ${REPLICA} needs its own id`;
     }
     if (hello.clusterId !== clusterId) {
-      return (
-        `${who}: its cluster id is ${hello.clusterId}, not ${clusterId}: to create a cluster, start all replicas with the ` +
-        "same members, token and quorum sizes, and if you restore a snapshot, with the same one and the same " +
-        "--bump-revision; to join this cluster, add the replica first, or replace it if its disk is lost, and start it " +
-        "with --initial-cluster-state existing"
-      );
+      const strangers = say`${(wording, isForPeer) => wording.refusesStranger(replica, hello.replica, isForPeer)}`;
+      return say`${strangers} (${address}): its cluster id is ${hello.clusterId}, not ${clusterId}: ${TO_CREATE}; ${TO_JOIN}`;
     }
     const reason = this.#options.refusal(hello);
-    if (reason !== null) return `${who}: ${reason}`;
+    if (reason !== null) return say`${who}: ${reason}`;
     if (!this.#options.isMember(hello.replica)) {
-      return `${who}: it is not a member of this cluster: list it in the members of every replica, or stop it`;
+      return say`${who}: it is not a member of this cluster: list it in the members of every ${REPLICA}, or stop it`;
     }
     if (dialled !== 0 && hello.replica !== dialled) {
-      return `${who}: replica ${dialled} was expected at that address: unless one replaces the other, correct the peer addresses`;
+      return say`${who}: ${replicaOf(dialled)} was expected at that address: unless one replaces the other, correct the peer addresses`;
     }
     if (hello.to !== 0 && hello.to !== replica) {
-      return `${who}: it was looking for replica ${hello.to}: unless one replaces the other, correct its peer addresses`;
+      return say`${who}: it was looking for ${replicaOf(hello.to)}: unless one replaces the other, correct its peer addresses`;
     }
     return this.#runRefusal(hello, who);
   }
 
-  #runRefusal(hello: Sighting, who: string): string | null {
+  #runRefusal(hello: Sighting, who: Sentence): Sentence | null {
     const seen = this.#seen.get(hello.replica)?.get(hello.diskId);
     if (seen === undefined || hello.incarnation > seen.incarnation) return null;
     if (hello.incarnation < seen.incarnation) {
-      return `${who}: it runs with incarnation ${hello.incarnation}, but ${seen.incarnation} was seen: its data directory is an older copy: restore nothing, replace the replica by one with a new id`;
+      const way = say`restore nothing, replace the ${REPLICA} by one with a new id`;
+      return say`${who}: it runs with incarnation ${hello.incarnation}, but ${seen.incarnation} was seen: its data directory is an older copy: ${way}`;
     }
     if (hello.run !== seen.run || seen.twice) {
-      return `${who}: two processes run with incarnation ${hello.incarnation} from copies of one data directory: ${ONLY_ONE}`;
+      return say`${who}: two processes run with incarnation ${hello.incarnation} from copies of one data directory: ${ONLY_ONE}`;
     }
     return null;
   }
@@ -89,9 +91,9 @@ export class Admission {
   }
 
   /**
-   * Notes a run that another replica has seen. If this shows that a data directory runs twice, returns the error text.
+   * Notes a run that another replica has seen. If this shows that a data directory runs twice, returns that fault.
    */
-  told(sighting: Sighting): string | null {
+  told(sighting: Sighting): Sentence | null {
     if (!this.#options.isMember(sighting.replica)) return null;
     if (sighting.replica === this.#self.replica) return this.#toldOfSelf(sighting);
     const seen = this.#seen.get(sighting.replica)?.get(sighting.diskId);
@@ -105,7 +107,7 @@ export class Admission {
     return first ? twiceText(sighting) : null;
   }
 
-  #toldOfSelf(sighting: Sighting): string | null {
+  #toldOfSelf(sighting: Sighting): Sentence | null {
     const { diskId, incarnation, run } = this.#self;
     if (sighting.diskId !== diskId || sighting.run === run || sighting.incarnation < incarnation) return null;
     return twiceText(sighting);
@@ -137,6 +139,9 @@ export class Admission {
   }
 }
 
-function twiceText({ replica, incarnation }: Sighting): string {
-  return `replica ${replica} runs twice, from copies of one data directory (incarnation ${incarnation}): ${ONLY_ONE}`;
+function twiceText({ replica, incarnation }: Sighting): Sentence {
+  return fault(
+    "WRONG_DIRECTORY",
+    say`${replicaOf(replica)} runs twice, from copies of one data directory (incarnation ${incarnation}): ${ONLY_ONE}`,
+  );
 }

@@ -108,15 +108,15 @@ describe("handshake", () => {
     const end =
       ", and the two cannot work together: stop all members, then start all of them with the newer release";
     assert.equal(
-      otherReleaseText(1, "replica 2 (b:1)", 3),
+      String(otherReleaseText(1, "replica 2 (b:1)", 3)),
       `replica 2 (b:1) runs Synod 0.1.0 and replica 1 a newer one${end}`,
     );
     assert.equal(
-      otherReleaseText(1, "replica 2 (b:1)", 2),
+      String(otherReleaseText(1, "replica 2 (b:1)", 2)),
       `replica 2 (b:1) runs an old release and replica 1 a newer one${end}`,
     );
     assert.equal(
-      otherReleaseText(1, "replica 2 (b:1)", 99),
+      String(otherReleaseText(1, "replica 2 (b:1)", 99)),
       `replica 2 (b:1) runs a newer release than replica 1${end}`,
     );
   });

@@ -6,6 +6,7 @@ import { ByteReader, type ByteWriter } from "../../base/bytes.js";
 import { PROTOCOL_VERSION, RELEASES, SINCE } from "../../base/protocol-versions.js";
 import { encodeUtf8 } from "../../base/utf8.js";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import { replicaOf, type Sentence, say, type Words } from "../faults/sentence.js";
 import { FRAME_KINDS, type FrameKind, sealFrame, startFrame } from "./frame.js";
 
 /**
@@ -129,15 +130,12 @@ export function decodeRefusal(payload: Uint8Array): string {
 }
 
 /** Why `self` does not work with `peer`, which uses another protocol version; for the logs of both. */
-export function otherReleaseText(self: ReplicaId, peer: string, version: number): string {
+export function otherReleaseText(self: ReplicaId, peer: Words, version: number): Sentence {
   const releases =
     version > PROTOCOL_VERSION
-      ? `a newer release than replica ${self}`
-      : `${RELEASES.get(version) ?? "an old release"} and replica ${self} a newer one`;
-  return (
-    `${peer} runs ${releases}, and the two cannot work together: stop all members, then start all of them with the ` +
-    "newer release"
-  );
+      ? say`a newer release than ${replicaOf(self)}`
+      : say`${RELEASES.get(version) ?? "an old release"} and ${replicaOf(self)} a newer one`;
+  return say`${peer} runs ${releases}, and the two cannot work together: stop all members, then start all of them with the newer release`;
 }
 
 /** The first release that knows `version`. */

@@ -279,7 +279,7 @@ function onSlowDisk(p: PaxosState, now: number, out: Outbox): void {
   const text = `the disk of this leader is too slow: it is still writing slot ${slot}`;
   const quickest = !own.isFull ? 0 : quickestDisk(p, own.age(now) / MUCH_SLOWER, now);
   if (quickest !== 0 && transfer(p, quickest, now, out)) {
-    out.notices.push({ kind: "alarm", text: `${text}; another replica takes over the leadership` });
+    out.notices.push({ kind: "alarm", text: `${text}; another member takes over the leadership` });
   } else if (p.slowAt !== slot && !p.isFull) {
     p.slowAt = slot;
     out.notices.push({ kind: "alarm", text: `${text}; check that disk, and what else writes to it` });
@@ -301,15 +301,15 @@ function quickestDisk(p: PaxosState, ms: number, now: number): ReplicaId {
 }
 
 function giveUpOn(p: PaxosState, oldest: Proposal, now: number, out: Outbox): void {
-  const acknowledged = oldest.votes.length === 0 ? "no replica" : `only replica ${oldest.votes.join(", ")}`;
-  const text = `no quorum for slot ${oldest.slot}: ${acknowledged} has acknowledged it`;
+  const text = `no quorum for slot ${oldest.slot}`;
+  const votes = [...oldest.votes];
   if (p.preparedAnewAt !== p.learner.chosenUpTo) {
     p.preparedAnewAt = p.learner.chosenUpTo;
-    out.notices.push({ kind: "alarm", text: `${text}; retrying with a higher ballot` });
+    out.notices.push({ kind: "alarm", text: `${text}; retrying with a higher ballot`, votes });
     startPrepare(p, now, out);
     return;
   }
   p.preparedAnewAt = -1;
-  out.notices.push({ kind: "alarm", text: `${text}; another replica takes over the leadership` });
+  out.notices.push({ kind: "alarm", text: `${text}; another member takes over the leadership`, votes });
   if (!transfer(p, 0, now, out)) startPrepare(p, now, out);
 }

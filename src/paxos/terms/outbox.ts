@@ -92,8 +92,8 @@ export type Notice =
   | { readonly kind: "settled"; readonly from: Slot }
   /** The slots that cannot be recovered because of damage; an empty list means that the problem is over. */
   | ({ readonly kind: "lost" } & LostSlots)
-  /** Something that operators should know, as a sentence. */
-  | { readonly kind: "alarm"; readonly text: string };
+  /** Something that operators should know, as a sentence. `votes`: who has acknowledged the slot that it names. */
+  | { readonly kind: "alarm"; readonly text: string; readonly votes?: readonly ReplicaId[] };
 
 /**
  * The results of one turn. The caller writes `promise`, `leaseMs` and `records` to the log, sends `sendNow`

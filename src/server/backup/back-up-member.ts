@@ -1,6 +1,7 @@
 // Backs up a stopped member from its data directory, for when a majority of the members is lost for good. Everything
 // that the member has accepted is executed first. Rules: nothing in the directory changes, and the same directory
 // always gives the same backup, so that members can be restored from either.
+
 import { createHash } from "node:crypto";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -30,6 +31,7 @@ import { LmdbRecordStore } from "../lmdb/record-store.js";
 import { checkInChild } from "../lmdb/store-check.js";
 import { notCopied, withStoreCopy } from "../lmdb/store-copy.js";
 import { StoreMark } from "../lmdb/store-mark.js";
+import { messageForOperator } from "../wording.js";
 import { writeBackup } from "./write-backup.js";
 
 const PIECE_BYTES = 1 << 20;
@@ -137,7 +139,7 @@ async function writeSnapshot(
       await log.close();
     }
   } catch (error) {
-    throw error instanceof DataDirectoryError ? unusable(path, error.message) : error;
+    throw error instanceof DataDirectoryError ? unusable(path, messageForOperator(error)) : error;
   } finally {
     await machine.close();
   }

@@ -1,9 +1,11 @@
 // Creates the data directory of a new cluster's member from a backup. Rules: members that start with different states
 // never form a cluster, because the cluster id includes the backup's checksum and the bump. And if a restore is
 // interrupted, no replica starts with the directory (`assertWhole`), but the next restore can use it.
+
 import { createHash } from "node:crypto";
 import { mkdir, readdir, rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { say } from "../../library/faults/sentence.js";
 import { lockDirectory } from "../../library/node/directory/directory-lock.js";
 import { renameFile } from "../../library/node/directory/file-names.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
@@ -19,7 +21,7 @@ import { aboveOldBallots } from "../../library/replica/engine/restoring.js";
 import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
 import { encodeMeta } from "../../library/replica/state/meta.js";
 import { WITNESS_NAME, WitnessState } from "../../library/replica/state/witness-state.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { DataDirectoryError, directoryError } from "../../library/wal/data-directory-error.js";
 import { makeRestored, type RestoredFrom } from "../../library/wal/identity.js";
 import { IDENTITY_NAME } from "../../library/wal/open-log.js";
 import type { Claim } from "../../library/wal/ownership.js";
@@ -118,7 +120,7 @@ async function refuseUsed(path: string): Promise<void> {
     );
   }
   const other = await otherStoreIn(path);
-  if (other !== null) throw new DataDirectoryError(`${path} ${other}`);
+  if (other !== null) throw directoryError(say`${path} ${other}`);
 }
 
 /** Whether everything in the directory comes from an interrupted restore. Only then may it be removed. */

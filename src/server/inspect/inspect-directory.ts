@@ -1,7 +1,9 @@
 // Inspects a whole data directory from outside. It is locked meanwhile, so that no process uses it, and nothing is
 // changed.
+
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { inWording, REPLICA, say } from "../../library/faults/sentence.js";
 import { lockForReading } from "../../library/node/directory/directory-lock.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
 import {
@@ -12,7 +14,7 @@ import {
   WORKSHOP,
 } from "../../library/node/directory/whole-directory.js";
 import { checkGenesis } from "../../library/replica/engine/open-directory.js";
-import { FENCE_NAME, readFence } from "../../library/replica/health/fence-file.js";
+import { FENCE_NAME, readFence, untilCopied } from "../../library/replica/health/fence-file.js";
 import { OUSTED_NAME, Ousted, readOusting } from "../../library/replica/health/ousted-file.js";
 import { WitnessState } from "../../library/replica/state/witness-state.js";
 import { REPLACE_MEMBER } from "../../library/wal/data-directory-error.js";
@@ -70,13 +72,13 @@ async function inspect(path: string, disk: NotingDisk, isDeep: boolean): Promise
   await inspectWorkshop(path, found);
   found.identity = await told(found, IDENTITY_NAME, () => readIdentity(disk));
   if (!files.includes(IDENTITY_NAME)) {
-    found.find(IDENTITY_NAME, null, `is missing; restore it; if it is lost, ${REPLACE_MEMBER}`);
+    found.find(IDENTITY_NAME, null, say`is missing; restore it; if it is lost, ${REPLACE_MEMBER}`);
   }
   await inspectGenesis(disk, files, found.identity, found);
   found.reachesBack = await reachesBack(disk);
   await inspectFence(disk, found);
   const ousting = await readOusting(disk);
-  if (ousting !== null) found.find(OUSTED_NAME, null, new Ousted(ousting).message);
+  if (ousting !== null) found.find(OUSTED_NAME, null, inWording(new Ousted(ousting), found.wording).message);
   const isStore = await hasStore(path);
   await inspectSnapshots(disk, found, !isStore, isDeep);
   if (isStore) await inspectStore(path, found, isDeep);
@@ -127,7 +129,7 @@ async function told<T>(found: Inspection, file: string, read: () => Promise<T>):
     return await read();
   } catch (error) {
     if (!(error instanceof DataDirectoryError)) throw error;
-    found.find(file, null, error.message);
+    found.find(file, null, inWording(error, found.wording).message);
     return null;
   }
 }
@@ -159,17 +161,13 @@ async function reachesBack(disk: Disk): Promise<boolean> {
 async function inspectFence(disk: Disk, found: Inspection): Promise<void> {
   const fence = await readFence(disk);
   if (fence === null) return;
-  const [what, whom] =
-    fence.members.length === 0
-      ? [
-          "cannot be read, but its existence means that the state of this replica differs from the majority's",
-          "another replica",
-        ]
-      : [
-          `after slot ${fence.slot} the state of this replica differs from the majority's`,
-          `replica ${fence.members.join(" or ")}`,
-        ];
-  found.find(FENCE_NAME, null, `${what}; it serves no requests until it has copied the state of ${whom}`);
+  const when =
+    fence.members.length === 0 ? "cannot be read, but its existence means that" : `after slot ${fence.slot}`;
+  found.find(
+    FENCE_NAME,
+    null,
+    say`${when} the state of this ${REPLICA} differs from the majority's; ${untilCopied(fence)}`,
+  );
 }
 
 /** Checks what a restore has left behind in a directory where a member was started, or can be. */

@@ -1,6 +1,7 @@
 // Inspects the log of a data directory. It is read as during a start (A4, A6, L5), and each finding explains the
 // consequences.
 
+import { inWording, REPLICA, say } from "../../library/faults/sentence.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import type { Disk } from "../../library/wal/disk.js";
 import { checkFiles, type RecoveredLog, recover } from "../../library/wal/open-log.js";
@@ -31,7 +32,7 @@ export async function inspectLog(disk: Disk, found: Inspection, heldSlot: Slot |
     log = await recover(disk, known);
   } catch (error) {
     if (!(error instanceof DataDirectoryError)) throw error;
-    found.find("log", null, error.message);
+    found.find("log", null, inWording(error, found.wording).message);
     return;
   }
   listLeftOver(files, known, found);
@@ -64,7 +65,7 @@ function comparePromises(
       const what = files.includes(name) ? "cannot be read" : "is missing";
       found.find(name, null, `${what}; the next start restores it from ${other}`);
     } else if (isBehind(copy, known)) {
-      const text = `is older than ${other}, because the replica was stopped between the two writes; the next start updates it`;
+      const text = say`is older than ${other}, because the ${REPLICA} was stopped between the two writes; the next start updates it`;
       found.note(name, null, text);
     }
   });
@@ -114,7 +115,7 @@ function tellDamage(
     const text = "the last batch is incomplete; it was never synced or acknowledged, so nothing is lost";
     found.note(segmentName(known.highest), null, text);
   } else if (end.clean === null && known.highest > 0) {
-    found.note(segmentName(known.highest), null, "the replica did not stop cleanly; nothing is lost");
+    found.note(segmentName(known.highest), null, say`the ${REPLICA} did not stop cleanly; nothing is lost`);
   }
 }
 

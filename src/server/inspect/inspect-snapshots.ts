@@ -43,7 +43,7 @@ export async function inspectSnapshots(
 function meaning(isMachine: boolean): string {
   return isMachine
     ? "; the next start sets it aside, and uses the previous snapshot with the log, or the state of another member"
-    : "; when another replica needs it, it is set aside and a new one is written";
+    : "; when another member needs it, it is set aside and a new one is written";
 }
 
 interface Fault {

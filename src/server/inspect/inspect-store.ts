@@ -82,7 +82,7 @@ export async function inspectStore(path: string, found: Inspection, isDeep: bool
     const { size } = await stat(join(scratch, "data.mdb"));
     const report = await ask(scratch, isDeep, LONGEST_MS + Math.ceil(size * MS_PER_BYTE));
     for (const text of report.faults) {
-      const advice = `when the replica notices this, it sets the store aside and rebuilds it: ${found.sourceOfState}`;
+      const advice = `when the member notices this, it sets the store aside and rebuilds it: ${found.sourceOfState}`;
       const told = text.replace(join(scratch, "data.mdb"), "it");
       found.find(FILE, null, report.isUnknown ? text : `${told}; ${advice}`);
     }

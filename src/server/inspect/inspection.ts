@@ -1,9 +1,12 @@
 // The result of inspecting a data directory offline: facts and problems.
 
+import { type Words, worded } from "../../library/faults/sentence.js";
+import type { Wording } from "../../library/faults/wording.js";
 import type { NotedDigest } from "../../library/replica/state/meta.js";
 import type { IdentityFile } from "../../library/wal/identity.js";
 import type { Genesis } from "../../paxos/cluster/genesis.js";
 import type { Ballot, Slot } from "../../paxos/terms/ballot.js";
+import { NO_NAMES, serverWording } from "../wording.js";
 
 /** A problem, or something worth knowing: where it is, and what it means for the replica. */
 export interface Finding {
@@ -72,12 +75,21 @@ export class Inspection {
   /** Harmless remains of an interruption, which the next start cleans up. */
   readonly notes: Finding[] = [];
 
-  find(file: string, offset: number | null, text: string): void {
-    this.findings.push({ file, offset, text });
+  find(file: string, offset: number | null, words: Words): void {
+    this.findings.push({ file, offset, text: worded(words, this.wording) });
   }
 
-  note(file: string, offset: number | null, text: string): void {
-    this.notes.push({ file, offset, text });
+  note(file: string, offset: number | null, words: Words): void {
+    this.notes.push({ file, offset, text: worded(words, this.wording) });
+  }
+
+  /** The members of a server have names; those of a program may have none. */
+  get wording(): Wording {
+    const named = (id: number | undefined) =>
+      this.identity?.cluster?.members.find((one) => one.id === id)?.name;
+    const own = named(this.identity?.replica);
+    if (own === undefined) return { ...serverWording(), noun: "replica" };
+    return serverWording({ ...NO_NAMES, own, nameOf: (id) => named(id) ?? String(id) });
   }
 
   /** Where lost data can come from. */

@@ -1,70 +1,70 @@
-// Texts of the library, as the server logs them.
+// Sentences of the library, as the server words them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { REPLACE_LOST } from "../../library/wal/data-directory-error.js";
+import { replicasOf, worded } from "../../library/faults/sentence.js";
+import { REPLACE_MEMBER } from "../../library/wal/data-directory-error.js";
+import { Admission } from "../../library/wire/admission.js";
 import { memberIdOf } from "../etcd/calls/member-id.js";
+import { serverWording } from "../wording.js";
 import { MemberNames } from "./member-names.js";
 
-const CLUSTER = "0123456789abcdef";
-const hex = (id: number): string => memberIdOf(CLUSTER, id).toString(16);
+const clusterId = "0123456789abcdef";
+const hex = (id: number): string => memberIdOf(clusterId, id).toString(16);
+const named = (...names: string[]) => names.map((name, i) => ({ id: i + 1, name }));
 
-function namesOf(members: { id: number; name?: string }[], id = 1): MemberNames {
-  const options = { id, cluster: { members: [] } };
-  return new MemberNames("a", () => ({
-    options,
-    members: () => members,
-    status: () => ({ clusterId: CLUSTER }),
-  }));
+function wordingOf(members: { id: number; name: string }[]) {
+  const cluster = { options: { id: 1, cluster: { members: [] } }, members: () => members, clusterId };
+  return serverWording(new MemberNames(members[0]!.name, () => cluster));
 }
 
-const three = () => ["a", "b", "replica-3"].map((name, i) => ({ id: i + 1, name }));
-
-test("every way to list replicas gets names, and other numbers and words stay", () => {
-  const names = namesOf(three());
-  for (const [text, expected = text] of [
-    ["replica 2 leads", "member b leads"],
-    [
-      "this replica lacks replicas 2 (h:1), 3 (10.0.0.3:2); wait",
-      "this member lacks members b (h:1), replica-3 (10.0.0.3:2); wait",
-    ],
-    [
-      "start replicas 1-3, which may have slots 1-3",
-      "start members a, b, replica-3, which may have slots 1-3",
-    ],
-    ["start member 1 and 2 first: replica 2 or 3.", "start member a and b first: member b or replica-3."],
-    ["witness 2: its members are 1, 2", "witness b: its members are a, b"],
-    ["replica 4 was added", `member ${hex(4)} was added`],
-    ["member 10.0.0.1:2380, member 2fa4, member 1234567890123456"],
-    ['replica-2 in /var/replica/x and "replica 2"'],
-  ]) {
-    assert.equal(names.reword(text!), expected);
-  }
-});
-
 test("a member keeps its name when it is gone, and two with one name are told apart", () => {
-  const members = three();
-  const names = namesOf(members);
+  const members = named("a", "b", "replica-3");
+  const wording = wordingOf(members);
+  assert.equal(worded(replicasOf([1, 4]), wording), `members a, ${hex(4)}`);
   members.push({ id: 4, name: "b" });
-  assert.equal(names.reword("replica 4, replica 2"), `member b [${hex(4)}], member b [${hex(2)}]`);
+  assert.equal(worded(replicasOf([4, 2]), wording), `members b [${hex(4)}], b [${hex(2)}]`);
   members.splice(1, 2);
-  assert.equal(names.reword("replica 4, replica 3"), "member b, member replica-3");
+  assert.equal(worded(replicasOf([4, 3]), wording), "members b, replica-3");
 });
 
-test("ids of another cluster, or of one that is not known yet, get no names of this one", () => {
-  const refusal = (theirs: string) => `replica 2 refuses replica 1 (h): its cluster id is ${theirs}, not x`;
-  const names = namesOf(three());
-  assert.match(names.reword(refusal("ffff")), /^this member refuses a member of another cluster \(h\)/);
-  assert.match(names.reword(refusal(CLUSTER)), /^a member of another cluster refuses this member \(h\)/);
-  assert.equal(namesOf(three(), 0).reword("member 2 has started"), "member 2 has started");
+test("a refusal names the same members on both sides, even if they are called 0, 1 and 2", () => {
+  const wording = wordingOf(named("0", "1", "2"));
+  const self = { clusterId, replica: 3, diskId: "", incarnation: 1, run: 1 };
+  const door = new Admission(self, { isMember: () => true, refusal: () => "no" });
+  const hello = { ...self, replica: 2, to: 3, knownVersion: 5 };
+  const received = (theirs: string, sender = wording) =>
+    wording.received(worded(door.refusal({ ...hello, clusterId: theirs }, 0, "h")!, sender, true));
+  assert.equal(received(clusterId), "member 2 refuses member 1 (h): no");
+  assert.match(received("ffff"), /^a member of another cluster refuses this member \(h\): its cluster id/);
+  const stranger = door.refusal({ ...hello, clusterId: "ffff" }, 0, "h")!;
+  assert.match(worded(stranger, wording), /^this member refuses a member of another cluster \(h\)/);
+});
+
+test("the ids in a refusal of Synod 0.3.0 become names, unless they are of another cluster", () => {
+  const { received } = wordingOf(named("0", "1", "2"));
+  assert.equal(received("replica 3 refuses replica 1 (h): no"), "member 2 refuses member 0 (h): no");
+  assert.equal(
+    received("replica 3 refuses replica 1 (h): its cluster id is a, not b"),
+    "a member of another cluster refuses this member (h): its cluster id is a, not b",
+  );
 });
 
 test("the advice to replace a member is a command that works as printed", () => {
-  const names = namesOf(three());
-  assert.match(
-    names.reword(`its votes are unknown: ${REPLACE_LOST}`),
-    /: run "synod member replace a" with /,
-  );
-  const ofPeer = names.reword(`replica 2 has another data directory (00) than before: ${REPLACE_LOST}`);
-  assert.match(ofPeer, new RegExp(`^member b has .*: run "synod member replace ${hex(2)}" with `));
+  const wording = wordingOf(named("a", "b"));
+  assert.match(worded(REPLACE_MEMBER, wording), /: run "synod member replace a" with /);
+  assert.match(wording.replace(2), new RegExp(`^run "synod member replace ${hex(2)}" with `));
+});
+
+test("the commands for a newcomer have the name, the scheme and the endpoints, quoted for a shell", () => {
+  const { admit } = serverWording();
+  const where = {
+    address: "[::1]:1",
+    voters: [{ peerUrls: ["https://h3:1"], clientUrls: ["https://h3:2"] }],
+  };
+  const flags = "'--peer-urls=https://[::1]:1' --endpoints=https://h3:2";
+  assert.equal(admit("add", { ...where, name: "a b" }), `synod member add 'a b' ${flags}`);
+  assert.equal(admit("add", { ...where, name: "-x" }), `synod member add ${flags} -- -x`);
+  assert.equal(admit("replace", { ...where, name: "n2" }), `synod member replace n2 ${flags}`);
+  assert.equal(admit("replace", { name: "it's", voters: [] }), "synod member replace 'it'\\''s'");
 });

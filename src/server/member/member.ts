@@ -1,10 +1,10 @@
 // A member of the key-value cluster: its replica, its store, etcd's API on top, and the work that they need done in the
 // background.
+
 import { isForeseen } from "../../base/thrown.js";
 import { type OwnOptions, type ReplicaOptions, startServerReplica } from "../../library/create-replica.js";
 import { diskTimes } from "../../library/node/directory/disk-times.js";
 import type { Logger } from "../../library/replica/status.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { assignBackupTurns } from "../backup/backup-turns.js";
 import { type BackupPlan, ScheduledBackups } from "../backup/scheduled-backups.js";
 import { type ApiOptions, type AuthOptions, type EtcdApi, startEtcdApi } from "../etcd/api.js";
@@ -12,11 +12,12 @@ import { AlarmBoard } from "../etcd/services/alarm-board.js";
 import { LeaseTimes } from "../kv/expiry/lease-times.js";
 import type { KvMachine } from "../kv/machine.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../kv/state/commands.js";
+import { serverWording } from "../wording.js";
 import { startAutoCompaction } from "./auto-compaction.js";
 import type { CompactionRule } from "./compaction-schedule.js";
 import { Defragmenter } from "./defragmenter.js";
 import type { MemberHost } from "./host.js";
-import { MemberNames, reworded, withReplaceCommand } from "./member-names.js";
+import { MemberNames, type ReplicaFields } from "./member-names.js";
 import { MemoryWatch } from "./memory-watch.js";
 
 const LEASE_CHECKPOINT_MS = 5_000;
@@ -29,7 +30,7 @@ export interface MemberPlan
   readonly dataDir: string;
   /** Its place in the cluster, and how it talks to the others. */
   readonly replica: Omit<ReplicaOptions<never>, "dataDir" | "electionMs" | "machine" | "logger">;
-  readonly ownOptions: Omit<OwnOptions, "platform" | "acknowledged">;
+  readonly ownOptions: Omit<OwnOptions, "platform" | "acknowledged" | "wording">;
   /** For the log: where it listens for other members. */
   readonly peerPlaces: string;
   auth(clusterId: string): AuthOptions;
@@ -63,7 +64,7 @@ export class Member {
     this.#names = new MemberNames(plan.name, () => this.replica);
     const acknowledged = (): string | null => writesOf(this.store);
     this.replica = startServerReplica(
-      { ...plan.ownOptions, platform: host.platform, acknowledged },
+      { ...plan.ownOptions, platform: host.platform, acknowledged, wording: serverWording(this.#names) },
       {
         ...plan.replica,
         ...{ dataDir: plan.dataDir, electionMs: plan.electionMs, logger: this.#replicaLogger() },
@@ -75,30 +76,22 @@ export class Member {
         },
       },
     );
-    // First in line, so that everyone else gets the error with names. The ids in a directory may be of another cluster.
-    void this.replica.crashed.then((error) => {
-      const { message } = error;
-      error.message =
-        error instanceof DataDirectoryError
-          ? withReplaceCommand(reworded(message, String), plan.name)
-          : this.#names.reword(message);
-    });
   }
 
   /** Errors that prevent the start or stop the replica are reported only once, as the reason for exiting. */
   #replicaLogger(): Logger {
-    const named = this.#names.logger(this.#logger);
+    const log = (level: keyof Logger, fields: ReplicaFields, text: string): void =>
+      this.#logger[level](this.#names.fields(fields), text);
     return {
-      info: named.info,
-      warn: (fields, text) => {
-        const { replica } = this;
-        if (replica.failure !== null && text.endsWith(`has stopped: ${replica.failure.message}`)) return;
-        const mayWait = this.#plan.replica.discover !== undefined || replica.status().isOutOfSpace;
-        if (this.#early === null || mayWait) named.warn(fields, text);
-        else this.#early.push(() => named.warn(fields, text));
+      info: (fields, text) => log("info", fields, text),
+      warn: ({ code, ...fields }: ReplicaFields, text) => {
+        if (code === "STOPPED") return;
+        const mayWait = this.#plan.replica.discover !== undefined || this.replica.status().isOutOfSpace;
+        if (this.#early === null || mayWait) log("warn", fields, text);
+        else this.#early.push(() => log("warn", fields, text));
       },
       error: (fields, text) =>
-        this.#early === null && !isForeseen(this.replica.failure) && named.error(fields, text),
+        this.#early === null && !isForeseen(this.replica.failure) && log("error", fields, text),
     };
   }
 
@@ -161,10 +154,7 @@ export class Member {
     this.#api = startEtcdApi({
       ...plan,
       ...{ clock, randomHex, passwords: host.passwords, clusterId, memory, auth: plan.auth(clusterId) },
-      replica: Object.assign(replica, {
-        reword: (text: string) => this.#names.reword(text),
-        limits: () => store.limits,
-      }),
+      replica: Object.assign(replica, { limits: () => store.limits }),
       watches: store.watches,
       access: store.access,
       leases: this.keep(new LeaseTimes({ replica, state: store, clock, timeoutMs, checkpointMs })),
@@ -204,7 +194,7 @@ export class Member {
     const { replica } = this;
     const { dataDir } = this.#plan;
     return new ScheduledBackups(plan, {
-      ...{ replica, clock: this.#host.platform.clock, logger: this.#names.logger(this.#logger) },
+      ...{ replica, clock: this.#host.platform.clock, logger: this.#logger },
       migration: () => store.limits.state.migration,
       directory: () => {
         const { id, clusterId } = replica.status();

@@ -65,11 +65,11 @@ async function runOnce(ports: RestartPorts): Promise<StateCorrupt | Ousted | "lo
   const mayBeReplaced = await ports.mayHaveLostDisk();
   const mendable = (error: unknown, otherwise = error): StateCorrupt | Ousted | "lost disk" => {
     if (error instanceof StateCorrupt || error instanceof Ousted) return error;
-    // Without its data, it may have started with the id of an earlier member.
-    if (error instanceof MemberRemoved && mayBeReplaced) return "lost disk";
+    // Without its data, it may have started with the id of an earlier member. Then it never gets as far as a roster.
+    if (error instanceof MemberRemoved && mayBeReplaced && !member?.replica.roster) return "lost disk";
     throw otherwise;
   };
-  let member: Member | null;
+  let member: Member | null = null;
   try {
     member = await ports.start();
   } catch (error) {

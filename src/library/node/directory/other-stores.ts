@@ -1,8 +1,9 @@
 // Detects data of other systems in Synod's data directory, usually of the etcd that it replaces, because both use the
 // same flags. Starting a new, empty cluster there would look as if all keys were lost.
+
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import { shellWord } from "../../../base/shell-words.js";
+import { type Sentence, say, type Words } from "../../faults/sentence.js";
 
 interface OtherStore {
   readonly name: string;
@@ -25,20 +26,19 @@ const OTHERS: readonly OtherStore[] = [
 /**
  * Describes data of another system in the directory, and what to do, as the end of a sentence. Null if there is none.
  */
-export async function otherStoreIn(path: string): Promise<string | null> {
+export async function otherStoreIn(path: string): Promise<Sentence | null> {
   for (const other of OTHERS) {
     for (const mark of other.marks) {
       if (await isThere(join(path, mark)))
-        return `contains data of ${other.name} (${mark}), ${adviceFor(other, path)}`;
+        return say`contains data of ${other.name} (${mark}), ${adviceFor(other, path)}`;
     }
   }
   return null;
 }
 
-function adviceFor(other: OtherStore, path: string): string {
-  const file = shellWord(join(path, "member", "snap", "db"));
+function adviceFor(other: OtherStore, path: string): Words {
   return other === ETCD
-    ? `which Synod does not use in place: use another directory for Synod. Move a running etcd with synod migrate, or a stopped one with: synod snapshot restore ${file} --data-dir NEW_DIR`
+    ? say`which Synod does not use in place: use another directory for Synod${(wording) => wording.leaveEtcd(path)}`
     : "which is not Synod's: use another directory for Synod";
 }
 

@@ -1,8 +1,10 @@
 // Determines what a directory contains: data of a member, data of another system, or nothing relevant. Rule: remains of
 // a member or of an interrupted restore are never mistaken for an empty directory.
+
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { DataDirectoryError } from "../../wal/data-directory-error.js";
+import { say } from "../../faults/sentence.js";
+import { DataDirectoryError, directoryError } from "../../wal/data-directory-error.js";
 import type { Disk } from "../../wal/disk.js";
 import { GENESIS_NAME, identityMissing, readIdentity } from "../../wal/identity.js";
 import { isMemberFile } from "../../wal/member-files.js";
@@ -17,10 +19,8 @@ export const SET_ASIDE = /^store\.damaged-\d+$/;
 /** A restore creates everything here, and then moves it. */
 export const WORKSHOP = "restoring";
 
-/** The error if `isHalfRestored` is true. */
-export const UNFINISHED =
-  `a restore into this data directory was interrupted (it contains "${WORKSHOP}"): run synod snapshot restore again, or ` +
-  "use another directory";
+/** The error if `isHalfRestored` is true. Only the server restores in this way. */
+export const UNFINISHED = `a restore into this data directory was interrupted (it contains "${WORKSHOP}"): run synod snapshot restore again, or use another directory`;
 
 /** Returns the names in the directory that belong to a member. Unrelated files are ignored. */
 export async function memberDataIn(path: string): Promise<string[]> {
@@ -39,7 +39,7 @@ export async function assertWhole(path: string, disk: Disk): Promise<void> {
   // A first start creates the log before the store, and the identity last, so it may have been interrupted in between.
   if (left.length > 0 && !(await isLogBegun(disk))) throw identityMissing(left);
   const other = await otherStoreIn(path);
-  if (other !== null) throw new DataDirectoryError(`this data directory ${other}`);
+  if (other !== null) throw directoryError("this data directory ", other);
 }
 
 /**
@@ -77,7 +77,7 @@ export async function assertHasReplica(path: string): Promise<void> {
   if (names.some((name) => marks.includes(name)) || segmentsAmong(names).length > 0) return;
   if (await hasState(path)) return;
   const other = await otherStoreIn(path);
-  if (other !== null) throw new DataDirectoryError(`${path} ${other}`);
+  if (other !== null) throw directoryError(say`${path} ${other}`);
   const below: string[] = [];
   for (const entry of entries) {
     if (!entry.isDirectory()) continue;
@@ -85,7 +85,7 @@ export async function assertHasReplica(path: string): Promise<void> {
     if ((await stat(join(inside, IDENTITY_NAME)).catch(() => null))?.isFile()) below.push(inside);
   }
   const hint =
-    below.length === 0 ? "specify the member's --data-dir" : `there is one in ${below.sort().join(", ")}`;
+    below.length === 0 ? "specify the member's data directory" : `there is one in ${below.sort().join(", ")}`;
   throw new DataDirectoryError(
     `${path} contains no data of a replica: it has no file "${IDENTITY_NAME}"; ${hint}`,
   );

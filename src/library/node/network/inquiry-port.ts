@@ -45,7 +45,7 @@ export async function openInquiryPort(
     await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
   };
   try {
-    for (const [i, server] of servers.entries()) await listenAt(server, places[i]!, "replicas");
+    for (const [i, server] of servers.entries()) await listenAt(server, places[i]!, "members");
   } catch (error) {
     await close();
     throw error;

@@ -1,8 +1,10 @@
 // Finds out by which IP address the other members reach this machine, so that all can have the same settings.
+
 import { createSocket } from "node:dgram";
 import type { LookupAddress } from "node:dns";
 import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
+import { advice, errorOf, say } from "../../faults/sentence.js";
 import { Unavailable } from "../../replica/calls/errors.js";
 import { lookUpHere } from "./lookup-process.js";
 
@@ -16,9 +18,10 @@ export async function ownHostAmong(hosts: readonly string[]): Promise<string> {
     return addresses[0]?.family === 6 ? "::1" : "127.0.0.1";
   const own = (remote[0] && (await sourceFor(remote[0]))) ?? firstExternal();
   if (own !== undefined) return own;
-  throw new Unavailable(
-    `this machine has no IP address from which it could reach ${hosts.join(", ")}: correct the names, start this member when ` +
-      "the network is up, or give it an address (--initial-advertise-peer-urls; in programs: address)",
+  throw errorOf(
+    Unavailable,
+    `this machine has no IP address from which it could reach ${hosts.join(", ")}: correct the names, start this member when `,
+    say`the network is up, or ${advice("setAddress")}`,
   );
 }
 

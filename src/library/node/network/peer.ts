@@ -1,7 +1,9 @@
 // Maintains a single connection to one other replica. The replica with the lower id chooses it. If there is already a
 // link when another connection of the same run arrives, it first asks over the new one whether the old one still works.
 // So simultaneous connections end in one link, and a half-open link blocks nobody.
+
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { replicaOf, say, type Words } from "../../faults/sentence.js";
 import type { Presence } from "../../replica/reception.js";
 import { FRAME_KINDS } from "../../wire/frame.js";
 import { decodeNumber, encodeBare, encodeNumber } from "../../wire/handshake.js";
@@ -17,6 +19,7 @@ export interface PeerHost {
   /** Starts a new connection. Its events are passed to this peer. Null: there is no address to connect to. */
   dial(): Link | null;
   nextNumber(): number;
+  forPeer(words: Words): string;
   /** `link` has become the link of its peer. */
   onLink(link: Link): void;
 }
@@ -114,8 +117,9 @@ export class Peer {
       return;
     }
     if (this.link !== link) return;
+    const self = replicaOf(this.#host.self);
     this.refuse(
-      `replica ${this.#host.self} rejected replica ${replica} (disk ${diskId}); the reason is in the log of replica ${this.#host.self}`,
+      say`${self} rejected ${replicaOf(replica)} (disk ${diskId}); the reason is in the log of ${self}`,
     );
   }
 
@@ -138,8 +142,8 @@ export class Peer {
   }
 
   /** Closes the link and tells the other side why. */
-  refuse(text: string): void {
-    this.link?.refuse(text);
+  refuse(words: Words): void {
+    this.link?.refuse(this.#host.forPeer(words));
     this.link = null;
     this.#onRefused();
   }

@@ -111,7 +111,7 @@ describe("a replica with an invalid certificate cannot connect, and both sides s
     const { cert, key } = await folder.issue({ hosts: [] });
     lab.tls.set(1, { ...good, clientCert: cert, clientKey: key });
     lab.tls.set(2, { ...good, clientCert: cert, clientKey: key });
-    await refused(/is valid for no host.* set skipAddressCheck \(--peer-skip-client-san-verification\)/);
+    await refused(/is valid for no host.* set skipAddressCheck$/);
   });
 
   test("without TLS", async () => {

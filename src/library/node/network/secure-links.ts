@@ -1,5 +1,6 @@
 // TLS for the peer port. Both sides present a certificate, which is checked before anything else is sent. While a
 // cluster changes to TLS, the port accepts both: replicas try TLS first, and report every connection without it.
+
 import type { Socket, TcpNetConnectOpts } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
@@ -12,6 +13,7 @@ import { openPeerCredentials } from "../../../transport/tls/peer-credentials.js"
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
 import { faultOfShown, nameFaultOf, shownBy } from "../../../transport/tls/shown-certificate.js";
 import { TlsListener } from "../../../transport/tls/tls-listener.js";
+import { advice, REPLICA, say, type Words } from "../../faults/sentence.js";
 import type { Link } from "./link.js";
 
 /** Incoming connections that have not begun, or are in the TLS handshake. */
@@ -23,7 +25,7 @@ export interface SecureLinksOptions {
   readonly tls: PeerTls;
   readonly handshakeMs: number;
   /** Reports something that the operator should know. */
-  tell(text: string): void;
+  tell(text: Words): void;
   /** An incoming connection, with or without TLS. `fault` says why it must not be used. */
   onConnection(socket: Socket, fault: string | null): void;
 }
@@ -45,7 +47,7 @@ export class SecureLinks {
     if (options.tls.allowPlaintext === true) {
       const remind = (): void =>
         options.tell(
-          "connections without TLS are allowed: remove allowPlaintext (--peer-allow-plaintext) once every replica uses TLS",
+          say`connections without TLS are allowed: remove ${advice("allowPlaintext")} once every ${REPLICA} uses TLS`,
         );
       remind();
       this.#reminder = setInterval(remind, REMINDER_MS);
@@ -56,7 +58,7 @@ export class SecureLinks {
       handshakeMs: options.handshakeMs,
       onSecure: (socket, material) => options.onConnection(socket, this.#faultOf(socket, material, null)),
       onFailed: (fault, address) => {
-        if (fault !== null) options.tell(`the replica at ${address} cannot connect: ${fault}`);
+        if (fault !== null) options.tell(say`the ${REPLICA} at ${address} cannot connect: ${fault}`);
       },
     });
   }
@@ -149,12 +151,12 @@ export class SecureLinks {
   }
 
   /** For incoming connections whose other side claims to be the replica at one of `hosts`. Null if there are none. */
-  hostFaultOf({ secureSocket }: Link, hosts: readonly string[]): string | null {
+  hostFaultOf({ secureSocket }: Link, hosts: readonly string[]): Words | null {
     const { ca, skipAddressCheck } = this.#options.tls;
     if (secureSocket === null || ca === null || skipAddressCheck === true) return null;
     const faults = hosts.map((host) => this.#hostFault(secureSocket, host));
     if (faults.length === 0 || faults.includes(null)) return null;
-    return `${faults[0]}. To accept any certificate of the CA, set skipAddressCheck (--peer-skip-client-san-verification)`;
+    return say`${faults[0]!}. To accept any certificate of the CA, set ${advice("skipAddressCheck")}`;
   }
 
   #hostFault(socket: TLSSocket, host: string): string | null {

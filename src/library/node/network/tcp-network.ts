@@ -1,11 +1,13 @@
 // Implements the Network port over TCP: a listener, and one link to every other member (`peer.ts`). Who is accepted is
 // decided by `replica/reception.ts`. Invalid bytes are counted and reported, and close the connection.
+
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { assert } from "../../../base/assert.js";
 import { type HostPort, hostPortText, parseHostPort } from "../../../base/host-port.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
+import { advice, fault, REPLICA, replicaOf, say, type Words } from "../../faults/sentence.js";
 import type { Identity, Network, NetworkHandlers } from "../../replica/ports.js";
 import { Presence, Reception } from "../../replica/reception.js";
 import type { PeerMeasurements } from "../../replica/status.js";
@@ -135,7 +137,7 @@ export class TcpNetwork implements Network {
       isMember: (id) => id === identity.replica || this.#peers.has(id) || handlers.admits(id),
       nameOf: (id) => {
         const address = addresses.current(id);
-        return address === undefined ? null : `replica ${id} (${hostPortText(address)})`;
+        return address === undefined ? null : say`${replicaOf(id)} (${hostPortText(address)})`;
       },
       nameFault: (link, id) =>
         link.dialled === 0 ? (this.#secure?.hostFaultOf(link, addresses.hostsOf(id)) ?? null) : null,
@@ -186,7 +188,7 @@ export class TcpNetwork implements Network {
       const server = createServer(SOCKET_OPTIONS, (socket) =>
         this.#lookTimer === undefined ? socket.destroy() : this.accept(socket),
       );
-      await listenAt(server, place, "replicas");
+      await listenAt(server, place, "members");
       this.#servers.push(server);
     }
   }
@@ -208,6 +210,7 @@ export class TcpNetwork implements Network {
       self,
       dial: () => this.#dial(id),
       nextNumber: () => ++this.#number,
+      forPeer: (words) => this.#reception.forPeer(words),
       onLink: (link) => this.#onLink(link),
     });
     this.#peers.set(id, peer);
@@ -257,20 +260,17 @@ export class TcpNetwork implements Network {
   }
 
   /** Both sides say hello at once or, with TLS, after accepting the other's certificate. */
-  #greet(link: Link, fault: string | null): void {
+  #greet(link: Link, refusal: string | null): void {
     const { dialled, address } = link;
     const reception = this.#reception;
-    if (fault !== null) {
-      const who = dialled === 0 ? `the replica at ${address}` : `replica ${dialled} (${address})`;
-      const text = `replica ${reception.self} refuses ${who}: ${fault}`;
+    if (refusal !== null) {
+      const who = dialled === 0 ? say`the ${REPLICA} at ${address}` : say`${replicaOf(dialled)} (${address})`;
+      const text = say`${replicaOf(reception.self)} refuses ${who}: ${refusal}`;
       if (this.#secure?.allowsPlaintext !== true) {
         reception.refuse(link, dialled, text);
         return;
       }
-      reception.faults.tell(
-        dialled,
-        `${text}; it is accepted only because connections without TLS are allowed`,
-      );
+      this.#tell(dialled, say`${text}; it is accepted only because connections without TLS are allowed`);
     }
     link.tell(reception.hello(dialled));
   }
@@ -310,14 +310,14 @@ export class TcpNetwork implements Network {
 
   /** Tells a new link about all known runs, and all other links about the new one. */
   #onLink(link: Link): void {
-    const { admission, faults } = this.#reception;
+    const { admission } = this.#reception;
     const { peer, address } = link;
     if (link.dialled !== 0) this.#addresses.worked(peer);
     for (const seen of admission.sightings()) if (seen.replica !== peer) link.tell(encodeSighting(seen));
     const sighting = encodeSighting(link.hello!);
     for (const other of this.#peers.values()) if (other.id !== peer) other.link?.tell(sighting);
     if (this.#secure !== null && link.secureSocket === null)
-      faults.tell(peer, `the connection with replica ${peer} (${address}) does not use TLS`);
+      this.#tell(peer, say`the connection with ${replicaOf(peer)} (${address}) does not use TLS`);
   }
 
   #onSighting(link: Link, payload: Uint8Array): void {
@@ -338,17 +338,21 @@ export class TcpNetwork implements Network {
     const id = link.peer || link.dialled;
     const text =
       link.hello === null
-        ? `the process at ${link.address} does not speak Synod's peer protocol (${what}): use peer addresses between replicas, client addresses for clients, and TLS on both sides or on neither`
-        : `replica ${id} (${link.address}) sent a ${what}, so the connection was closed: if this repeats, check the network and the versions of both replicas`;
-    this.#reception.faults.tell(id, text);
+        ? say`the process at ${link.address} does not speak Synod's peer protocol (${what}): use peer addresses between ${REPLICA}s, client addresses for clients, and TLS on both sides or on neither`
+        : say`${replicaOf(id)} (${link.address}) sent a ${what}, so the connection was closed: if this repeats, check the network and the versions of both ${REPLICA}s`;
+    this.#tell(id, text);
     link.fail("EBADFRAME");
   }
 
   /** A replica that allows connections without TLS tries again without it. For others, this one must use TLS too. */
   #onTls(link: Link): void {
-    const text = `the replica at ${link.address} uses TLS, but this one does not: they can connect only if that one allows connections without TLS (--peer-allow-plaintext)`;
-    this.#reception.faults.tell(0, text);
+    const text = say`the ${REPLICA} at ${link.address} uses TLS, but this one does not: they can connect only if that one allows connections without TLS (${advice("allowPlaintext")})`;
+    this.#tell(0, text);
     link.fail("EBADFRAME");
+  }
+
+  #tell(peer: ReplicaId, words: Words): void {
+    this.#reception.faults.tell(peer, fault("BAD_CONNECTION", words));
   }
 
   #onGone(link: Link): void {
@@ -363,8 +367,8 @@ export class TcpNetwork implements Network {
     if (dialled !== 0 && hello === null && !PASSING_CODES.has(code) && !isPlain) {
       const { host, port } = this.#addresses.current(dialled) ?? { host: link.address, port: 0 };
       const question = isOfTls(code) ? "does it use TLS?" : "is it running, and is this its peer address?";
-      const text = `replica ${dialled} cannot be reached at ${hostPortText({ host, port })} (${code}): ${question}`;
-      this.#reception.faults.tell(dialled, text);
+      const text = say`${replicaOf(dialled)} cannot be reached at ${hostPortText({ host, port })} (${code}): ${question}`;
+      this.#tell(dialled, text);
     }
     this.#peers.get(link.peer || dialled)?.onClosed(link);
   }
@@ -397,7 +401,6 @@ export class TcpNetwork implements Network {
 
   /** Closes links that no longer work, and pings those that have been silent for a while. */
   #look(): void {
-    const { faults } = this.#reception;
     const { stallMs, silenceMs } = this.#options;
     const now = performance.now();
     this.#looks += 1;
@@ -407,9 +410,9 @@ export class TcpNetwork implements Network {
       const silence = link.countSilence();
       if (link.isStuck(now, stallMs) || silence >= LOOKS) {
         const what = silence < LOOKS ? `read nothing for ${stallMs}` : `sent nothing for ${silenceMs}`;
-        faults.tell(
+        this.#tell(
           id,
-          `replica ${id} (${link.address}) has ${what} ms: closing the connection and connecting again`,
+          say`${replicaOf(id)} (${link.address}) has ${what} ms: closing the connection and connecting again`,
         );
         link.fail("ETIMEDOUT");
       } else if (silence >= LOOKS_BEFORE_PING || measures) link.ping();

@@ -1,6 +1,8 @@
 // Implements the Network port over the network of a program, which makes the connections and says who is at the other
 // end. Each side greets the other until it gets a hello in answer; then both have accepted each other (`reception.ts`).
+
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { fault, replicaOf } from "../../faults/sentence.js";
 import {
   FRAME_KINDS,
   MAX_FRAME_BYTES,
@@ -57,7 +59,7 @@ export class GreetingNetwork implements Network, NetworkEvents {
     this.#reception = new Reception<Peer>(identity, handlers, {
       ...this.#options,
       isMember: (replica) => this.#peers.has(replica),
-      nameOf: (replica) => `replica ${replica}`,
+      nameOf: replicaOf,
       refuse: (peer, text) => {
         this.#post(peer, encodeRefusal(text));
         this.#reset(peer);
@@ -143,7 +145,7 @@ export class GreetingNetwork implements Network, NetworkEvents {
     this.#options.counters.badFrames += 1;
     this.#reception!.faults.tell(
       dialled,
-      `the network has delivered a damaged message from replica ${dialled}`,
+      fault("BAD_CONNECTION", "the network has delivered a damaged message from ", replicaOf(dialled)),
     );
   }
 

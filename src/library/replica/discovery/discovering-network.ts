@@ -37,6 +37,7 @@ export class DiscoveringNetwork implements Network {
     const upkeep = this.#makeUpkeep(identity);
     this.#upkeep = upkeep;
     await this.#network.start(identity, {
+      wording: handlers.wording,
       caller: (to) => handlers.caller?.(to),
       onHello: (hello) => handlers.onHello?.(hello),
       refusal: (peer) => handlers.refusal(peer),

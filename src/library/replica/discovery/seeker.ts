@@ -134,7 +134,7 @@ export class Seeker implements PlaceFinder {
         discovery: { token, enters, peerUrls: settings.peerUrls },
       };
       const asked = await this.#survey.round(inquiry);
-      if (this.#isStopped) throw new Closed("this replica was closed before it had found its cluster");
+      if (this.#isStopped) throw new Closed("this member was closed before it had found its cluster");
       const running = cardsIn(asked).filter((card) => card.running !== undefined && card.token === token);
       if (running.length > 0) this.#card = { ...this.#card, clusterId: running[0]!.clusterId! };
       twin ??= running.find((card) => card.name === name);

@@ -160,7 +160,7 @@ test("F15: a disk lost while the cluster forms leaves nobody voting, on either s
   table.link(2, 3);
   assert.deepEqual(table.votes(), []);
   const step = second.hear(1, first.message()!);
-  assert.match(step.fault ?? "", /replica 1 was formed with other data directories/);
+  assert.match(String(step.fault), /replica 1 was formed with other data directories/);
   assert.deepEqual(table.votes(), []);
   assert.equal(first.isComplete, false);
 });

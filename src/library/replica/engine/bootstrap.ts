@@ -1,5 +1,6 @@
 // Forms a cluster (G1): all members connect once, and each saves the same genesis. Rule: a replica votes only when it
 // knows that all members have saved it. Otherwise a disk lost during the first start could be replaced unnoticed (F15).
+
 import { bytesEqual, concatBytes } from "../../../base/bytes.js";
 import {
   type ClusterConfig,
@@ -10,7 +11,7 @@ import {
 } from "../../../paxos/cluster/genesis.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Memberships } from "../../../paxos/terms/membership.js";
-import { newDiskText, ORIGINAL } from "./alarms.js";
+import { fault, listed, REPLICA, replicaOf, type Sentence, say } from "../../faults/sentence.js";
 
 /** First byte of a genesis message: the sender has saved the genesis. */
 const FORMED = 1;
@@ -26,7 +27,7 @@ export interface BootstrapStep {
   /** Send `message()` to all connected replicas. */
   readonly tell: boolean;
   /** For the operator: why a replica is ignored, or why this one does not vote. */
-  readonly fault: string | null;
+  readonly fault: Sentence | null;
 }
 
 const NOTHING: BootstrapStep = { save: null, tell: false, fault: null };
@@ -154,10 +155,9 @@ export class Bootstrap {
   #quarantine(peer: ReplicaId, diskId: string): BootstrapStep {
     this.#quarantined.add(peer);
     this.#linked.delete(peer);
-    return {
-      ...NOTHING,
-      fault: `replica ${peer} has another data directory (${diskId}) than before and is ignored: ${ORIGINAL}`,
-    };
+    const what = say`${replicaOf(peer)} has another data directory (${diskId}) than before and is ignored`;
+    const way = say`start it with the original one; if that is lost, ${(wording) => wording.replace(peer)}`;
+    return { ...NOTHING, fault: fault("WRONG_DIRECTORY", what, ": ", way) };
   }
 
   /** Nobody knows the disk of a replica that joins later, until that is in the roster. */
@@ -263,16 +263,27 @@ export class Bootstrap {
   #fence(): BootstrapStep {
     if (this.#isDiskUnknown) return NOTHING;
     this.#isDiskUnknown = true;
-    return { ...NOTHING, fault: newDiskText(this.#self, this.#config.members) };
+    return { ...NOTHING, fault: newDiskFault(this.#self) };
   }
 
   #refuse(from: ReplicaId, theirs: Genesis): BootstrapStep {
     if (this.#quarantined.has(from)) return NOTHING;
     this.#quarantined.add(from);
-    const members = theirs.members.map(({ id, diskId }) => `${id}=${diskId}`).join(" ");
-    const fault =
-      `replica ${from} was formed with other data directories (${members}) and is ignored: one of the two replicas has ` +
-      "the data of another cluster, or lost its disk before all members had been connected once";
-    return { ...NOTHING, fault };
+    const disks = listed(
+      theirs.members.map(({ id, diskId }) => say`${(wording) => wording.nameOf(id)}=${diskId}`),
+      " ",
+    );
+    const what = say`${replicaOf(from)} was formed with other data directories (${disks}) and is ignored`;
+    const why = say`one of the two ${REPLICA}s has the data of another cluster, or lost its disk before all members had been connected once`;
+    return { ...NOTHING, fault: fault("WRONG_DIRECTORY", what, ": ", why) };
   }
+}
+
+/** The cluster knows this replica, `self`, by another data directory (G2). */
+export function newDiskFault(self: ReplicaId): Sentence {
+  return fault(
+    "WRONG_DIRECTORY",
+    "this member has another data directory than before, so it neither votes nor serves requests: ",
+    say`if the old one is lost, ${(wording) => wording.replace(self)}`,
+  );
 }

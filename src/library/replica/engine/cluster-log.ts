@@ -5,6 +5,7 @@ import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import { type LeaseTerms, reliedMs } from "../../../paxos/terms/lease-terms.js";
 import type { Membership } from "../../../paxos/terms/membership.js";
+import { listed, replicaOf, type Sentence, say, type Words, worded } from "../../faults/sentence.js";
 import { isSameLease } from "../members/leader-settings.js";
 import { listMembers, type MemberStatus } from "../members/member-status.js";
 import type { Logger } from "../status.js";
@@ -53,7 +54,7 @@ export class ClusterLog<C, R, Q, A> {
     if (leader === this.#leader) return;
     if (leader !== 0) {
       this.#leader = leader;
-      this.#log("info", { leader, ballot }, `replica ${leader} leads`);
+      this.#log("info", { leader, ballot }, say`${replicaOf(leader)} leads`);
       return;
     }
     this.#leaderless = clock.at(clock.now() + 2 * electionMs, () => {
@@ -70,7 +71,11 @@ export class ClusterLog<C, R, Q, A> {
       const link = this.#links.get(peer);
       if (link?.isUp === true) continue;
       this.#links.set(peer, { isUp: true, settledAt: clock.now() + SETTLE_MS, timer: null });
-      this.#log("info", { peer }, link ? `replica ${peer} is back` : `connected to replica ${peer}`);
+      this.#log(
+        "info",
+        { peer },
+        link ? say`${replicaOf(peer)} is back` : say`connected to ${replicaOf(peer)}`,
+      );
     }
     for (const [peer, link] of this.#links) {
       if (!link.isUp || linked.includes(peer)) continue;
@@ -84,7 +89,7 @@ export class ClusterLog<C, R, Q, A> {
     link.timer = null;
     if (this.#joined.peers.linked.includes(peer)) return;
     link.isUp = false;
-    if (this.#isNeeded(peer)) this.#log("warn", { peer }, `lost the connection to replica ${peer}`);
+    if (this.#isNeeded(peer)) this.#log("warn", { peer }, say`lost the connection to ${replicaOf(peer)}`);
   }
 
   /** A connection does not matter if the member on either side is being removed, or has been. */
@@ -115,7 +120,7 @@ export class ClusterLog<C, R, Q, A> {
     const members = listMembers(roster, membership.voters, cluster.members);
     [this.#members, this.#roster, this.#membership] = [members, roster, membership];
     if (before === null || earlier === null) {
-      this.#log("info", {}, `the cluster has ${members.map(described).join("; ")}`);
+      this.#log("info", {}, say`the cluster has ${listed(members.map(described), "; ")}`);
       return;
     }
     for (const member of members) {
@@ -124,7 +129,7 @@ export class ClusterLog<C, R, Q, A> {
     }
     // This replica reports its own removal when it stops.
     for (const { id } of before.filter(({ id }) => id !== self && !members.some((one) => one.id === id))) {
-      this.#log("info", { peer: id }, `replica ${id} was removed from the cluster`);
+      this.#log("info", { peer: id }, say`${replicaOf(id)} was removed from the cluster`);
     }
     const [then, now] = [quorumsOf(earlier), quorumsOf(membership)];
     const isResized = now.accept.size !== then.accept.size || now.prepare.size !== then.prepare.size;
@@ -155,8 +160,9 @@ export class ClusterLog<C, R, Q, A> {
     );
   }
 
-  #log(level: "info" | "warn", fields: object, text: string): void {
-    this.#logger[level]({ replica: this.#joined.surroundings.options.id, ...fields }, text);
+  #log(level: "info" | "warn", fields: object, words: Words): void {
+    const { id, wording } = this.#joined.surroundings.options;
+    this.#logger[level]({ replica: id, ...fields }, worded(words, wording));
   }
 
   stop(): void {
@@ -172,36 +178,38 @@ export class ClusterLog<C, R, Q, A> {
   }
 }
 
-function described({ id, address, isVoter, isWitness, priority }: MemberStatus): string {
+function described({ id, address, isVoter, isWitness, priority }: MemberStatus): Sentence {
   const notes = [
     address,
     isWitness && "witness",
     !isVoter && "learner",
     priority && `priority ${priority}`,
   ].filter(Boolean);
-  return notes.length === 0 ? `replica ${id}` : `replica ${id} (${notes.join(", ")})`;
+  return notes.length === 0 ? replicaOf(id) : say`${replicaOf(id)} (${notes.join(", ")})`;
 }
 
 /** `old` is undefined if the member is new. Several changes can become known at once. */
-function changesOf(old: MemberStatus | undefined, now: MemberStatus): string[] {
+function changesOf(old: MemberStatus | undefined, now: MemberStatus): Sentence[] {
   const { address, replaces } = now;
-  const who = `replica ${now.id}`;
-  const instead = replaces === undefined ? "" : ` in place of replica ${replaces}`;
-  const changes: string[] = [];
+  const who = replicaOf(now.id);
+  const instead = replaces === undefined ? "" : say` in place of ${replicaOf(replaces)}`;
+  const changes: Sentence[] = [];
   if (old === undefined) {
-    changes.push(`${who} was added at ${address}${now.goal === "learner" ? " as a learner" : ""}${instead}`);
+    changes.push(
+      say`${who} was added at ${address}${now.goal === "learner" ? " as a learner" : ""}${instead}`,
+    );
   }
-  if (now.hasStarted && old?.hasStarted !== true) changes.push(`${who} has joined the cluster`);
-  if (now.isVoter && old?.isVoter !== true) changes.push(`${who} was promoted: it now votes${instead}`);
-  if (old?.priority !== now.priority) changes.push(`${who} now has priority ${now.priority ?? 0}`);
+  if (now.hasStarted && old?.hasStarted !== true) changes.push(say`${who} has joined the cluster`);
+  if (now.isVoter && old?.isVoter !== true) changes.push(say`${who} was promoted: it now votes${instead}`);
+  if (old?.priority !== now.priority) changes.push(say`${who} now has priority ${now.priority ?? 0}`);
   if (old === undefined) return changes;
   // What was unknown before is no change.
   const differs = (then: string, since: string) => then !== "" && then !== since;
-  if (differs(old.name, now.name)) changes.push(`${who} was renamed: its name was "${old.name}"`);
-  if (differs(old.address, address)) changes.push(`${who} has moved from ${old.address} to ${address}`);
+  if (differs(old.name, now.name)) changes.push(say`${who} was renamed: its name was "${old.name}"`);
+  if (differs(old.address, address)) changes.push(say`${who} has moved from ${old.address} to ${address}`);
   else if (differs(old.peerUrls.join(), now.peerUrls.join()))
-    changes.push(`${who} has a new peer URL: ${now.peerUrls.join(", ")}`);
+    changes.push(say`${who} has a new peer URL: ${now.peerUrls.join(", ")}`);
   if (differs(old.clientUrls.join(), now.clientUrls.join()))
-    changes.push(`${who} has new client URLs: ${now.clientUrls.join(", ")}`);
+    changes.push(say`${who} has new client URLs: ${now.clientUrls.join(", ")}`);
   return changes;
 }

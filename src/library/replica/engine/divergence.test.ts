@@ -47,7 +47,7 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70) {
     },
     members: () => MEMBERS,
     events: {
-      onFault: (text) => void trace.push(`fault: ${text.slice(0, 25)}`),
+      onFault: (text) => void trace.push(`fault: ${String(text).slice(0, 25)}`),
       onWell: () => void trace.push("well"),
       onBroken: (error) => void trace.push(`broken: ${error.message}`),
     },
@@ -75,10 +75,10 @@ test("a fenced replica stops serving, saves that, asks for another state, and se
   divergence.onNotice(DIVERGED);
   assert.deepEqual([divergence.isFenced, divergence.isTrusted], [true, false]);
   assert.equal(divergence.isWanted(1, 70), false, "its own snapshots have not been removed");
-  assert.match(divergence.reason!, /after slot 64, so it serves no requests: ask another replica$/);
+  assert.match(divergence.reason!, /after slot 64, so it serves no requests: ask another member$/);
   assert.match(divergence.alarms.join(), /until it has copied the state of replica 1 or 2 or 3$/);
   assert.deepEqual(await settle(), [
-    "fault: the state of this replica",
+    "fault: the state of this member ",
     "refuse all, fenced: true",
     "saved diverged",
     "suspend commits",
@@ -140,7 +140,7 @@ test("a replica that was fenced when it stopped is fenced when it starts", async
   divergence.start();
   assert.deepEqual(await settle(), [
     "fenced for 2",
-    "fault: the state of this replica",
+    "fault: the state of this member ",
     "refuse all, fenced: true",
     "suspend commits",
     "idle",
@@ -170,7 +170,7 @@ test("while states differ, nobody may copy this one, and there is an alarm if no
   divergence.onNotice({ kind: "divided", slot: 64, isOpen: false });
   assert.deepEqual([divergence.isTrusted, divergence.isFenced], [false, false]);
   assert.match(divergence.alarms.join(), /after slot 64, and no majority/);
-  assert.deepEqual(await settle(), ["fault: the states of the replica"]);
+  assert.deepEqual(await settle(), ["fault: the states of the members"]);
   divergence.onNotice({ kind: "divided", slot: 0, isOpen: false });
   assert.deepEqual([divergence.isTrusted, divergence.alarms], [true, []]);
 });

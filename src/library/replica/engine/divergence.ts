@@ -2,10 +2,12 @@
 // than this replica's, this replica is fenced: it stops serving, saves that on disk, copies the state of one of that
 // majority, and serves again. If no majority agrees, there is only an alarm.
 // Rule: the file `diverged` exists from before the state is touched until the right one is on disk.
+
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
-import { type Fence, removeFence, writeFence } from "../health/fence-file.js";
+import { fault, type Words } from "../../faults/sentence.js";
+import { type Fence, removeFence, untilCopied, writeFence } from "../health/fence-file.js";
 import type { Clock, Network } from "../ports.js";
 import type { Opened } from "./open-directory.js";
 import type { EngineEvents } from "./options.js";
@@ -144,7 +146,7 @@ export class Divergence<C, R, Q, A> {
   healed(): void {
     this.#fence = null;
     this.#ports.post({ kind: "resynced" });
-    this.#ports.events.onWell("the state of this replica matches the majority again");
+    this.#ports.events.onWell("the state of this member matches the majority again");
     this.#wake();
   }
 
@@ -160,22 +162,17 @@ export class Divergence<C, R, Q, A> {
   /** Why this replica serves no requests; null if it does. */
   get reason(): string | null {
     if (this.#fence === null) return null;
-    return `${differsFrom(this.#fence)}, so it serves no requests: ask another replica`;
+    return `${differsFrom(this.#fence)}, so it serves no requests: ask another member`;
   }
 
-  get alarms(): readonly string[] {
-    const alarms: string[] = [];
-    if (this.#fence !== null) {
-      const { members } = this.#fence;
-      const who = members.length === 0 ? "another replica" : `replica ${members.join(" or ")}`;
-      alarms.push(
-        `${differsFrom(this.#fence)}: it serves no requests until it has copied the state of ${who}`,
-      );
-    }
+  get alarms(): readonly Words[] {
+    const alarms: Words[] = [];
+    if (this.#fence !== null)
+      alarms.push(fault("DIVERGED", differsFrom(this.#fence), ": ", untilCopied(this.#fence)));
     if (this.#divided?.isOpen === false) {
       alarms.push(
-        `the states of the replicas differ after slot ${this.#divided.slot}, and no majority agrees on one: start the ` +
-          "replicas that are down; if none is, find out whose state is right and restore the cluster from a snapshot of it",
+        `the states of the members differ after slot ${this.#divided.slot}, and no majority agrees on one: start the ` +
+          "members that are down; if none is, find out whose state is right and restore the cluster from a snapshot of it",
       );
     }
     return alarms;
@@ -198,5 +195,5 @@ export class Divergence<C, R, Q, A> {
 
 function differsFrom({ slot }: Fence): string {
   const since = slot === 0 ? "" : ` after slot ${slot}`;
-  return `the state of this replica differs from the majority's${since}`;
+  return `the state of this member differs from the majority's${since}`;
 }

@@ -3,6 +3,7 @@
 
 import type { ClusterConfig } from "../../../paxos/cluster/genesis.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { fault, nameOf, replicasOf, type Sentence, say } from "../../faults/sentence.js";
 import type { Clock } from "../ports.js";
 import type { EngineEvents } from "./options.js";
 
@@ -18,37 +19,40 @@ export interface FormingPorts {
 }
 
 /** Returns `replica 3 (host:port)` or `replicas 2 (...), 3 (...)`. */
-export function named(members: ClusterConfig["members"], ids: readonly ReplicaId[]): string {
-  const names = ids.map((id) => {
+export function named(members: ClusterConfig["members"], ids: readonly ReplicaId[]): Sentence {
+  return replicasOf(ids, (id) => {
     const member = members.find((other) => other.id === id);
-    return member === undefined ? `${id}` : `${id} (${member.address})`;
+    return member === undefined ? nameOf(id) : say`${nameOf(id)} (${member.address})`;
   });
-  return `${names.length === 1 ? "replica" : "replicas"} ${names.join(", ")}`;
 }
 
 export class Forming {
   readonly #ports: FormingPorts;
   #timer: unknown;
   #isLate: boolean;
-  #told: string | null;
+  /** The members that were reported as missing. */
+  #told: string;
 
   constructor(ports: FormingPorts) {
     this.#ports = ports;
     this.#timer = null;
     this.#isLate = false;
-    this.#told = null;
+    this.#told = "";
   }
 
   /** Which members are missing, as a sentence; null if none are. */
-  get reason(): string | null {
+  get reason(): Sentence | null {
     const { members, awaited } = this.#ports;
     const ids = awaited();
     if (ids.length === 0) return null;
-    return `waiting for ${named(members, ids)}: all members must be running when a cluster starts for the first time`;
+    return fault(
+      "MEMBERS_MISSING",
+      say`waiting for ${named(members, ids)}: all members must be running when a cluster starts for the first time`,
+    );
   }
 
   /** The same, but only once it takes too long. */
-  get alarms(): readonly string[] {
+  get alarms(): readonly Sentence[] {
     const reason = this.#isLate ? this.reason : null;
     return reason === null ? [] : [reason];
   }
@@ -66,10 +70,11 @@ export class Forming {
   /** Call this when a connection was opened or lost. */
   changed(): void {
     const { reason } = this;
+    const awaited = this.#ports.awaited().join();
     const isFormed = this.#ports.isFormed();
     if (isFormed) this.stop();
-    if (!this.#isLate || reason === this.#told || (reason === null && !isFormed)) return;
-    this.#told = reason;
+    if (!this.#isLate || awaited === this.#told || (reason === null && !isFormed)) return;
+    this.#told = awaited;
     if (reason === null) this.#ports.events.onWell("all members are connected: the cluster is formed");
     else this.#ports.events.onFault(reason);
   }

@@ -2,12 +2,13 @@
 // have met (G1); after that it is over as soon as it has begun. A replica whose disk the others do not know stays here.
 
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
+import { worded } from "../../faults/sentence.js";
 import type { StateMachine } from "../../machine/machine.js";
 import type { DiskSpace } from "../../wal/disk-space.js";
 import { Overloaded } from "../calls/errors.js";
 import { LostData } from "../health/lost-data.js";
 import { Ousted, writeOusting } from "../health/ousted-file.js";
-import { newDiskText } from "./alarms.js";
+import { newDiskFault } from "./bootstrap.js";
 import type { ClosingStep } from "./closing.js";
 import { refusalOf } from "./growth.js";
 import type { Opened } from "./open-directory.js";
@@ -62,6 +63,7 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
       saveGenesis: opened.saveGenesis,
       onComplete: () => this.#complete(),
       events,
+      wording: options.wording,
     });
     opened.listen({
       onSynced: () => this.commit(),
@@ -118,7 +120,7 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
       acknowledged: options.acknowledged === undefined ? this.#commands : options.acknowledged(),
     };
     const saved = writeOusting(this.opened.disk, ousting).catch((error: Error) =>
-      events.onFault(`cannot record that this replica must stay stopped: ${error.message}`),
+      events.onFault(`cannot record that this member must stay stopped: ${error.message}`),
     );
     this.#ousted = saved;
     events.onBroken(new Ousted(ousting), saved);
@@ -146,8 +148,8 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
 
   /** Why this replica never votes: the cluster knows it by another data directory. Null if that is not so. */
   get newDiskReason(): string | null {
-    const { id, cluster } = this.surroundings.options;
-    return this.opened.bootstrap.isDiskUnknown ? newDiskText(id, cluster.members) : null;
+    const { id, wording } = this.surroundings.options;
+    return this.opened.bootstrap.isDiskUnknown ? worded(newDiskFault(id), wording) : null;
   }
 
   get unsoundReason(): string | null {

@@ -27,6 +27,7 @@ import {
   withWitness,
 } from "../../../paxos/terms/membership.js";
 import type { GivenQuorums, QuorumSizes } from "../../../paxos/terms/quorum-sizes.js";
+import { errorOf, inWording, replicaOf, say, type Words } from "../../faults/sentence.js";
 import { Closed, OutcomeUnknown, Overloaded, Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import type { Waiters } from "../calls/waiters.js";
@@ -243,8 +244,8 @@ export class MembershipReconciler<C, R, Q, A> {
       missing: () => (down().length > 0 ? down() : this.#awaited),
       reason: (names) =>
         down().length > 0
-          ? `a change of the members is waiting for ${names}: start, replace or remove those that are not running`
-          : `a change of the members is waiting for ${names} to catch up with the leader`,
+          ? say`a change of the members is waiting for ${names}: start, replace or remove those that are not running`
+          : say`a change of the members is waiting for ${names} to catch up with the leader`,
       relief: () =>
         core.isLeading && !this.#isStopped ? "the change of members is no longer blocked" : null,
     });
@@ -268,7 +269,8 @@ export class MembershipReconciler<C, R, Q, A> {
       } catch (error) {
         if (!(error instanceof MemberError || error instanceof Unavailable)) throw error;
         const mayPass = error instanceof Unavailable || error.code === "MEMBER_BEHIND";
-        if (!mayPass || this.#clock.now() >= end) return { refusal: error.code, message: error.message };
+        const { message } = inWording(error, this.#joined.surroundings.options.wording);
+        if (!mayPass || this.#clock.now() >= end) return { refusal: error.code, message };
       }
       await sleep(this.#clock, SAVE_AGAIN_MS);
     }
@@ -280,7 +282,7 @@ export class MembershipReconciler<C, R, Q, A> {
     if (this.#isStopped) throw new Closed("the replica was closed");
     // A new leader may not have executed the last changes yet.
     await reads.catchUp(this.#clock.now());
-    if (!this.#core.isLeading) throw new Unavailable("this replica does not lead any more");
+    if (!this.#core.isLeading) throw new Unavailable("this member does not lead any more");
     const view = this.#view();
     if (request.kind === "quorums") {
       // This needs no goal, because it is a single step.
@@ -381,7 +383,7 @@ export class MembershipReconciler<C, R, Q, A> {
     this.#stuck.changed();
   }
 
-  get alarms(): readonly string[] {
+  get alarms(): readonly Words[] {
     return this.#stuck.alarms;
   }
 
@@ -462,7 +464,10 @@ export class MembershipReconciler<C, R, Q, A> {
     const disks = changed.voters.map((voter) => {
       const disk = this.#joined.opened.bootstrap.diskOf(voter);
       if (disk !== null) return disk;
-      throw new Unavailable(`replica ${voter} cannot become a voter: it is not connected to the leader`);
+      throw errorOf(
+        Unavailable,
+        say`${replicaOf(voter)} cannot become a voter: it is not connected to the leader`,
+      );
     });
     const membership = { ...withWitness(changed, witnessAmong(this.#joined.roster!, voters)), disks };
     const outcome = this.#changing.begin({ replaces: from, membership });

@@ -3,6 +3,7 @@
 
 import type { ClusterConfig } from "../../../paxos/cluster/genesis.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { fault, type Sentence } from "../../faults/sentence.js";
 import type { Clock } from "../ports.js";
 import { named } from "./forming.js";
 import type { EngineEvents } from "./options.js";
@@ -16,7 +17,7 @@ export interface MissingMembersPorts {
   /** The replicas without a connection; empty if that does not matter. */
   missing(): readonly ReplicaId[];
   /** The report, for example about "replica 3 (host:port)". */
-  reason(names: string): string;
+  reason(names: Sentence): Sentence;
   /** What to log when that is over; null: nothing. */
   relief(): string | null;
 }
@@ -33,7 +34,7 @@ export class MissingMembers {
     this.#isTold = false;
   }
 
-  get alarms(): readonly string[] {
+  get alarms(): readonly Sentence[] {
     return this.#isTold && this.#ports.missing().length > 0 ? [this.#reason] : [];
   }
 
@@ -59,8 +60,8 @@ export class MissingMembers {
     this.#timer = null;
   }
 
-  get #reason(): string {
+  get #reason(): Sentence {
     const { members, missing, reason } = this.#ports;
-    return reason(named(members(), missing()));
+    return fault("MEMBERS_MISSING", reason(named(members(), missing())));
   }
 }

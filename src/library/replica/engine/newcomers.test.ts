@@ -1,8 +1,10 @@
 // How a member answers a new one that asks for its place in the cluster.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defaultConfig, makeGenesis } from "../../../paxos/cluster/genesis.js";
 import { firstRoster, type Member } from "../../../paxos/cluster/roster.js";
+import { LIBRARY_WORDING, type Wording } from "../../faults/wording.js";
 import { answerTo } from "./newcomers.js";
 
 const settings = [1, 2].map((id) => ({ id, address: `h${id}:1`, name: `n${id}` }));
@@ -30,7 +32,7 @@ test("a new member gets the id reserved for its address, and one that has starte
   assert.equal(ask("h2:1", undefined, [reserved]), "3 of 1=h1:1 3=h2:1");
   assert.equal(ask("h2:1", "b".repeat(32)), "2 of 1=h1:1 2=h2:1");
   assert.equal(ask("h9:1", "b".repeat(32)), "2 of 1=h1:1 2=h9:1");
-  assert.match(ask("h2:1", "c".repeat(32)), /^final: member n2 at h2:1 has started before.*replace n2\)/);
+  assert.match(ask("h2:1", "c".repeat(32)), /^final: member n2 at h2:1 has started before.*with replaces\)/);
   assert.match(ask("h9:1"), /^final: no member with the address h9:1 was added/);
 });
 
@@ -41,18 +43,15 @@ test("a new member cannot start under the name of another one, unless it replace
   assert.match(ask("h3:1", undefined, [{ ...added, replaces: 2 }], "n2"), /^3 of /);
 });
 
-test("the commands in a refusal have the name, the scheme and the endpoints, quoted for a shell", () => {
-  const other: Member = {
-    ...{ id: 3, name: "it's", address: "h3:1", goal: "voter", diskId: "c".repeat(32) },
-    ...{ peerUrls: ["https://h3:1"], clientUrls: ["https://h3:2"] },
-  };
-  const commandAt = (address: string, name: string) =>
-    /\((.*)\)/.exec(ask(address, undefined, [other], name))![1];
-  const flags = "'--peer-urls=https://[::1]:1' --endpoints=https://h3:2";
-  assert.equal(commandAt("[::1]:1", "a b"), `synod member add 'a b' ${flags}`);
-  assert.equal(commandAt("[::1]:1", "-x"), `synod member add ${flags} -- -x`);
-  assert.equal(commandAt("[::1]:1", "n2"), `synod member replace n2 ${flags}`);
-  assert.equal(commandAt("h3:1", "it's"), "synod member replace 'it'\\''s'");
+test("the advice in a refusal is for the newcomer's name and address, and lists the other voters", () => {
+  const admit: Wording["admit"] = (how, { name, address, voters }) =>
+    `${how} ${name} ${address} ${voters.length}`;
+  const known = { clusterId: "00000000000000aa", genesis, roster: firstRoster(genesis), settings };
+  const adviceAt = (address: string, name: string) =>
+    /\((.*)\)/.exec(JSON.stringify(answerTo({ address, name }, known, { ...LIBRARY_WORDING, admit })))![1];
+  assert.equal(adviceAt("h9:1", "n9"), "add n9 h9:1 2");
+  assert.equal(adviceAt("h9:1", "n2"), "replace n2 h9:1 2");
+  assert.equal(adviceAt("h2:1", "n9"), "replace n2 undefined 1");
 });
 
 test("before its cluster is formed, it asks the other one to wait", () => {

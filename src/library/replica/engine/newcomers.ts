@@ -1,8 +1,9 @@
 // Answers a new member that asks for its place in the cluster: the id that was reserved for its address.
+
 import { hostPortText, parseHostPort } from "../../../base/host-port.js";
-import { synodCommand } from "../../../base/shell-words.js";
 import { type ClusterMember, encodeGenesis, type Genesis } from "../../../paxos/cluster/genesis.js";
 import type { Member, Roster } from "../../../paxos/cluster/roster.js";
+import { LIBRARY_WORDING, type Wording } from "../../faults/wording.js";
 import type { Inquiry, Place, PlaceRefusal } from "../../wire/newcomer.js";
 import { completed } from "../members/member-status.js";
 import { nameHolder, nameTakenText } from "../members/names.js";
@@ -17,7 +18,11 @@ export interface KnownCluster {
   readonly settings: readonly ClusterMember[];
 }
 
-export function answerTo(inquiry: Inquiry, known: KnownCluster): { readonly place: Place } | PlaceRefusal {
+export function answerTo(
+  inquiry: Inquiry,
+  known: KnownCluster,
+  wording = LIBRARY_WORDING,
+): { readonly place: Place } | PlaceRefusal {
   const { address, diskId } = inquiry;
   const { clusterId, genesis, roster, settings } = known;
   if (genesis === null || roster === null) {
@@ -31,7 +36,8 @@ export function answerTo(inquiry: Inquiry, known: KnownCluster): { readonly plac
   const own = roster.members.find((member) => member.diskId !== undefined && member.diskId === diskId);
   const reserved = there.findLast(isAwaited) ?? own;
   const listed = all.map(({ member }) => member);
-  if (reserved === undefined) return { refusal: refusalOf(inquiry, there.at(-1), listed), isFinal: true };
+  if (reserved === undefined)
+    return { refusal: refusalOf(inquiry, there.at(-1), listed, wording), isFinal: true };
   const holder = nameHolder(listed, inquiry.name, reserved);
   if (holder !== undefined) return { refusal: nameTakenText(holder), isFinal: true };
   const members = all.flatMap(({ member, places: [place] }): ClusterMember[] => {
@@ -54,25 +60,22 @@ function refusalOf(
   { address, name }: Inquiry,
   there: Member | undefined,
   members: readonly Member[],
+  wording: Wording,
 ): string {
-  const serving = members.filter((member) => member !== there && member.goal === "voter");
-  const urls = serving.flatMap(({ clientUrls = [] }) => clientUrls);
-  const endpoints = urls.length === 0 ? [] : [`--endpoints=${urls.join(",")}`];
+  const voters = members.filter((member) => member !== there && member.goal === "voter");
   if (there !== undefined && there.diskId !== undefined) {
     return (
-      `member ${there.name ?? there.id} at ${address} has started before, with another data directory: start it with that one; if it ` +
-      `is lost, replace the member (${synodCommand("member replace", there.name ?? "ID", endpoints)}), and try again`
+      `member ${there.name ?? wording.nameOf(there.id)} at ${address} has started before, with another data directory: start it with that one; if it ` +
+      `is lost, replace the member (${wording.admit("replace", { name: there.name, voters })}), and try again`
     );
   }
-  const usesTls = serving.some(({ peerUrls = [] }) => peerUrls.some((url) => url.startsWith("https:")));
-  const flags = [`--peer-urls=${usesTls ? "https" : "http"}://${address}`, ...endpoints];
   const namesake = nameHolder(members, name, {});
   const awaited = members.filter(isAwaited).map((member) => `${member.name ?? "one"} at ${member.address}`);
   const hint = awaited.length === 0 ? "" : `. Added, but not started yet: ${awaited.join(", ")}`;
   const way =
     namesake === undefined
-      ? `add it first (${synodCommand("member add", name ?? "NAME", flags)})`
-      : `${nameTakenText(namesake)} and add it, or replace that member (${synodCommand("member replace", name!, flags)})`;
+      ? `add it first (${wording.admit("add", { name, address, voters })})`
+      : `${nameTakenText(namesake)} and add it, or replace that member (${wording.admit("replace", { name, address, voters })})`;
   return `no member with the address ${address} was added: ${way}${hint}`;
 }
 

@@ -17,8 +17,14 @@ import { Sessions } from "../../../paxos/cluster/sessions.js";
 import type { RecoveredState } from "../../../paxos/roles/state.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Synced } from "../../../paxos/terms/outbox.js";
+import { say } from "../../faults/sentence.js";
 import type { StateMachine } from "../../machine/machine.js";
-import { DataDirectoryError, IF_LOST, noSpaceToCreate } from "../../wal/data-directory-error.js";
+import {
+  DataDirectoryError,
+  directoryError,
+  IF_LOST,
+  noSpaceToCreate,
+} from "../../wal/data-directory-error.js";
 import type { Disk } from "../../wal/disk.js";
 import type { DiskSpace } from "../../wal/disk-space.js";
 import {
@@ -322,7 +328,7 @@ async function assertReachesBack(
   const compactedUpTo = await compactedUpToOf(disk);
   if (compactedUpTo <= heldUpTo) return;
   throw new DataDirectoryError(
-    `slots ${heldUpTo + 1}-${compactedUpTo} are missing from both the state and the log, and this replica has no peers to ` +
+    `slots ${heldUpTo + 1}-${compactedUpTo} are missing from both the state and the log, and this member has no peers to ` +
       "copy them from: restore the whole data directory from a backup",
   );
 }
@@ -336,7 +342,7 @@ export function checkGenesis(bytes: Uint8Array): void {
       `the file "${GENESIS_NAME}" has format ${format}, but this version supports ${GENESIS_FORMAT}: start a version that supports it`,
     );
   }
-  throw new DataDirectoryError(`the file "${GENESIS_NAME}" is not valid: restore it (${IF_LOST})`);
+  throw directoryError(say`the file "${GENESIS_NAME}" is not valid: restore it (${IF_LOST})`);
 }
 
 /** Waits for disk space, except at a first start. */

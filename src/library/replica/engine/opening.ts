@@ -2,6 +2,7 @@
 
 import { clusterIdOf } from "../../../paxos/cluster/genesis.js";
 import { membershipOf } from "../../../paxos/terms/membership.js";
+import { worded } from "../../faults/sentence.js";
 import { StateCorrupt, type StateMachine } from "../../machine/machine.js";
 import { DATA_DIRECTORY, DiskSpace } from "../../wal/disk-space.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
@@ -72,7 +73,8 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
   }
 
   explain(): string {
-    return this.surroundings.options.placeFinder?.explain() ?? ": it is still reading its data directory";
+    const { placeFinder, wording } = this.surroundings.options;
+    return worded(placeFinder?.explain() ?? ": it is still reading its data directory", wording);
   }
 
   status(): PhaseStatus {

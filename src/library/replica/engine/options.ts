@@ -3,6 +3,8 @@
 import type { LeaderOptions } from "../../../paxos/cluster/roster.js";
 import type { CoreOptions } from "../../../paxos/roles/state.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { Words } from "../../faults/sentence.js";
+import type { Wording } from "../../faults/wording.js";
 import type { GivenSettings } from "../../wal/identity.js";
 import type { WalOptions } from "../../wal/wal-options.js";
 import type { About, CheckAddress } from "../members/requests.js";
@@ -14,6 +16,8 @@ import type { OpenStorage } from "./open-directory.js";
 
 /** What only the server has. */
 export interface ServerOptions {
+  /** For logs, alarms, refusals and errors. Default: the library's. */
+  readonly wording?: Wording | undefined;
   /** Saved in the data directory once the roster has the `peerUrls` of `about`. */
   readonly given?: GivenSettings | undefined;
   /** The roster knows better where this replica is, because it may have been updated while the replica was down. */
@@ -55,7 +59,7 @@ export interface EngineOptions<C, R, Q, A> extends OwnPlace, ServerOptions {
 
 export interface EngineEvents extends FaultEvents {
   /** `error` is what was thrown, if anything was. */
-  onFault(text: string, error?: unknown): void;
+  onFault(text: Words, error?: unknown): void;
   onLeader(leader: ReplicaId, ballot: Ballot): void;
   /** A replica is linked, or is no more. */
   onLinks(): void;

@@ -13,6 +13,8 @@ import {
   quorumName,
   spareVoters,
 } from "../../../paxos/terms/membership.js";
+import { errorOf, say, type Words, worded } from "../../faults/sentence.js";
+import type { Wording } from "../../faults/wording.js";
 import { type Caller, type Hello, tooOldText } from "../../wire/handshake.js";
 import type { Answer, Inquiry } from "../../wire/newcomer.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
@@ -20,9 +22,8 @@ import { isProgramMessage, type ProgramMessage } from "../../wire/question-messa
 import { isSnapshotMessage, type SnapshotMessage } from "../../wire/snapshot-messages.js";
 import { MemberRemoved } from "../members/member-error.js";
 import { listMembers } from "../members/member-status.js";
-import type { Clock, Identity, Network, NetworkHandlers } from "../ports.js";
-import { newDiskText } from "./alarms.js";
-import type { Bootstrap, BootstrapStep } from "./bootstrap.js";
+import type { Clock, Identity, LinkFault, Network, NetworkHandlers } from "../ports.js";
+import { type Bootstrap, type BootstrapStep, newDiskFault } from "./bootstrap.js";
 import { Forming, named } from "./forming.js";
 import { MissingMembers } from "./missing-members.js";
 import { answerTo } from "./newcomers.js";
@@ -50,6 +51,7 @@ export interface PeersOptions extends Pick<RivalsOptions, "isRestored" | "onOust
    */
   onComplete(): void;
   readonly events: EngineEvents;
+  readonly wording?: Wording | undefined;
 }
 
 /** Gets the messages once the cluster is formed. */
@@ -60,6 +62,7 @@ export interface Participant {
 }
 
 export class Peers implements NetworkHandlers {
+  readonly wording: Wording | undefined;
   readonly #options: PeersOptions;
   readonly #forming: Forming;
   readonly #rivals: Rivals;
@@ -81,6 +84,7 @@ export class Peers implements NetworkHandlers {
 
   constructor(options: PeersOptions) {
     this.#options = options;
+    this.wording = options.wording;
     const { members, clock, events, bootstrap } = options;
     const awaited = () => bootstrap.awaited;
     this.#forming = new Forming({ members, clock, events, awaited, isFormed: () => bootstrap.isComplete });
@@ -89,16 +93,14 @@ export class Peers implements NetworkHandlers {
       ...{ members: () => this.members, clock, events, graceMs: RESTART_MS },
       missing: () => (this.#isFormed && this.toleratedFailures < 0 ? this.#unlinked : []),
       reason: (names) =>
-        `this replica cannot reach a ${quorumName(this.#membership)} of its cluster: it has no connection to ${names}; ` +
-        "start those that are down, or check the network",
-      relief: () => `this replica can reach a ${quorumName(this.#membership)} of its cluster again`,
+        say`this member cannot reach a ${quorumName(this.#membership)} of its cluster: it has no connection to ${names}; start those that are down, or check the network`,
+      relief: () => `this member can reach a ${quorumName(this.#membership)} of its cluster again`,
     });
     this.#reserve = new MissingMembers({
       ...{ members: () => this.members, clock, events, graceMs: LONG_RESTART_MS },
       missing: () => (this.#isFormed && this.toleratedFailures === 0 ? this.#unlinked : []),
       reason: (names) =>
-        `one more failure would stop the cluster: this replica has no connection to ${names}; ` +
-        "start or replace those that are down, or check the network",
+        say`one more failure would stop the cluster: this member has no connection to ${names}; start or replace those that are down, or check the network`,
       relief: () => (this.toleratedFailures > 0 ? "the cluster can survive a failure again" : null),
     });
     this.#linked = new Set();
@@ -116,19 +118,19 @@ export class Peers implements NetworkHandlers {
     return [...this.#linked].filter((peer) => this.#options.bootstrap.listensTo(peer));
   }
 
-  get alarms(): readonly string[] {
+  get alarms(): readonly Words[] {
     return [...this.#forming.alarms, ...this.#majority.alarms, ...this.#reserve.alarms];
   }
 
   /** Why callers may have to wait, as the end of a sentence. `leader`: the known leader, or 0. */
   explain(leader: ReplicaId): string {
-    if (this.#forming.reason !== null) return `: ${this.#forming.reason}`;
+    if (this.#forming.reason !== null) return worded(say`: ${this.#forming.reason}`, this.wording);
     if (leader !== 0) return "";
     const members = this.members;
     const missing = this.#unlinked;
     const links =
-      missing.length === 0 ? "" : `, and this replica has no connection to ${named(members, missing)}`;
-    return `: the cluster has no known leader${links}`;
+      missing.length === 0 ? "" : say`, and this member has no connection to ${named(members, missing)}`;
+    return worded(say`: the cluster has no known leader${links}`, this.wording);
   }
 
   /** With their present addresses, which the settings may not have. */
@@ -167,10 +169,10 @@ export class Peers implements NetworkHandlers {
 
   #recheck(know: () => readonly BootstrapStep[]): void {
     const before = this.linked;
-    const { self, members, bootstrap, events } = this.#options;
+    const { self, bootstrap, events } = this.#options;
     for (const step of know()) this.#do(step);
     // It joined as if it were new, and has now learned that there was another one with its id.
-    if (bootstrap.isDiskUnknown) events.onBroken(new Error(newDiskText(self, members)));
+    if (bootstrap.isDiskUnknown) events.onBroken(errorOf(Error, newDiskFault(self)));
     const after = this.linked;
     for (const peer of before) {
       if (!after.includes(peer)) this.#participant?.post({ kind: "linkDown", peer });
@@ -301,14 +303,14 @@ export class Peers implements NetworkHandlers {
     }
   }
 
-  onFault(fault: { readonly peer: ReplicaId; readonly text: string }): void {
-    this.#options.events.onFault(fault.text);
+  onFault({ text }: LinkFault): void {
+    this.#options.events.onFault(text);
   }
 
   onInquiry(inquiry: Inquiry): Answer {
     const { bootstrap, clusterId, members, roster } = this.#options;
     const genesis = bootstrap.isComplete ? bootstrap.genesis : null;
-    return answerTo(inquiry, { clusterId, genesis, roster: roster(), settings: members });
+    return answerTo(inquiry, { clusterId, genesis, roster: roster(), settings: members }, this.wording);
   }
 
   #do(step: BootstrapStep): void {

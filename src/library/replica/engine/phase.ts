@@ -5,6 +5,7 @@
 // This file has what they have in common.
 
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { Words } from "../../faults/sentence.js";
 import type { StateMachine } from "../../machine/machine.js";
 import type { Disk } from "../../wal/disk.js";
 import type { Proposals } from "../calls/proposals.js";
@@ -29,7 +30,9 @@ export interface Surroundings<C, R, Q, A> {
 }
 
 /** The part of the status that depends on the phase. */
-export type PhaseStatus = Omit<ReplicaStatus, "id" | "members" | "round">;
+export type PhaseStatus = Omit<ReplicaStatus, "id" | "members" | "round" | "alarms"> & {
+  readonly alarms: readonly Words[];
+};
 
 export interface Phase<C, R, Q, A> {
   /** Null until the storage is open. */

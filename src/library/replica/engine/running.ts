@@ -8,6 +8,7 @@ import type { Event } from "../../../paxos/terms/event.js";
 import type { LeaseTerms } from "../../../paxos/terms/lease-terms.js";
 import { holdersOf } from "../../../paxos/terms/membership.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
+import { fault, replicasOf, type Sentence, say } from "../../faults/sentence.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
@@ -407,7 +408,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
         space.setQuorumFull(notice.isFull);
         return;
       case "alarm":
-        events.onFault(notice.text);
+        events.onFault(notice.votes === undefined ? notice.text : noQuorum(notice.text, notice.votes));
     }
   }
 
@@ -433,6 +434,11 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
       () => this.#transfer.close(),
     ]);
   }
+}
+
+function noQuorum(text: string, votes: readonly ReplicaId[]): Sentence {
+  const who = votes.length === 0 ? "nobody" : say`only ${replicasOf(votes)}`;
+  return fault("MEMBERS_MISSING", say`${text} (${who} acknowledged it)`);
 }
 
 function makeCore<C, R, Q, A>({ surroundings, opened }: Joining<C, R, Q, A>): Core {

@@ -42,7 +42,7 @@ export class Standstill {
     const isWaiting = appliedUpTo < chosenUpTo && !ports.isExplained();
     if (!isWaiting || appliedUpTo !== this.#slot) {
       if (this.#isTold && appliedUpTo !== this.#slot)
-        ports.events.onWell("this replica executes commands again");
+        ports.events.onWell("this member executes commands again");
       this.#isTold = false;
       this.#slot = appliedUpTo;
       this.#since = NEVER;
@@ -56,7 +56,7 @@ export class Standstill {
   }
 
   get #text(): string {
-    return `this replica has executed nothing after slot ${this.#slot} for more than ${STANDSTILL_MS / 1000} seconds, so commands and reads wait: ${this.#cause}`;
+    return `this member has executed nothing after slot ${this.#slot} for more than ${STANDSTILL_MS / 1000} seconds, so commands and reads wait: ${this.#cause}`;
   }
 
   get #cause(): string {

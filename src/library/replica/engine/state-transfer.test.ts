@@ -128,7 +128,7 @@ async function fixture(compactedUpTo = 0, isReceived = false) {
     onInstalled: () => trace.push("told"),
     onEnded: () => trace.push(`executes after ${executor.appliedUpTo}${executor.isReplacing ? ", not" : ""}`),
     onDeadline: () => {},
-    onFault: (text) => void faults.push(text),
+    onFault: (text) => void faults.push(String(text)),
     onBroken: (error) => broken.push(error),
   });
   const info = peer.newest!;

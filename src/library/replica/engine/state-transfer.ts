@@ -1,11 +1,13 @@
 // What of the log may go, and what takes its place: compaction after commits, snapshots for those who are behind, and
 // one from a peer when this replica is (A5, L4); and the scrub of both. Rule: only what the durable state covers goes,
 // a tail stays, and so does what somebody needs who is fetching a snapshot; not so what is damaged, and of no use.
+
 import { isNoSpace } from "../../../base/no-space.js";
 import { versionInForce } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { Message } from "../../../paxos/terms/message.js";
+import type { Words } from "../../faults/sentence.js";
 import type { SnapshotMessage } from "../../wire/snapshot-messages.js";
 import { Unavailable } from "../calls/errors.js";
 import { Scrubber } from "../health/scrubber.js";
@@ -46,7 +48,7 @@ export interface StateTransferPorts {
   onEnded(): void;
   /** `deadline` may have changed. */
   onDeadline(): void;
-  onFault(text: string): void;
+  onFault(text: Words): void;
   onBroken(error: Error): void;
 }
 
@@ -82,7 +84,7 @@ export class StateTransfer<C, R, Q, A> {
       files: held.snapshots,
       send: ports.network.send.bind(ports.network),
       now: () => ports.clock.now(),
-      onFault: (text: string) => ports.onFault(text),
+      onFault: (text: Words) => ports.onFault(text),
       onFailed: (error: Error) => ports.onBroken(error),
       onNoRoom: (error: Error) => space.snapshotFailed(error),
     };
@@ -222,7 +224,7 @@ export class StateTransfer<C, R, Q, A> {
     if (slot <= this.#lostUpTo) return;
     this.#lostUpTo = slot;
     this.#ports.onFault(
-      `the log record of slot ${slot} is damaged: replicas that need it, or an earlier one, get a snapshot instead`,
+      `the log record of slot ${slot} is damaged: members that need it, or an earlier one, get a snapshot instead`,
     );
     this.#compact();
   }

@@ -1,7 +1,9 @@
 // The file `diverged`, which keeps a replica fenced across restarts: its state differs from the majority's (C1).
+
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { crc32 } from "../../../base/crc32.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
+import { listed, nameOf, REPLICA, type Sentence, say } from "../../faults/sentence.js";
 import type { Disk } from "../../wal/disk.js";
 import { replaceFile } from "../../wal/identity.js";
 import { readIntact } from "../../wal/unreadable.js";
@@ -51,4 +53,10 @@ function decode(bytes: Uint8Array): Fence {
   for (let count = reader.varint(); count > 0 && !reader.failed; count -= 1) members.push(reader.varint());
   const isGood = !reader.failed && reader.atEnd && format === FORMAT && crc32(bytes.subarray(4)) === sum;
   return isGood ? { slot, members } : { slot: 0, members: [] };
+}
+
+export function untilCopied({ members }: Fence): Sentence {
+  const who =
+    members.length === 0 ? say`another ${REPLICA}` : say`${REPLICA} ${listed(members.map(nameOf), " or ")}`;
+  return say`it serves no requests until it has copied the state of ${who}`;
 }

@@ -4,6 +4,7 @@
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import { type LostSlots, NONE_LOST } from "../../../paxos/terms/lost-slots.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
+import type { Words } from "../../faults/sentence.js";
 import type { FaultEvents } from "../ports.js";
 import { lostAlarms } from "./lost-alarms.js";
 
@@ -39,16 +40,16 @@ export class LostData {
   get reason(): string | null {
     const upTo = this.rebuildingUpTo;
     if (upTo === 0) return null;
-    return `this replica is still rebuilding its state, and has reached slot ${this.#opened.executor.appliedUpTo} of ${upTo}`;
+    return `this member is still rebuilding its state, and has reached slot ${this.#opened.executor.appliedUpTo} of ${upTo}`;
   }
 
-  get alarms(): readonly string[] {
+  get alarms(): readonly Words[] {
     const upTo = this.rebuildingUpTo;
     const lost = lostAlarms(this.#lost);
     if (upTo === 0) return lost;
     return [
-      `this replica has lost part of its state (slots ${this.#opened.executor.appliedUpTo + 1}-${upTo}): it is ` +
-        "rebuilding it with the help of the other replicas, and serves no reads until then",
+      `this member has lost part of its state (slots ${this.#opened.executor.appliedUpTo + 1}-${upTo}): it is ` +
+        "rebuilding it with the help of the other members, and serves no reads until then",
       ...lost,
     ];
   }

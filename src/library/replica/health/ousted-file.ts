@@ -1,7 +1,8 @@
 // The file `ousted`, which keeps a replica stopped across restarts: it formed a cluster that existed already (G4).
 // It is JSON, for people too.
-import { synodCommand } from "../../../base/shell-words.js";
+
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
+import { advice, Sentence, say, withWords } from "../../faults/sentence.js";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
 import type { Disk } from "../../wal/disk.js";
 import { replaceFile } from "../../wal/identity.js";
@@ -20,23 +21,19 @@ export interface Ousting {
 
 /** Why the replica has stopped, and does not start again. */
 export class Ousted extends DataDirectoryError {
-  constructor({ name, addresses, acknowledged }: Ousting) {
+  constructor({ addresses, acknowledged }: Ousting) {
     const where = addresses.length === 0 ? "" : ` (at ${addresses.join(", ")})`;
     const loss =
       acknowledged === null
         ? "It had acknowledged no writes"
         : `It had acknowledged ${acknowledged}, which that cluster does not have; this data directory keeps them`;
-    // The members of a server have names.
-    const way =
-      name === undefined
-        ? "call addMember with replaces on a member of that cluster, and start this one with join and another dataDir"
-        : `run "${synodCommand("member replace", name)}" with the --endpoints of that cluster`;
-    super(
-      `this member formed a new cluster, but its cluster exists already${where}, so it has stopped serving. ${loss}. ` +
-        `If its data directory was lost, ${way}; without a majority there, restore from a member that is left. ` +
-        "If the new cluster is the one you want, stop the members of the old " +
-        `one for good, remove the file "${OUSTED_NAME}" from the data directory, and start again`,
-    );
+    const words = new Sentence([
+      `this member formed a new cluster, but its cluster exists already${where}, so it has stopped serving. ${loss}. `,
+      say`If its data directory was lost, ${advice("replaceOusted")}; without a majority there, restore from a member that is left. `,
+      `If the new cluster is the one you want, stop the members of the old one for good, remove the file "${OUSTED_NAME}" from the data directory, and start again`,
+    ]);
+    super(String(words));
+    withWords(this, words);
   }
 }
 

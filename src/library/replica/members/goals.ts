@@ -1,5 +1,6 @@
 // What a request changes in the roster: only goals and data. The steps towards them are in `steps.ts`. A request that
 // cannot work, or would harm the cluster, is refused with its reason.
+
 import { unreachable } from "../../../base/assert.js";
 import { type Member, type Roster, witnessAmong } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
@@ -11,8 +12,9 @@ import {
   withWitness,
 } from "../../../paxos/terms/membership.js";
 import { type QuorumSizes, sizesRefusal } from "../../../paxos/terms/quorum-sizes.js";
+import { listed, nameOf, say, type Words } from "../../faults/sentence.js";
 import { withChangedLease, withOptions, withPriority } from "./leader-settings.js";
-import { MemberError } from "./member-error.js";
+import { type MemberError, refusedChange } from "./member-error.js";
 import { nameHolder, nameTakenText } from "./names.js";
 import type { ChangeRequest, Entrant, NewMember } from "./requests.js";
 
@@ -96,7 +98,7 @@ function added(view: GoalsView, asked: NewMember, again: ReplicaId | undefined):
   const roster = inherited === undefined ? view.roster : without(view.roster, old!);
   checkAddress(roster, address, replaces === undefined ? [] : [replaces]);
   const holder = nameHolder(roster.members, name, { replaces });
-  if (holder !== undefined) throw new MemberError("MEMBER_EXISTS", nameTakenText(holder));
+  if (holder !== undefined) throw refusedChange("MEMBER_EXISTS", nameTakenText(holder));
   const id = roster.nextId;
   const member: Member = {
     ...{ id, address, goal: learner ? "learner" : "voter" },
@@ -127,7 +129,7 @@ function entered(view: GoalsView, entrant: Entrant): Outcome {
   );
   if (running !== undefined) {
     const what = holders.includes(running) ? `the name ${JSON.stringify(name)}` : `the address ${address}`;
-    throw new MemberError("MEMBER_EXISTS", `a running member has ${what} already: give each member its own`);
+    throw refusedChange("MEMBER_EXISTS", `a running member has ${what} already: give each member its own`);
   }
   // Those without a vote make way at once, and the new member takes over their task.
   const dropped = holders.filter(({ id }) => !voters.includes(id));
@@ -137,7 +139,7 @@ function entered(view: GoalsView, entrant: Entrant): Outcome {
   const isWitness =
     old === undefined ? entrant.isWitness && !kept.some((one) => one.isWitness) : old.isWitness;
   if (isWitness && voters.length < 2)
-    throw new MemberError("MEMBER_NEEDED", "a witness can join only when two other members have a vote");
+    throw refusedChange("MEMBER_NEEDED", "a witness can join only when two other members have a vote");
   const member: Member = {
     ...{ id: roster.nextId, diskId, name, address, goal: dropped.at(-1)?.goal ?? "voter" },
     ...(old === undefined ? {} : { replaces: old.id }),
@@ -155,9 +157,9 @@ function replaceable(roster: Roster, id: ReplicaId): Member {
   const member = memberOf(roster, id);
   const successor = roster.members.find(({ replaces, goal }) => replaces === id && goal !== "gone");
   if (successor !== undefined) {
-    throw new MemberError(
+    throw refusedChange(
       "MEMBER_EXISTS",
-      `member ${id} is already being replaced, by member ${successor.id}: replace or remove that one if it is not to come`,
+      say`member ${nameOf(id)} is already being replaced, by member ${nameOf(successor.id)}: replace or remove that one if it is not to come`,
     );
   }
   return member;
@@ -179,12 +181,11 @@ function checkVote(view: GoalsView, { id, replaces }: Member): void {
 }
 
 /** `voters`: those among which some are missing. */
-function needed(view: GoalsView, voters: readonly ReplicaId[], what: string): MemberError {
+function needed(view: GoalsView, voters: readonly ReplicaId[], what: Words): MemberError {
   const missing = voters.filter((voter) => !isConnected(view, voter));
-  return new MemberError(
+  return refusedChange(
     "MEMBER_NEEDED",
-    `${what}, because the leader has no connection to member ${missing.join(" and ")}; start those first, or ` +
-      "replace or remove them",
+    say`${what}, because the leader has no connection to member ${listed(missing.map(nameOf), " and ")}; start those first, or replace or remove them`,
   );
 }
 
@@ -193,23 +194,26 @@ function promoted(view: GoalsView, id: ReplicaId, again: boolean): Outcome {
   const member = memberOf(roster, id);
   if (voters.includes(id)) {
     if (again) return { roster, id };
-    throw new MemberError("MEMBER_NOT_LEARNER", `member ${id} votes already`);
+    throw refusedChange("MEMBER_NOT_LEARNER", say`member ${nameOf(id)} votes already`);
   }
   const version = view.knownVersion(id);
   if (version > 0 && version < roster.version) {
-    throw new MemberError(
+    throw refusedChange(
       "MEMBER_TOO_OLD",
-      `member ${id} cannot vote: its release of Synod is too old for this cluster; install the release of the others`,
+      say`member ${nameOf(id)} cannot vote: its release of Synod is too old for this cluster; install the release of the others`,
     );
   }
   if (!linked.includes(id) || member.diskId === undefined) {
-    throw new MemberError("MEMBER_BEHIND", `member ${id} cannot vote yet: it is not connected to the leader`);
+    throw refusedChange(
+      "MEMBER_BEHIND",
+      say`member ${nameOf(id)} cannot vote yet: it is not connected to the leader`,
+    );
   }
   if (!isReady(view, member)) {
     const left = view.chosenUpTo - view.syncedUpTo(id);
-    throw new MemberError(
+    throw refusedChange(
       "MEMBER_BEHIND",
-      `member ${id} cannot vote yet: it is ${left} log entries behind; try again later`,
+      say`member ${nameOf(id)} cannot vote yet: it is ${left} log entries behind; try again later`,
     );
   }
   checkVote(view, member);
@@ -227,9 +231,13 @@ function removed(view: GoalsView, id: ReplicaId, again: boolean): Outcome {
   const goneOnes = roster.members.filter(({ goal }) => goal === "gone").map((other) => other.id);
   const left = voters.filter((voter) => voter !== id && !goneOnes.includes(voter));
   if (left.every((voter) => voter === view.membership.witness)) {
-    throw new MemberError("MEMBER_NEEDED", `member ${id} cannot be removed: no other member has a vote`);
+    throw refusedChange(
+      "MEMBER_NEEDED",
+      say`member ${nameOf(id)} cannot be removed: no other member has a vote`,
+    );
   }
-  if (!canWork(view, left)) throw needed(view, left, `member ${id} cannot be removed now: it is needed`);
+  if (!canWork(view, left))
+    throw needed(view, left, say`member ${nameOf(id)} cannot be removed now: it is needed`);
   return { roster: withMember(roster, { ...found, goal: "gone" }), id };
 }
 
@@ -237,14 +245,13 @@ function removed(view: GoalsView, id: ReplicaId, again: boolean): Outcome {
 export function checkQuorums(view: GoalsView, sizes: QuorumSizes): void {
   const { voters } = view;
   const refusal = sizesRefusal(voters.length, sizes);
-  if (refusal !== null) throw new MemberError("BAD_QUORUMS", refusal);
+  if (refusal !== null) throw refusedChange("BAD_QUORUMS", refusal);
   const needed = Math.max(sizes.accept, sizes.prepare);
   const missing = voters.filter((voter) => !isConnected(view, voter));
   if (voters.length - missing.length >= needed) return;
-  const names = missing.map((voter) => view.roster.members.find(({ id }) => id === voter)?.name || voter);
-  throw new MemberError(
+  throw refusedChange(
     "BAD_QUORUMS",
-    `quorums of ${needed} need more members than are running: start member ${names.join(" and ")} first`,
+    say`quorums of ${needed} need more members than are running: start member ${listed(missing.map(nameOf), " and ")} first`,
   );
 }
 
@@ -277,9 +284,9 @@ function memberOf(roster: Roster, id: ReplicaId): Member {
   const member = roster.members.find((other) => other.id === id);
   if (member !== undefined && member.goal !== "gone") return member;
   const ids = roster.members.filter(({ goal }) => goal !== "gone").map((other) => other.id);
-  throw new MemberError(
+  throw refusedChange(
     "MEMBER_NOT_FOUND",
-    `the cluster has no member ${id}: its members are ${ids.join(", ")}`,
+    say`the cluster has no member ${nameOf(id)}: its members are ${listed(ids.map(nameOf))}`,
   );
 }
 
@@ -287,7 +294,7 @@ function memberOf(roster: Roster, id: ReplicaId): Member {
 function checkAddress(roster: Roster, address: string, except: readonly ReplicaId[]): void {
   const other = roster.members.find((member) => member.address === address && !except.includes(member.id));
   if (other === undefined) return;
-  throw new MemberError("MEMBER_EXISTS", `member ${other.id} has the address ${address} already`);
+  throw refusedChange("MEMBER_EXISTS", say`member ${nameOf(other.id)} has the address ${address} already`);
 }
 
 function withMember(roster: Roster, member: Member): Roster {

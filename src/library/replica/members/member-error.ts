@@ -1,5 +1,7 @@
 // The errors about members: a change was refused, or this replica was removed.
+
 import { shareErrors } from "../../../base/shared-errors.js";
+import { nameOf, say, type Words, withWords } from "../../faults/sentence.js";
 
 /** Why a change of the members was refused. Nothing was changed. */
 export type MemberErrorCode =
@@ -29,6 +31,10 @@ export class MemberError extends Error {
   }
 }
 
+export function refusedChange(code: MemberErrorCode, words: Words): MemberError {
+  return withWords(new MemberError(code, String(words)), words);
+}
+
 /**
  * This replica was removed from its cluster, or replaced, so it has stopped. Its id is never used again: to bring it
  * back, add it as a new member, with an empty data directory.
@@ -38,10 +44,9 @@ export class MemberRemoved extends Error {
   readonly code = "MEMBER_REMOVED";
 
   constructor(id: number) {
-    super(
-      `member ${id} was removed from the cluster: to bring it back, add it as a new member and start it with another data ` +
-        "directory",
-    );
+    const words = say`member ${nameOf(id)} was removed from the cluster: to bring it back, add it as a new member and start it with another data directory`;
+    super(String(words));
+    withWords(this, words);
   }
 }
 

@@ -28,7 +28,7 @@ async function receiverOf() {
     },
     send: (_to, message) => void asked.push(message as SnapshotRequestMessage),
     now: () => state.now,
-    onFault: (text) => void state.faults.push(text),
+    onFault: (text) => void state.faults.push(String(text)),
     onFailed: (error) => assert.fail(error),
     checkRoom: () => {},
     onNoRoom: (error) => assert.fail(error),

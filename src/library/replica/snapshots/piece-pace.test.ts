@@ -21,7 +21,7 @@ const settled = async () => {
 
 /** Sends a snapshot over a link with this bandwidth and a latency of `wayMs` in each direction. */
 async function transferred(stateBytes: number, bitsPerMs: number, wayMs: number) {
-  const refuse = (what: string | Error) => assert.fail(what);
+  const refuse = (what: unknown) => assert.fail(String(what));
   let now = 0;
   let installed = 0;
   let freeAt = 0;

@@ -2,8 +2,10 @@
 // pieces are requested at a time, and requested again if they do not arrive. If a piece is damaged, the sender is told,
 // because its file may be damaged although its state is fine, and the whole snapshot is fetched again, from whichever
 // replica offers one next.
+
 import { isNoSpace } from "../../../base/no-space.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
+import { fault, replicaOf, say, type Words } from "../../faults/sentence.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
 import type { SnapshotChunkMessage, SnapshotOfferMessage } from "../../wire/snapshot-messages.js";
 import type { SnapshotFiles } from "./files.js";
@@ -29,7 +31,7 @@ export interface SnapshotReceiverPorts {
   install(info: SnapshotInfo): Promise<void>;
   send(to: readonly ReplicaId[], message: PeerMessage): void;
   now(): number;
-  onFault(text: string): void;
+  onFault(text: Words): void;
   /** Throws if this replica needs the disk space for something else. */
   checkRoom(): void;
   /** The disk is full. The snapshot will be offered again. */
@@ -283,7 +285,10 @@ export class SnapshotReceiver {
   /** A request for the end of the file tells the sender that what it sent was damaged. */
   #complain({ info, from }: Fetch, error: SnapshotDamaged): void {
     this.#ports.onFault(
-      `cannot use the snapshot of slot ${info.slot} from replica ${from}: ${error.message}`,
+      fault(
+        "DAMAGED",
+        say`cannot use the snapshot of slot ${info.slot} from ${replicaOf(from)}: ${error.message}`,
+      ),
     );
     this.#ports.send([from], { kind: "snapshotRequest", ...info, offset: info.bytes });
   }

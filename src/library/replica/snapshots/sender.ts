@@ -232,7 +232,7 @@ export class SnapshotSender {
     }
     const info = files.newest;
     if (info === null || info.slot < wanted) {
-      throw new Unavailable("no snapshot of the state can be made now: try again, or ask another replica");
+      throw new Unavailable("no snapshot of the state can be made now: try again, or ask another member");
     }
     this.#usedAt.set(info.slot, this.#ports.now());
     // Otherwise it could be removed before the caller has begun to read it.

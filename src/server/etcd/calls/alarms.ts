@@ -3,7 +3,7 @@
 import { type AlarmMember, AlarmType } from "../../../transport/proto/gen/rpc.js";
 import type { ScheduledBackups } from "../../backup/scheduled-backups.js";
 import type { ClusterLimits } from "../../kv/state/cluster-limits.js";
-import { type KvReplica, type KvReplicaStatus, withNames } from "./kv-replica.js";
+import type { KvReplica, KvReplicaStatus } from "./kv-replica.js";
 
 export type BackupStatus = Pick<ScheduledBackups, "lastAt" | "intervalMs" | "alarms">;
 
@@ -14,7 +14,7 @@ export const WAITS_TO_VOTE =
 export function alarmTexts(replica: KvReplica, backups: BackupStatus | undefined): string[] {
   const { alarms, waitsToVote } = replica.status();
   const own = [...alarms, ...(waitsToVote ? [WAITS_TO_VOTE] : []), ...(backups?.alarms() ?? [])];
-  return [...own.map((text) => withNames(replica, text)), ...quotaAlarms(replica.limits())];
+  return [...own, ...quotaAlarms(replica.limits())];
 }
 
 /** Those that follow a fault of the member. */

@@ -73,11 +73,4 @@ export interface KvReplica {
   measurements(): ReplicaMeasurements;
   on(event: "leader", listener: (event: { readonly leader: number }) => void): unknown;
   on(event: "fault", listener: () => void): unknown;
-  /** See `withNames`. */
-  reword?(text: string): string;
-}
-
-/** An alarm or an error message of the replica, with the names of members in place of their numbers. */
-export function withNames(replica: Pick<KvReplica, "reword">, text: string): string {
-  return replica.reword?.(text) ?? text;
 }

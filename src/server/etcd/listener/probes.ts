@@ -2,7 +2,7 @@
 // whether a restart would help, /readyz whether it can serve requests.
 import { AlarmType } from "../../../transport/proto/gen/rpc.js";
 import { activeAlarms, WAITS_TO_VOTE } from "../calls/alarms.js";
-import { type KvReplica, withNames } from "../calls/kv-replica.js";
+import type { KvReplica } from "../calls/kv-replica.js";
 import { storeStatusOf } from "../calls/store-status.js";
 import type { Target } from "./target.js";
 
@@ -90,8 +90,7 @@ export class Probes {
 
   async #read(isLocal: boolean): Promise<string | null> {
     const signal = AbortSignal.timeout(this.#timeoutMs);
-    const fault = await faultOf(() => this.#replica.read({ kind: "status" }, { signal, local: isLocal }));
-    return fault && withNames(this.#replica, fault);
+    return faultOf(() => this.#replica.read({ kind: "status" }, { signal, local: isLocal }));
   }
 }
 

@@ -25,7 +25,7 @@ import { backupBytes, backupPieces } from "../../kv/persistence/backup-format.js
 import { activeAlarms, alarmName, alarmTexts, type BackupStatus, distinctAlarms } from "../calls/alarms.js";
 import { badTransferee, notLeader } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
-import { type KvReplica, withNames } from "../calls/kv-replica.js";
+import type { KvReplica } from "../calls/kv-replica.js";
 import { type Call, type Method, serverStream, unary } from "../calls/service.js";
 import { type StoreDisk, storeSizeOf } from "../calls/store-status.js";
 import { API_CLUSTER_VERSION, API_VERSION, clusterVersionOf } from "../calls/version.js";
@@ -153,10 +153,7 @@ async function* backupOf(
   const { slot, bytes, lentPieces } = await replica.snapshot().catch((error: unknown) => {
     // `Unavailable` arrives at once and names a cause that an operator can fix, so it must not become a timeout.
     if (!(error instanceof Unavailable)) throw error;
-    throw new GrpcError(
-      GrpcCode.unavailable,
-      `etcdserver: cannot create a snapshot: ${withNames(replica, error.message)}`,
-    );
+    throw new GrpcError(GrpcCode.unavailable, `etcdserver: cannot create a snapshot: ${error.message}`);
   });
   const responses = new SnapshotResponses(backupBytes(bytes));
   const trailer = { clusterId, slot, snapshotBytes: bytes };

@@ -3,7 +3,7 @@
 import { MemberError } from "../../../library/replica/members/member-error.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { QuorumsChangeRequest, QuorumsChangeResponse } from "../../../transport/proto/gen/quorums.js";
-import { type KvReplica, withNames } from "../calls/kv-replica.js";
+import type { KvReplica } from "../calls/kv-replica.js";
 import { type Method, unary } from "../calls/service.js";
 
 export function quorumsMethods(replica: KvReplica): Method[] {
@@ -17,7 +17,7 @@ export function quorumsMethods(replica: KvReplica): Method[] {
         });
       } catch (error) {
         if (!(error instanceof MemberError) || error.code !== "BAD_QUORUMS") throw error;
-        throw new GrpcError(GrpcCode.failedPrecondition, `synod: ${withNames(replica, error.message)}`);
+        throw new GrpcError(GrpcCode.failedPrecondition, `synod: ${error.message}`);
       }
       // The leader has the new sizes, and this member once it has caught up.
       await replica.read({ kind: "status" }, { signal: call.signal });

@@ -1,0 +1,18 @@
+// The codes of the faults that concern particular replicas.
+
+/** What kind of problem a `fault` event reports. Later releases may add codes. */
+export type FaultCode =
+  /** This replica has refused another one, or was refused by it. */
+  | "REFUSED"
+  /** A connection cannot be made, is not encrypted, has stalled, or has carried invalid bytes. */
+  | "BAD_CONNECTION"
+  /** A replica has lost its data directory, has that of another cluster, or runs twice from copies of one. */
+  | "WRONG_DIRECTORY"
+  /** Replicas are missing that the first start, a quorum, a change of the members or the next failure needs. */
+  | "MEMBERS_MISSING"
+  /** The state of this replica differs from that of the replicas named. */
+  | "DIVERGED"
+  /** Log records or a snapshot from another replica are damaged. */
+  | "DAMAGED"
+  /** This replica has stopped by itself; `crashed` has the error. */
+  | "STOPPED";

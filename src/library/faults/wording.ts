@@ -1,0 +1,56 @@
+// What the library leaves to its program when it talks to an operator: what members are called, and how things are done
+// to them. The library's own wording has ids, options and methods; the server's has names, flags and commands.
+import type { ReplicaId } from "../../paxos/terms/ballot.js";
+
+const ADVICE = {
+  allowPlaintext: "allowPlaintext",
+  skipAddressCheck: "skipAddressCheck",
+  setAddress: "give it an address",
+  createCluster: "use the options id and members",
+  joinCluster: "start it with the option join",
+  restoreAlike: "with the same one",
+  replaceOusted:
+    "call addMember with replaces on a member of that cluster, and start this one with join and another dataDir",
+};
+
+export type Advice = keyof typeof ADVICE;
+
+/** One that asks to join without a place in the roster. */
+export interface Newcomer {
+  readonly name: string | undefined;
+  /** Missing if it keeps that of the member which it replaces. */
+  readonly address?: string;
+  /** The voters that could take the request. */
+  readonly voters: readonly {
+    readonly peerUrls?: readonly string[];
+    readonly clientUrls?: readonly string[];
+  }[];
+}
+
+export interface Wording {
+  /** "replica" or "member". */
+  readonly noun: string;
+  nameOf(id: ReplicaId): string;
+  readonly advice: Readonly<Record<Advice, string>>;
+  /** How to replace a member whose disk is lost; without `id`, this one. */
+  replace(id?: ReplicaId): string;
+  /** The call or command that gives `newcomer` a place. */
+  admit(how: "add" | "replace", newcomer: Newcomer): string;
+  /** How to take over the data directory of etcd at `path`, as a sentence after another one; may be empty. */
+  leaveEtcd(path: string): string;
+  /** "A refuses B", where B belongs to another cluster, so that its id means nothing here. */
+  refusesStranger(self: ReplicaId, stranger: ReplicaId, isForStranger: boolean): string;
+  /** A refusal that a peer has sent, for the log here. Releases up to 0.3.0 send ids, whatever their program. */
+  received(refusal: string): string;
+}
+
+export const LIBRARY_WORDING: Wording = {
+  noun: "replica",
+  nameOf: String,
+  advice: ADVICE,
+  replace: (id) => `call addMember with replaces${id === undefined ? "" : `: ${id}`}`,
+  admit: (how) => (how === "add" ? "addMember" : "addMember with replaces"),
+  leaveEtcd: () => "",
+  refusesStranger: (self, stranger) => `replica ${self} refuses replica ${stranger}`,
+  received: (refusal) => refusal,
+};
