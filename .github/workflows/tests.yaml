@@ -15,8 +15,12 @@ defaults:
 
 jobs:
   linux:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [quick, system, etcd, programs, release, playground, chaos, simulators, searches, mutants]
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 30
     # .ci/run expects Debian and root. The tests of deploy/ create namespaces.
     container:
       image: node:20-bookworm
@@ -26,7 +30,7 @@ jobs:
         with:
           fetch-depth: 0 # the tests of upgrades build earlier releases
       - uses: ./.github/actions/prepare
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.part }}
 
   # The suites need Linux, so these run the tests of the portable parts, and use the library and the server for real.
   others:

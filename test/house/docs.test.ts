@@ -185,5 +185,15 @@ test("CI runs every command of `npm run test:all`, and no search is smaller ther
   const { scripts } = manifest;
   const commands = scripts["test:all"]!.replace("npm run test:search", scripts["test:search"]!).split(" && ");
   const lines = readText(".ci/run").replace(/^#.*/gm, "");
-  for (const command of commands) assert.match(lines, new RegExp(`${command}(?: -- --quick| &&|'|$)`, "m"));
+  for (const command of commands) assert.match(lines, new RegExp(`${command}(?: -- --quick)?$`, "m"));
+});
+
+test("a whole run of CI and the hosted workflow both have every part of .ci/run", () => {
+  const script = readText(".ci/run");
+  const parts = [...script.matchAll(/^part_(\w+)\(\)/gm)].map(([, name]) => name!);
+  assert.ok(script.includes(`PARTS=(${parts.join(" ")})`));
+  assert.ok(readText(".github/workflows/tests.yaml").includes(`part: [${parts.join(", ")}]`));
+  const whole = /^whole_run\(\) \{$[^}]*/m.exec(script)![0];
+  for (const part of parts)
+    assert.match(whole, new RegExp(`(part_|run_part |for part in[ \\w]* )${part}\\b`));
 });

@@ -1,0 +1,79 @@
+# How `run` runs its steps: in the foreground or in the background, each with its time, and with a summary at the end.
+# The first step that fails ends the run.
+
+declare -A jobs_by_name
+
+open_steps() {
+  scratch=$(mktemp -d)
+  mkdir "$scratch/logs"
+  touch "$scratch/times"
+  trap close_steps EXIT
+}
+
+clock() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
+
+step() {
+  local begun=$SECONDS log status real user system line
+  log=$(mktemp "$scratch/logs/XXXXXX.log")
+  printf '\n== %s %s\n' "$(clock "$begun")" "$*"
+  # In a condition, or before ||, a function would go on after a command of its own has failed.
+  set +e
+  # The subshell keeps the CPU time of background jobs out of this step's.
+  (
+    TIMEFORMAT='%0R %0U %0S'
+    time (set -e; "$@") 2>&1 | tee "$log"
+  ) 2>"$log.time"
+  status=$?
+  set -e
+  read -r real user system <"$log.time"
+  line=$(printf '%6s %6s %6s  %s' "$(clock "$begun")" "$(clock "$real")" "$(clock $((user + system)))" "$*")
+  [ "$status" -eq 0 ] || line+="  FAILED"
+  echo "${line//$scratch\//}" >>"$scratch/times"
+  printf '== took %s, and %s of CPU time\n' "$(clock "$real")" "$(clock $((user + system)))"
+  return "$status"
+}
+
+# begin NAME NICENESS COMMAND...: runs it in the background, in a process group of its own. `finish` shows its output.
+begin() {
+  set -m
+  (
+    renice $(($(nice) + $2)) -p "$BASHPID" >/dev/null
+    "${@:3}"
+  ) </dev/null >"$scratch/$1.out" 2>&1 &
+  jobs_by_name[$1]=$!
+  set +m
+}
+
+finish() {
+  [ -n "${jobs_by_name[$1]:-}" ] || return 0
+  local status=0
+  wait "${jobs_by_name[$1]}" || status=$?
+  unset "jobs_by_name[$1]"
+  cat "$scratch/$1.out"
+  return "$status"
+}
+
+# Afterwards it finishes the jobs that have ended, so that a failure in the background does not wait for the end.
+run_part() {
+  "part_$1"
+  for name in "${!jobs_by_name[@]}"; do
+    if ! kill -0 "${jobs_by_name[$name]}" 2>/dev/null; then finish "$name"; fi
+  done
+}
+
+# Adds up the runners' own summaries, such as "pass 12".
+sum_of() {
+  find "$scratch/logs" -name '*.log' -exec sed -nE "s/^[^a-z]*$1 ([0-9]+)\$/\1/p" {} + | awk '{ all += $1 } END { print all + 0 }'
+}
+
+close_steps() {
+  local status=$? failed
+  for job in $(jobs -pr); do kill -- "-$job" 2>/dev/null || true; done
+  printf '\n%6s %6s %6s  %s\n' start took CPU step
+  sort -n -s -t: -k1,1 -k2,2 "$scratch/times"
+  failed=$(sum_of fail)
+  # Not every program that fails prints a summary.
+  if [ "$status" -ne 0 ] && [ "$failed" -eq 0 ]; then failed=1; fi
+  printf '\n%s passed, %s failed, in %d s\n' "$(sum_of pass)" "$failed" "$SECONDS"
+  rm -rf "$scratch"
+}

@@ -1,0 +1,36 @@
+// The steps of `.ci/run`: no failure is lost, whether in a function or in the background, and the summary adds up.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ROOT } from "../support/checkout.js";
+import { run } from "../support/process.js";
+
+async function runSteps(script: string): Promise<[status: number | string, summary: string, output: string]> {
+  const all = `set -euo pipefail; source .ci/steps.sh; open_steps; ${script}`;
+  const { status, stdout } = await run("bash", ["-c", all], { cwd: ROOT });
+  return [
+    status,
+    /^(.*), in \d+ s\n$/.exec(stdout.slice(stdout.lastIndexOf("\n", stdout.length - 2) + 1))![1]!,
+    stdout,
+  ];
+}
+
+test("the summaries of all steps are added up, and each step has a row in the table", async () => {
+  const [status, summary, output] = await runSteps(
+    "begin job 19 step echo pass 2; step echo '# pass 3'; finish job",
+  );
+  assert.deepEqual([status, summary], [0, "5 passed, 0 failed"]);
+  assert.equal(output.match(/^( +\d+:\d\d){3} {2}echo/gm)?.length, 2);
+});
+
+test("the first failure ends the run, wherever it is", async () => {
+  for (const script of [
+    "step false",
+    "two() { false; true; }; step two",
+    "two() { step false; step true; }; begin job 0 two; finish job",
+    `part_one() { while kill -0 $! 2>/dev/null; do sleep 0.01; done; }; begin job 0 step false; run_part one`,
+  ]) {
+    const [status, summary, output] = await runSteps(`${script}; step echo pass 1`);
+    assert.deepEqual([status, summary], [1, "0 passed, 1 failed"], script);
+    assert.match(output, /FAILED/);
+  }
+});
