@@ -108,7 +108,6 @@ const SIMULATED: readonly Mutant[] = [
   },
 ];
 
-/** The trial with a sick member draws its own lease. */
 const SICK: readonly Mutant[] = [
   {
     name: "R6",
@@ -208,7 +207,7 @@ const SCRIPTED: readonly Mutant[] = [
 
 export const LEADER_LEASE_MUTANTS: readonly Mutant[] = [
   ...SIMULATED.map((mutant) => ({ ...mutant, hasLeaderLease: true })),
-  ...SICK,
+  ...SICK.map((mutant) => ({ ...mutant, tests: "verify/sim/trials/sick-member.search.test.ts" })),
   ...SCRIPTED.map((mutant) => ({ ...mutant, tests })),
   {
     name: "R7 set back",

@@ -67,7 +67,7 @@ const ATTACKS = {
 
 const SICKNESSES = Object.keys(ATTACKS) as (keyof typeof ATTACKS)[];
 
-interface Case {
+export interface Case {
   readonly sickness: keyof typeof ATTACKS;
   /** How long each attack lasts, and the time between two. */
   readonly downMs: number;
