@@ -48,6 +48,8 @@ export class CoreWatch implements Core {
   /** The slot of the snapshot installed in this turn; 0: none. Slots chosen before are executed first. */
   #installed: Slot;
   readonly #onRelease: (proof: Synced) => void;
+  /** Called when the core asks its replica to read the log for another one. */
+  onServeLog: () => void = () => {};
 
   constructor(
     paxos: Paxos,
@@ -203,6 +205,7 @@ export class CoreWatch implements Core {
     if (paxos.isLeading) invariants.leaderHoldsBallot(this.#id, paxos.state.proposer.ballot, paxos.promised);
     for (const notice of outbox.notices) {
       this.#reached(TOLD[notice.kind]);
+      if (notice.kind === "serveLog") this.onServeLog();
       if (notice.kind === "diverged") fencesTheWrong(this.#ghost, this.#id, notice.slot, notice.members);
       if (notice.kind === "divided") callsDivided(this.#ghost, this.#id, notice.slot);
       if (notice.kind === "settled") {

@@ -257,6 +257,10 @@ export class Host {
           this.disk.unsynced,
           this.#options.reached,
         );
+        // Reading the log begins with a promise, which would otherwise wait for many events of an idle cluster.
+        core.onServeLog = () => {
+          queue.isStirred = true;
+        };
         if (running.life.isAlive) running.core = core;
         return core;
       },
