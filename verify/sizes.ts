@@ -19,6 +19,7 @@ const STORE: Record<keyof StoreSizes, Span> = {
   shortReadBudget: BUDGET,
   listPieceBytes: BYTES,
   listFirstKeysBytes: BYTES,
+  joinedListBytes: BYTES,
   eventBytes: BYTES,
   sliceRecords: COUNT,
   sliceBytes: BYTES,

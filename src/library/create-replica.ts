@@ -26,7 +26,7 @@ import type { ReplicaNetwork } from "./replica/custom/network.js";
 import type { ReplicaStorage } from "./replica/custom/storage.js";
 import { DiscoveringNetwork } from "./replica/discovery/discovering-network.js";
 import { Seeker } from "./replica/discovery/seeker.js";
-import type { ServerOptions } from "./replica/engine/options.js";
+import type { SearchOptions, ServerOptions } from "./replica/engine/options.js";
 import { type LeaderLease, leaderOptionsOf } from "./replica/members/leader-settings.js";
 import type { PlaceFinder } from "./replica/own-place.js";
 import type { Network } from "./replica/ports.js";
@@ -163,7 +163,7 @@ export function createReplica<Command, Result, Query, Answer>(
   return embed(replica, { measurements: replica.measurements });
 }
 
-export interface OwnOptions extends ServerOptions {
+export interface OwnOptions extends ServerOptions, SearchOptions {
   readonly platform?: Platform;
   readonly several?: SeveralAddresses;
   /** Not for the server: its ports are in use too, and it is refused for those. */
@@ -197,7 +197,10 @@ export function startServerReplica<Command, Result, Query, Answer>(
         });
   let finding: { readonly placeFinder?: PlaceFinder; readonly network: Network } = { network };
   if (join !== null)
-    finding = { network, placeFinder: new JoiningPlace({ ...join, token, network: checked.network, tls }) };
+    finding = {
+      network,
+      placeFinder: new JoiningPlace({ ...platform, ...join, token, network: checked.network, tls }),
+    };
   if (discovery !== null) {
     const settings = { ...discovery, token, quorum, peerUrls: checked.about.peerUrls };
     const listen = several?.listen ?? [discovery.listen];

@@ -22,6 +22,13 @@ const BUGS: readonly Mutant[] = [
     replace: "if (2 * all.length <= size)",
   },
   {
+    name: "G5 forgets",
+    what: "a member forgets a cluster that it has seen",
+    file: SEEKER,
+    find: "if (running.length > 0)",
+    replace: "if (false)",
+  },
+  {
     name: "G6 alone",
     what: "a founder starts without waiting for the pledges of the others",
     file: FOUNDING,
@@ -74,5 +81,5 @@ const BUGS: readonly Mutant[] = [
 
 export const DISCOVERY_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  program: "verify/discovery/main.ts",
+  program: "verify/server/main.ts",
 }));

@@ -1,4 +1,5 @@
 // All planted bugs, which the command reports by name.
+
 import { ACCEPTOR_MUTANTS } from "./acceptor-mutants.js";
 import { AUTH_MUTANTS } from "./auth-mutants.js";
 import { DIGEST_MUTANTS } from "./digest-mutants.js";
@@ -10,6 +11,7 @@ import { MEMBERS_MUTANTS } from "./members-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { PROPOSER_MUTANTS } from "./proposer-mutants.js";
 import { REPLICA_MUTANTS } from "./replica-mutants.js";
+import { SERVER_MUTANTS } from "./server-mutants.js";
 import { SESSION_MUTANTS } from "./session-mutants.js";
 import { SNAPSHOT_MUTANTS } from "./snapshot-mutants.js";
 import { STEP_MUTANTS } from "./step-mutants.js";
@@ -25,6 +27,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMBERS_MUTANTS,
   ...WITNESS_MUTANTS,
   ...DISCOVERY_MUTANTS,
+  ...SERVER_MUTANTS,
   ...WAL_MUTANTS,
   ...VOIDING_MUTANTS,
   ...REPLICA_MUTANTS,

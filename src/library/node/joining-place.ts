@@ -12,13 +12,14 @@ import type { Disk } from "../wal/disk.js";
 import { checkNew, handOver, type IdentityFile, readGenesis, readIdentity } from "../wal/identity.js";
 import { mayHaveTakenPart } from "../wal/open-log.js";
 import type { Place, Reply } from "../wire/newcomer.js";
-import { askMembers, askOver } from "./network/ask-members.js";
+import { askOver } from "./network/ask-members.js";
+import type { Platform } from "./platform.js";
 
 /** How long to ask. A member that was just added may not be known to all others yet. */
 const JOIN_TIMEOUT_MS = 5000;
 const AGAIN_MS = 250;
 
-export interface JoiningOptions {
+export interface JoiningOptions extends Pick<Platform, "clock" | "askMembers"> {
   /** The addresses of some members of the cluster. */
   readonly members: readonly string[];
   /** At which the others reach this replica. */
@@ -84,8 +85,8 @@ export class JoiningPlace implements PlaceFinder {
   }
 
   async #ask(diskId?: string): Promise<Place> {
-    const { members, address, name, network, tls } = this.#options;
-    for (const end = performance.now() + JOIN_TIMEOUT_MS; ; ) {
+    const { members, address, name, network, tls, clock, askMembers } = this.#options;
+    for (const end = clock.now() + JOIN_TIMEOUT_MS; ; ) {
       if (this.#isStopped) throw new Closed("this replica was closed before it could join its cluster");
       const stopped = new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -100,16 +101,17 @@ export class JoiningPlace implements PlaceFinder {
       if (places[0] !== undefined) return places[0];
       this.#reason = reasonOf(members, replies);
       this.#isRefused = replies.some((reply) => "refusal" in reply && reply.isFinal === true);
-      if (performance.now() > end) throw errorOf(Unavailable, "cannot join the cluster: ", this.#reason);
+      if (clock.now() > end) throw errorOf(Unavailable, "cannot join the cluster: ", this.#reason);
       await this.#pause();
     }
   }
 
   #pause(): Promise<void> {
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, AGAIN_MS);
+      const { clock } = this.#options;
+      const timer = clock.at(clock.now() + AGAIN_MS, resolve);
       this.#wake = () => {
-        clearTimeout(timer);
+        clock.cancel(timer);
         resolve();
       };
     });

@@ -4,6 +4,7 @@ import type { Clock } from "../../base/clock.js";
 import type { RandomHex } from "../../base/random.js";
 import type { LeaseTimes } from "../kv/expiry/lease-times.js";
 import type { Access } from "../kv/requests/authorize.js";
+import type { StoreSizes } from "../kv/sizes.js";
 import type { LimitName, LimitValues } from "../kv/state/cluster-limits.js";
 import type { Watches } from "../kv/watch/watches.js";
 import type { AuditEntry } from "./auth/audit.js";
@@ -63,6 +64,7 @@ export interface ApiOptions {
   readonly watches: Watches;
   /** The users and their rights in that state. */
   readonly access: Access;
+  readonly sizes: StoreSizes;
   readonly auth?: AuthOptions;
   readonly leases: LeaseTimes;
   readonly name: string;
@@ -106,7 +108,7 @@ export function startEtcdApi(options: ApiOptions): EtcdApi {
   const { replica, clock, randomHex, passwords, electionMs, maxRequestBytes, onBug } = options;
   const { memory = UNLIMITED_MEMORY } = options;
   const headers = new Headers(replica, options.clusterId);
-  const store = new StoreCalls(replica, headers, maxRequestBytes, memory, clock);
+  const store = new StoreCalls(replica, headers, maxRequestBytes, memory, options);
   const { access, auth = {} } = options;
   const { hasCertificateUsers = false, audit } = auth;
   const tokens =

@@ -4,6 +4,7 @@ import type { TestContext } from "node:test";
 import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { NodeClock } from "../../library/node/node-clock.js";
 import { randomHex } from "../../library/node/random-hex.js";
+import { STORE_SIZES } from "../kv/sizes.js";
 import { type ApiOptions, type EtcdApi, startEtcdApi } from "./api.js";
 import { Passwords } from "./auth/passwords.js";
 import { DEFAULT_LIMITS } from "./calls/limits.js";
@@ -32,6 +33,7 @@ export function serverOptionsOf(replica: ReplicaForTests): EtcdServerOptions {
     access: replica.access,
     ...{ clock: new NodeClock(), randomHex, passwords: new Passwords(4), electionMs: 500 },
     maxRequestBytes: DEFAULT_LIMITS.maxRequestBytes,
+    sizes: STORE_SIZES,
     onBug: () => {},
     leases: replica.leaseTimes,
     name: "a",

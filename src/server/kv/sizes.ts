@@ -12,6 +12,8 @@ const DEFAULTS = {
   listPieceBytes: 224 << 10,
   /** The first piece without values is longer, because measuring the rest takes as long as encoding it. */
   listFirstKeysBytes: 2 << 20,
+  /** A list up to this length is joined and sent at once. */
+  joinedListBytes: 16 << 10,
   /** A watch's slice of the history ends with the revision in which its events reach this size. */
   eventBytes: 1 << 20,
   /** Records read in order between two pauses: about 2 ms. */

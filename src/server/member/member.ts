@@ -157,6 +157,7 @@ export class Member {
       replica: Object.assign(replica, { limits: () => store.limits }),
       watches: store.watches,
       access: store.access,
+      sizes: store.sizes,
       leases: this.keep(new LeaseTimes({ replica, state: store, clock, timeoutMs, checkpointMs })),
       backups: plan.backups === null ? undefined : this.keep(this.#backupsOf(store, plan.backups)),
       disk: {

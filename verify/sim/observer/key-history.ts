@@ -44,6 +44,10 @@ export class KeyHistory {
     }
     if (result.kind === "leaseExpiry" && result.ended > 0 && command.kind === "leaseExpiry")
       expired = this.#expire(command.leases, command.inOneRevision === true);
+    if (command.kind === "leaseRevoke") {
+      const id = command.request.ID;
+      this.#expire([{ id, grant: this.#leases.get(id)! }], false);
+    }
     if (command.kind === "compact") this.compactRevision = command.request.revision;
     if (command.kind === "put") this.#put(command.request);
     if (command.kind === "deleteRange") this.#delete(command.request);

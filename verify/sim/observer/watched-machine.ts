@@ -55,8 +55,6 @@ export class Executions {
   onExpired: (id: bigint) => void;
   /** Called when a key was deleted with its lease, with the `payload` of that deletion. */
   onKeysExpired: (keys: readonly string[], payload: string) => void;
-  /** Called for each command, in the order of the log, when the first replica has executed it. */
-  onExecuted: (command: KvCommand, result: KvResult) => void = () => {};
   /** In order of execution, each command once. */
   readonly executed: ExecutedCommand[];
   readonly keys = new KeyHistory();
@@ -103,7 +101,6 @@ export class Executions {
       return;
     }
     inSlot[at] = { payload, result };
-    this.onExecuted(command, result);
     if (command.kind !== "sessionWrite") this.#noteEffect(id, slot, at, command, payload, result);
     else if (this.#isFirst(command.write, result))
       this.#noteEffect(id, slot, at, command.command, payload, result);

@@ -26,7 +26,21 @@ export interface ServerOptions {
   readonly acknowledged?: (() => string | null) | undefined;
 }
 
-export interface EngineOptions<C, R, Q, A> extends OwnPlace, ServerOptions {
+/** What only tests and searches set. */
+export interface SearchOptions {
+  /** Size of a file of the log; 16 MiB. */
+  readonly segmentBytes?: number;
+  /** Bytes of log that stay when it is compacted, for replicas that were away for a while; four of its files. */
+  readonly tailBytes?: number;
+  /** A volatile machine is written to a snapshot after so many bytes of commands, or as many as it has; 32 MiB. */
+  readonly snapshotBytes?: number;
+  /** Default: `REPLICA_SIZES`. */
+  readonly sizes?: ReplicaSizes | undefined;
+  /** The newest protocol version that this program claims to know. Default: `PROTOCOL_VERSION`. */
+  readonly knownVersion?: number | undefined;
+}
+
+export interface EngineOptions<C, R, Q, A> extends OwnPlace, ServerOptions, SearchOptions {
   /** What the other members are to know about this one, besides what `cluster` says. */
   readonly about?: About | undefined;
   readonly leaderOptions?: LeaderOptions | undefined;
@@ -45,16 +59,6 @@ export interface EngineOptions<C, R, Q, A> extends OwnPlace, ServerOptions {
   readonly electionMs: number;
   /** Measures the syncs of the log, as `WalOptions` has it. */
   readonly timeSync?: WalOptions["timeSync"];
-  /** Size of a file of the log; 16 MiB. */
-  readonly segmentBytes?: number;
-  /** Bytes of log that stay when it is compacted, for replicas that were away for a while; four of its files. */
-  readonly tailBytes?: number;
-  /** A volatile machine is written to a snapshot after so many bytes of commands, or as many as it has; 32 MiB. */
-  readonly snapshotBytes?: number;
-  /** For searches. Default: `REPLICA_SIZES`. */
-  readonly sizes?: ReplicaSizes | undefined;
-  /** For tests: the newest protocol version that this program claims to know. Default: `PROTOCOL_VERSION`. */
-  readonly knownVersion?: number | undefined;
 }
 
 export interface EngineEvents extends FaultEvents {

@@ -4,25 +4,25 @@ import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import type { Budget } from "../../kv/reads/read-scheduler.js";
 import type { Steps } from "../../kv/reads/steps.js";
-import { STORE_SIZES } from "../../kv/sizes.js";
+import type { StoreSizes } from "../../kv/sizes.js";
 
 /** So many bytes that are copied into new memory cost one unit of `Budget`. */
 const BYTES_PER_COST = 128;
 
 /** Rejects with the signal's reason. */
 export async function encodeLong(
-  clock: Pick<Clock, "soon">,
+  { clock, sizes }: { readonly clock: Pick<Clock, "soon">; readonly sizes: StoreSizes },
   encode: (budget: Budget) => Steps<Uint8Array[]>,
   signal: CancelSignal,
 ): Promise<Uint8Array> {
-  const budget = { left: STORE_SIZES.readBudget };
+  const budget = { left: sizes.readBudget };
   const steps = joined(encode(budget), budget);
   for (;;) {
     const { done, value } = steps.next();
     if (done === true) return value;
     await new Promise<void>((resolve) => clock.soon(resolve));
     if (signal.aborted) throw signal.reason;
-    budget.left = STORE_SIZES.readBudget;
+    budget.left = sizes.readBudget;
   }
 }
 

@@ -45,7 +45,7 @@ export class KvService {
       unaryEncoded(path("DeleteRange"), DeleteRangeRequest, async (request, call) => {
         const response = await this.#store.forward({ kind: "deleteRange", request }, call);
         if (isShort(response)) return encodeMessage(DeleteRangeResponse, response);
-        return encodeLong(this.#store.clock, (budget) => encodeDelete(response, budget), call.signal);
+        return encodeLong(this.#store, (budget) => encodeDelete(response, budget), call.signal);
       }),
       unaryEncoded(path("Txn"), TxnRequest, (request, call) => this.#txn(request, call)),
       unary(path("Compact"), CompactionRequest, CompactionResponse, (request, call) =>
@@ -77,7 +77,7 @@ export class KvService {
   #encodeTxn(revision: number, bare: TxnResponse, { signal }: UnaryCall): Uint8Array | Promise<Uint8Array> {
     const response = { ...bare, header: this.#store.header(revision) };
     if (isShort(response)) return encodeMessage(TxnResponse, response);
-    return encodeLong(this.#store.clock, (budget) => encodeTxn(response, budget), signal);
+    return encodeLong(this.#store, (budget) => encodeTxn(response, budget), signal);
   }
 }
 

@@ -64,7 +64,7 @@ export class LeaseService {
       unaryEncoded(path("Leases"), LeaseLeasesRequest, async (_request, call) => {
         const { revision, ids } = await this.#store.read({ kind: "leases" }, call);
         return encodeLong(
-          this.#store.clock,
+          this.#store,
           (budget) => encodeLeases(this.#store.header(revision), ids, budget),
           call.signal,
         );
@@ -84,11 +84,7 @@ export class LeaseService {
     const header = this.#store.header(revision);
     const found = left === null || lease === null ? NO_LEASE : { ...lease, left };
     const start = { header, ID, TTL: found.left, grantedTTL: found.ttl, keys: [] };
-    return encodeLong(
-      this.#store.clock,
-      (budget) => encodeTimeToLive(start, found.keys, budget),
-      call.signal,
-    );
+    return encodeLong(this.#store, (budget) => encodeTimeToLive(start, found.keys, budget), call.signal);
   }
 
   /** Answers in the order of the requests. */

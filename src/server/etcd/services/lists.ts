@@ -18,8 +18,6 @@ import { refused } from "../calls/errors.js";
 import type { Call, UnaryCall } from "../calls/service.js";
 import type { StoreCalls } from "./store-calls.js";
 
-/** A response up to this length is joined and sent at once. */
-const SHORT_BYTES = 16 << 10;
 /** A list may hold up a compaction for this long at most. Otherwise a slow client could fill the disk. */
 const MAX_HOLD_UP_MS = 5 * 60_000;
 
@@ -42,7 +40,7 @@ export class Lists {
       const head = this.#store.encodedHeader(list.storeRevision);
       const tail = encodeMessage(RangeResponse, endOf(list));
       const length = head.length + list.length + tail.length;
-      if (length <= SHORT_BYTES) {
+      if (list.isDone && length <= this.#store.sizes.joinedListBytes) {
         const response = concatBytes([head, piece, tail]);
         list.recycle();
         return response;
@@ -60,7 +58,7 @@ export class Lists {
     const answer = await this.#store.readLong({ kind: "encodedRange", request }, call, request.serializable);
     const parts = [this.#store.encodedHeader(answer.revision), ...answer.parts];
     const length = parts.reduce((sum, part) => sum + part.length, 0);
-    if (length <= SHORT_BYTES) return concatBytes(parts);
+    if (length <= this.#store.sizes.joinedListBytes) return concatBytes(parts);
     await call.sendParts(parts, length);
     return new Uint8Array(0);
   }

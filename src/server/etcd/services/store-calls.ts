@@ -12,6 +12,7 @@ import type {
   TxnResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import { checkCommand, checkQuery, growsState } from "../../kv/requests/check.js";
+import type { StoreSizes } from "../../kv/sizes.js";
 import type { ClientCommand, KvAnswer, KvCommand, KvQuery, KvResult } from "../../kv/state/commands.js";
 import { nestedTooDeeply, notForLearners, refused, requestTooLarge, shortOfMemory } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
@@ -41,15 +42,17 @@ export class StoreCalls {
   readonly #memory: MemberMemory;
   readonly proposals: ProposalCounts;
   readonly clock: Clock;
+  readonly sizes: StoreSizes;
 
   constructor(
     replica: KvReplica,
     headers: Headers,
     maxRequestBytes: number,
     memory: MemberMemory,
-    clock: Clock,
+    { clock, sizes }: Pick<StoreCalls, "clock" | "sizes">,
   ) {
     this.clock = clock;
+    this.sizes = sizes;
     this.#replica = replica;
     this.#headers = headers;
     this.#maxRequestBytes = maxRequestBytes;

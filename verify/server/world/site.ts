@@ -1,20 +1,21 @@
 // The machines of one run, with their DNS and their network, and what must hold whatever happens to them.
-import type { Random } from "../../src/base/random.js";
-import type { DiscoverySettings } from "../../src/library/replica/discovery/settings.js";
-import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
-import type { Identity } from "../../src/library/replica/ports.js";
-import { payloadIn } from "../../src/library/wire/frame.js";
+
+import type { Identity } from "../../../src/library/replica/ports.js";
+import { payloadIn } from "../../../src/library/wire/frame.js";
 import {
   decodeAnswer,
   encodeAnswer,
   type Inquiry,
   MAX_ANSWER_BYTES,
   type Reply,
-} from "../../src/library/wire/newcomer.js";
-import { PassingTime } from "../../src/testing/passing-time.js";
-import { SimNetwork, UNWATCHED } from "../../src/testing/virtual/network.js";
-import type { ProcessLife } from "../../src/testing/virtual/process-life.js";
-import { Machine, type Surroundings } from "./machine.js";
+} from "../../../src/library/wire/newcomer.js";
+import { SimNetwork, UNWATCHED } from "../../../src/testing/virtual/network.js";
+import type { ProcessLife } from "../../../src/testing/virtual/process-life.js";
+import type { Dice } from "./dice.js";
+import { Machine, type Observer, type Surroundings } from "./machine.js";
+import type { Hardware } from "./process.js";
+import type { RunLog } from "./run-log.js";
+import { nameOf, type Settings } from "./settings.js";
 
 /** As over TCP. */
 const ANSWER_MS = 2000;
@@ -27,38 +28,59 @@ const SPARE_ADDRESSES = 2;
 export type Dns = "true" | "any" | "split";
 
 export class Site implements Surroundings {
-  readonly random: Random;
-  readonly time = new PassingTime();
+  readonly log: RunLog;
+  readonly dice: Dice;
   readonly network: SimNetwork;
-  readonly settings: DiscoverySettings;
+  readonly settings: Settings;
+  readonly observer: Observer;
   readonly machines: Machine[] = [];
-  readonly #trace: ((line: string) => void) | undefined;
+  readonly listed: string[] = [];
   /** The disk of each replica id that has started. */
   readonly #disks = new Map<number, string>();
   /** Machines on this side of a partition, or of a split DNS. */
-  side: ReadonlySet<Machine> = new Set();
+  side: ReadonlySet<Hardware> = new Set();
   isPartitioned = false;
   dns: Dns = "true";
   /** Chance that an inquiry or its answer is lost, and by how much each is delayed at most. */
   noise = { loss: 0, delayMs: 1 };
   clusterId: string | null = null;
-  violation: string | null = null;
   onPledge: () => void = () => {};
   onRemoved: (machine: Machine) => void = () => {};
   #made = 0;
 
-  constructor(random: Random, settings: DiscoverySettings, trace?: (line: string) => void) {
-    this.random = random;
+  constructor(log: RunLog, dice: Dice, settings: Settings, observer: Observer) {
+    this.log = log;
+    this.dice = dice;
     this.settings = settings;
-    this.#trace = trace;
-    this.network = new SimNetwork(this.time.queue, random, [HIGHEST_ID], UNWATCHED, false);
+    this.observer = observer;
+    this.network = new SimNetwork(log.queue, dice, [HIGHEST_ID], UNWATCHED, false);
   }
 
-  add(): Machine {
-    const machine = new Machine(this, nameOf(this.#made), this.freeAddress());
+  /** `version`: the newest protocol version that its release knows. */
+  add(version: number): Machine {
+    const machine = new Machine(this, nameOf(this.#made), this.freeAddress(), version);
+    if (this.#made < this.settings.size) this.listed.push(machine.address);
     this.#made += 1;
     this.machines.push(machine);
     return machine;
+  }
+
+  get leaders(): Machine[] {
+    return this.machines.filter(({ member }) => member?.replica.leadingBallot);
+  }
+
+  /** Whether every machine votes, nobody else is a member, and all know where the others are. */
+  get isWhole(): boolean {
+    const { machines } = this;
+    if (this.leaders[0]?.member?.replica.reconciler?.isSettled !== true) return false;
+    const wanted = machines.map(
+      ({ name, address, process }) => `${process?.identity?.replica} ${name} ${address} true`,
+    );
+    return machines.every(({ member }) => {
+      const members = member?.replica.isOpen ? member.replica.members() : [];
+      const known = members.map(({ id, name, address, isVoter }) => `${id} ${name} ${address} ${isVoter}`);
+      return known.length === wanted.length && known.every((one) => wanted.includes(one));
+    });
   }
 
   get #addresses(): string[] {
@@ -67,31 +89,31 @@ export class Site implements Surroundings {
 
   freeAddress(): string {
     const free = this.#addresses.filter((address) => !this.machines.some((one) => one.address === address));
-    return free[this.random.below(free.length)]!;
+    return free[this.dice.below(free.length)]!;
   }
 
-  lookUp(asker: Machine): string[] {
-    const { dns, random, side, machines } = this;
+  lookUp(asker: Hardware): string[] {
+    const { dns, dice, side, machines } = this;
     const isUsed = (address: string): boolean => machines.some((one) => one.address === address);
     if (dns === "any")
-      return this.#addresses.filter((address) => random.next() < (isUsed(address) ? 0.5 : 0.05));
+      return this.#addresses.filter((address) => dice.next() < (isUsed(address) ? 0.5 : 0.05));
     const seen = machines.filter((other) => dns === "true" || side.has(other) === side.has(asker));
     return seen.map(({ address }) => address);
   }
 
-  #isCut(a: Machine, b: Machine): boolean {
+  #isCut(a: Hardware, b: Hardware): boolean {
     return this.isPartitioned && this.side.has(a) !== this.side.has(b);
   }
 
-  ask(asker: Machine, life: ProcessLife, address: string, inquiry: Inquiry): Promise<Reply> {
-    const { random, noise } = this;
+  ask(asker: Hardware, life: ProcessLife, address: string, inquiry: Inquiry): Promise<Reply> {
+    const { dice, noise } = this;
     const travel = (to: Pick<ProcessLife, "after">, arrive: () => void): void => {
-      if (random.next() >= noise.loss) to.after(random.next() * noise.delayMs, arrive);
+      if (dice.next() >= noise.loss) to.after(dice.next() * noise.delayMs, arrive);
     };
     return new Promise((resolve) => {
       life.after(ANSWER_MS, () => resolve({ silence: "ETIMEDOUT" }));
       const reply = (answer: Reply) => travel(life, () => resolve(answer));
-      travel(this.time, () => {
+      travel(this.log.time, () => {
         const target = this.machines.find((machine) => machine.address === address);
         if (target === undefined || this.#isCut(asker, target)) return;
         const { process } = target;
@@ -99,7 +121,7 @@ export class Site implements Surroundings {
         process?.life.run(() => {
           const answer = process.port?.onInquiry(inquiry);
           if (answer !== undefined && "place" in answer && answer.place.replica > HIGHEST_ID / 2) {
-            this.violate("progress: members are replaced again and again");
+            this.log.violate("progress: members are replaced again and again");
             return;
           }
           if (answer !== undefined && "card" in answer && answer.card.pledge !== undefined) this.onPledge();
@@ -131,32 +153,14 @@ export class Site implements Surroundings {
     if (hasChanged) this.network.changed();
   }
 
-  onPlaced(machine: Machine, { clusterId, replica, diskId }: Identity): void {
-    this.tell(machine, `runs as replica ${replica} of ${clusterId}`);
+  onPlaced(name: string, { clusterId, replica, diskId }: Identity): void {
+    this.log.tell(name, `runs as replica ${replica} of ${clusterId}`);
     this.clusterId ??= clusterId;
-    if (clusterId !== this.clusterId) this.violate(`oneCluster: ${machine.name} starts a second cluster`);
+    if (clusterId !== this.clusterId) this.log.violate(`oneCluster: ${name} starts a second cluster`);
     if (!this.#disks.has(replica)) this.network.add(replica);
     else if (this.#disks.get(replica) !== diskId)
-      this.violate(`oneDisk: replica ${replica} starts with another disk`);
+      this.log.violate(`oneDisk: replica ${replica} starts with another disk`);
     this.#disks.set(replica, diskId);
     this.rewire();
   }
-
-  onCrashed(machine: Machine, error: Error): void {
-    this.tell(machine, `has stopped: ${error.message}`);
-    if (error instanceof MemberRemoved) this.onRemoved(machine);
-    else this.violate(`staysUp: ${machine.name} has stopped: ${error.message}`);
-  }
-
-  violate(text: string): void {
-    this.violation ??= text;
-  }
-
-  tell({ name, address }: Machine, text: string): void {
-    this.#trace?.(`${this.time.queue.now.toFixed(1).padStart(9)} ${name} ${address} ${text}`);
-  }
-}
-
-export function nameOf(index: number): string {
-  return String.fromCharCode("a".charCodeAt(0) + index);
 }

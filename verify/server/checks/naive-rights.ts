@@ -1,5 +1,5 @@
 // Who may read and write which key, worked out from the executed commands alone, and in the simplest way. Permissions
-// here are for single keys.
+// here are for whole prefixes, and named by them.
 import { latin1OfBytes } from "../../../src/base/latin1.js";
 import type { AccountOrder } from "../../../src/server/kv/state/commands.js";
 import { Permission_Type } from "../../../src/transport/proto/gen/permission.js";
@@ -11,6 +11,10 @@ interface Grant {
   readonly role: string;
   readonly key: string;
   readonly type: Permission_Type;
+}
+
+export function prefixOf(key: string): string {
+  return key.slice(0, 2);
 }
 
 export class NaiveRights {
@@ -42,6 +46,7 @@ export class NaiveRights {
       const enough = grants.filter((grant) => grant.key === asked && grant.type !== other);
       return (
         !isEnabled ||
+        asker === "root" ||
         held.some((one) => one.user === asker && enough.some((grant) => grant.role === one.role))
       );
     });

@@ -1,0 +1,66 @@
+// Bugs in the parts of a member above its replica, which only the simulated server runs.
+import type { Mutant } from "./mutant.js";
+
+const BUGS: readonly Mutant[] = [
+  {
+    name: "M80 buffer",
+    what: "a list's buffer is used again before its last piece has been sent",
+    file: "src/server/etcd/services/lists.ts",
+    find: "await call.sendParts(part === piece",
+    replace: "if (list.isDone) list.recycle(); await call.sendParts(part === piece",
+  },
+  {
+    name: "M81 quota",
+    what: "a put is accepted although the store has reached its quota",
+    file: "src/server/kv/state/cluster-limits.ts",
+    find: "if (this.isFull || this.isRaised(AlarmType.NOSPACE))",
+    replace: "if (this.isRaised(AlarmType.NOSPACE))",
+  },
+  {
+    name: "M81 count",
+    what: "what a compaction frees is not counted",
+    file: "src/server/kv/state/cluster-limits.ts",
+    find: "change.count.compactRevision > state.count.compactRevision",
+    replace: "state.count.compactRevision === NOT_COUNTED",
+  },
+  {
+    name: "M82 young",
+    what: "automatic compaction takes the newest revision in place of the oldest",
+    file: "src/server/member/compaction-schedule.ts",
+    find: "this.#revisions[0] ?? 0",
+    replace: "this.#revisions.at(-1) ?? 0",
+  },
+  {
+    name: "M83 stale",
+    what: "a scheduled backup is saved without catching up first",
+    file: "src/server/backup/scheduled-backups.ts",
+    find: 'await replica.read({ kind: "revision" });',
+    replace: "",
+  },
+  {
+    name: "M84 watch",
+    what: "a watch goes on after its right was revoked",
+    file: "src/server/etcd/services/watch-stream.ts",
+    find: "if (cancelReason === null)",
+    replace: "if (true)",
+  },
+  {
+    name: "M85 timer",
+    what: "a timer of the services outlives an orderly stop",
+    file: "src/server/etcd/api.ts",
+    find: "[sessions, alarms, keeper, leaderLoss]",
+    replace: "[alarms, keeper, leaderLoss]",
+  },
+  {
+    name: "M86 age",
+    what: "a read with maxAgeMs is answered from a state of any age",
+    file: "src/library/replica/replica.ts",
+    find: "if (age >= maxAgeMs)",
+    replace: "if (age === Infinity)",
+  },
+];
+
+export const SERVER_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
+  ...bug,
+  program: "verify/server/main.ts",
+}));

@@ -1,0 +1,316 @@
+// The faults of a run. They stay within what the cluster is meant to survive, or else within what G5 assumes: one disk
+// always survives, and a DNS that lies never hides the cluster from enough empty machines to form another.
+import type { Operator } from "./operator.js";
+import type { Dice } from "./world/dice.js";
+import type { Machine } from "./world/machine.js";
+import type { Dns, Site } from "./world/site.js";
+
+const DNS: readonly Dns[] = ["true", "true", "any", "split", "split"];
+export const FAULTS_MS = 10_000;
+
+export class Faults {
+  readonly #site: Site;
+  readonly #operator: Operator;
+  readonly #dice: Dice;
+  readonly #dns: Dns;
+  /** Whether more disks may be lost than the cluster survives. */
+  readonly #isReckless: boolean;
+  /** Then no disks are lost, since the two together could leave nobody with the state. */
+  readonly #damagesStores: boolean;
+  /** It never loses its disk: nothing could know of a cluster that has lost all. */
+  #kept: Machine;
+  /** Machines without the cluster's data: beyond its first members, and since it was last whole. */
+  #spare = 0;
+  #lost = 0;
+  #damaged = 0;
+  /** Counts the times that the faults have ended. */
+  #healings = 0;
+
+  /** Adds the first machines to the site. */
+  constructor(site: Site, operator: Operator) {
+    const { dice, log } = site;
+    const { size, discovers, replaceAfterMs, witness } = site.settings;
+    this.#site = site;
+    this.#operator = operator;
+    this.#dice = dice;
+    this.#dns = discovers ? dice.pick(DNS) : "true";
+    this.#isReckless = discovers && replaceAfterMs === undefined && dice.chance(0.5);
+    this.#damagesStores = !this.#isReckless && size >= 3 && witness === undefined && dice.chance(0.2);
+    if (discovers && dice.chance(0.6)) this.#spare = dice.below(this.#dns === "true" ? 4 : Math.min(size, 3));
+    for (let i = 0; i < size + this.#spare; i += 1) site.add(site.settings.versions[0]);
+    if (this.#spare >= size) log.reach("twice as many machines start as a cluster needs");
+    this.#kept = site.machines[dice.below(size)]!;
+    this.#takeSides();
+    site.onRemoved = (machine) => this.#onRemoved(machine);
+    log.tell("-", `${site.machines.length} machines, DNS ${this.#dns}, reckless ${this.#isReckless}`);
+  }
+
+  /** Whether so many disks may be gone that the cluster cannot recover. */
+  get mayHaveLostMajority(): boolean {
+    return 2 * this.#lost >= this.#site.settings.size;
+  }
+
+  /** Whether the site is whole, and the operator has nothing left to do. */
+  get isWhole(): boolean {
+    return this.#operator.leaving === null && this.#site.isWhole;
+  }
+
+  /** To be called often. Once the cluster is whole, it can lose disks again. */
+  look(): void {
+    if (!this.isWhole) return;
+    if (this.#lost > 0 && this.#site.settings.discovers)
+      this.#site.log.reach("a member takes the place of its lost disk");
+    [this.#spare, this.#lost, this.#kept] = [0, 0, this.#dice.pick(this.#site.machines)];
+  }
+
+  /** Within `ms`, unless the faults have ended by then. */
+  #later(ms: number, task: () => void): void {
+    const healings = this.#healings;
+    this.#site.log.time.after(this.#dice.next() * ms, () => healings === this.#healings && task());
+  }
+
+  /** The machines start in any order, and some faults aim at the moment of the first pledge. */
+  startMachines(): void {
+    const [site, dice] = [this.#site, this.#dice];
+    if (dice.chance(0.3)) this.#partition(6000);
+    for (const machine of site.machines)
+      this.#later(dice.chance(0.1) ? 8000 : 1500, () => this.#start(machine));
+    site.onPledge = () => {
+      site.onPledge = () => {};
+      for (let i = dice.below(4); i > 0; i -= 1) this.#later(dice.pick([50, 600]), () => this.#loss());
+    };
+  }
+
+  /** Plans the faults of the next `FAULTS_MS`. */
+  begin(): void {
+    const [site, dice] = [this.#site, this.#dice];
+    site.dns = this.#dns;
+    if (dice.chance(0.4)) site.noise = { loss: 0.02, delayMs: 300 };
+    // These need a cluster that is whole, and so would be rare.
+    if (this.isWhole) this.#abandon(dice.pick(site.machines));
+    if (this.isWhole && dice.chance(0.5)) this.#wipeMost();
+    if (this.isWhole && dice.chance(0.5)) this.#changeMembers();
+    for (let i = dice.below(7); i > 0; i -= 1) this.#later(FAULTS_MS, () => this.#loss());
+    for (let i = dice.below(5); i > 0; i -= 1) this.#later(FAULTS_MS, () => this.#trouble());
+  }
+
+  end(): void {
+    const site = this.#site;
+    this.#healings += 1;
+    site.onPledge = () => {};
+    Object.assign(site, { dns: "true", isPartitioned: false, noise: { loss: 0, delayMs: 1 } });
+    for (const machine of site.machines) this.#relieve(machine);
+    site.rewire();
+  }
+
+  /** To be called often after `end`. Starts what is down, and upgrades one machine after the other. */
+  supervise(): void {
+    const { machines, settings } = this.#site;
+    for (const machine of machines) this.#start(machine);
+    const old = machines.find(({ version, process }) => process !== null && version < settings.versions[1]);
+    // One that came too late is refused until it is upgraded.
+    const isRefused = machines.some(({ member }) => member?.replica.roster?.version === settings.versions[1]);
+    if (old === undefined || !(this.isWhole || isRefused)) return;
+    old.process!.askToStop("an upgrade");
+    old.version = settings.versions[1];
+    if (machines.length > 2 && !isRefused) this.#site.log.reach("a cluster is upgraded while it serves");
+  }
+
+  #start(machine: Machine): void {
+    if (
+      !this.#site.machines.includes(machine) ||
+      this.#operator.waiting.has(machine) ||
+      machine.process !== null
+    )
+      return;
+    if (this.#dice.chance(0.3)) machine.version = this.#site.settings.versions[1];
+    machine.start();
+  }
+
+  /** Of a process, a disk, an address or links. */
+  #loss(): void {
+    const machine = this.#dice.pick(this.#site.machines);
+    this.#dice.pick([
+      () => this.#restart(machine),
+      () => this.#restart(machine),
+      () => this.#wipe(machine),
+      () => this.#wipe(machine),
+      () => this.#wipeMost(),
+      () => this.#moveAll(),
+      () => this.#partition(4000),
+      () => this.#pause(machine),
+      () => this.#abandon(machine),
+      () => this.#takeSides(),
+    ])();
+  }
+
+  /** Of a member that serves, and often of the leader. */
+  #trouble(): void {
+    const [site, dice] = [this.#site, this.#dice];
+    const machine = (dice.chance(0.5) ? site.leaders[0] : undefined) ?? dice.pick(site.machines);
+    if (!machine.process?.identity) return;
+    dice.pick([
+      () => this.#stopInOrder(machine),
+      () => this.#stopInOrder(machine),
+      () => this.#restart(machine),
+      () => this.#isolate(machine),
+      () => this.#isolate(machine),
+      () => this.#pause(machine),
+      () => this.#fillDisk(machine),
+      () => this.#fillMemory(machine),
+      () => this.#damageStore(machine),
+      () => this.#changeMembers(),
+    ])();
+  }
+
+  #restart(machine: Machine, moves = this.#dice.chance(0.5)): void {
+    machine.stop(this.#dice.chance(0.5));
+    if (moves && this.#site.settings.discovers) machine.address = this.#site.freeAddress();
+    this.#later(this.#dice.pick([20, 2500]), () => this.#start(machine));
+  }
+
+  #stopInOrder(machine: Machine): void {
+    const process = machine.process!;
+    if (process.member!.replica.leadingBallot !== 0) this.#site.log.reach("a leader stops in order");
+    machine.tell("* is asked to stop");
+    process.life.run(() => process.askToStop("SIGTERM"));
+    for (const ms of [500, 3000, 6000]) this.#later(ms, () => this.#start(machine));
+  }
+
+  #moveAll(): void {
+    const site = this.#site;
+    if (this.isWhole && site.settings.discovers) site.log.reach("all addresses change at once");
+    for (const machine of site.machines) machine.stop(false);
+    for (const machine of site.machines) this.#restart(machine, true);
+  }
+
+  #takeSides(): void {
+    this.#site.side = new Set(this.#site.machines.filter(() => this.#dice.chance(0.5)));
+    this.#site.rewire();
+  }
+
+  #partition(ms: number): void {
+    const site = this.#site;
+    site.log.tell("-", "the network is partitioned");
+    site.isPartitioned = true;
+    this.#takeSides();
+    this.#later(ms, () => {
+      site.isPartitioned = false;
+      site.rewire();
+    });
+  }
+
+  #isolate(machine: Machine): void {
+    this.#partition(6000);
+    machine.tell("* is cut off");
+    this.#site.side = new Set([machine]);
+    this.#site.rewire();
+  }
+
+  #pause(machine: Machine): void {
+    const { process } = machine;
+    if (process === null || process.life.isPaused) return;
+    machine.tell("* is paused");
+    process.life.isPaused = true;
+    this.#site.log.time.after(this.#dice.next() * 3000, () => process.life.resume());
+  }
+
+  #fillDisk(machine: Machine): void {
+    const { memory } = machine.disk;
+    machine.tell("* has a full disk");
+    memory.quota = memory.used + this.#dice.below(4096);
+    machine.medium.isFull = this.#dice.chance(0.5);
+    this.#later(4000, () => {
+      if (machine.member?.replica.status().isOutOfSpace) this.#site.log.reach("a member has a full disk");
+      this.#relieve(machine);
+    });
+  }
+
+  #fillMemory(machine: Machine): void {
+    machine.process!.isShortOfMemory = true;
+    this.#later(3000, () => this.#relieve(machine));
+  }
+
+  #relieve({ disk, medium, process }: Machine): void {
+    disk.memory.quota = Number.POSITIVE_INFINITY;
+    medium.isFull = false;
+    if (process !== null) process.isShortOfMemory = false;
+  }
+
+  /** Once in a run. Clients find the damage, at the latest when they compare the members' histories. */
+  #damageStore(machine: Machine): void {
+    const row = machine.medium.records.rows.findLast(({ sealed }) => sealed !== undefined);
+    if (!this.#damagesStores || this.#damaged > 0 || row === undefined || !this.isWhole) return;
+    this.#damaged += 1;
+    machine.tell(`* has a damaged record of revision ${row.main}`);
+    machine.medium.damage(row.main, row.sub);
+  }
+
+  get #mayLose(): boolean {
+    const { size, discovers } = this.#site.settings;
+    const mayFormAnother = this.#site.dns !== "true" && this.#spare + this.#lost + 1 >= size;
+    if (mayFormAnother || this.#damagesStores || !(discovers || this.isWhole)) return false;
+    return this.#isReckless || 2 * (this.#lost + 1) < size;
+  }
+
+  #wipe(machine: Machine): void {
+    const { log, clusterId, settings } = this.#site;
+    if (machine === this.#kept || machine === this.#operator.leaving?.machine || !this.#mayLose) return;
+    this.#lost += 1;
+    if (clusterId === null) log.reach("a disk is lost while the cluster forms");
+    else if (this.#lost === settings.size) log.reach("as many disks are lost as a new cluster needs");
+    if (!settings.discovers) this.#operator.admit(machine, machine.process!.identity!.replica);
+    machine.wipe();
+    this.#restart(machine);
+  }
+
+  /** Meanwhile, the last one with data is down or cut off. */
+  #wipeMost(): void {
+    const site = this.#site;
+    if (!this.#isReckless) return;
+    for (const machine of site.machines) this.#wipe(machine);
+    site.side = new Set([this.#kept]);
+    site.isPartitioned = this.#dice.chance(0.5);
+    if (!site.isPartitioned) this.#kept.stop(false);
+    site.rewire();
+  }
+
+  /** The machine is gone for good, and one with another name comes. */
+  #abandon(machine: Machine): void {
+    const site = this.#site;
+    const { replaceAfterMs, witness, versions } = site.settings;
+    const mayGo = replaceAfterMs !== undefined && machine !== this.#kept && this.#mayLose;
+    if (!mayGo || !this.isWhole) return;
+    this.#lost += 1;
+    machine.tell(`* is gone for good${machine.name === witness ? ", and was the witness" : ""}`);
+    machine.stop(false);
+    site.machines.splice(site.machines.indexOf(machine), 1);
+    const successor = site.add(versions[1]);
+    this.#later(2 * replaceAfterMs, () => this.#start(successor));
+    site.log.reach("a member that stays away is replaced");
+  }
+
+  /** The operator removes a member beyond the size, or adds one. */
+  #changeMembers(): void {
+    const site = this.#site;
+    const { size, discovers, replaceAfterMs, witness, versions } = site.settings;
+    if (!this.isWhole || replaceAfterMs !== undefined || this.#isReckless) return;
+    const removable = site.machines.filter((one) => one !== this.#kept && one.name !== witness);
+    if (site.machines.length > size && removable.length > 0)
+      this.#operator.remove(this.#dice.pick(removable));
+    else if (!discovers) this.#operator.admit(site.add(versions[1]));
+  }
+
+  #onRemoved(machine: Machine): void {
+    const site = this.#site;
+    if (machine === this.#operator.leaving?.machine) {
+      this.#operator.retire(machine);
+      return;
+    }
+    if (site.settings.replaceAfterMs === undefined)
+      site.log.violate(`staysMember: ${machine.name} was removed, although it has its disk`);
+    this.#spare += 1;
+    machine.wipe();
+    machine.start();
+  }
+}

@@ -1,0 +1,133 @@
+// One seeded run of the simulated server. A cluster with drawn features forms and serves clients under faults, twice.
+// After each period all machines must be voters of one cluster that works; or, if too many disks were lost for that,
+// those without a place must say what to do.
+import { Backups } from "./checks/backups.js";
+import { Truth } from "./checks/truth.js";
+import type { Ground } from "./clients/ground.js";
+import { Workload } from "./clients/workload.js";
+import { FAULTS_MS, Faults } from "./faults.js";
+import { checkHealed } from "./healed.js";
+import { Operator } from "./operator.js";
+import type { Situation } from "./situations.js";
+import { Dice } from "./world/dice.js";
+import { RunLog } from "./world/run-log.js";
+import { drawSettings } from "./world/settings.js";
+import { Site } from "./world/site.js";
+
+const STEP_MS = 100;
+const HEALING_MS = 60_000;
+/** How long a cluster without a majority must stay as it is. */
+const WAITING_MS = 8000;
+const ADVICE = /start (?:the others|them) with empty data directories/;
+
+export interface Outcome {
+  readonly violation: string | null;
+  readonly reached: readonly Situation[];
+}
+
+export async function runServer(seed: number, trace?: (line: string) => void): Promise<Outcome> {
+  const log = new RunLog(trace);
+  await log.play(() => new Run(log, new Dice(seed)).play());
+  return { violation: log.violation, reached: [...log.reached] };
+}
+
+class Run {
+  readonly #site: Site;
+  readonly #ground: Ground;
+  readonly #workload: Workload;
+  readonly #faults: Faults;
+
+  constructor(log: RunLog, dice: Dice) {
+    const settings = drawSettings(dice);
+    log.tell("-", JSON.stringify(settings));
+    const truth = new Truth(log, settings);
+    const backups = new Backups(log, truth);
+    const site = new Site(log, dice, settings, {
+      follow: (name, store) => truth.follow(name, store),
+      backupDirectory: (life) => backups.directory(life),
+    });
+    this.#site = site;
+    this.#ground = { site, truth, backups };
+    this.#workload = new Workload(this.#ground);
+    this.#faults = new Faults(site, new Operator(site, this.#workload.root));
+  }
+
+  async play(): Promise<void> {
+    const { log, settings } = this.#site;
+    this.#faults.startMachines();
+    for (let period = 0; period < 2; period += 1) {
+      this.#workload.isOn = true;
+      this.#faults.begin();
+      await this.#watch(FAULTS_MS, () => false);
+      if (!(await this.#heal())) return;
+      this.#workload.isOn = false;
+      await checkHealed(this.#ground, this.#workload);
+    }
+    log.reach(
+      settings.discovers
+        ? "a discovered cluster is whole in the end"
+        : "a cluster of listed members is whole in the end",
+    );
+    if (settings.witness !== undefined) log.reach("a cluster with a witness is whole in the end");
+  }
+
+  /** Lets time pass until `isDone`, or for `ms`. Resolves with whether it is done. */
+  async #watch(ms: number, isDone: () => boolean): Promise<boolean> {
+    const site = this.#site;
+    const { log } = site;
+    for (const end = log.now + ms; log.now < end; ) {
+      await log.sleep(STEP_MS);
+      if (site.leaders.some(({ member }) => member!.replica.voters.length < site.settings.size))
+        log.violate("keepsSize: the cluster has fewer voters than its size");
+      this.#faults.look();
+      if (isDone()) return true;
+    }
+    return false;
+  }
+
+  /** Resolves with whether the cluster is whole. */
+  async #heal(): Promise<boolean> {
+    const [site, faults] = [this.#site, this.#faults];
+    const { log } = site;
+    log.tell("-", "the faults end");
+    faults.end();
+    const mayBeLost = faults.mayHaveLostMajority;
+    const isUpgraded = (): boolean =>
+      site.machines.every(({ member }) => member?.replica.roster?.version === site.settings.versions[1]);
+    let waitedMs = 0;
+    let before: string | null = null;
+    const isDone = await this.#watch(HEALING_MS, () => {
+      faults.supervise();
+      const states = mayBeLost && site.leaders.length === 0 ? String(this.#states) : null;
+      waitedMs = states !== null && states === before ? waitedMs + STEP_MS : 0;
+      before = states;
+      return (faults.isWhole && isUpgraded()) || waitedMs >= WAITING_MS;
+    });
+    if (!isDone) log.violate(`progress: the cluster is not whole: ${this.#states.join("; ")}`);
+    else if (waitedMs >= WAITING_MS) this.#checkAdvice();
+    return isDone && waitedMs < WAITING_MS;
+  }
+
+  get #states(): string[] {
+    return this.#site.machines.map(({ name, process, member }) => {
+      if (member === undefined) return `${name}: down`;
+      const { replica } = member;
+      const members = replica
+        .members()
+        .map((one) => `${one.id}${one.name}${one.isVoter ? "" : "?"}@${one.address}`);
+      const led = `led by ${replica.leader} in version ${replica.roster?.version}, with ${members.join(" ")}`;
+      return `${name}: ${process!.identity ? led : replica.notReady().message}`;
+    });
+  }
+
+  #checkAdvice(): void {
+    const { log, machines } = this.#site;
+    log.reach("a majority is lost, and the others wait");
+    const states = this.#states;
+    const waiting = states.filter((_, i) => !machines[i]!.process!.identity);
+    const isFormed = waiting.length < states.length;
+    const isAdvised = (state: string): boolean => ADVICE.test(state);
+    if (!(isFormed ? waiting.every(isAdvised) : waiting.some(isAdvised)))
+      log.violate(`advice: members wait without saying what to do: ${states.join("; ")}`);
+  }
+}

@@ -1,0 +1,61 @@
+// What a campaign of the simulated server must have seen at least once, by the feature that it shows at work.
+// docs/internals/verification.md has a row for each feature.
+
+export const SITUATIONS = {
+  discovery: [
+    "a discovered cluster is whole in the end",
+    "a disk is lost while the cluster forms",
+    "a member takes the place of its lost disk",
+    "a member that stays away is replaced",
+    "a majority is lost, and the others wait",
+    "all addresses change at once",
+    "as many disks are lost as a new cluster needs",
+    "twice as many machines start as a cluster needs",
+  ],
+  "changes of members": [
+    "a cluster of listed members is whole in the end",
+    "an operator replaces a member",
+    "an operator promotes a learner",
+    "an operator removes a member",
+  ],
+  witnesses: ["a cluster with a witness is whole in the end"],
+  upgrades: ["a cluster is upgraded while it serves", "a call is refused until all members are upgraded"],
+  "users and rights": [
+    "a write is allowed to a user",
+    "a write is denied",
+    "a read is allowed to a user",
+    "a read is denied",
+    "a watch ends with its right",
+    "a user logs in again",
+    "a certificate names a user",
+  ],
+  quota: ["a write is refused by the quota", "a full store takes writes again", "the live bytes are counted"],
+  "limits of users": ["a user has too many leases"],
+  "scheduled backups": ["a scheduled backup is restored", "a client's backup is restored"],
+  "automatic compaction": [
+    "the history is compacted automatically",
+    "a read of a compacted revision is refused",
+  ],
+  "streamed lists": [
+    "a slow client reads a list in several pieces",
+    "a list goes on after its revision is compacted",
+    "a stream of several messages is read",
+  ],
+  "deletes of ranges": ["a range of keys is deleted", "a command pauses"],
+  watches: [
+    "a watch resumes at another member",
+    "a watch ends at a compaction",
+    "a watch reports its progress",
+  ],
+  "leases and locks": ["a lease is renewed", "a lease expires", "a lease is revoked", "a lock is taken"],
+  sessions: ["a write is repeated in its session"],
+  priorities: ["the member with the highest priority takes over"],
+  "leader leases": ["a read is answered while the leader has a lease"],
+  "`maxAgeMs`": ["a read with maxAgeMs is behind"],
+  "orderly stops": ["a member stops in order", "a leader stops in order"],
+  "snapshots between members": ["a member installs a snapshot"],
+  "repair of a store": ["a member restarts to rebuild its store"],
+  "full disks and memory": ["a member has a full disk", "a write is refused for lack of memory"],
+} as const;
+
+export type Situation = (typeof SITUATIONS)[keyof typeof SITUATIONS][number];

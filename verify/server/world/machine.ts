@@ -1,0 +1,202 @@
+// A machine that runs the member that we ship, one process after the other. Its disk and store outlive the process, and
+// its address can change between starts.
+import { StateCorrupt } from "../../../src/library/machine/machine.js";
+import { Unavailable } from "../../../src/library/replica/calls/errors.js";
+import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
+import type { Logger } from "../../../src/library/replica/status.js";
+import { MemoryMedium } from "../../../src/server/kv/records/memory-record-store.js";
+import { Member, type MemberPlan } from "../../../src/server/member/member.js";
+import { keepRunning } from "../../../src/server/member/restarts.js";
+import { SimDisk } from "../../sim/world/disk.js";
+import { drawReplicaSizes, drawSegmentBytes } from "../../sizes.js";
+import { type HostSite, Process } from "./process.js";
+import { nameOf } from "./settings.js";
+
+export type { Observer } from "./process.js";
+
+/** After an orderly stop, how long timers may keep the process from ending. */
+const EXIT_MS = 3000;
+const USER_LIMITS = { "max-requests-per-user": 4, "max-leases-per-user": 2, "max-watches-per-user": 1 };
+/** The simulated network does not look at it, but discovery requires it. */
+const TLS = { cert: "unused", key: "unused", ca: "unused" };
+
+/** What a machine needs of the others, and tells them. */
+export interface Surroundings extends HostSite {
+  readonly machines: readonly Machine[];
+  /** The addresses of the first members, if they are listed. */
+  readonly listed: readonly string[];
+  onRemoved(machine: Machine): void;
+}
+
+export class Machine {
+  readonly name: string;
+  readonly #site: Surroundings;
+  address: string;
+  disk!: SimDisk;
+  medium!: MemoryMedium;
+  /** The newest protocol version that its release knows. */
+  version: number;
+  readonly priority: number;
+  /** It asks the others for its place, which an operator has reserved. */
+  joins = false;
+  /** Null while it is down. */
+  process: Process | null = null;
+
+  constructor(site: Surroundings, name: string, address: string, version: number) {
+    this.#site = site;
+    this.name = name;
+    this.address = address;
+    this.version = version;
+    this.priority = site.settings.hasPriorities ? site.dice.below(4) : 0;
+    this.#newDisk();
+  }
+
+  /** Undefined while it is down. */
+  get member(): Member | undefined {
+    return this.process?.member;
+  }
+
+  #newDisk(): void {
+    const { dice, log } = this.#site;
+    this.disk = new SimDisk(dice, () => {}, log.queue);
+    // On a slow disk, crashes often fall between the steps of a pledge.
+    this.disk.manners.slowness = dice.chance(0.3) ? 8 : 0.2;
+    this.medium = new MemoryMedium();
+  }
+
+  tell(text: string): void {
+    this.#site.log.tell(`${this.name} ${this.address}`, text);
+  }
+
+  start(): void {
+    if (this.process !== null) return;
+    const { log } = this.#site;
+    const process = new Process(this.#site, this);
+    const { life, stopAsked: stop } = process;
+    const [plan, logger] = [this.#plan(), this.#logger()];
+    const never = (what: string) => (): never => {
+      throw new Error(`${this.name} ${what}`);
+    };
+    this.process = process;
+    this.tell(`* starts with protocol version ${this.version}`);
+    keepRunning({
+      ...{ clock: life, logger, stop },
+      start: async () => {
+        if (process.member !== undefined) log.reach("a member restarts to rebuild its store");
+        process.member = new Member(plan, process.host(), logger);
+        return (await process.member.start(stop)) ? process.member : null;
+      },
+      onReady: () => this.tell("is ready"),
+      onStuck: () => log.violate(`stopsInTime: ${this.name} does not finish its shutdown`),
+      // The operator starts a listed member without its disk only once it is replaced.
+      mayHaveLostDisk: async () => false,
+      untilReplaced: never("waits to be replaced"),
+      joinNext: never("has lost its disk unnoticed"),
+      outlastOusting: never("is ousted"),
+    }).then(
+      () => this.#exit(process, EXIT_MS),
+      (error: Error) => this.#onFailed(process, error),
+    );
+  }
+
+  #plan(): MemberPlan {
+    const { settings, dice } = this.#site;
+    const { quotaBytes, backupMs, retentionMs, leaderLeaseMs } = settings;
+    const segmentBytes = drawSegmentBytes(dice);
+    return {
+      ...{ name: this.name, dataDir: this.name, peerPlaces: this.address, members: () => [] },
+      ...{ electionMs: 500, maxRequestBytes: 1 << 20, watchProgressMs: 700 },
+      replica: {
+        ...{
+          ...this.#place(),
+          token: "sim",
+          tls: TLS,
+          heartbeatMs: 100,
+          peerUrls: [`http://${this.address}`],
+        },
+        priority: this.priority,
+        leaderLease: leaderLeaseMs === 0 ? undefined : { ms: leaderLeaseMs },
+      },
+      ownOptions: {
+        ...{ segmentBytes, tailBytes: segmentBytes, snapshotBytes: 2048 },
+        ...{ sizes: drawReplicaSizes(dice), knownVersion: this.version },
+      },
+      auth: () => ({ hasCertificateUsers: true, tokenTtlMs: 5000 }),
+      hasLeaseCheckpoints: dice.chance(0.5),
+      limitFlags: {
+        ...(quotaBytes > 0 &&
+          dice.chance(0.8) && { "quota-backend-bytes": quotaBytes + dice.below(2) * 1000 }),
+        ...(settings.hasUserLimits && USER_LIMITS),
+      },
+      compaction: retentionMs === 0 ? null : { mode: "periodic", periodMs: retentionMs },
+      backups: backupMs === 0 ? null : { directory: "backups", intervalMs: backupMs, keep: 1 },
+    };
+  }
+
+  #place(): MemberPlan["replica"] {
+    const { settings, listed, machines } = this.#site;
+    const { size, witness, replaceAfterMs } = settings;
+    const { name, address } = this;
+    if (settings.discovers)
+      return { name, address, discover: { hosts: ["site:1"], size, witness, replaceAfterMs } };
+    const others = machines.filter((other) => other !== this).map((other) => other.address);
+    if (this.joins) return { name, address, join: others.length > 0 ? others : listed };
+    const names = listed.map((_, i) => nameOf(i));
+    const byId = (texts: readonly string[]) => Object.fromEntries(texts.map((text, i) => [i + 1, text]));
+    return {
+      ...{ id: names.indexOf(name) + 1, members: byId(listed), names: byId(names) },
+      witness: witness === undefined ? undefined : names.indexOf(witness) + 1,
+    };
+  }
+
+  #logger(): Logger {
+    return {
+      info: (_, text) => this.tell(text),
+      warn: (_, text) => this.tell(`warns: ${text}`),
+      error: ({ error }: { error?: Error }, text) => {
+        // A damaged store is logged as an error, and repaired.
+        if (!(error instanceof StateCorrupt))
+          this.#site.log.violate(`staysUp: ${this.name}: ${text}: ${error?.stack}`);
+      },
+    };
+  }
+
+  /** The process ends when no timer is left. */
+  #exit(process: Process, leftMs: number): void {
+    const { log } = this.#site;
+    if (this.process !== process) return;
+    if (process.life.timers.size === 0) {
+      log.reach("a member stops in order");
+      this.stop(false);
+    } else if (leftMs < 0)
+      log.violate(`stopsInTime: ${this.name} leaves a timer: ${[...process.life.timers.values()]}`);
+    else process.life.after(50, () => this.#exit(process, leftMs - 50));
+  }
+
+  #onFailed(process: Process, error: Error): void {
+    if (this.process !== process) return;
+    this.tell(`has stopped: ${error.message}`);
+    this.stop(false);
+    const cause = (error.cause ?? error) as Error;
+    if (cause instanceof MemberRemoved) this.#site.onRemoved(this);
+    // Nobody has told it its place in time. It is started again like any other machine.
+    else if (!(this.joins && error instanceof Unavailable))
+      this.#site.log.violate(`staysUp: ${this.name} has stopped: ${cause.stack}`);
+  }
+
+  stop(losesPower: boolean): void {
+    const { process } = this;
+    if (process === null) return;
+    this.tell(losesPower ? "* loses its power" : "* ends");
+    this.process = null;
+    process.end();
+    this.disk.end(losesPower, true);
+  }
+
+  wipe(): void {
+    this.stop(false);
+    this.tell("* loses its disk");
+    this.#newDisk();
+    this.version = this.#site.settings.versions[1];
+  }
+}

@@ -1,0 +1,238 @@
+// One process of a machine: the simulated clock, disk and network that its member gets as its host.
+
+import { hostPortText } from "../../../src/base/host-port.js";
+import { sleep } from "../../../src/base/wait.js";
+import type { Platform } from "../../../src/library/node/platform.js";
+import type { PortHandlers } from "../../../src/library/replica/discovery/settings.js";
+import type { Identity, Network } from "../../../src/library/replica/ports.js";
+import { WitnessMachine } from "../../../src/library/replica/state/witness-machine.js";
+import type { Inquiry, Reply } from "../../../src/library/wire/newcomer.js";
+import type { Directory } from "../../../src/server/backup/scheduled-backups.js";
+import type { EtcdApi } from "../../../src/server/etcd/api.js";
+import { KvMachine } from "../../../src/server/kv/machine.js";
+import { MemoryMedium, MemoryRecordStore } from "../../../src/server/kv/records/memory-record-store.js";
+import type { MemberHost } from "../../../src/server/member/host.js";
+import type { Member } from "../../../src/server/member/member.js";
+import type { Task } from "../../../src/testing/virtual/event-queue.js";
+import type { SimNetwork } from "../../../src/testing/virtual/network.js";
+import { ProcessLife } from "../../../src/testing/virtual/process-life.js";
+import type { SimDisk } from "../../sim/world/disk.js";
+import { drawStoreSizes } from "../../sizes.js";
+import { Dice } from "./dice.js";
+import type { RunLog } from "./run-log.js";
+import type { Settings } from "./settings.js";
+
+/** Clocks run faster or slower by up to this much, and show times of day that are up to `SKEW_MS` apart. */
+export const DRIFT = 0.02;
+const SKEW_MS = 500;
+/** How long calls in flight may take after the client port has closed. */
+const DRAIN_MS = 1000;
+const MEMORY_LIMIT = 1 << 30;
+
+/** What judges the members from inside. */
+export interface Observer {
+  /** Is given each store when it is opened. */
+  follow(name: string, store: KvMachine): void;
+  backupDirectory(life: ProcessLife): Directory;
+}
+
+/** What a process needs of its machine. */
+export interface Hardware {
+  readonly name: string;
+  readonly address: string;
+  readonly disk: SimDisk;
+  medium: MemoryMedium;
+}
+
+export interface HostSite {
+  readonly dice: Dice;
+  readonly log: RunLog;
+  readonly network: SimNetwork;
+  readonly settings: Settings;
+  readonly observer: Observer;
+  lookUp(asker: Hardware): string[];
+  ask(asker: Hardware, life: ProcessLife, address: string, inquiry: Inquiry): Promise<Reply>;
+  rewire(): void;
+  onPlaced(name: string, identity: Identity): void;
+}
+
+/** Knows its timers, because any of them would keep a real process from ending. */
+class CountingLife extends ProcessLife {
+  readonly timers = new Map<unknown, () => void>();
+
+  override at(at: number, task: () => void): Task {
+    const timer = super.at(at, () => {
+      this.timers.delete(timer);
+      task();
+    });
+    this.timers.set(timer, task);
+    return timer;
+  }
+
+  override cancel(handle: unknown): void {
+    this.timers.delete(handle);
+    super.cancel(handle);
+  }
+}
+
+export class Process {
+  readonly life: CountingLife;
+  readonly #site: HostSite;
+  readonly #machine: Hardware;
+  readonly stopAsked: Promise<string>;
+  /** Like SIGTERM. */
+  askToStop!: (why: string) => void;
+  member: Member | undefined;
+  /** Null while nothing listens at its client port. */
+  api: EtcdApi | null = null;
+  /** For each call in flight, what breaks its connection. */
+  readonly calls = new Set<() => void>();
+  /** Null while nothing listens at its peer port. */
+  port: PortHandlers | null = null;
+  /** Null until it has a place. */
+  identity: Identity | null = null;
+  /** Where it tries to reach the others. */
+  peers: ReadonlyMap<number, string> = new Map();
+  isShortOfMemory = false;
+  #records: MemoryRecordStore | null = null;
+
+  constructor(site: HostSite, machine: Hardware) {
+    const { dice, log } = site;
+    this.#site = site;
+    this.#machine = machine;
+    const rate = 1 + DRIFT * (2 * dice.next() - 1);
+    this.life = new CountingLife(
+      log.queue,
+      new Dice(dice.below(2 ** 32)),
+      rate,
+      log.now + dice.below(SKEW_MS),
+    );
+    this.stopAsked = new Promise((resolve) => {
+      this.askToStop = resolve;
+    });
+  }
+
+  /** None of its tasks runs any more, and its connections close. */
+  end(): void {
+    this.life.die();
+    this.#records?.crash();
+    if (this.identity !== null) this.#site.network.gone(this.identity.replica);
+    this.#disconnect();
+  }
+
+  #disconnect(): void {
+    this.api = null;
+    for (const disconnect of [...this.calls]) disconnect();
+  }
+
+  host(): MemberHost {
+    const { life } = this;
+    const { dice, observer } = this.#site;
+    const inTime = <T>(result: T): Promise<T> => sleep(life, 5 * dice.next()).then(() => result);
+    return {
+      platform: this.#platform(),
+      // bcrypt itself would take real time, in other threads.
+      passwords: {
+        atOnce: 1,
+        hash: (password) => inTime(`$2b$04$${dice.hex(11)}${password.padEnd(31, ".")}`),
+        matches: (password, hash) => inTime(hash.slice(-31) === password.padEnd(31, ".")),
+      },
+      memory: {
+        limit: MEMORY_LIMIT,
+        used: () => (this.isShortOfMemory ? MEMORY_LIMIT : 0),
+        heap: () => ({ used: 0, limit: MEMORY_LIMIT }),
+        collect: () => {},
+      },
+      openStore: () => this.#openStore(),
+      storeRoom: async () => ({ usedBytes: this.#machine.medium.records.bytes, freeBytes: 1 << 30 }),
+      storeBytesOnDisk: async () => this.#machine.medium.records.bytes,
+      backupDirectory: () => observer.backupDirectory(life),
+      listen: async (api) => {
+        this.api = api;
+        return { addresses: [this.#machine.address], close: () => this.#closePort(api) };
+      },
+    };
+  }
+
+  async #closePort(api: EtcdApi): Promise<void> {
+    this.api = null;
+    api.close();
+    for (let ms = 0; ms < DRAIN_MS && this.calls.size > 0; ms += 10) await sleep(this.life, 10);
+    this.#disconnect();
+  }
+
+  async #openStore(): Promise<KvMachine> {
+    const { dice, observer } = this.#site;
+    const machine = this.#machine;
+    if (machine.medium.condemned !== null) machine.medium = new MemoryMedium();
+    const turn = (): Promise<void> => new Promise((resolve) => this.life.after(0.1, () => resolve()));
+    this.#records = new MemoryRecordStore(machine.medium, turn);
+    const store = await KvMachine.open(this.#records, drawStoreSizes(dice));
+    observer.follow(machine.name, store);
+    return store;
+  }
+
+  #platform(): Platform {
+    const [site, machine, life] = [this.#site, this.#machine, this.life];
+    const randomHex = site.dice.hex;
+    const ask = (addresses: readonly string[], inquiry: Inquiry): Promise<Reply[]> =>
+      Promise.all(addresses.map((address) => site.ask(machine, life, address, inquiry)));
+    return {
+      ...{ clock: life, randomHex, askMembers: ask },
+      network: ({ members }) => {
+        this.peers = new Map([...members].map(([id, place]) => [id, hostPortText(place)]));
+        return { ...this.#network(), measured: [] };
+      },
+      discovery: ({ report }) => ({
+        ...{ clock: life, randomHex, ask, report },
+        ownAddress: async () => machine.address,
+        lookUp: async () => site.lookUp(machine),
+        listen: async (handlers) => {
+          this.port = handlers;
+          return async () => {
+            this.port = null;
+          };
+        },
+      }),
+      storage:
+        ({ machine: source, dataDir }) =>
+        async (prepare) => {
+          const disk = machine.disk.view(life);
+          const { isWitness } = await prepare(disk);
+          const state = isWitness
+            ? new WitnessMachine()
+            : typeof source === "function"
+              ? await source(dataDir, () => {})
+              : source;
+          return { disk, machine: state, release: async () => {} };
+        },
+    };
+  }
+
+  /** The simulated network knows replicas by id, so the site opens a wire only if one side has the other's address. */
+  #network(): Network {
+    const site = this.#site;
+    let port: Network | null = null;
+    return {
+      start: async (identity, handlers) => {
+        if (!this.life.isAlive) return;
+        this.identity = identity;
+        this.port = { onInquiry: (inquiry) => handlers.onInquiry(inquiry), onCaller: () => {} };
+        site.onPlaced(this.#machine.name, identity);
+        port = site.network.port(identity.replica, this.life);
+        await port.start(identity, handlers);
+        port.setPeers(this.peers);
+      },
+      send: (to, message) => port?.send(to, message),
+      setPeers: (peers) => {
+        this.peers = peers;
+        site.rewire();
+        port?.setPeers(peers);
+      },
+      close: async () => {
+        await port?.close();
+        [this.identity, this.port] = [null, null];
+      },
+    };
+  }
+}

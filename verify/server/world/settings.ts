@@ -1,0 +1,48 @@
+// The settings of a run's cluster. Each feature is drawn on its own, so that every combination comes up.
+import { PROTOCOL_VERSION } from "../../../src/base/protocol-versions.js";
+import type { Dice } from "./dice.js";
+
+const SIZES = [1, 2, 3, 3, 3, 3, 5];
+
+export interface Settings {
+  /** How many members form the cluster. */
+  readonly size: number;
+  /** Otherwise the first members are listed, and an operator adds later ones. */
+  readonly discovers: boolean;
+  readonly replaceAfterMs: number | undefined;
+  readonly witness: string | undefined;
+  /** The protocol versions that machines know before and after they are upgraded. */
+  readonly versions: readonly [number, number];
+  readonly hasUsers: boolean;
+  readonly hasUserLimits: boolean;
+  /** 0 turns these off. */
+  readonly quotaBytes: number;
+  readonly backupMs: number;
+  readonly retentionMs: number;
+  readonly leaderLeaseMs: number;
+  readonly hasPriorities: boolean;
+}
+
+export function drawSettings(dice: Dice): Settings {
+  const size = dice.pick(SIZES);
+  const discovers = dice.chance(0.7);
+  const either = (chance: number, values: readonly number[]): number =>
+    dice.chance(chance) ? dice.pick(values) : 0;
+  return {
+    ...{ size, discovers },
+    replaceAfterMs: discovers && dice.chance(0.2) ? 3000 : undefined,
+    witness: size >= 3 && dice.chance(0.25) ? nameOf(dice.below(size)) : undefined,
+    versions: [PROTOCOL_VERSION - Number(dice.chance(0.25)), PROTOCOL_VERSION],
+    hasUsers: dice.chance(0.5),
+    hasUserLimits: dice.chance(0.3),
+    quotaBytes: either(0.5, [5000, 15_000, 40_000]),
+    backupMs: either(0.5, [2000, 4000]),
+    retentionMs: either(0.5, [1000, 3000]),
+    leaderLeaseMs: either(0.4, [300, 1000]),
+    hasPriorities: dice.chance(0.4),
+  };
+}
+
+export function nameOf(index: number): string {
+  return String.fromCharCode("a".charCodeAt(0) + index);
+}
