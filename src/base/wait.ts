@@ -1,5 +1,5 @@
 // Waiting on a clock: once, for something with a time limit, and again and again.
-import { type CancelSignal, newAbortion, type PlatformSignal } from "./cancel.js";
+import { type CancelSignal, newAbortion, type PlatformSignal, untilCanceled } from "./cancel.js";
 import type { Timers } from "./clock.js";
 
 /** Resolves after `ms`, or as soon as the signal is aborted. Never rejects. */
@@ -31,6 +31,25 @@ export async function within<T>(
   const timer = clock.at(clock.now() + ms, () => abortion.abort(new TimeIsUp(`no answer within ${ms} ms`)));
   try {
     return await work(abortion.signal);
+  } finally {
+    clock.cancel(timer);
+  }
+}
+
+/** Settles like `promise`, or resolves with null after `ms`. Rejects with the signal's reason when it is aborted. */
+export async function inTime<T>(
+  clock: Timers,
+  ms: number,
+  promise: Promise<T>,
+  signal?: CancelSignal,
+): Promise<T | null> {
+  let timer: unknown;
+  const late = new Promise<null>((resolve) => {
+    timer = clock.at(clock.now() + ms, () => resolve(null));
+  });
+  try {
+    const first = Promise.race([promise, late]);
+    return await (signal === undefined ? first : untilCanceled(first, signal));
   } finally {
     clock.cancel(timer);
   }

@@ -216,6 +216,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
   }
   const logSyncs = diskTimes();
   const lockWait = waitForPredecessor(
+    clock,
     () => replica.isClosing,
     (text) => logger?.info({ replica: id }, text),
   );

@@ -133,7 +133,7 @@ test("a dead member is replaced in one change, and its id is gone", async () => 
   const asked = c.replica(await c.follower());
   const { id } = await c.clock.settle(asked.addMember({ address: "memory:4", replaces: 3 }));
   const changes = new Set<string>();
-  asked.observe(() => void changes.add(String(votersAt(c, asked.status().id))));
+  asked.waiters.observe(() => void changes.add(String(votersAt(c, asked.status().id))));
   await c.start(id);
   await c.clock.until(() => asked.members().length === 3 && votersAt(c, asked.status().id).includes(4));
   assert.deepEqual([...changes], ["1,2,3", "1,2,4"]);
@@ -213,7 +213,7 @@ test("whenever the leader dies during a replacement, the next one goes on", asyn
     // The caller's replica does not lead, so it survives.
     if ((await c.leader()) !== 2) await c.clock.settle(c.replica(await c.leader()).transferLeadership(2));
     const steps = new Set<string>();
-    c.replica(asked).observe(() => void steps.add(JSON.stringify(c.replica(asked).members())));
+    c.replica(asked).waiters.observe(() => void steps.add(JSON.stringify(c.replica(asked).members())));
     const added = c.replica(asked).addMember({ address: "memory:4", replaces: old });
     void c.start(4);
     const isDone = () => String(votersAt(c, asked)) === "1,2,4" && c.replica(asked).members().length === 3;

@@ -66,9 +66,10 @@ test("a refusal of an old token does not cost another login", async (t) => {
 });
 
 test("a call waits for a login no longer than its own time and signal allow", async (t) => {
-  const { client } = await clientWith(t, { Authenticate: [silent] }, { timeoutMs: 600_000 });
+  const { client, count } = await clientWith(t, { Authenticate: [silent] }, { timeoutMs: 600_000 });
   const stop = new AbortController();
   const canceled = client.get("a", { signal: stop.signal });
+  await until(() => count("Authenticate") > 0);
   await assert.rejects(client.get("a", { timeoutMs: 50 }), { code: "TIMED_OUT" });
   stop.abort(new Error("enough"));
   await assert.rejects(canceled, /enough/);

@@ -1,34 +1,24 @@
-// Waits with a timeout, until a signal is aborted.
+// Waits in real time. An aborted signal rejects with its reason, because it ends the caller's whole call.
 
 import type { CancelSignal } from "../../base/cancel.js";
+import type { Timers } from "../../base/clock.js";
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
+import { inTime } from "../../base/wait.js";
 
-/** Resolves like `promise`, or with null after `ms`. Rejects with the signal's reason when it is aborted. */
-export function within<T>(
-  promise: Promise<T>,
-  ms: number,
-  signal: CancelSignal | undefined,
-): Promise<T | null> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => end(() => reject(signal!.reason));
-    const timer = ms > MAX_TIMER_MS ? undefined : setTimeout(() => end(() => resolve(null)), Math.max(0, ms));
-    const end = (settle: () => void): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", abort);
-      settle();
-    };
-    if (signal?.aborted) abort();
-    else signal?.addEventListener("abort", abort);
-    promise.then(
-      (value) => end(() => resolve(value)),
-      (error: unknown) => end(() => reject(error)),
-    );
-  });
+const TIMERS: Timers = {
+  now: () => performance.now(),
+  at: (at, task) => {
+    const ms = Math.max(0, Math.ceil(at - performance.now()));
+    return ms > MAX_TIMER_MS ? undefined : setTimeout(task, ms);
+  },
+  cancel: (timer) => clearTimeout(timer as NodeJS.Timeout | undefined),
+};
+
+/** Resolves like `promise`, or with null after `ms`. */
+export function within<T>(promise: Promise<T>, ms: number, signal?: CancelSignal): Promise<T | null> {
+  return inTime(TIMERS, ms, promise, signal);
 }
 
-const NEVER = new Promise<never>(() => {});
-
-/** Rejects with the signal's reason when it is aborted. */
 export async function sleep(ms: number, signal?: CancelSignal): Promise<void> {
-  await within(NEVER, ms, signal);
+  await within(new Promise(() => {}), ms, signal);
 }

@@ -9,7 +9,7 @@ import { Overloaded, Unavailable } from "../replica/calls/errors.js";
 import type { Clock } from "../replica/ports.js";
 import type { ProposeOptions, ReadOptions, ReadyOptions, Replica } from "../replica/replica.js";
 import { failsUnlessBusy } from "./busy.js";
-import { waitUntil } from "./waiting.js";
+import { pause, waitUntil } from "./waiting.js";
 
 /** A new cluster has recorded its first state a few round trips after it has a leader, unless a member is older. */
 const PATIENCE_MS = 1000;
@@ -58,7 +58,7 @@ export class ClusterStart<C, R, Q, A> {
         const isBusy = error instanceof Unavailable || error instanceof Overloaded;
         if (!isBusy && replica.isOpen && signal?.aborted !== true) throw error;
       }
-      await this.#pause(signal);
+      await pause(this.#replica, RETRY_MS, signal);
       if (replica.isOpen && signal?.aborted === true) {
         const why = this.#mustWait() ? this.#reason() : "it has not caught up with the leader";
         throw new Unavailable(`replica ${replica.options.id} is not ready yet: ${why}`, {
@@ -124,11 +124,6 @@ export class ClusterStart<C, R, Q, A> {
     return !this.#isOver;
   }
 
-  #pause(signal?: CancelSignal): Promise<void> {
-    const at = this.clock.now() + RETRY_MS;
-    return waitUntil(this.#replica, () => this.clock.now() >= at, { at, signal });
-  }
-
   /** Or until the replica is closed. */
   async #repeat(what: string, call: () => Promise<unknown>): Promise<void> {
     let isDone = false;
@@ -137,7 +132,7 @@ export class ClusterStart<C, R, Q, A> {
       isDone = true;
     };
     while (this.#replica.isOpen && !(await failsUnlessBusy(this.#replica, what, attempt)) && !isDone)
-      await this.#pause();
+      await pause(this.#replica, RETRY_MS);
   }
 
   /** A later program could execute the log of Synod 0.2.0 only on the wrong first state, until it finds the record. */
@@ -172,7 +167,7 @@ export class ClusterStart<C, R, Q, A> {
       if (!replica.isOpen || first.isRecorded()) return;
       const propose = () => replica.proposeEncoded(first.command());
       if (await failsUnlessBusy(replica, "record the first state", propose)) return;
-      if (!first.isRecorded()) await this.#pause();
+      if (!first.isRecorded()) await pause(this.#replica, RETRY_MS);
     }
   }
 }

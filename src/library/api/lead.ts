@@ -6,7 +6,7 @@ import { messageOf } from "../../base/thrown.js";
 import { NotLeading } from "../machine/machine.js";
 import { Closed, OutcomeUnknown, Unavailable } from "../replica/calls/errors.js";
 import type { Replica } from "../replica/replica.js";
-import { waitUntil } from "./waiting.js";
+import { pause, waitUntil } from "./waiting.js";
 
 /** The pause before failed work starts again. */
 const RETRY_MS = 1000;
@@ -78,21 +78,16 @@ async function leadOnce<C, R, Q, A>(
       break;
     } catch (error) {
       // The work can learn that another replica leads a moment before this one does.
-      if (error instanceof NotLeading) await pause(replica, signal);
+      if (error instanceof NotLeading) await pause(replica, RETRY_MS, signal);
       if (!signal.aborted || !isInterruption(error, signal)) {
         const next = signal.aborted ? "" : "; it runs again in a second";
         replica.report(`the function passed to lead has failed: ${messageOf(error)}${next}`, error);
       }
     }
-    await pause(replica, signal);
+    await pause(replica, RETRY_MS, signal);
   }
   hasEnded = true;
   if (stopping !== null) clock.cancel(stopping);
-}
-
-function pause<C, R, Q, A>(replica: Replica<C, R, Q, A>, signal: PlatformSignal): Promise<void> {
-  const at = replica.clock.now() + RETRY_MS;
-  return waitUntil(replica, () => replica.clock.now() >= at, { at, signal });
 }
 
 /** From then on, commands that belong to an earlier leader have no effect. */

@@ -1,52 +1,18 @@
-// How the features here wait for something about their replica.
+// How the features here wait for something about their replica. Every wait also ends when it is closed or has stopped.
 import type { CancelSignal } from "../../base/cancel.js";
-import type { Clock } from "../replica/ports.js";
+import type { Timers } from "../../base/clock.js";
+import type { Waiters, WaitOptions } from "../replica/calls/waiters.js";
 
-/** The longest possible delay of a timer in Node.js. */
-const MOST_MS = 2 ** 31 - 1;
-
-/** The part of a `Replica` that is needed to wait for it. */
-export interface Observed {
-  readonly clock: Clock;
+interface Observed {
+  readonly clock: Timers;
   readonly isOpen: boolean;
-  observe(listener: () => void): () => void;
+  readonly waiters: Waiters;
 }
 
-export interface WaitOptions {
-  /** A time at which `condition` may become true by itself. */
-  readonly at?: number | undefined;
-  readonly signal?: CancelSignal | undefined;
+export function waitUntil(replica: Observed, condition: () => boolean, options?: WaitOptions): Promise<void> {
+  return replica.waiters.until(() => !replica.isOpen || condition(), options);
 }
 
-/** Resolves when `condition` holds, the replica is closed or has stopped, or `signal` is aborted. */
-export function waitUntil(
-  replica: Observed,
-  condition: () => boolean,
-  { at = Number.POSITIVE_INFINITY, signal }: WaitOptions = {},
-): Promise<void> {
-  const isOver = () => !replica.isOpen || signal?.aborted === true || condition();
-  if (isOver()) return Promise.resolve();
-  const { clock } = replica;
-  return new Promise((resolve) => {
-    let timer: unknown = null;
-    const check = () => {
-      if (!isOver()) return;
-      stopObserving();
-      signal?.removeEventListener("abort", check);
-      if (timer !== null) clock.cancel(timer);
-      resolve();
-    };
-    const setTimer = () => {
-      const now = clock.now();
-      timer =
-        at <= now || at === Number.POSITIVE_INFINITY ? null : clock.at(Math.min(at, now + MOST_MS), onTime);
-    };
-    const onTime = () => {
-      setTimer();
-      check();
-    };
-    const stopObserving = replica.observe(check);
-    signal?.addEventListener("abort", check);
-    setTimer();
-  });
+export function pause(replica: Observed, ms: number, signal?: CancelSignal): Promise<void> {
+  return waitUntil(replica, () => false, { at: replica.clock.now() + ms, signal });
 }

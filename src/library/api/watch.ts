@@ -50,7 +50,7 @@ async function* answers<C, R, Q, A>(
     await waitUntil(replica, isDue, { at: nextAt, signal });
     if (signal?.aborted) throw signal.reason;
     if (!replica.isOpen) break;
-    // It may have stopped serving in the same turn.
+    // It may not serve at `nextAt`, or have stopped serving in the same turn.
     if (!isDue()) continue;
     // Before the query, because the state may change while it runs.
     seen = replica.revision;

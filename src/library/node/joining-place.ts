@@ -2,6 +2,7 @@
 // another member, which knows the id that was reserved for its address. After a lost disk, a start with the old
 // settings may have created a directory that the cluster refuses. It is as good as an empty one.
 
+import { sleep } from "../../base/wait.js";
 import type { PeerTls } from "../../transport/tls/peer-tls.js";
 import { advice, errorOf, say, type Words } from "../faults/sentence.js";
 import { Closed, Unavailable } from "../replica/calls/errors.js";
@@ -37,15 +38,12 @@ export class JoiningPlace implements PlaceFinder {
   #reason: Words | null;
   /** Whether a member has said so, and its cluster is formed. */
   #isRefused: boolean;
-  #isStopped: boolean;
-  #wake: () => void;
+  readonly #stopping = new AbortController();
 
   constructor(options: JoiningOptions) {
     this.#options = options;
     this.#reason = null;
     this.#isRefused = false;
-    this.#isStopped = false;
-    this.#wake = () => {};
   }
 
   async find(disk: Disk): Promise<OwnPlace> {
@@ -86,15 +84,14 @@ export class JoiningPlace implements PlaceFinder {
 
   async #ask(diskId?: string): Promise<Place> {
     const { members, address, name, network, tls, clock, askMembers } = this.#options;
+    const { signal } = this.#stopping;
+    const stopped = new Promise<void>((resolve) => signal.addEventListener("abort", () => resolve()));
     for (const end = clock.now() + JOIN_TIMEOUT_MS; ; ) {
-      if (this.#isStopped) throw new Closed("this replica was closed before it could join its cluster");
-      const stopped = new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
+      if (signal.aborted) throw new Closed("this replica was closed before it could join its cluster");
       const replies = await (network === null
         ? askMembers(members, { address, diskId, name }, await tls, stopped)
         : askOver(network, members, { address, diskId, name }, stopped));
-      if (this.#isStopped) continue;
+      if (signal.aborted) continue;
       const places = replies.flatMap((reply) => ("place" in reply ? [reply.place] : []));
       // One that is behind may still know of an earlier member with this address.
       places.sort((a, b) => b.replica - a.replica);
@@ -102,19 +99,8 @@ export class JoiningPlace implements PlaceFinder {
       this.#reason = reasonOf(members, replies);
       this.#isRefused = replies.some((reply) => "refusal" in reply && reply.isFinal === true);
       if (clock.now() > end) throw errorOf(Unavailable, "cannot join the cluster: ", this.#reason);
-      await this.#pause();
+      await sleep(clock, AGAIN_MS, signal);
     }
-  }
-
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      const { clock } = this.#options;
-      const timer = clock.at(clock.now() + AGAIN_MS, resolve);
-      this.#wake = () => {
-        clock.cancel(timer);
-        resolve();
-      };
-    });
   }
 
   explain(): Words | null {
@@ -122,8 +108,7 @@ export class JoiningPlace implements PlaceFinder {
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#wake();
+    this.#stopping.abort();
   }
 }
 

@@ -1,4 +1,5 @@
 // A replica waits a while for the process that has its data directory.
+
 import assert from "node:assert/strict";
 import { statSync } from "node:fs";
 import { createServer } from "node:net";
@@ -6,6 +7,7 @@ import { type TestContext, test } from "node:test";
 import { freePort } from "../../../test/support/free-port.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { Closed, createReplica, jsonMachine } from "../../index.js";
+import { PassingTime } from "../../testing/passing-time.js";
 import { waitForPredecessor } from "./predecessor-wait.js";
 
 /** Resolves when the replica waits. The lock is the one that releases 0.1.0 and 0.2.0 take. */
@@ -44,16 +46,17 @@ test("closing ends the wait without a crash", async (t) => {
   assert.equal(await Promise.race([replica.crashed, "not crashed"]), "not crashed");
 });
 
-test("the wait ends after 10 s", async (t) => {
-  t.mock.timers.enable({ apis: ["setTimeout"] });
+test("the wait ends after 10 s", async () => {
+  const time = new PassingTime();
   const wait = waitForPredecessor(
+    time,
     () => false,
     () => {},
   );
   const answers: boolean[] = [];
   for (let ms = 0; ms <= 10_000; ms += 100) {
     const answer = wait("in use");
-    t.mock.timers.tick(100);
+    await time.pass(100);
     answers.push(await answer);
   }
   assert.equal(answers.indexOf(false), 100);

@@ -1,5 +1,7 @@
 // Waits for the process that still has a replica's data directory. To reload a program, pm2 and the like start the new
 // process first, and stop the old one some seconds later.
+import type { Timers } from "../../base/clock.js";
+import { sleep } from "../../base/wait.js";
 import { Closed } from "../replica/calls/errors.js";
 import type { LockWait } from "./directory/directory-lock.js";
 
@@ -8,12 +10,16 @@ const WAIT_MS = 10_000;
 const PAUSE_MS = 100;
 
 /** `tell` is called once, when the wait begins. */
-export function waitForPredecessor(isClosing: () => boolean, tell: (text: string) => void): LockWait {
+export function waitForPredecessor(
+  clock: Timers,
+  isClosing: () => boolean,
+  tell: (text: string) => void,
+): LockWait {
   let waitedMs = 0;
   return async (inUse) => {
     if (waitedMs >= WAIT_MS) return false;
     if (waitedMs === 0) tell(`${inUse}: waiting up to ${WAIT_MS / 1000} s for it to stop`);
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    await sleep(clock, PAUSE_MS);
     waitedMs += PAUSE_MS;
     if (isClosing()) throw new Closed(`the replica was closed while ${inUse}`);
     return true;

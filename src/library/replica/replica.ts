@@ -6,6 +6,7 @@ import { assert } from "../../base/assert.js";
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import { isNoSpace } from "../../base/no-space.js";
+import { inTime, sleep } from "../../base/wait.js";
 import type { Roster } from "../../paxos/cluster/roster.js";
 import { type Ballot, type ReplicaId, roundOf } from "../../paxos/terms/ballot.js";
 import type { GivenQuorums } from "../../paxos/terms/quorum-sizes.js";
@@ -20,7 +21,7 @@ import { Proposals } from "./calls/proposals.js";
 import { type AnswerQuestion, Questions, Topic } from "./calls/questions.js";
 import { Reads } from "./calls/reads.js";
 import { Stamps } from "./calls/stamps.js";
-import { sleep, Waiters } from "./calls/waiters.js";
+import { Waiters } from "./calls/waiters.js";
 import { ClusterLog } from "./engine/cluster-log.js";
 import { DueTimer } from "./engine/due-timer.js";
 import { Joining } from "./engine/joining.js";
@@ -239,30 +240,24 @@ export class Replica<C, R, Q, A> {
     checkKnown("ready", options, ["signal"]);
     const { signal } = options;
     checkSignal(signal);
-    const wake = () => this.waiters.wake();
-    signal?.addEventListener("abort", wake);
-    try {
-      await this.#ready(signal);
-    } finally {
-      signal?.removeEventListener("abort", wake);
-    }
+    // Decided at that moment, because the leader may be gone again when this goes on.
+    let outcome: Error | "ready" | null = null;
+    const isDecided = (): boolean => {
+      outcome = this.#readiness();
+      return outcome !== null;
+    };
+    if (!isDecided()) await this.waiters.until(isDecided, { signal });
+    if (outcome !== "ready") throw outcome ?? this.notReady(signal?.reason);
   }
 
-  #ready(signal: CancelSignal | undefined): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.waiters.wait(() => {
-        const phase = this.#phase;
-        const isServing = phase.leader !== 0 && phase.unsoundReason === null;
-        if (this.#stage === "running" && isServing) resolve();
-        else if (this.#failure !== null) reject(this.#failure);
-        else if (this.#stage === "closing" || this.#stage === "closed") reject(this.#closed());
-        else if (phase instanceof Joining && phase.newDiskReason !== null)
-          reject(new Unavailable(phase.newDiskReason));
-        else if (signal?.aborted === true) reject(this.notReady(signal.reason));
-        else return false;
-        return true;
-      });
-    });
+  /** An error if it never will be ready; null if it may. */
+  #readiness(): Error | "ready" | null {
+    const phase = this.#phase;
+    if (this.#stage === "running" && phase.leader !== 0 && phase.unsoundReason === null) return "ready";
+    if (!this.isOpen) return this.#failure ?? this.#closed();
+    return phase instanceof Joining && phase.newDiskReason !== null
+      ? new Unavailable(phase.newDiskReason)
+      : null;
   }
 
   /** Says what the replica is waiting for. */
@@ -574,11 +569,6 @@ export class Replica<C, R, Q, A> {
     return this.#execution?.revision ?? 0;
   }
 
-  /** Calls `listener` whenever something that `status` tells may have changed. Returns a function that ends this. */
-  observe(listener: () => void): () => void {
-    return this.waiters.observe(listener);
-  }
-
   /** There can be one listener. Without it, the execution of commands costs nothing extra. */
   listenToExecution(listener: ExecutionListener<R>): void {
     this.#executionListener = listener;
@@ -695,7 +685,7 @@ export class Replica<C, R, Q, A> {
     }
     if (isOrderly) {
       await this.#leave();
-      await this.waiters.within(CLOSE_MS, this.#proposals.idle());
+      await inTime(this.clock, CLOSE_MS, this.#proposals.idle());
       // Another that stops may have handed leadership to this one.
       await this.#leave();
     }
@@ -724,9 +714,10 @@ export class Replica<C, R, Q, A> {
   /** Waits up to `ms` after `handOver`, unless those who are left can elect nobody; whether another leads then. */
   async #isTakenOver(phase: Running<C, R, Q, A>, ms: number, handOver: () => void): Promise<boolean> {
     const isTaken = () => phase.leader !== 0 && phase.leader !== this.options.id;
-    const end = this.waiters.until(() => isTaken() || this.#stage === "crashed" || !phase.canBeReplaced);
+    const isOver = () => isTaken() || this.#stage === "crashed" || !phase.canBeReplaced;
+    const end = this.waiters.until(isOver, { at: this.clock.now() + ms });
     handOver();
-    await this.waiters.within(ms, end);
+    await end;
     return isTaken();
   }
 

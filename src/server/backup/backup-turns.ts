@@ -1,13 +1,13 @@
 // Decides which member takes the scheduled backups. Each one with a directory for them reports to the leader every
 // second. Nothing of this is in the log: if two members ever have the turn at once, there is one backup too many.
+
 import { ByteReader, ByteWriter } from "../../base/bytes.js";
+import { hearReports, type Reporter } from "../../library/replica/calls/leader-reports.js";
+import { Topic } from "../../library/replica/calls/questions.js";
 import type { Clock } from "../../library/replica/ports.js";
 
-/** As with the topic of alarms, a leader that does not know it has no answer, so it needs no protocol version. */
-export const BACKUP_TOPIC = 70;
-export const REPORT_MS = 1_000;
-/** A member that is silent for this long loses its turn. */
-const KEPT_MS = 5_000;
+/** A member that is silent for `keptMs` loses its turn. */
+export const BACKUPS = { topic: Topic.backups, keptMs: 5_000, decode: decodeReport };
 /** A new leader listens for this long before it gives anybody the turn. */
 const LISTEN_MS = 2_500;
 
@@ -36,22 +36,15 @@ export interface BackupTurn {
 
 /** Any member may lead, so this is for all of them, including witnesses and those without a backup directory. */
 export function assignBackupTurns(
-  replica: { answerQuestions(answer: (question: Uint8Array) => Promise<Uint8Array>, topic: number): void },
+  replica: Pick<Reporter, "answerQuestions">,
   clock: Pick<Clock, "now">,
 ): void {
-  const reports = new Map<number, BackupReport & { readonly heardAt: number }>();
-  let listeningSince = 0;
-  replica.answerQuestions(async (question) => {
-    const report = decodeReport(question);
-    const now = clock.now();
-    for (const [id, { heardAt }] of reports) if (now - heardAt > KEPT_MS) reports.delete(id);
-    if (reports.size === 0) listeningSince = now;
-    reports.set(report.id, { ...report, heardAt: now });
-    const all = [...reports.values()].sort(byClaim);
-    const isYours = report.isDue && all[0]!.id === report.id && now - listeningSince >= LISTEN_MS;
-    if (isYours) reports.set(report.id, { ...report, activity: Activity.saving, heardAt: now });
+  hearReports(replica, clock, BACKUPS, (report, recent, listenedMs) => {
+    const all = [...recent.values()].sort(byClaim);
+    const isYours = report.isDue && all[0]!.id === report.id && listenedMs >= LISTEN_MS;
+    if (isYours) recent.set(report.id, { ...report, activity: Activity.saving });
     return encode([Number(isYours), ...all.map(({ lastAt }) => lastAt)]);
-  }, BACKUP_TOPIC);
+  });
 }
 
 /** The turn stays with one member while it can, so that directories that are not shared do not all fill up. */

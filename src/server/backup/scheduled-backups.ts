@@ -1,12 +1,13 @@
 // Takes a backup when one is due and it is this member's turn, and keeps track of the age of the cluster's last one.
 // The schedule is stored only in the names of the files, so it survives restarts and needs nothing in the log.
+import { every } from "../../base/wait.js";
 import { causeAndWayOut, fileErrorIn } from "../../library/node/directory/file-errors.js";
-import { Closed, Overloaded, Unavailable } from "../../library/replica/calls/errors.js";
+import { REPORT_MS, reportToLeader } from "../../library/replica/calls/leader-reports.js";
 import type { Clock } from "../../library/replica/ports.js";
 import type { Logger, StateSnapshot } from "../../library/replica/status.js";
 import type { Migration } from "../kv/state/cluster-limits.js";
 import type { BackupDirectory } from "./backup-directory.js";
-import { Activity, BACKUP_TOPIC, decodeTurn, encodeReport, REPORT_MS } from "./backup-turns.js";
+import { Activity, BACKUPS, decodeTurn, encodeReport } from "./backup-turns.js";
 
 /** After a failure a member pauses for this long, or for the interval if that is shorter. */
 const RETRY_MS = 60_000;
@@ -46,7 +47,7 @@ export class ScheduledBackups {
   readonly #ports: BackupPorts;
   readonly #stopping = new AbortController();
   readonly #startedAt: number;
-  #timer: unknown;
+  readonly #stopTicks: () => void;
   #directory: Directory | null = null;
   /** Opening the directory or saving a backup, with the monotonic time of its start. */
   #work: { readonly done: Promise<void>; readonly since: number; readonly isSaving: boolean } | null = null;
@@ -63,6 +64,7 @@ export class ScheduledBackups {
     this.#plan = plan;
     this.#ports = ports;
     this.#startedAt = ports.clock.now();
+    this.#stopTicks = every(ports.clock, REPORT_MS, () => this.#tick());
     this.#tick();
   }
 
@@ -83,13 +85,12 @@ export class ScheduledBackups {
   /** Abandons a backup in progress, and resolves when its file is deleted. */
   async stop(): Promise<void> {
     this.#stopping.abort();
-    this.#ports.clock.cancel(this.#timer);
+    this.#stopTicks();
     await this.#work?.done;
   }
 
   #tick(): void {
-    const { clock, logger } = this.#ports;
-    this.#timer = clock.at(clock.now() + REPORT_MS, () => this.#tick());
+    const { logger } = this.#ports;
     // The clock may have been set back.
     this.#lastAt = this.#latest([this.#lastAt]);
     this.#noteMigration();
@@ -120,11 +121,8 @@ export class ScheduledBackups {
       ...{ id: replica.status().id, activity: this.#activity(), isDue: this.#isDue() },
       ...{ lastAt: this.#lastAt, ownAt: this.#ownAt, failedAt: this.#failure?.at ?? 0 },
     });
-    const answer = await replica.askLeader(report, { topic: BACKUP_TOPIC }).catch((error: unknown) => {
-      // Without a leader there are no backups, which the alarm reports in time.
-      if (error instanceof Unavailable || error instanceof Overloaded || error instanceof Closed) return null;
-      throw error;
-    });
+    // Without a leader there are no backups, which the alarm reports in time.
+    const answer = await reportToLeader(replica, BACKUPS, report);
     if (answer === null || this.#stopping.signal.aborted) return;
     const { isYours, lastTimes } = decodeTurn(answer);
     this.#learn(lastTimes);

@@ -9,7 +9,7 @@ import { Overloaded, Unavailable } from "./errors.js";
 /** Questions without an answer. */
 const WINDOW = 65_536;
 
-/** Which part of a program asks, and answers. */
+/** Which part of a program asks, and answers. A new one needs no protocol version: an older leader has no answer. */
 export const Topic = {
   /** What the embedding program asks. */
   program: 0,
@@ -19,13 +19,14 @@ export const Topic = {
   members: 2,
   /** What a witness may drop: see `engine/witness-keeper.ts`. */
   witness: 3,
-  /**
-   * The receiver is to ask the leader in its own name (E5). The first byte is the topic for the leader. A release that
-   * does not know this topic says that it has no answer, so it needs no protocol version.
-   */
+  /** The receiver is to ask the leader in its own name (E5). The first byte is the topic for the leader. */
   relay: 4,
   /** Who is to lead: see `engine/preferred-leader.ts`. */
   leadership: 5,
+  /** From here on, those of the server, which also uses `program` for leases. See `alarm-board.ts`. */
+  alarms: 64,
+  /** See `backup-turns.ts`. */
+  backups: 70,
 } as const;
 
 /** Answers questions of other replicas' programs. If it rejects, they are told that there is no answer. */

@@ -1,59 +1,50 @@
 // Those who wait for something about a replica: for its leader, its phase, its state, its last command.
-import type { Clock } from "../ports.js";
+import type { CancelSignal } from "../../../base/cancel.js";
+import type { Timers } from "../../../base/clock.js";
+
+export interface WaitOptions {
+  /** The wait ends at this time, unless that has passed already. */
+  readonly at?: number | undefined;
+  readonly signal?: CancelSignal | undefined;
+}
 
 export class Waiters {
-  readonly #clock: Pick<Clock, "now" | "at" | "cancel">;
-  /** Each is called when something has changed; it returns whether it has what it waits for. */
-  readonly #waiters: Set<() => boolean>;
+  readonly #clock: Timers;
+  readonly #listeners = new Set<() => void>();
 
-  constructor(clock: Pick<Clock, "now" | "at" | "cancel">) {
+  constructor(clock: Timers) {
     this.#clock = clock;
-    this.#waiters = new Set();
-  }
-
-  wait(waiter: () => boolean): void {
-    if (!waiter()) this.#waiters.add(waiter);
   }
 
   /** Calls `listener` whenever something has changed. Returns a function that ends this. */
   observe(listener: () => void): () => void {
-    const waiter = () => {
-      listener();
-      return false;
-    };
-    this.#waiters.add(waiter);
-    return () => void this.#waiters.delete(waiter);
+    const own = (): void => listener();
+    this.#listeners.add(own);
+    return () => void this.#listeners.delete(own);
   }
 
   /** Something has changed. */
   wake(): void {
-    for (const waiter of this.#waiters) if (waiter()) this.#waiters.delete(waiter);
+    for (const listener of this.#listeners) listener();
   }
 
-  /** Resolves once `condition` holds. */
-  until(condition: () => boolean): Promise<void> {
-    return new Promise((resolve) => {
-      this.wait(() => {
-        const isMet = condition();
-        if (isMet) resolve();
-        return isMet;
-      });
-    });
-  }
-
-  /** Whether `promise` resolves within `ms`. */
-  within(ms: number, promise: Promise<void>): Promise<boolean> {
+  /** Resolves once `condition` holds, the time has come, or the signal is aborted. */
+  until(
+    condition: () => boolean,
+    { at = Number.POSITIVE_INFINITY, signal }: WaitOptions = {},
+  ): Promise<void> {
+    if (signal?.aborted || condition()) return Promise.resolve();
     const clock = this.#clock;
     return new Promise((resolve) => {
-      const timer = clock.at(clock.now() + ms, () => resolve(false));
-      void promise.then(() => {
+      const end = (): void => {
+        stopObserving();
+        signal?.removeEventListener("abort", end);
         clock.cancel(timer);
-        resolve(true);
-      });
+        resolve();
+      };
+      const stopObserving = this.observe(() => condition() && end());
+      const timer = at > clock.now() && Number.isFinite(at) ? clock.at(at, end) : undefined;
+      signal?.addEventListener("abort", end);
     });
   }
-}
-
-export function sleep(clock: Pick<Clock, "now" | "at">, ms: number): Promise<void> {
-  return new Promise((resolve) => void clock.at(clock.now() + ms, resolve));
 }

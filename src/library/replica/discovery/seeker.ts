@@ -1,5 +1,7 @@
 // Finds the place of a member that uses discovery: in its data directory if it has taken part before, otherwise by
 // asking the others until `founding.ts` says that it may start. Rule: its card shows only what is on disk.
+import { newAbortion } from "../../../base/cancel.js";
+import { sleep } from "../../../base/wait.js";
 import { decodeGenesis, defaultConfig } from "../../../paxos/cluster/genesis.js";
 import type { Disk } from "../../wal/disk.js";
 import {
@@ -43,8 +45,7 @@ export class Seeker implements PlaceFinder {
   #card!: Card;
   #reason: string | null = null;
   #reported = { reason: "", at: 0 };
-  #isStopped = false;
-  #wake: () => void = () => {};
+  readonly #stopping = newAbortion();
 
   constructor(settings: DiscoverySettings, ports: DiscoveryPorts) {
     this.#settings = settings;
@@ -134,7 +135,8 @@ export class Seeker implements PlaceFinder {
         discovery: { token, enters, peerUrls: settings.peerUrls },
       };
       const asked = await this.#survey.round(inquiry);
-      if (this.#isStopped) throw new Closed("this member was closed before it had found its cluster");
+      if (this.#stopping.signal.aborted)
+        throw new Closed("this member was closed before it had found its cluster");
       const running = cardsIn(asked).filter((card) => card.running !== undefined && card.token === token);
       if (running.length > 0) this.#card = { ...this.#card, clusterId: running[0]!.clusterId! };
       twin ??= running.find((card) => card.name === name);
@@ -147,7 +149,7 @@ export class Seeker implements PlaceFinder {
       }
       enters = step.kind === "enter" ? step.clusterId : undefined;
       this.#explain(step.reason, clock.now() - begun);
-      await this.#pause(clock.now() - begun < LONG_MS ? AGAIN_MS : SLOWLY_MS);
+      await sleep(clock, clock.now() - begun < LONG_MS ? AGAIN_MS : SLOWLY_MS, this.#stopping.signal);
     }
   }
 
@@ -169,25 +171,13 @@ export class Seeker implements PlaceFinder {
     this.#ports.report(reason);
   }
 
-  #pause(ms: number): Promise<void> {
-    const { clock } = this.#ports;
-    return new Promise((resolve) => {
-      const timer = clock.at(clock.now() + ms, resolve);
-      this.#wake = () => {
-        clock.cancel(timer);
-        resolve();
-      };
-    });
-  }
-
   explain(): string | null {
     return this.#reason === null ? null : `: ${this.#reason}`;
   }
 
   stop(): void {
-    this.#isStopped = true;
     this.#survey.stop();
-    this.#wake();
+    this.#stopping.abort();
   }
 }
 

@@ -3,6 +3,8 @@
 // majority, and serves again. If no majority agrees, there is only an alarm.
 // Rule: the file `diverged` exists from before the state is touched until the right one is on disk.
 
+import { newAbortion } from "../../../base/cancel.js";
+import { sleep } from "../../../base/wait.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
@@ -39,8 +41,8 @@ export class Divergence<C, R, Q, A> {
   /** Null unless some states differ without a majority. `isOpen`: missing digests may still decide. */
   #divided: { readonly slot: Slot; readonly isOpen: boolean } | null;
   #healing: Promise<void>;
-  /** Ends the pause between two requests for a snapshot. */
-  #wake: () => void;
+  /** Ends the pauses between the requests for a snapshot. */
+  #asking = newAbortion();
   #isStopped: boolean;
   /** How often this replica was fenced since it started. */
   fences: number;
@@ -52,7 +54,6 @@ export class Divergence<C, R, Q, A> {
     this.#isReplaceable = false;
     this.#divided = null;
     this.#healing = Promise.resolve();
-    this.#wake = () => {};
     this.#isStopped = false;
     this.fences = 0;
   }
@@ -96,21 +97,12 @@ export class Divergence<C, R, Q, A> {
     await this.#ports.idle();
     for (const info of held.snapshots.all) await held.snapshots.remove(info);
     this.#isReplaceable = true;
+    this.#asking = newAbortion();
     for (let turn = 0; this.#fence === fence && !this.#isStopped; turn += 1) {
       this.#askFor(turn);
-      await this.#pause();
+      await sleep(this.#ports.clock, ASK_AGAIN_MS, this.#asking.signal);
     }
     if (this.#fence !== fence) await removeFence(disk);
-  }
-
-  async #pause(): Promise<void> {
-    const { clock } = this.#ports;
-    let timer: unknown;
-    await new Promise<void>((resolve) => {
-      timer = clock.at(clock.now() + ASK_AGAIN_MS, resolve);
-      this.#wake = resolve;
-    });
-    clock.cancel(timer);
   }
 
   /** Asks one replica at a time, because each would write a snapshot. */
@@ -147,7 +139,7 @@ export class Divergence<C, R, Q, A> {
     this.#fence = null;
     this.#ports.post({ kind: "resynced" });
     this.#ports.events.onWell("the state of this member matches the majority again");
-    this.#wake();
+    this.#asking.abort();
   }
 
   get isFenced(): boolean {
@@ -184,7 +176,7 @@ export class Divergence<C, R, Q, A> {
 
   stop(): void {
     this.#isStopped = true;
-    this.#wake();
+    this.#asking.abort();
   }
 
   /** Call `stop` first. */

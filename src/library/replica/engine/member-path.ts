@@ -11,6 +11,7 @@
 import { bytesEqual } from "../../../base/bytes.js";
 import { checkKnown } from "../../../base/known-options.js";
 import { allKnow } from "../../../base/protocol-versions.js";
+import { sleep } from "../../../base/wait.js";
 import {
   encodeRoster,
   type Roster,
@@ -31,7 +32,6 @@ import { errorOf, inWording, replicaOf, say, type Words } from "../../faults/sen
 import { Closed, OutcomeUnknown, Overloaded, Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import type { Waiters } from "../calls/waiters.js";
-import { sleep } from "../calls/waiters.js";
 import { afterRequest, checkQuorums, type GoalsView } from "../members/goals.js";
 import { Introductions } from "../members/introductions.js";
 import {
@@ -549,9 +549,7 @@ class InFlight<Details> {
 
 async function untilDone(here: Caller, isDone: () => boolean): Promise<void> {
   const { clock, requestTimeoutMs } = here.options;
-  const end = clock.now() + requestTimeoutMs;
-  const isOver = () => isDone() || !here.isOpen || clock.now() >= end;
-  await here.waiters.within(requestTimeoutMs, here.waiters.until(isOver));
+  await here.waiters.until(() => isDone() || !here.isOpen, { at: clock.now() + requestTimeoutMs });
   if (isDone()) return;
   if (!here.isOpen) throw new Closed("the replica was closed while the members were changing");
   throw new OutcomeUnknown("the members are still changing: list them to see when that is done");
@@ -559,10 +557,8 @@ async function untilDone(here: Caller, isDone: () => boolean): Promise<void> {
 
 /** The change has been made, so it is no failure if this replica lags, or if a later change has replaced it. */
 async function untilShown(here: Caller, isShown: (roster: Roster) => boolean): Promise<void> {
-  const { clock } = here.options;
-  const end = clock.now() + REQUEST_WAIT_MS;
-  const shown = here.waiters.until(() => !here.isOpen || isShown(here.roster!) || clock.now() >= end);
-  await here.waiters.within(REQUEST_WAIT_MS, shown);
+  const at = here.options.clock.now() + REQUEST_WAIT_MS;
+  await here.waiters.until(() => !here.isOpen || isShown(here.roster!), { at });
 }
 
 function find(here: Caller, id: ReplicaId): MemberStatus | undefined {

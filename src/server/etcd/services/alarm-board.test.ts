@@ -2,11 +2,10 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { Topic } from "../../../library/replica/calls/questions.js";
 import { PassingTime } from "../../../testing/passing-time.js";
 import { AlarmType } from "../../../transport/proto/gen/rpc.js";
 import { ReplicaForTests } from "../replica-for-tests.js";
-import { ALARM_TOPIC, AlarmBoard } from "./alarm-board.js";
+import { AlarmBoard } from "./alarm-board.js";
 
 test("an alarm is listed by others until it ends or its member falls silent, and by itself without a leader", async () => {
   const time = new PassingTime();
@@ -32,8 +31,4 @@ test("an alarm is listed by others until it ends or its member falls silent, and
   assert.deepEqual(await board.list(), []);
   leader.lead(0);
   assert.deepEqual(await follower.list(), full);
-});
-
-test("the library does not use the topic of alarms", () => {
-  assert.ok(!Object.values<number>(Topic).includes(ALARM_TOPIC));
 });

@@ -4,15 +4,13 @@
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import type { Timers } from "../../../base/clock.js";
 import { every, within } from "../../../base/wait.js";
+import { hearReports, REPORT_MS, reportToLeader } from "../../../library/replica/calls/leader-reports.js";
+import { Topic } from "../../../library/replica/calls/questions.js";
 import type { AlarmType } from "../../../transport/proto/gen/rpc.js";
 import { activeAlarms } from "../calls/alarms.js";
 import type { KvReplica } from "../calls/kv-replica.js";
 
-/** Far from the library's topics. A leader that does not know it has no answer, so it needs no protocol version. */
-export const ALARM_TOPIC = 64;
-const REPORT_MS = 1_000;
-/** The alarms of a member that is silent for this long are dropped. */
-const KEPT_MS = 5_000;
+const ALARMS = { topic: Topic.alarms, keptMs: 5_000, decode };
 
 export interface MemberAlarm {
   readonly id: number;
@@ -23,8 +21,6 @@ type Replica = Pick<KvReplica, "status" | "askLeader" | "answerQuestions">;
 
 export class AlarmBoard {
   readonly #replica: Replica;
-  /** What this member was told as the leader, by member. */
-  readonly #reports = new Map<number, { readonly alarms: readonly MemberAlarm[]; readonly at: number }>();
   readonly #clock: Timers;
   readonly stop: () => void;
   #hadAlarms = false;
@@ -32,7 +28,10 @@ export class AlarmBoard {
   constructor(replica: Replica, clock: Timers) {
     this.#clock = clock;
     this.#replica = replica;
-    replica.answerQuestions(async (report) => this.#answer(report), ALARM_TOPIC);
+    hearReports(replica, clock, ALARMS, (_report, recent) => {
+      const all = [...recent.values()].flatMap(({ alarms }) => alarms).sort((a, b) => a.id - b.id);
+      return encode(replica.status().id, all);
+    });
     this.stop = every(clock, REPORT_MS, () => {
       if (this.#hadAlarms || activeAlarms(replica.status()).length > 0) void this.list();
     });
@@ -43,21 +42,10 @@ export class AlarmBoard {
     const status = this.#replica.status();
     const own = activeAlarms(status).map((alarm) => ({ id: status.id, alarm }));
     this.#hadAlarms = own.length > 0;
-    return within(this.#clock, REPORT_MS, (signal) =>
-      this.#replica.askLeader(encode(status.id, own), { topic: ALARM_TOPIC, signal }),
-    ).then(
-      (answer) => decode(answer).alarms,
-      () => own,
+    const answer = await within(this.#clock, REPORT_MS, (signal) =>
+      reportToLeader(this.#replica, ALARMS, encode(status.id, own), signal),
     );
-  }
-
-  #answer(report: Uint8Array): Uint8Array {
-    const { sender, alarms } = decode(report);
-    const now = this.#clock.now();
-    this.#reports.set(sender, { alarms, at: now });
-    for (const [id, { at }] of this.#reports) if (now - at > KEPT_MS) this.#reports.delete(id);
-    const all = [...this.#reports.values()].flatMap((each) => each.alarms).sort((a, b) => a.id - b.id);
-    return encode(this.#replica.status().id, all);
+    return answer === null ? own : decode(answer).alarms;
   }
 }
 
@@ -71,12 +59,12 @@ function encode(sender: number, alarms: readonly MemberAlarm[]): Uint8Array {
   return writer.finish();
 }
 
-function decode(bytes: Uint8Array): { sender: number; alarms: MemberAlarm[] } {
+function decode(bytes: Uint8Array): { id: number; alarms: MemberAlarm[] } {
   const reader = new ByteReader(bytes);
   const sender = reader.varint();
   const alarms: MemberAlarm[] = [];
   while (reader.remaining > 0 && !reader.failed) {
     alarms.push({ id: reader.varint(), alarm: reader.varint() as AlarmType });
   }
-  return { sender, alarms };
+  return { id: sender, alarms };
 }

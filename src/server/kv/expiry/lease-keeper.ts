@@ -2,7 +2,9 @@
 // nothing is renewed before the command that makes earlier leaders' expiries void has been executed, and every lease
 // then starts with its full TTL (F18), or with what its checkpoint says; a lease is renewed only after a quorum has
 // confirmed who leads.
+import type { Timers } from "../../../base/clock.js";
 import { allKnow } from "../../../base/protocol-versions.js";
+import { sleep } from "../../../base/wait.js";
 import type { StoreSizes } from "../sizes.js";
 import { MEMBER } from "../state/accounts.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../state/commands.js";
@@ -29,13 +31,6 @@ export class NotLeading extends Error {
   override readonly name = "NotLeading";
 }
 
-/** As in `replica/`. */
-export interface LeaseClock {
-  now(): number;
-  at(at: number, task: () => void): unknown;
-  cancel(handle: unknown): void;
-}
-
 /** The replica whose state has the leases. */
 export interface LeaseReplica {
   /** The ballot with which it leads; 0: it does not. */
@@ -59,7 +54,7 @@ export interface LeaseState {
 
 export interface LeaseKeeperOptions {
   readonly replica: LeaseReplica;
-  readonly clock: LeaseClock;
+  readonly clock: Timers;
   readonly state: LeaseState;
   /** How often the leader looks for leases that need a checkpoint. Default: it writes none. */
   readonly checkpointMs?: number | undefined;
@@ -102,7 +97,7 @@ export class LeaseKeeper {
     const propose = (command: KvCommand): Promise<boolean> =>
       replica.propose(command).then(
         () => true,
-        () => pause(clock, RETRY_MS).then(() => false),
+        () => sleep(clock, RETRY_MS).then(() => false),
       );
     const proposed: Proposed = {
       expiries: new Expiries(ballot, { isLeading, propose, exists: (lease) => state.leases.has(lease) }),
@@ -249,7 +244,7 @@ class Term {
     while (this.#leases.begun !== this.#ballot) {
       this.#check();
       // Repeating it has no further effect.
-      await replica.propose({ kind: "leaseTimes", ballot: this.#ballot }).catch(() => pause(clock, RETRY_MS));
+      await replica.propose({ kind: "leaseTimes", ballot: this.#ballot }).catch(() => sleep(clock, RETRY_MS));
     }
     this.#check();
     this.#keepsTime = true;
@@ -265,7 +260,7 @@ class Term {
     const slice = this.#options.state.sizes.visitedLeases;
     for (let i = 0; i < leases.length && this.isCurrent; i += 1) {
       if (!leases[i]!.hasEnded) visit(leases[i]!);
-      if (i % slice === slice - 1) await pause(this.#options.clock, 0);
+      if (i % slice === slice - 1) await sleep(this.#options.clock, 0);
     }
   }
 
@@ -314,7 +309,7 @@ class Term {
       if (leases.length === 0) break;
       pacedUntil += cost / PACE;
       void this.#expired.end(leases, !this.#hasNewCommands);
-      do await pause(clock, Math.max(PAUSE_MS, pacedUntil - clock.now()));
+      do await sleep(clock, Math.max(PAUSE_MS, pacedUntil - clock.now()));
       while (this.isCurrent && this.#expired.size >= MOST_IN_FLIGHT);
     }
     this.#isEnding = false;
@@ -334,10 +329,4 @@ class Term {
     }
     return { leases, cost };
   }
-}
-
-function pause(clock: LeaseClock, ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    clock.at(clock.now() + ms, resolve);
-  });
 }

@@ -1,8 +1,10 @@
 // Renews leases and tells how long they still last, on any member: the leader is asked, wherever it is. This takes no
 // entry in the log, unless a renewal has to remove a checkpoint.
+
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Distribution } from "../../../base/histogram.js";
+import { sleep } from "../../../base/wait.js";
 import { readLeaseId, writeLeaseId } from "../state/lease-codec.js";
 import { LeaseKeeper, type LeaseKeeperOptions, type LeaseReplica } from "./lease-keeper.js";
 
@@ -78,9 +80,7 @@ export class LeaseTimes {
       } catch (error) {
         if (signal?.aborted || clock.now() >= until) throw error;
       }
-      await new Promise<void>((resolve) => {
-        clock.at(clock.now() + RETRY_MS, resolve);
-      });
+      await sleep(clock, RETRY_MS);
     }
   }
 
