@@ -13,6 +13,7 @@ export interface KeyChange {
   readonly value: string | null;
   readonly createRevision: number;
   readonly version: number;
+  readonly lease: bigint;
   /** The change before, if the key existed. */
   readonly before: KeyChange | null;
 }
@@ -84,7 +85,15 @@ export class KeyHistory {
     const before = this.#present.get(name) ?? null;
     const createRevision = before?.createRevision ?? revision;
     const version = (before?.version ?? 0) + 1;
-    const change = { revision, key: name, value: latin1OfBytes(value), createRevision, version, before };
+    const change = {
+      revision,
+      key: name,
+      value: latin1OfBytes(value),
+      createRevision,
+      version,
+      lease,
+      before,
+    };
     this.#present.set(name, change);
     this.#changes.push(change);
   }
@@ -100,7 +109,7 @@ export class KeyHistory {
     this.#present.delete(key);
     this.#leaseOf.delete(key);
     const revision = this.revision + 1;
-    this.#changes.push({ revision, key, value: null, createRevision: 0, version: 0, before });
+    this.#changes.push({ revision, key, value: null, createRevision: 0, version: 0, lease: 0n, before });
   }
 
   /** The changes after revision `after`, up to revision `upTo`. */
