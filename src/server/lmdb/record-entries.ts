@@ -4,6 +4,7 @@
 import { ByteBlocks } from "../../base/byte-blocks.js";
 import { encodePack, Pack, packEnd } from "../kv/records/pack.js";
 import {
+  byRevision,
   type RevisionKey,
   recordName,
   type StoredEntry,
@@ -224,10 +225,6 @@ export class RecordEntries {
     } else if (byRevision(gone.at(-1)!, place) !== 0) return null;
     return () => this.#file.remove(key as Buffer);
   }
-}
-
-function byRevision(a: RevisionKey, b: RevisionKey): number {
-  return a.main - b.main || a.sub - b.sub;
 }
 
 function entryOf(key: Uint8Array, sealed: Uint8Array): StoredEntry {

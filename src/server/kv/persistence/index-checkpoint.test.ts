@@ -192,6 +192,13 @@ describe("between two slices of a key", () => {
     }
   }
 
+  test("if a compaction removes a delete that was yet to be written, no put before it is left", () => {
+    const { found } = inSlices([del("k"), put("y", ""), put("k", "")], BASE + 3, (store, slices) => {
+      if (slices === 1) prune(store.index, "k", BASE + 2);
+    });
+    assert.equal(found.isLiveAt(found.find("k"), BASE + 2), false);
+  });
+
   test("if a compaction removes a deleted key, its delete is still written, even if the key was created again", () => {
     for (const isAnew of [false, true]) {
       const { expected, found } = inSlices([del("k")], BASE + 1, (store, slices) => {

@@ -23,8 +23,8 @@ const NO_FACTS: Facts = { created: 0, version: 0, lease: 0n };
 /**
  * One chunk: at most `maxKeys` keys from `start` on with their changes up to `base`, written in slices. Rule: a key's
  * entry ends with its last change up to `base`, as determined when the entry was begun, even if a compaction removes
- * that change between two slices. Other changes that a compaction removes may be missing, because nobody can read them
- * any more.
+ * that change between two slices. Only its oldest changes may be missing, never one in between: without the delete
+ * that followed it, a put would bring the key back.
  */
 export class ChunkEncoder {
   readonly #store: MvccStore;
@@ -42,6 +42,8 @@ export class ChunkEncoder {
   #lastMain: number;
   #lastMark: number;
   #before: number;
+  /** Where its changes begin in the chunk. */
+  #changesAt: number;
   #left: number;
   #isCut: boolean;
   /** Writes the changes before the last one. One function for all keys, instead of one for each. */
@@ -61,6 +63,7 @@ export class ChunkEncoder {
     this.#lastMain = 0;
     this.#lastMark = 0;
     this.#before = 0;
+    this.#changesAt = 0;
     this.#left = 0;
     this.#isCut = false;
     this.#addEarlier = (main, mark) => {
@@ -77,7 +80,7 @@ export class ChunkEncoder {
     assert(this.next !== null, "a complete chunk is not continued");
     const { index } = this.#store;
     this.#left = this.#store.sizes.encodedChanges;
-    if (this.#open !== null && !this.#writeChanges(this.#open, index.find(this.#open))) return false;
+    if (this.#open !== null && !this.#resume(this.#open)) return false;
     const start = this.next;
     this.next = null;
     let isWhole = true;
@@ -121,7 +124,19 @@ export class ChunkEncoder {
     this.#lastMain = foundMain;
     this.#lastMark = foundSub * 2 + (foundTombstone ? 1 : 0);
     this.#before = 0;
+    this.#changesAt = writer.length;
     return true;
+  }
+
+  /** A compaction drops the oldest changes first. Once it has passed those written here, they are taken back. */
+  #resume(key: string): boolean {
+    const { index } = this.#store;
+    const id = index.find(key);
+    if (id === NO_KEY || !index.lastChangeUpTo(id, this.#before)) {
+      this.#writer.length = this.#changesAt;
+      this.#before = 0;
+    }
+    return this.#writeChanges(key, id);
   }
 
   /** Returns what a checkpoint has about a key whose last change up to the base is a put at this revision. */

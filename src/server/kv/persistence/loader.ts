@@ -26,6 +26,7 @@ import { outlinesOf } from "../state/record.js";
 import { readSessionChange } from "../state/session-codec.js";
 import { decodeHead, FRESH_HEAD, type Head } from "./head.js";
 import { IndexDecoder } from "./index-decoder.js";
+import { doubtfulPuts, repairKey } from "./revived-keys.js";
 import { BadSnapshot, framesOf } from "./snapshot.js";
 import { StoredStateReader } from "./stored-state-reader.js";
 
@@ -36,6 +37,7 @@ export async function loadStore(
   records: RecordStore,
   sizes = STORE_SIZES,
 ): Promise<{ head: Head; store: MvccStore }> {
+  const pause = (): Promise<void> => records.yieldToLoop();
   const bytes = records.head();
   const head = bytes === undefined ? FRESH_HEAD : decodeHead(bytes);
   const leases = new Leases(head.leases.lastGrant, head.leases.begun, head.leases.lastCheckpoint);
@@ -84,6 +86,12 @@ export async function loadStore(
   if (!leases.restoreKeys(leaseOfKey, index))
     throw new StoreCorrupt("a key is attached to a lease that is missing");
   const { revision, compactRevision, digest } = head;
+  for (const [i, put] of (await doubtfulPuts(index, compactRevision, sizes, pause)).entries()) {
+    const body = records.peek(put.main, put.sub);
+    if (body === undefined) throw new StoreCorrupt(`${recordName(put.main, put.sub)} is missing`);
+    repairKey(index, compactRevision, put, body);
+    if ((i + 1) % sizes.loadedRecords === 0) await pause();
+  }
   const store = new MvccStore(
     records,
     index,
@@ -188,7 +196,7 @@ export async function loadSnapshot(
         sliceBytes = 0;
       }
     } else if (frame.kind !== "end") {
-      count += await stored.add(frame, revision, sizes);
+      count += await stored.add(frame, { revision, compactRevision }, sizes);
     } else {
       stored.end();
       if (frame.count !== count)

@@ -56,6 +56,10 @@ export interface RevisionKey {
   readonly sub: number;
 }
 
+export function byRevision(a: RevisionKey, b: RevisionKey): number {
+  return a.main - b.main || a.sub - b.sub;
+}
+
 /** Where the generations of the journals begin. Those below belong to index checkpoints. */
 export const FIRST_LEASE_JOURNAL = 2 ** 31;
 export const FIRST_SESSION_JOURNAL = 3 * 2 ** 30;

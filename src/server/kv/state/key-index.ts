@@ -387,6 +387,14 @@ export class KeyIndex {
     return this.#dropRows(page, at, count, atMost, drop);
   }
 
+  /** Drops the changes up to `revision` of a key that has a later one. Their records must be gone already. */
+  forgetUpTo(id: number, revision: number): void {
+    const page = this.#page(id);
+    const at = id & PAGE_MASK;
+    const count = this.#runs.countUpTo(page.runs[at]!, page.runLengths[at]!, revision);
+    this.#dropRows(page, at, count, count, () => {});
+  }
+
   /** Drops the first `all` rows, but no more than `atMost`. Returns whether all of them were dropped. */
   #dropRows(page: EntryPage, at: number, all: number, atMost: number, drop: DropRevision): boolean {
     const run = page.runs[at]!;
