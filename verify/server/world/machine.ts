@@ -5,6 +5,7 @@ import { Unavailable } from "../../../src/library/replica/calls/errors.js";
 import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
 import type { Logger } from "../../../src/library/replica/status.js";
 import { MemoryMedium } from "../../../src/server/kv/records/memory-record-store.js";
+import type { MemberHost } from "../../../src/server/member/host.js";
 import { Member, type MemberPlan } from "../../../src/server/member/member.js";
 import { keepRunning } from "../../../src/server/member/restarts.js";
 import { SimDisk } from "../../sim/world/disk.js";
@@ -26,6 +27,8 @@ export interface Surroundings extends HostSite {
   /** The addresses of the first members, if they are listed. */
   readonly listed: readonly string[];
   onRemoved(machine: Machine): void;
+  /** For tests that give the member another plan or other ports. */
+  assemble?(machine: Machine, plan: MemberPlan, host: MemberHost): Member;
 }
 
 export class Machine {
@@ -83,7 +86,8 @@ export class Machine {
       ...{ clock: life, logger, stop },
       start: async () => {
         if (process.member !== undefined) log.reach("a member restarts to rebuild its store");
-        process.member = new Member(plan, process.host(), logger);
+        const host = process.host();
+        process.member = this.#site.assemble?.(this, plan, host) ?? new Member(plan, host, logger);
         return (await process.member.start(stop)) ? process.member : null;
       },
       onReady: () => this.tell("is ready"),

@@ -11,14 +11,16 @@ const MOST_EVENTS_PER_MS = 200_000;
 const drain = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
 
 export class RunLog {
-  readonly queue = new EventQueue();
+  readonly queue: EventQueue;
   /** True time, for everything but the members. */
-  readonly time = new ProcessLife(this.queue);
+  readonly time: ProcessLife;
   readonly reached = new Set<Situation>();
   readonly #trace: ((line: string) => void) | undefined;
   violation: string | null = null;
 
-  constructor(trace?: (line: string) => void) {
+  constructor(trace?: (line: string) => void, queue = new EventQueue()) {
+    this.queue = queue;
+    this.time = new ProcessLife(queue);
     this.#trace = trace;
   }
 

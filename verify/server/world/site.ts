@@ -46,6 +46,7 @@ export class Site implements Surroundings {
   clusterId: string | null = null;
   onPledge: () => void = () => {};
   onRemoved: (machine: Machine) => void = () => {};
+  assemble?: NonNullable<Surroundings["assemble"]>;
   #made = 0;
 
   constructor(log: RunLog, dice: Dice, settings: Settings, observer: Observer) {
