@@ -43,11 +43,13 @@ function rootOf(command: Command): Command {
   return command.parent === null ? command : rootOf(command.parent);
 }
 
+class UnknownFlag extends UsageError {}
+
 /** Rejects global flags that the command does not use, because commander accepts them with every command. */
 function refuseOtherFlags(program: Command, taken: readonly Option[]): void {
   for (const option of program.options) {
     const isGiven = program.getOptionValueSource(option.attributeName()) === "cli";
-    if (isGiven && !taken.includes(option)) throw new UsageError(`unknown flag: ${option.long}`);
+    if (isGiven && !taken.includes(option)) throw new UnknownFlag(`unknown flag: ${option.long}`);
   }
 }
 
@@ -116,7 +118,7 @@ async function report(program: Command, args: readonly string[], error: unknown)
   const text =
     error instanceof CommanderError ? usageText(error, command) + listHint(error, args) : error.message;
   // Once it has its flags, `serve` logs its errors itself.
-  if (command.name() === "serve" && (error instanceof CommanderError || text.startsWith("unknown flag"))) {
+  if (command.name() === "serve" && (error instanceof CommanderError || error instanceof UnknownFlag)) {
     const { earlyLogFormat, isJsonLog } = await import("./serve/log-output.js");
     if (isJsonLog(earlyLogFormat(command.opts().logFormat, process.env))) {
       const { logFailure } = await import("./serve/logger.js");

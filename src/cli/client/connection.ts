@@ -19,6 +19,8 @@ export interface ConnectionOptions extends Pick<LinkOptions, "maxResponseBytes" 
   readonly tls: TlsOptions;
   /** Whether endpoints without a scheme use TLS. */
   readonly usesTls: boolean;
+  /** How the flags for this cluster begin, if a command uses a second one: such as "--from-". */
+  readonly flagStart?: string | undefined;
   readonly login?: Login | undefined;
   /** 0: no pings. */
   readonly keepaliveMs?: number | undefined;
@@ -37,10 +39,11 @@ export class Connection {
   /** Throws `UsageError`. */
   constructor(options: ConnectionOptions) {
     const { endpoints, commandTimeoutMs, dialTimeoutMs, tls, usesTls, login } = options;
-    const { maxResponseBytes, serverName, trace } = options;
+    const { maxResponseBytes, serverName, trace, flagStart = "--" } = options;
+    const pair = `${flagStart}cert and ${flagStart}key`;
     if (endpoints.length === 0) throw new UsageError("--endpoints is empty");
     if ((tls.cert === undefined) !== (tls.key === undefined)) {
-      throw new UsageError("--cert and --key must be used together");
+      throw new UsageError(`${pair} must be used together`);
     }
     const connections = new Connections({
       endpoints: endpoints.map((endpoint) => orUsageError(() => parseEndpoint(endpoint, usesTls))),
@@ -50,7 +53,7 @@ export class Connection {
       pings: pingsOf(options),
       advice:
         tls.cert === undefined
-          ? "if it requires a client certificate, use --cert and --key"
+          ? `if it requires a client certificate, use ${pair}`
           : `check its log to see whether it rejected the certificate in ${tls.cert}`,
     });
     this.calls = new Calls(connections, {

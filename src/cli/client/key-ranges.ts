@@ -1,4 +1,5 @@
 // The keys that a command applies to: a single key, a range, all keys with a prefix, or all from some key on.
+import { prefixEnd } from "../../client/store/key-spans.js";
 import { UsageError } from "../failures.js";
 import { bytesOfText } from "../format/utf8.js";
 
@@ -31,14 +32,4 @@ export function keyRange(key: string, rangeEnd: string | undefined, flags: KeyFl
   if (!isOpen) return { key: bytes, rangeEnd: EMPTY };
   if (bytes.length === 0) return { key: ZERO, rangeEnd: ZERO };
   return { key: bytes, rangeEnd: flags.prefix ? prefixEnd(bytes) : ZERO };
-}
-
-/** Returns the first key after all keys with this prefix. */
-function prefixEnd(prefix: Uint8Array): Uint8Array {
-  let last = prefix.length - 1;
-  while (last >= 0 && prefix[last] === 0xff) last -= 1;
-  if (last < 0) return ZERO;
-  const end = prefix.slice(0, last + 1);
-  end[last] = end[last]! + 1;
-  return end;
 }

@@ -110,7 +110,14 @@ async function destinationOf(flags: MirrorFlags, endpoints: readonly string[]): 
     password: flags.destPassword,
     clusterName: "the destination",
   });
-  const destination = await connectionOf(flags, { endpoints, tls, usesTls, login, serverName: undefined });
+  const destination = await connectionOf(flags, {
+    endpoints,
+    tls,
+    usesTls,
+    login,
+    serverName: undefined,
+    flagStart: "--dest-",
+  });
   // A write that is repeated without a session could take effect after a later one.
   destination.calls.sessions = writeSessionsOf(destination.calls);
   return destination;

@@ -79,12 +79,17 @@ export function verdictOn(measured: Measured, perSecond: number): string[] {
   const { seconds, writes, sum, sumOfSquares, slowest, errors } = measured;
   const rate = writes / seconds;
   const deviation = writes === 0 ? 0 : Math.sqrt(Math.max(0, sumOfSquares / writes - (sum / writes) ** 2));
-  const lines = [
+  const [isFast, isLate, isUneven] = [
+    rate > LEAST_SHARE * perSecond,
+    slowest > SLOWEST_SECONDS,
+    deviation > DEVIATION_SECONDS,
+  ];
+  return [
     ...(errors.size === 0 ? [] : ["FAIL: too many errors"]),
     ...[...errors].map(([text, count]) => `FAIL: ERROR(${text}) -> ${count}`),
-    `${rate > LEAST_SHARE * perSecond ? "PASS: Throughput is" : "FAIL: Throughput too low:"} ${Math.round(rate)} writes/s`,
-    `${slowest > SLOWEST_SECONDS ? "Slowest request took too long:" : "PASS: Slowest request took"} ${slowest.toFixed(6)}s`,
-    `${deviation > DEVIATION_SECONDS ? "Stddev too high:" : "PASS: Stddev is"} ${deviation.toFixed(6)}s`,
+    `${isFast ? "PASS: Throughput is" : "FAIL: Throughput too low:"} ${Math.round(rate)} writes/s`,
+    `${isLate ? "Slowest request took too long:" : "PASS: Slowest request took"} ${slowest.toFixed(6)}s`,
+    `${isUneven ? "Stddev too high:" : "PASS: Stddev is"} ${deviation.toFixed(6)}s`,
+    errors.size === 0 && isFast && !isLate && !isUneven ? "PASS" : "FAIL",
   ];
-  return [...lines, lines.every((line) => line.startsWith("PASS")) ? "PASS" : "FAIL"];
 }

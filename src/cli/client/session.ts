@@ -199,6 +199,7 @@ export async function connectionOf(
     commandTimeoutMs: flags.commandTimeout,
     dialTimeoutMs: flags.dialTimeout,
     ...tlsOf(flags),
+    flagStart: flags.flagStart,
     // Anybody who can forge SRV records could otherwise name a host for which they have a certificate.
     serverName: (flags.insecureDiscovery === false && flags.discoverySrv) || undefined,
     login: await loginOf(flags),

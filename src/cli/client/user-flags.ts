@@ -8,6 +8,8 @@ export interface UserFlags {
   readonly authJwtToken?: string;
   /** The name of the cluster, if a command uses a second one. */
   readonly clusterName?: string;
+  /** How the flags for that one begin. */
+  readonly flagStart?: string;
 }
 
 /** `name:password` in its parts. The password is null if there is no colon. */

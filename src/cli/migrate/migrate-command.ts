@@ -85,6 +85,7 @@ function flagsOfEtcd(flags: MigrateFlags): ClientFlags {
   return {
     ...{
       clusterName: "etcd",
+      flagStart: "--from-",
       endpoints: from,
       commandTimeout,
       dialTimeout,

@@ -40,7 +40,7 @@ export interface StreamOptions {
 export class Side {
   readonly name: string;
   readonly #calls: Calls;
-  /** How its flags for TLS and the user begin. */
+  /** How its flag for the user begins. */
   readonly #flagStart: string;
 
   constructor(name: string, calls: Calls, flagStart = "--") {
@@ -143,13 +143,9 @@ export class Side {
       (answer !== undefined && (isPassing(answer) || /too many requests/.test(message))) ||
       message === notAllUpgraded().message;
     const isDenial = !mayLogIn && /user name is empty|permission denied|authentication failed/.test(message);
-    const advice = isDenial ? `; use --user with a user that has the role root` : "";
+    const advice = isDenial ? `; use ${this.#flagStart}user with a user that has the role root` : "";
     const text = `${this.name}: ${message.replace(/^(etcdserver|synod): /, "")}${advice}`;
-    return new SideFailed(
-      text.replace(/--(?=user|cert|key|cacert|insecure-skip)/g, this.#flagStart),
-      mayPass,
-      answer?.code,
-    );
+    return new SideFailed(text, mayPass, answer?.code);
   }
 }
 

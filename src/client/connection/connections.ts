@@ -1,7 +1,7 @@
 // The connections to all endpoints. Calls use one of them. When it fails, the next call uses another one, which is
 // already open if `keepsSpares` is set.
 import type { CancelSignal } from "../../base/cancel.js";
-import { NO_ANSWER } from "../../transport/sockets/grpc-channel.js";
+import { NoAnswer } from "../../transport/sockets/grpc-channel.js";
 import { Closed, Unavailable } from "../api/errors.js";
 import type { Endpoint } from "./endpoint.js";
 import { Link, type LinkOptions } from "./link.js";
@@ -99,13 +99,13 @@ export class Connections {
   #reason(): string {
     const told = this.#links.map(({ endpoint, refusal }) => ({ text: endpoint.text, refusal }));
     const tried = told.map(({ text }) => text).join(", ");
-    const reasons = told.filter(({ refusal }) => !refusal?.text.includes("ECONNREFUSED"));
+    const reasons = told.filter(({ refusal }) => refusal?.code !== "ECONNREFUSED");
     if (reasons.length === 0) {
       return `cannot connect to ${tried}: no server is listening there; start one or correct the endpoints`;
     }
     const [first] = reasons;
     const where = told.length === 1 ? "" : `${first!.text}: `;
-    return `cannot connect to ${tried}: ${where}${first!.refusal?.text ?? NO_ANSWER}`;
+    return `cannot connect to ${tried}: ${where}${first!.refusal?.text ?? new NoAnswer().message}`;
   }
 
   /** Connects to the endpoints, starting one after the other, until one is open. Resolves with false if all failed. */

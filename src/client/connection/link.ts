@@ -1,6 +1,6 @@
 // The connection to one endpoint. It is opened again whenever it is needed.
 import { connect, type Socket } from "node:net";
-import { connectGrpc, type GrpcChannel, NO_ANSWER } from "../../transport/sockets/grpc-channel.js";
+import { connectGrpc, type GrpcChannel, NoAnswer } from "../../transport/sockets/grpc-channel.js";
 import type { Credentials } from "../../transport/tls/credentials.js";
 import type { TlsOptions } from "../api/tls-options.js";
 import type { Endpoint } from "./endpoint.js";
@@ -96,7 +96,7 @@ export class Link {
     } catch (error) {
       this.trace(`cannot connect: ${(error as Error).message}`);
       // A timeout tells less than the reason of the attempt before it.
-      if ((error as Error).message !== NO_ANSWER || this.refusal === null) {
+      if (!(error instanceof NoAnswer) || this.refusal === null) {
         const { refusalOf } = await import("./refusal.js");
         this.refusal = refusalOf(error as Error, endpoint.isSecure, advice);
       }

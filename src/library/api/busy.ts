@@ -1,6 +1,7 @@
 // For calls that the library makes on its own, and repeats until they succeed.
+
 import { messageOf } from "../../base/thrown.js";
-import { Closed, OutcomeUnknown, Overloaded, Unavailable } from "../replica/calls/errors.js";
+import { isBusy } from "../replica/calls/errors.js";
 import type { Replica } from "../replica/replica.js";
 
 /**
@@ -17,7 +18,7 @@ export async function failsUnlessBusy<C, R, Q, A>(
     return false;
   } catch (error) {
     if (error === replica.failure) return false;
-    if ([Unavailable, OutcomeUnknown, Overloaded, Closed].some((kind) => error instanceof kind)) return false;
+    if (isBusy(error)) return false;
     replica.report(`cannot ${what}: ${messageOf(error)}`, error);
     return true;
   }

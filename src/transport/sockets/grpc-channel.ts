@@ -9,10 +9,15 @@ import { runDeadlines } from "./deadline-timer.js";
 import { Http2Socket } from "./http2-socket.js";
 import { unpack } from "./unpack.js";
 
-/** Error message if the server does not answer in time. */
-export const NO_ANSWER = "no reply in time";
-/** Error message if the server closes the connection or sends something else. */
-export const NOT_HTTP2 = "the server does not speak HTTP/2";
+/** The server does not answer in time. */
+export class NoAnswer extends Error {
+  override readonly message = "no reply in time";
+}
+
+/** The server closes the connection or sends something else. */
+export class NotHttp2 extends Error {
+  override readonly message = "the server does not speak HTTP/2";
+}
 
 export interface ChannelOptions {
   /** `HOST:PORT` of the server, sent with each call. */
@@ -53,10 +58,7 @@ export function connectGrpc(socket: Socket, options: ChannelOptions): Promise<Gr
   return new Promise((resolve, reject) => {
     socket.setNoDelay(true);
     const { channel, connection } = join(socket, options);
-    const timer = setTimeout(
-      () => socket.destroy(new Error(NO_ANSWER)),
-      Math.min(options.timeoutMs, MAX_TIMER_MS),
-    );
+    const timer = setTimeout(() => socket.destroy(new NoAnswer()), Math.min(options.timeoutMs, MAX_TIMER_MS));
     // Runs after the connection has processed the bytes.
     socket.on("data", () => {
       if (connection.fault !== null) socket.destroy();
@@ -64,7 +66,7 @@ export function connectGrpc(socket: Socket, options: ChannelOptions): Promise<Gr
       clearTimeout(timer);
       resolve(channel);
     });
-    let reason = new Error(NOT_HTTP2);
+    let reason: Error = new NotHttp2();
     socket.once("error", (error) => {
       reason = error;
     });

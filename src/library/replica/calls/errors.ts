@@ -59,6 +59,11 @@ export class CommandRefused extends Error {
   readonly code = "COMMAND_REFUSED";
 }
 
+/** Whether a call has failed only because the replica cannot serve now, which is reported elsewhere. */
+export function isBusy(error: unknown): boolean {
+  return [Unavailable, Overloaded, OutcomeUnknown, Closed].some((kind) => error instanceof kind);
+}
+
 shareErrors("library", {
   Overloaded,
   NoSpace,

@@ -1,8 +1,9 @@
 // What members tell the leader every second, outside the log. Rule: the leader keeps only recent reports, so it needs
 // no word from a member that has stopped, and a new leader knows everything within a second.
+
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
-import { Closed, Overloaded, Unavailable } from "./errors.js";
+import { isBusy } from "./errors.js";
 import type { AnswerQuestion } from "./questions.js";
 
 export const REPORT_MS = 1000;
@@ -27,8 +28,7 @@ export function reportToLeader(
   signal?: CancelSignal,
 ): Promise<Uint8Array | null> {
   return replica.askLeader(report, { topic, ...(signal && { signal }) }).catch((error: unknown) => {
-    if (signal?.aborted || [Unavailable, Overloaded, Closed].some((kind) => error instanceof kind))
-      return null;
+    if (signal?.aborted || isBusy(error)) return null;
     throw error;
   });
 }

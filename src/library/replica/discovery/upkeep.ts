@@ -1,8 +1,9 @@
 // What a running member that uses discovery does in place of an operator (G7, G8): it looks for members that are
 // missing, and while it leads, it admits new ones and removes those that stay away.
+
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Answer, Card, Inquiry } from "../../wire/newcomer.js";
-import { Closed, OutcomeUnknown, Unavailable } from "../calls/errors.js";
+import { isBusy } from "../calls/errors.js";
 import { MemberError } from "../members/member-error.js";
 import type { MemberStatus } from "../members/member-status.js";
 import type { Entrant, MemberAnswer, MemberRequest } from "../members/requests.js";
@@ -111,9 +112,7 @@ export class Upkeep {
     this.#isChanging = true;
     void change()
       .catch((error: Error) => {
-        const mayPass = [MemberError, Unavailable, OutcomeUnknown, Closed].some(
-          (kind) => error instanceof kind,
-        );
+        const mayPass = isBusy(error) || error instanceof MemberError;
         if (!mayPass) this.#options.ports.report(`cannot change the members: ${error.message}`);
       })
       .finally(() => {

@@ -29,7 +29,7 @@ import {
 } from "../../../paxos/terms/membership.js";
 import type { GivenQuorums, QuorumSizes } from "../../../paxos/terms/quorum-sizes.js";
 import { errorOf, inWording, replicaOf, say, type Words } from "../../faults/sentence.js";
-import { Closed, OutcomeUnknown, Overloaded, Unavailable } from "../calls/errors.js";
+import { Closed, isBusy, OutcomeUnknown, Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import type { Waiters } from "../calls/waiters.js";
 import { afterRequest, checkQuorums, type GoalsView } from "../members/goals.js";
@@ -394,7 +394,7 @@ export class MembershipReconciler<C, R, Q, A> {
       );
     } catch (error) {
       // Whoever leads then looks again, and sees what has become of it.
-      if ([Unavailable, Overloaded, OutcomeUnknown, Closed].some((kind) => error instanceof kind)) return;
+      if (isBusy(error)) return;
       this.#joined.surroundings.events.onFault("cannot change the members", error);
     }
   }

@@ -1,9 +1,10 @@
 // Moves leadership to the voter with the highest priority (E7). Only that voter knows whether it has caught up and
 // reaches a quorum, so it applies, again and again. The leader hands over once the applicant has been fit for long
 // enough, which is twice as long for each time that it has lately lost the leadership.
+
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import { Closed, Overloaded, Unavailable } from "../calls/errors.js";
+import { isBusy } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import { priorityOf } from "../members/leader-settings.js";
 import type { Clock } from "../ports.js";
@@ -189,7 +190,7 @@ async function unlessBusy(call: Promise<unknown>): Promise<boolean> {
     await call;
     return true;
   } catch (error) {
-    if ([Unavailable, Overloaded, Closed].some((kind) => error instanceof kind)) return false;
+    if (isBusy(error)) return false;
     throw error;
   }
 }

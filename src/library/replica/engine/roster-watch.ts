@@ -4,7 +4,7 @@
 import { allKnow } from "../../../base/protocol-versions.js";
 import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
 import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
-import { Closed, OutcomeUnknown, Overloaded, Unavailable } from "../calls/errors.js";
+import { isBusy } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import { KnownPeers } from "../members/known-peers.js";
 import { hasOptions } from "../members/leader-settings.js";
@@ -136,8 +136,7 @@ export class RosterWatch<C, R, Q, A> {
     });
     askOnceKnown(this.#replica, { kind: "options", id, options: leaderOptions }).catch((error) => {
       // It asks again soon.
-      const passing = [Unavailable, Overloaded, OutcomeUnknown, Closed, MemberError];
-      if (!passing.some((kind) => error instanceof kind)) events.onBroken(error);
+      if (!isBusy(error) && !(error instanceof MemberError)) events.onBroken(error);
     });
   }
 
