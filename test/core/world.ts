@@ -9,6 +9,7 @@ import { type Membership, Memberships, majorityOf } from "../../src/paxos/terms/
 import { encodeChange } from "../../src/paxos/terms/membership-change.js";
 import type { ChosenEntry, Message } from "../../src/paxos/terms/message.js";
 import type { Notice } from "../../src/paxos/terms/outbox.js";
+import type { CoreSizes } from "../../src/paxos/terms/sizes.js";
 import { sameValue } from "../../src/paxos/terms/value.js";
 import { Ghost, payloadKey } from "../../verify/sim/observer/ghost.js";
 import * as invariants from "../../verify/sim/observer/invariants.js";
@@ -38,6 +39,7 @@ export interface ClusterOptions {
   /** Default: majorities of `replicas`. */
   readonly membership?: Membership;
   readonly alpha?: number;
+  readonly sizes?: CoreSizes | undefined;
   /** Whether every turn is synced at once. Otherwise tests call `sync`, and timed runs sync after `syncMs`. */
   readonly autoSync?: boolean;
   readonly syncMs?: number;
@@ -74,6 +76,7 @@ export class World {
     this.ghost = new Ghost(this.memberships);
     this.random = new Random(options.seed ?? 1);
     for (const id of all) this.replicas.set(id, new TestReplica(id, this));
+    if (options.sizes !== undefined) for (const id of all) this.replica(id).sizes = options.sizes;
     for (const id of all) this.replica(id).start(options.seed ?? 1);
     for (const a of all) for (const b of all) if (a !== b) this.#tellLink(a, b);
   }

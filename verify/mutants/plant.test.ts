@@ -3,11 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { occurrences } from "../../test/support/patched-tree.js";
 import { MUTANTS } from "./mutants.js";
-import { SMALL_LIMITS } from "./small-limits.js";
 
 test("every text that a planted bug replaces occurs once in the compiled code", () => {
   const edits = MUTANTS.flatMap((mutant) => [mutant, ...(mutant.also ?? [])]);
-  const wrong = [...SMALL_LIMITS, ...edits].filter((edit) => occurrences(edit) !== 1);
+  const wrong = edits.filter((edit) => occurrences(edit) !== 1);
   assert.deepEqual(
     wrong.map(({ file, find }) => `${file}: ${find}`),
     [],

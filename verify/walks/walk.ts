@@ -3,9 +3,11 @@
 import { Random } from "../../src/base/random.js";
 import { ballotAbove, type ReplicaId } from "../../src/paxos/terms/ballot.js";
 import { type Membership, majorityOf, withWitness } from "../../src/paxos/terms/membership.js";
+import type { CoreSizes } from "../../src/paxos/terms/sizes.js";
 import { sameValue } from "../../src/paxos/terms/value.js";
 import { Cluster } from "../../test/core/cluster.js";
 import type { Ghost } from "../sim/observer/ghost.js";
+import { drawReplicaSizes } from "../sizes.js";
 import { type Asked, healForGood, kill, lifeOf } from "./walk-healing.js";
 import { HiddenEnds } from "./walk-hidden-ends.js";
 import { Moves } from "./walk-members.js";
@@ -45,6 +47,12 @@ function witnessOf(seed: number, replicas: number): ReplicaId | undefined {
   return replicas >= 3 && random.below(4) === 0 ? 1 + random.below(replicas) : undefined;
 }
 
+/** In most walks, promises and values are split into small parts. */
+function sizesOf(seed: number): CoreSizes | undefined {
+  const random = new Random(seed + 2 ** 45);
+  return random.below(4) > 0 ? drawReplicaSizes(random) : undefined;
+}
+
 class Walk {
   readonly cluster: Cluster;
   readonly random: Random;
@@ -67,7 +75,7 @@ class Walk {
     this.random = new Random(seed);
     const alpha = [2, 3, 64][this.random.below(3)]!;
     const membership = withWitness(this.#membership(replicas), witnessOf(seed, replicas));
-    this.cluster = new Cluster({ replicas, learners, seed, alpha, membership });
+    this.cluster = new Cluster({ replicas, learners, seed, alpha, membership, sizes: sizesOf(seed) });
     this.log = (line) => trace?.push(`${this.cluster.now} ${line()}`);
     this.traffic = new Traffic(this.cluster, this.random, this.log);
     this.rot = new Rot(this.cluster, seed);

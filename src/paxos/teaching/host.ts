@@ -3,6 +3,7 @@
 import { assert } from "../../base/assert.js";
 import { encodeUtf8 } from "../../base/utf8.js";
 import { Paxos } from "../paxos.js";
+import type { CoreOptions } from "../roles/state.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import type { Event } from "../terms/event.js";
 import type { LeaseTerms } from "../terms/lease-terms.js";
@@ -10,6 +11,7 @@ import type { Memberships } from "../terms/membership.js";
 import { membershipsAfter } from "../terms/membership-change.js";
 import type { ChosenEntry, Message } from "../terms/message.js";
 import { type Notice, Outbox, type Synced } from "../terms/outbox.js";
+import { CORE_SIZES, type CoreSizes } from "../terms/sizes.js";
 import { Disk } from "./disk.js";
 
 const HEARTBEAT_MS = 50;
@@ -23,6 +25,8 @@ export abstract class Host {
   core: Paxos | null = null;
   /** The leases that it asks for while it leads, from its next turn on; null: none. */
   leaseTerms: LeaseTerms | null = null;
+  /** Those of the next incarnation. */
+  sizes: CoreSizes = CORE_SIZES;
   incarnation = 0;
   lastTurn = 0;
   /** The number of the last command proposed in this incarnation. */
@@ -68,7 +72,7 @@ export abstract class Host {
     this.incarnation += 1;
     this.lastCommand = 0;
     this.executed = this.disk.chosen();
-    this.core = new Paxos({
+    const options: CoreOptions = {
       self: this.id,
       incarnation: this.incarnation,
       memberships: this.membershipsAfter(this.executed),
@@ -77,7 +81,9 @@ export abstract class Host {
       now: this.now,
       heartbeatMs: HEARTBEAT_MS,
       electionMs: ELECTION_MS,
-    });
+      sizes: this.sizes,
+    };
+    this.core = new Paxos(options);
   }
 
   /** The power fails. What was not synced is lost. */

@@ -41,6 +41,8 @@ const CHANGE_MS = 1500;
 /** Share of the seeds in which the cluster has a witness, and how many members it then has at first. */
 const WITNESSES = 0.2;
 const WITH_WITNESS = [3, 5] as const;
+/** Share of the seeds that draw the sizes of slices, pieces and segments. */
+const SIZES = 1 / 3;
 /** Mean time between two of the faults that runs with leader leases add. */
 const LEASE_FAULT_MS = 1500;
 /** Seeds of faults and clients are below this: they are short, because people type them. */
@@ -77,8 +79,14 @@ export function drawSchedule(seed: number, length = LENGTH_MS, until = Number.PO
   const changes = rot.length > 0 ? [] : drawChanges(seed, end + goesOn);
   const faults = [...struck, ...rot, ...changes].sort((a, b) => a.at - b.at);
   const healing = random.below(SEEDS);
-  const others = { holders: HOLDERS, watching: WATCHING, repeating: REPEATING };
+  const others = { holders: HOLDERS, watching: WATCHING, repeating: REPEATING, sizes: drawSizesSeed(seed) };
   return { seed, replicas, witness, damageable, end, goesOn, healing, ...others, faults, operations };
+}
+
+/** 0: this seed has the usual sizes. */
+export function drawSizesSeed(seed: number): number {
+  const random = new Random(seed + 2 ** 45);
+  return random.next() < SIZES ? 1 + random.below(SEEDS) : 0;
 }
 
 /** The same run with leader leases, and with the faults that are dangerous for them. */

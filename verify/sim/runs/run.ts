@@ -103,7 +103,15 @@ class Run {
     const { seed, replicas } = schedule;
     const keepsPast = schedule.faults.some(({ fault }) => fault === REPLAY);
     const traced = trace === undefined ? {} : { trace };
-    this.world = new World({ seed, replicas, keepsPast, drain, ...traced, ...membersOf(schedule) });
+    this.world = new World({
+      seed,
+      replicas,
+      sizes: schedule.sizes,
+      keepsPast,
+      drain,
+      ...traced,
+      ...membersOf(schedule),
+    });
     this.random = new Random(schedule.healing ?? 0);
     const clients = schedule.operations.reduce((most, { client }) => Math.max(most, client), replicas);
     this.clients = Array.from({ length: clients }, (_, i) => {

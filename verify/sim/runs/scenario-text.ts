@@ -99,6 +99,13 @@ const SETTINGS: { readonly [Name in keyof Header]: Setting<Header[Name]> } = {
     is: `a number up to ${MOST_CLIENTS}`,
     absent: 0,
   },
+  sizes: {
+    word: "sizes",
+    text: (seed) => `seed ${seed}`,
+    parse: (text) => wholeOf(/^seed (\d+)$/.exec(text)?.[1] ?? ""),
+    is: "a seed such as seed 7",
+    absent: 0,
+  },
   hasLeaderLease: {
     word: "leader-lease",
     text: () => "on",

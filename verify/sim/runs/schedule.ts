@@ -45,6 +45,8 @@ export interface Schedule {
   readonly watching: number;
   /** How many programs repeat writes whose answer is late or lost. */
   readonly repeating: number;
+  /** Seeds the sizes of slices, pieces and segments, which are then mostly tiny. 0: the usual ones. */
+  readonly sizes: number;
   /** With leader leases: clocks start as fast or as slow as the bound allows, and deposed leaders get reads. */
   readonly hasLeaderLease?: boolean;
   /** Both are sorted by time. */

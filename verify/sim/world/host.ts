@@ -22,6 +22,7 @@ import type { EventQueue } from "../../../src/testing/virtual/event-queue.js";
 import { VirtualHost } from "../../../src/testing/virtual/host.js";
 import type { SimNetwork } from "../../../src/testing/virtual/network.js";
 import { ProcessLife } from "../../../src/testing/virtual/process-life.js";
+import { drawReplicaSizes, drawStoreSizes } from "../../sizes.js";
 import { CoreWatch } from "../observer/core-watch.js";
 import { type Ghost, type GhostReplica, InvariantBroken } from "../observer/ghost.js";
 import { onRecovered, recoveryPaths } from "../observer/recovery-watch.js";
@@ -59,6 +60,8 @@ export interface HostOptions {
   readonly storedStates: StoredStates;
   readonly rot: StateRot;
   readonly random: Random;
+  /** Draws other sizes at each start. Null: the usual ones. */
+  readonly sizes: Random | null;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly requestTimeoutMs: number;
@@ -208,7 +211,7 @@ export class Host {
       random.below(1_000_000),
     );
     life.awaited += 1;
-    const { isVolatile } = this.#options;
+    const { isVolatile, sizes } = this.#options;
     const medium = isVolatile ? new MemoryMedium() : this.#medium;
     const store = new MemoryRecordStore(medium, () => this.#turn(life));
     this.#guard(() => this.#options.storedStates.onStart(this.id, store));
@@ -224,10 +227,11 @@ export class Host {
             new InvariantBroken(`role: ${this.id} starts as ${isWitness ? "" : "no "}witness`),
           );
         if (isWitness) return { disk, machine: new WitnessMachine(), release: async () => {} };
-        const machine = await KvMachine.open(store, {
+        const usual = {
           ...CHECKPOINTS,
           commandBudget: SLICES[this.id % SLICES.length]!,
-        });
+        };
+        const machine = await KvMachine.open(store, sizes === null ? usual : drawStoreSizes(sizes));
         const watched = new WatchedMachine(machine, this.id, executions, isVolatile, {
           onUse: () => life.mayAnswer(),
           onRestored: () => this.onRestored(),
@@ -268,6 +272,7 @@ export class Host {
       electionMs: this.#options.electionMs,
       requestTimeoutMs: this.#options.requestTimeoutMs,
       segmentBytes: this.#options.segmentBytes,
+      sizes: sizes === null ? undefined : drawReplicaSizes(sizes),
       tailBytes: this.#options.tailBytes,
       snapshotBytes: this.#options.snapshotBytes,
       knownVersion: release.knownVersion,

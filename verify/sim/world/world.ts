@@ -11,6 +11,7 @@ import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
 import { Memberships, majorityOf, withWitness } from "../../../src/paxos/terms/membership.js";
 import { EventQueue } from "../../../src/testing/virtual/event-queue.js";
 import { GOOD_WIRE, SimNetwork } from "../../../src/testing/virtual/network.js";
+import { drawSegmentBytes } from "../../sizes.js";
 import { describeMessage } from "../observer/describe-message.js";
 import { Ghost, InvariantBroken } from "../observer/ghost.js";
 import { onSend } from "../observer/observe.js";
@@ -34,6 +35,8 @@ export interface WorldOptions {
   readonly electionMs?: number;
   readonly requestTimeoutMs?: number;
   readonly segmentBytes?: number;
+  /** As in `Schedule`. Default: 0. */
+  readonly sizes?: number;
   /** How much log compaction keeps; chosen by the seed if not given. */
   readonly tailBytes?: number;
   /** Whether replicas start with older releases; chosen by the seed if not given. */
@@ -60,6 +63,9 @@ const LEAST_MS = 1e-6;
  * absence.
  */
 const TAILS = [8 << 10, 32 << 10, 128 << 10] as const;
+
+/** In runs that draw their sizes, so that the window of slots is often full. */
+const SMALL_ALPHA = 8;
 
 /** One seed in this many has volatile machines, whose state is kept in snapshots. */
 const VOLATILE_EVERY = 4;
@@ -137,7 +143,8 @@ export class World {
     this.#digestHigh = 2;
     this.founders = this.ids.slice(0, options.founders);
     const { witness } = options;
-    const cluster = clusterOf(this.founders, witness);
+    const sizes = options.sizes ? new Random(options.sizes) : null;
+    const cluster = clusterOf(this.founders, witness, sizes === null ? DEFAULT_ALPHA : SMALL_ALPHA);
     this.executions = new Executions(
       (broken) => this.violate(broken),
       () => this.queue.now,
@@ -150,9 +157,10 @@ export class World {
     };
     const random = new Random(options.seed);
     this.network = new SimNetwork(this.queue, random, this.ids, watch, options.keepsPast);
-    this.ghost = new Ghost(new Memberships(withWitness(majorityOf(this.founders), witness), DEFAULT_ALPHA));
+    this.ghost = new Ghost(new Memberships(withWitness(majorityOf(this.founders), witness), cluster.alpha));
     this.rot = new StateRot(this.ghost);
-    const { heartbeatMs = 50, electionMs = 500, requestTimeoutMs = 3000, segmentBytes = 32768 } = options;
+    const { heartbeatMs = 50, electionMs = 500, requestTimeoutMs = 3000 } = options;
+    const { segmentBytes = sizes === null ? 32768 : drawSegmentBytes(sizes) } = options;
     const hostOptions = {
       cluster,
       queue: this.queue,
@@ -179,6 +187,7 @@ export class World {
       new Host(id, {
         ...hostOptions,
         random: new Random(options.seed + id * 2 ** 33),
+        sizes: options.sizes ? new Random(options.sizes + id * 2 ** 33) : null,
         release: new InstalledRelease(isUpgraded ? new Random(options.seed + id * 2 ** 34) : null),
       });
     this.hosts = new Map(this.ids.map((id) => [id, this.#newHost(id)]));
@@ -385,11 +394,11 @@ export class World {
 /** Runs have few slots, so states are compared often. */
 const DIGEST_INTERVAL = 16;
 
-function clusterOf(ids: readonly ReplicaId[], witness: ReplicaId | undefined): ClusterConfig {
+function clusterOf(ids: readonly ReplicaId[], witness: ReplicaId | undefined, alpha: number): ClusterConfig {
   return {
     token: "simulated",
     members: ids.map((id) => ({ id, address: `simulated:${id}` })),
-    alpha: DEFAULT_ALPHA,
+    alpha,
     quorum: "majority",
     digestInterval: DIGEST_INTERVAL,
     ...(witness === undefined ? {} : { witness }),
