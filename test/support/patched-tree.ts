@@ -37,7 +37,8 @@ export function patchedTree(edits: readonly Edit[], parent = tmpdir()): PatchedT
         filter: (path) => !UNUSED.test(path),
       });
     }
-    symlinkSync(join(ROOT, "node_modules"), join(directory, "node_modules"));
+    // The sources in verify/ include the C of the lossy disk.
+    for (const part of ["node_modules", "verify"]) symlinkSync(join(ROOT, part), join(directory, part));
     for (const edit of edits) {
       const path = compiledOf(directory, edit);
       const pieces = readFileSync(path, "utf8").split(edit.find);

@@ -1,12 +1,14 @@
 // Cycles of load, kill and restart on three real processes. In each cycle, one, two or all of them are killed at some
 // moment under load, with or without a power failure, and some again while they start. Disk errors are drawn as well,
-// and unreadable sectors on one of the disks.
+// and unreadable sectors on one of the disks. Some kills come during a defragmentation, or right after one.
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "../../src/base/random.js";
+import { DefragmentRequest, DefragmentResponse } from "../../src/transport/proto/gen/rpc.js";
 import { RealCluster } from "../../test/support/real-cluster.js";
 import { until } from "../../test/support/until.js";
+import { unary } from "../../test/system/cluster/unary.js";
 import { BadDisk } from "./bad-disk.js";
 import {
   BUSY_FAULTS,
@@ -19,7 +21,7 @@ import {
 import { compare, level } from "./comparison.js";
 import { isOfCall, Load, WRITES_PER_CYCLE } from "./load.js";
 import { Member, type MemberPlan } from "./member.js";
-import { Tally } from "./tally.js";
+import { type Defragmentation, Tally } from "./tally.js";
 
 const REPLICAS = 3;
 const STEP_WITHIN_MS = 60_000;
@@ -120,6 +122,7 @@ export class Campaign {
     await this.#until(`${early} writes are acknowledged`, () => this.#load.inCycle >= early);
     await sleep(random.below(20));
     const victims = shuffled(this.#members, random).slice(0, isCrowded ? REPLICAS : drawCount(random));
+    if (!isCrowded && random.below(4) === 0) told.push(await this.#defragment(victims[0]!));
     told.push(await this.#kill(victims));
     if (random.below(4) === 0) {
       await sleep(random.below(500));
@@ -160,6 +163,27 @@ export class Campaign {
     if (changes > MOST_CHANGES || failed > MOST_FAILED)
       this.#wrong.push(`cycle ${this.#cycle}: ${text}, and nothing had failed`);
     return text;
+  }
+
+  /** Returns, in words, when the defragmentation has ended or at some moment before. */
+  async #defragment({ name, client }: Member): Promise<string> {
+    if (client === null) return `${name} is down`;
+    let outcome: Defragmentation = "cut short";
+    const path = "/etcdserverpb.Maintenance/Defragment";
+    unary(client, path, DefragmentRequest, DefragmentResponse, {}).then(
+      () => {
+        outcome = "complete";
+      },
+      (error) => {
+        // The disk may be full or have failed.
+        outcome = "failed";
+        if (!isOfCall(error)) this.#wrong.push(`the defragmentation of ${name} has failed: ${error}`);
+      },
+    );
+    if (this.#random.below(2) === 0) await sleep(this.#random.below(200));
+    else await this.#until(`${name} is defragmented`, () => outcome !== "cut short");
+    this.tally.defragmentations[outcome] += 1;
+    return `defragmentation of ${name} ${outcome}`;
   }
 
   /**

@@ -43,8 +43,9 @@ static int journal = -1;
 static char root[PATH_MAX], removed[PATH_MAX];
 static size_t root_length;
 
-enum { SYNC_EIO, WRITE_EIO, WRITE_ENOSPC, SHORT_WRITE, SLOW_SYNC, KINDS };
-static const char *const kinds[KINDS] = {"sync-eio", "write-eio", "write-enospc", "short-write", "slow-sync"};
+enum { SYNC_EIO, WRITE_EIO, WRITE_ENOSPC, POWER_CUT, SHORT_WRITE, SLOW_SYNC, KINDS };
+static const char *const kinds[KINDS] = {"sync-eio",  "write-eio",   "write-enospc",
+                                         "power-cut", "short-write", "slow-sync"};
 static long countdown[KINDS], period[KINDS];
 
 void give_up(const char *what) {
@@ -313,6 +314,8 @@ int ftruncate(int fd, off_t length) {
 static int sync_watched(int fd, int (*real)(int)) {
   pthread_mutex_lock(&turn);
   struct watched file = files[fd];
+  // Right before a sync, the most can be lost.
+  if (strikes(POWER_CUT, file.name)) raise(SIGKILL);
   struct header header = {.kind = SYNC, .file = file.ino, .a = journal_end()};
   int fails = !file.is_directory && strikes(SYNC_EIO, file.name);
   int is_slow = !fails && !file.is_directory && strikes(SLOW_SYNC, file.name);

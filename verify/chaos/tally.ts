@@ -1,7 +1,10 @@
 // Counts what a campaign did and met, for the summary at its end.
 import type { Load } from "./load.js";
 
+export type Defragmentation = "complete" | "cut short" | "failed";
+
 export class Tally {
+  readonly defragmentations: Record<Defragmentation, number> = { complete: 0, "cut short": 0, failed: 0 };
   cycles: number;
   endedByItself: number;
   killsWhileStarting: number;
@@ -77,6 +80,7 @@ export class Tally {
       `${this.cycles} cycles`,
       `${busy} busy cycles: ${changes} changes of leader and ${failed} failed puts while nothing was killed`,
       `kills: ${each(this.#kills)}; ${this.killsWhileStarting} of them while starting`,
+      `defragmentations before a kill: ${each(new Map(Object.entries(this.defragmentations)))}`,
       `lost with the power: ${this.#sectors} unsynced sectors, ${this.#entries} unsynced names`,
       `injected: ${each(this.#faults) || "nothing"}; ${this.endedByItself} times a process ended at an error and came back`,
       `writes: ${this.#acknowledged} acknowledged, ${this.#unknown} unknown`,

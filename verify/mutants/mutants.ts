@@ -15,6 +15,7 @@ import { SERVER_MUTANTS } from "./server-mutants.js";
 import { SESSION_MUTANTS } from "./session-mutants.js";
 import { SNAPSHOT_MUTANTS } from "./snapshot-mutants.js";
 import { STEP_MUTANTS } from "./step-mutants.js";
+import { STORE_MUTANTS } from "./store-mutants.js";
 import { VOIDING_MUTANTS } from "./voiding-mutants.js";
 import { WAL_MUTANTS } from "./wal-mutants.js";
 import { WATCH_MUTANTS } from "./watch-mutants.js";
@@ -38,5 +39,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...SESSION_MUTANTS,
   ...WATCH_MUTANTS,
   ...STEP_MUTANTS,
+  ...STORE_MUTANTS,
   ...AUTH_MUTANTS,
 ];
