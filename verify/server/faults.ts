@@ -84,6 +84,10 @@ export class Faults {
   /** Plans the faults of the next `FAULTS_MS`. */
   begin(): void {
     const [site, dice] = [this.#site, this.#dice];
+    if (this.#isReckless && this.isWhole && site.settings.size > 1 && dice.chance(0.2)) {
+      this.#outnumber();
+      return;
+    }
     site.dns = this.#dns;
     if (dice.chance(0.4)) site.noise = { loss: 0.02, delayMs: 300 };
     // These need a cluster that is whole, and so would be rare.
@@ -273,6 +277,27 @@ export class Faults {
     site.isPartitioned = this.#dice.chance(0.5);
     if (!site.isPartitioned) this.#kept.stop(false);
     site.rewire();
+  }
+
+  /**
+   * Enough empty machines for a new cluster run beside the last one with data. That one is down from the start but
+   * listed, or disappears from DNS once they have seen it. Nothing else happens, since a restart forgets what was seen.
+   */
+  #outnumber(): void {
+    const site = this.#site;
+    const { size, versions } = site.settings;
+    for (const machine of site.machines) this.#wipe(machine);
+    if (site.machines.length === size) this.#start(site.add(versions[1]));
+    site.side = new Set([this.#kept]);
+    if (this.#dice.chance(0.5)) {
+      this.#kept.stop(false);
+      return;
+    }
+    site.log.time.after(FAULTS_MS / 2, () => {
+      site.log.reach("a cluster that was seen disappears");
+      site.dns = "split";
+      this.#kept.stop(false);
+    });
   }
 
   /** The machine is gone for good, and one with another name comes. */

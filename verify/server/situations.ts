@@ -8,6 +8,7 @@ export const SITUATIONS = {
     "a member takes the place of its lost disk",
     "a member that stays away is replaced",
     "a majority is lost, and the others wait",
+    "a cluster that was seen disappears",
     "all addresses change at once",
     "as many disks are lost as a new cluster needs",
     "twice as many machines start as a cluster needs",
