@@ -1,8 +1,11 @@
 // A replica with a damaged store answers nothing from it, and rebuilds it from its log and its peers (L5, A5). Without
 // peers, it refuses to start if the log does not reach back far enough.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OutcomeUnknown, Unavailable } from "../../src/library/replica/calls/errors.js";
+import type { SearchOptions } from "../../src/library/replica/engine/options.js";
+import { REPLICA_SIZES } from "../../src/library/replica/sizes.js";
 import { DEFAULT_DIGEST_INTERVAL } from "../../src/paxos/cluster/genesis.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { MemoryMedium, MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
@@ -19,6 +22,7 @@ class Lab {
   /** Stores that were set aside. */
   readonly aside: MemoryMedium[] = [];
   readonly machines = new Map<number, KvMachine>();
+  readonly differing = new Map<number, SearchOptions>();
   readonly c: MemoryCluster<KvCommand, KvResult, KvQuery, KvAnswer>;
 
   constructor(replicas: number, tailBytes: number, digestInterval = DEFAULT_DIGEST_INTERVAL) {
@@ -31,6 +35,7 @@ class Lab {
       },
       segmentBytes: 1 << 17,
       tailBytes,
+      differing: this.differing,
     });
   }
 
@@ -98,6 +103,22 @@ test("a store that is found damaged at startup is rebuilt from the log if that r
     await lab.assertSame();
     await lab.c.closeAll();
   }
+});
+
+test("what only the logs of the others still have is executed, also if it arrives faster than that", async () => {
+  const lab = new Lab(3, WHOLE_LOG);
+  lab.differing.set(1, { tailBytes: 0, sizes: { ...REPLICA_SIZES, queuedBytes: 10_000 } });
+  await lab.c.startAll();
+  await lab.put(1, 200);
+  const revision = await lab.revisionOf(1, "key-3");
+  await lab.stop(1);
+  lab.media.get(1)!.damage(revision, 0);
+  const replica = await lab.c.start(1);
+  assert.ok(replica.status().rebuildingUpTo > 100);
+  await lab.c.clock.settle(replica.ready());
+  assert.equal(replica.status().counters.snapshotsInstalled, 0);
+  await lab.assertSame();
+  await lab.c.closeAll();
 });
 
 test("what the log no longer has comes with a snapshot, and until then no reads are served", async () => {

@@ -1,10 +1,12 @@
 // Whole replicas in virtual time, for tests that script their faults. Nothing takes time unless the test says so, and
 // the disks are open to it.
+
 import assert from "node:assert/strict";
 import { Random } from "../../src/base/random.js";
 import { type EmbeddedReplica, embed } from "../../src/library/api/embed.js";
 import type { StateMachine } from "../../src/library/machine/machine.js";
 import { SNAPSHOT_BYTES } from "../../src/library/replica/engine/held-machine.js";
+import type { SearchOptions } from "../../src/library/replica/engine/options.js";
 import type { Replica } from "../../src/library/replica/replica.js";
 import { WitnessMachine } from "../../src/library/replica/state/witness-machine.js";
 import type { Logger } from "../../src/library/replica/status.js";
@@ -30,6 +32,8 @@ export interface MemoryClusterOptions<C, R, Q, A> {
   readonly view?: (id: number, disk: MemoryDisk) => Disk;
   readonly segmentBytes?: number;
   readonly tailBytes?: number;
+  /** What differs at single replicas. */
+  readonly differing?: ReadonlyMap<number, SearchOptions>;
   readonly snapshotBytes?: number;
   readonly digestInterval?: number;
   readonly quorum?: QuorumRule;
@@ -108,6 +112,7 @@ export class MemoryCluster<C, R, Q, A> {
       snapshotBytes: this.#options.snapshotBytes ?? SNAPSHOT_BYTES,
       knownVersion: this.#options.knownVersions?.get(id),
       leaderOptions: this.#options.leaderOptions?.get(id),
+      ...this.#options.differing?.get(id),
       logger: this.#options.logger?.(id),
     });
     const faults: string[] = [];

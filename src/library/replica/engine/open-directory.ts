@@ -391,6 +391,7 @@ function machineSide<C, R, Q, A>(
     sizes: options.sizes,
     replies,
     readChosen: (fromSlot, maxBytes) => wal.readChosen(fromSlot, maxBytes),
+    compactedUpTo: () => wal.compactedUpTo,
     now: () => clock.now(),
   });
   options.onExecution?.(executor);

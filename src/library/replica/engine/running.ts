@@ -77,8 +77,10 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
       log: wal,
       network: {
         send: (to, message) => {
-          if (message.kind === "learn" && this.#keeper?.isLearning === false) return;
-          this.#transfer.send(to, message);
+          const waits =
+            message.kind === "learn" &&
+            (this.#keeper?.isLearning === false || !executor.takes(message.fromSlot));
+          if (!waits) this.#transfer.send(to, message);
         },
       },
       executor,

@@ -74,6 +74,8 @@ export interface ExecutorOptions<C, R, Q, A> {
   readonly replies: Replies<R>;
   /** Reads chosen entries from the log. Returns none if they are not there yet. */
   readonly readChosen: (fromSlot: Slot, maxBytes: number) => Promise<ChosenEntry[]>;
+  /** The log returns nothing up to this slot. That is ahead of the state only while a lost one is rebuilt (D5). */
+  readonly compactedUpTo?: () => Slot;
   readonly now: () => number;
 }
 
@@ -192,8 +194,21 @@ export class Executor<C, R, Q, A> implements Execution<R> {
       assert(entry.slot === this.chosenUpTo + 1, "chosen values come in slot order, without gaps (L3)");
       const follows = entry.slot === this.appliedUpTo + 1 + this.#queue.length - this.#next;
       this.chosenUpTo = entry.slot;
-      if (follows && this.#queuedBytes < this.#sizes.queuedBytes) this.#push(entry);
+      if (follows && (this.#hasRoom || this.#isOnlyHere(entry.slot))) this.#push(entry);
     }
+  }
+
+  /** Whether values from `slot` on may be fetched now. Those that cannot be read back must wait for room in the queue. */
+  takes(slot: Slot): boolean {
+    return this.#hasRoom || !this.#isOnlyHere(slot);
+  }
+
+  get #hasRoom(): boolean {
+    return this.#queuedBytes < this.#sizes.queuedBytes;
+  }
+
+  #isOnlyHere(slot: Slot): boolean {
+    return slot <= (this.#options.compactedUpTo?.() ?? 0);
   }
 
   /** Executes what it can in a few milliseconds. */
