@@ -17,6 +17,8 @@ function makeCluster(replicas: number) {
 test("a first start that waits for members names them in its faults, its alarms and its errors", async () => {
   const cluster = makeCluster(5);
   const one = await cluster.start(1);
+  const events: unknown[] = [];
+  one.on("fault", ({ code, members }) => events.push([code, members]));
   await cluster.start(2);
   await cluster.start(4);
   await cluster.clock.pass(2000);
@@ -25,6 +27,7 @@ test("a first start that waits for members names them in its faults, its alarms 
   const reason = /^waiting for replicas 3 \(memory:3\), 5 \(memory:5\): /;
   assert.match(one.status().alarms.join(), reason);
   assert.match(cluster.faults(1).join(), reason);
+  assert.deepEqual(events, [["MEMBERS_MISSING", [3, 5]]]);
   await assert.rejects(
     cluster.clock.settle(one.propose(null)),
     /nothing was proposed .* waiting for replicas 3/,
