@@ -63,6 +63,7 @@ test("handwritten scenarios: spaces and comments are ignored, and lines may be i
       holders: 0,
       watching: 0,
       repeating: 0,
+      sizes: 0,
       faults: [{ at: 1500, fault: "kill", duration: 200, seed: 7 }],
       operations: [{ at: 1200, client: 1, replica: 2, request: { kind: "get", key: "k3" } }],
     },
