@@ -25,7 +25,8 @@ step() {
   ) 2>"$log.time"
   status=$?
   set -e
-  read -r real user system <"$log.time"
+  # If a signal has ended the step, the shell says so first.
+  read -r real user system < <(tail -n 1 "$log.time")
   line=$(printf '%6s %6s %6s  %s' "$(clock "$begun")" "$(clock "$real")" "$(clock $((user + system)))" "$*")
   [ "$status" -eq 0 ] || line+="  FAILED"
   echo "${line//$scratch\//}" >>"$scratch/times"
