@@ -1,13 +1,13 @@
-// Runs the compiled tests of a suite: the quick ones, `--system` or `--search`. With words, it runs the tests whose
-// path contains one of them, from any suite unless one is named.
-import { readdirSync } from "node:fs";
-import { availableParallelism } from "node:os";
+// Runs the compiled tests of a suite: `--quick` (the default), `--system` or `--search`. With words, it runs the tests
+// whose path contains one of them, from any suite unless one is named.
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join, sep } from "node:path";
 import { run } from "node:test";
 import { spec } from "node:test/reporters";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 
-const SUITES = ["system", "search"];
+const SUITES = ["system", "search", "quick"];
 /** These start first, in this order, so that no core is idle while a long one finishes. */
 const LONGEST = [
   "system/package.",
@@ -22,14 +22,21 @@ const LONGEST = [
   "sim/cli/",
   "crash-states/",
   "explore/",
+  "test/cluster/",
+  "test/real-cluster.",
 ];
+/**
+ * Quick tests of one folder share a process, up to this many files. They load and optimise mostly the same code, which
+ * takes a third of the time if each does it again.
+ */
+const FILES_IN_PROCESS = 12;
 /** Tests often wait for a timer or a disk, so one more file runs at a time than there are cores. */
 const AT_ONCE = availableParallelism() + 1;
-/** For each file: one that leaves something open after a failure would never end. */
+/** For each process: one that leaves something open after a failure would never end. */
 const TIMEOUT_MS = 900_000;
 
 /** A path names its suite in a folder or in the file's name: `test/system/x.test.js`, `x.search.test.js`. */
-const suiteOf = (file) => SUITES.find((suite) => file.includes(`/${suite}/`) || file.includes(`.${suite}.`));
+const suiteOf = (file) => SUITES.find((suite) => file.includes(`/${suite}/`) || file.includes(`.${suite}.`)) ?? "quick";
 const rankOf = (file) => [...LONGEST, ""].findIndex((part) => file.includes(part));
 
 /** Tests with `sqlite` in their path need `node:sqlite`. For those of the machine, another driver will do. */
@@ -38,6 +45,32 @@ const canRun = (file) =>
   process.getBuiltinModule("node:sqlite") !== undefined ||
   (process.env.TEST_SQLITE_DRIVER !== undefined && file.includes("src/sqlite/"));
 
+/** A hook outside any `describe` would also run for the tests of other files. */
+const mayShare = (file) =>
+  suiteOf(file) === "quick" && !/^(before|after)(Each)?\(/m.test(readFileSync(file, "utf8"));
+
+/** Returns the modules to run, in the order of `files`. Each is a file of tests, or imports several. */
+function modulesFor(files) {
+  const folder = mkdtempSync(join(tmpdir(), "synod-tests-"));
+  process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
+  const groups = [];
+  const lastOfFolder = new Map();
+  for (const file of files) {
+    const key = mayShare(file) ? dirname(file) : file;
+    if ((lastOfFolder.get(key)?.length ?? FILES_IN_PROCESS) === FILES_IN_PROCESS) {
+      lastOfFolder.set(key, []);
+      groups.push(lastOfFolder.get(key));
+    }
+    lastOfFolder.get(key).push(file);
+  }
+  return groups.map((group) => {
+    if (group.length === 1) return group[0];
+    const path = join(folder, `${group[0].replaceAll("/", "-")}-and-${group.length - 1}-more.mjs`);
+    writeFileSync(path, group.map((file) => `import ${JSON.stringify(pathToFileURL(file))};\n`).join(""));
+    return path;
+  });
+}
+
 process.chdir(dirname(dirname(fileURLToPath(import.meta.url))));
 const args = process.argv.slice(2);
 const suite = SUITES.find((name) => args.includes(`--${name}`));
@@ -45,7 +78,7 @@ const words = args.filter((word) => word !== `--${suite}`);
 const chosen = readdirSync("dist", { recursive: true })
   .map((name) => join("dist", name).replaceAll(sep, "/"))
   .filter((file) => file.endsWith(".test.js"))
-  .filter((file) => suiteOf(file) === suite || (suite === undefined && words.length > 0))
+  .filter((file) => suiteOf(file) === (suite ?? "quick") || (suite === undefined && words.length > 0))
   .filter((file) => words.length === 0 || words.some((word) => file.includes(word)))
   .sort((a, b) => rankOf(a) - rankOf(b) || a.localeCompare(b));
 const files = chosen.filter(canRun);
@@ -61,7 +94,7 @@ if (files.length === 0) {
 }
 
 // `node --test` would sort the files by name.
-run({ files, concurrency: AT_ONCE, timeout: TIMEOUT_MS })
+run({ files: modulesFor(files), concurrency: AT_ONCE, timeout: TIMEOUT_MS })
   .on("test:fail", () => {
     process.exitCode = 1;
   })

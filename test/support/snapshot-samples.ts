@@ -15,7 +15,7 @@ export interface Sample {
 /** The contents depend on the slot. */
 export function sample(slot: number, stateBytes: number, metaBytes = 40): Sample {
   const random = new Random(slot);
-  const bytes = (length: number) => Uint8Array.from({ length }, () => random.below(256));
+  const bytes = (length: number) => new Uint8Array(length).map(() => random.below(256));
   return { slot, meta: bytes(metaBytes), state: bytes(stateBytes) };
 }
 

@@ -1,4 +1,4 @@
-// A metered process is ended for the CPU time that it uses, even in an endless loop, and not for the time that it waits.
+// A metered process is ended for the CPU time that it uses, even in an endless loop, not for waiting.
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "../../support/checkout.js";
 
-/** The releases from which a cluster is upgraded while it serves, each with the newest protocol version that it knows. */
+/** The releases from which a running cluster is upgraded, each with the newest protocol version that it knows. */
 export const RELEASES = {
   "0.2.0": { commit: "c9bd82e03984d8d1aa469681a8761a81d182366c", version: 4 },
   "0.3.0": { commit: "2585bf19d73b66f277898001f9897aa284acf129", version: 5 },

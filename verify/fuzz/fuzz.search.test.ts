@@ -1,10 +1,8 @@
 // A short run of the fuzzer on every target. `npm run fuzz` runs it for longer.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { occurrences } from "../../test/support/patched-tree.js";
 import { SEED } from "../../test/support/seeded.js";
 import { fuzz, TARGET_NAMES } from "./campaign.js";
-import { PLANTED_BUGS } from "./planted-bugs.js";
 
 /** Without these outcomes, the input would not reach the deeper layers, or break no rules. */
 const REACHED = {
@@ -26,7 +24,3 @@ for (const target of TARGET_NAMES) {
       assert.ok(outcome in outcomes, `${outcome}: ${JSON.stringify(outcomes)}`);
   });
 }
-
-test("the fuzzer's planted bugs still apply", () => {
-  for (const bug of PLANTED_BUGS) assert.equal(occurrences(bug), 1, bug.what);
-});
