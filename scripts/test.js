@@ -36,7 +36,8 @@ const AT_ONCE = availableParallelism() + 1;
 const TIMEOUT_MS = 900_000;
 
 /** A path names its suite in a folder or in the file's name: `test/system/x.test.js`, `x.search.test.js`. */
-const suiteOf = (file) => SUITES.find((suite) => file.includes(`/${suite}/`) || file.includes(`.${suite}.`)) ?? "quick";
+const suiteOf = (file) =>
+  SUITES.find((suite) => file.includes(`/${suite}/`) || file.includes(`.${suite}.`)) ?? "quick";
 const rankOf = (file) => [...LONGEST, ""].findIndex((part) => file.includes(part));
 
 /** Tests with `sqlite` in their path need `node:sqlite`. For those of the machine, another driver will do. */

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changingWalkOf, type Reached, type WalkOptions, walk, walkOf } from "./walk.js";
 
-const WALKS = Number(process.env.WALKS ?? 400);
+const WALKS = Number(process.env.WALKS ?? 1500);
 const FIRST = Number(process.env.WALK_FROM ?? 1);
 
 const CHANGING = process.env.WALK_MEMBERS !== undefined;
