@@ -59,6 +59,9 @@ const STORE: Record<keyof StoreSizes, Span> = {
   searchedKeys: [1, 2, 8],
 };
 
+/** Room for what a few clients send at once, because the log shows a value only some time after it is chosen. */
+const IN_MEMORY: Span = [4_000, 8_000, 32_000];
+
 /** What takes a round trip is not as tiny, or a replica that is behind could never catch up. */
 const REPLICA: Record<keyof ReplicaSizes, Span> = {
   promiseBytes: BYTES,
@@ -68,9 +71,9 @@ const REPLICA: Record<keyof ReplicaSizes, Span> = {
   valueCommands: COUNT,
   catchUpBytes: [1_000, 2_000, 8_000],
   catchUpEntries: [16, 32, 128],
-  recentBytes: [1, 256, 8_000],
+  recentBytes: IN_MEMORY,
   pieceBytes: [2_000, 4_000, 16_000],
-  queuedBytes: BYTES,
+  queuedBytes: IN_MEMORY,
   replayBytes: BYTES,
   scrubBytes: BYTES,
 };
