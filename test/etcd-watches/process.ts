@@ -1,7 +1,7 @@
 // Takes the steps of the comparison with a process, etcd or Synod, that is started for it with an empty store.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect } from "../../src/server/etcd/client-for-tests.js";
+import { connect } from "../support/grpc-calls.js";
 import { RealCluster } from "../support/real-cluster.js";
 import { type Told, talk } from "./talk.js";
 

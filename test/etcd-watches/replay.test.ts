@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { run } from "../../src/server/etcd/client-for-tests.js";
+import { run } from "../support/member-cluster.js";
 import { until } from "../support/until.js";
 import { assertSame, RECORDED, type Told, talk } from "./talk.js";
 
@@ -12,8 +12,8 @@ const lines = readFileSync(join("test", "etcd-watches", "answers.jsonl"), "utf8"
   .split("\n");
 
 test("watches are told the same as by etcd", async (t) => {
-  const { client, replica } = await run(t);
-  const { watches } = replica;
+  const { client, store } = await run(t);
+  const { watches } = store;
   const isSettled = (): boolean =>
     watches.counts.open === 0 || (watches.counts.behind === 0 && watches.progressOf([]) === watches.revision);
   const told = await talk(client, RECORDED.seed, RECORDED.steps, () => until(isSettled));

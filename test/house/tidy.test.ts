@@ -100,7 +100,7 @@ describe("tidy: how the checks fail", () => {
     assert.equal(bad("src/server/kv/state/a.ts", "../../../base/bytes.js"), 0);
     assert.equal(bad("src/server/etcd/server.ts", "prom-client/build/src/x.js"), 0);
     assert.equal(bad("src/server/kv/a.test.ts", "../../library/wal/a.js"), 0, "tests may");
-    assert.equal(bad("src/server/etcd/client-for-tests.ts", "fast-check"), 0, "what tests use may");
+    assert.equal(bad("src/server/kv/requests/requests-for-tests.ts", "fast-check"), 0, "what tests use may");
   });
 
   test("import cycles", () => {

@@ -1,13 +1,12 @@
-// The client port of a member with the real store, from the first bytes of a connection to the services.
+// The client port of a simulated member, from the first bytes of a connection to the services.
 
 import assert from "node:assert/strict";
-import { serve, serverOptionsOf } from "../../src/server/etcd/client-for-tests.js";
-import { ReplicaForTests } from "../../src/server/etcd/replica-for-tests.js";
 import { accountCommand } from "../../src/server/kv/requests/account-orders.js";
 import { ROOT } from "../../src/server/kv/state/accounts.js";
 import { ErrorCode, Flag, FrameKind } from "../../src/transport/http2/codes.js";
 import { FrameReader, uint31At } from "../../src/transport/http2/frame-reader.js";
 import { HeaderDecoder } from "../../src/transport/http2/header-decoder.js";
+import { MemberCluster, type Running } from "../../test/support/member-cluster.js";
 import { until } from "../../test/support/until.js";
 import { type Dice, latin1 } from "./dice.js";
 import { http1Input } from "./http1-input.js";
@@ -22,20 +21,22 @@ const SETTLE = { timeoutMs: 20_000 };
 export const http1Target = (): Promise<Target> => clientPort(http1Input, http1Outcome);
 export const http2Target = (): Promise<Target> => clientPort(http2Input, http2Outcome);
 
+const startMember = (): Promise<Running> => new MemberCluster({ listenClientUrls: [] }).form();
+
 async function clientPort(
   inputOf: (dice: Dice) => Buffer[],
   outcomeOf: (output: Buffer) => string,
 ): Promise<Target> {
-  const replica = await ReplicaForTests.open();
-  const reset = await replica.mark();
-  const server = await serve({
-    ...serverOptionsOf(replica),
-    listenClientUrls: [],
-    onBug: (error) => {
-      throw error;
-    },
-  });
-  const open = (): MemorySocket => new MemorySocket((socket) => server.accept(socket));
+  // A stranger can store nothing, so this member serves all such rounds, and what it leaks adds up.
+  const secured = await startMember();
+  for (const action of ["userAdd", "userGrantRole", "enable"] as const) {
+    await secured.replica.propose(
+      accountCommand({ action, user: ROOT, role: ROOT, secret: new Uint8Array(32) }),
+    );
+  }
+  assert.ok(secured.store.access.accounts.isEnabled);
+  let member = secured;
+  const open = (): MemorySocket => new MemorySocket((socket) => member.server.accept(socket));
   const gauges = async (): Promise<string> => {
     const socket = open();
     socket.push(latin1("GET /metrics HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n"));
@@ -48,11 +49,7 @@ async function clientPort(
   return {
     /** With authentication on, the input is that of a stranger; with it off, it reaches every service. */
     async begin(dice) {
-      if (!dice.oneIn(3)) return;
-      for (const action of ["userAdd", "userGrantRole", "enable"] as const) {
-        await replica.propose(accountCommand({ action, user: ROOT, role: ROOT, secret: new Uint8Array(32) }));
-      }
-      assert.ok(replica.access.accounts.isEnabled);
+      member = dice.oneIn(3) ? secured : await startMember();
     },
     async connect(dice) {
       const socket = open();
@@ -60,6 +57,7 @@ async function clientPort(
       // That is how the server gets rid of a connection after a bug. Errors of the parsers have a code.
       const error: NodeJS.ErrnoException | null = socket.errored;
       if (error !== null && !/^(HPE_|WS_ERR_)/.test(error.code ?? "")) throw error;
+      assert.ifError(member.cluster.bugs[0]);
       return outcomeOf(socket.output);
     },
     async settle() {
@@ -69,7 +67,8 @@ async function clientPort(
         return held === idle;
       };
       await until(isIdle, () => `all connections are closed, but the server has: ${held}`, SETTLE);
-      await reset();
+      member.cluster.check();
+      if (member !== secured) await member.cluster.close();
     },
   };
 }

@@ -90,5 +90,5 @@ const BUGS: readonly Mutant[] = [
 
 export const AUTH_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  tests: "src/server/etcd/auth/weaknesses.test.ts",
+  tests: "test/server/auth/weaknesses.test.ts",
 }));

@@ -3,21 +3,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import type { ReplicaStatus } from "../../library/replica/status.js";
 import { PassingTime } from "../../testing/passing-time.js";
-import type { KvReplicaStatus } from "../etcd/calls/kv-replica.js";
 import { startAutoCompaction } from "./auto-compaction.js";
 
 const HOUR_MS = 3_600_000;
 
 test("the leader compacts, retries after a failure, and accepts that a revision is already compacted", async () => {
   const time = new PassingTime();
-  let role: KvReplicaStatus["role"] = "follower";
+  let role: ReplicaStatus["role"] = "follower";
   let revision = 0;
   const answers: ("fails" | "compacted" | "done")[] = ["fails", "compacted", "done"];
   const proposed: number[] = [];
   const lines: string[] = [];
   const replica = {
-    status: () => ({ role, isServing: true }) as KvReplicaStatus,
+    status: () => ({ role, isServing: true }) as ReplicaStatus,
     read: async () => ({ kind: "status", revision }) as never,
     propose: async (command: { request: { revision: number } }) => {
       proposed.push(command.request.revision);

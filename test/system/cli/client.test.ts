@@ -8,8 +8,8 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { nextCommand } from "../../../src/cli/client/next-command.js";
 import { STANDARD_ENDPOINT } from "../../../src/cli/client/session.js";
-import { run } from "../../../src/server/etcd/client-for-tests.js";
 import { PROGRAM } from "../../support/checkout.js";
+import { run } from "../../support/member-cluster.js";
 
 const execute = promisify(execFile);
 

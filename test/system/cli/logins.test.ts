@@ -4,17 +4,11 @@ import { generateKeyPairSync } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import {
-  addUser,
-  BAD_TOKEN,
-  NO_USER,
-  outcomeOf,
-  strangerAt,
-} from "../../../src/server/etcd/auth/users-for-tests.js";
 import { putRequest, range } from "../../../src/server/kv/requests/requests-for-tests.js";
 import { startSynod } from "../../support/process.js";
 import { RealCluster } from "../../support/real-cluster.js";
 import { until } from "../../support/until.js";
+import { addUser, BAD_TOKEN, NO_USER, outcomeOf, strangerAt } from "../../support/users.js";
 
 test("tokens survive restarts, members do their own work, and root gets back in", async (t) => {
   const flags = ["--bcrypt-cost", "4", "--auto-compaction-retention", "1s"];

@@ -3,9 +3,8 @@ import assert from "node:assert/strict";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { memberIdOf } from "../../../src/server/etcd/calls/member-id.js";
-import { CLUSTER_ID, run as runServer } from "../../../src/server/etcd/client-for-tests.js";
 import { PROGRAM } from "../../support/checkout.js";
+import { run as runServer } from "../../support/member-cluster.js";
 import { type Running, run, start, stopAll } from "../../support/process.js";
 import { RealCluster } from "../../support/real-cluster.js";
 import { until } from "../../support/until.js";
@@ -21,14 +20,10 @@ const clientOf =
 const commandsIn = (text: string): string[] => text.match(/(?<=run: |^ {2})synod .*/gm) ?? [];
 
 test("without a majority, the members are shown with a warning, and with the witness and the quorum sizes", async (t) => {
-  const { address, replica } = await runServer(t);
-  const [a, b] = replica.list;
-  replica.list = [
-    { ...a!, clientUrls: [`http://${address}`] },
-    { ...b!, isWitness: true },
-  ];
-  replica.connected = [];
-  replica.isHolding = true;
+  const { address, replica, cluster } = await runServer(t, { size: 3, witness: "c" });
+  await replica.changeQuorums({ accept: 3, prepare: 2 });
+  await cluster.kill(cluster.site.machines[2]!);
+  await cluster.time.skipUntil(() => replica.status().connected.length === 1);
   const synod = clientOf(address);
   const [list, status, json, quorums, strict] = await Promise.all([
     synod("member", "list"),
@@ -39,43 +34,44 @@ test("without a majority, the members are shown with a warning, and with the wit
   ]);
   const warning = "Warning: no majority has answered; this is what member a knows, and may be stale\n";
   const notes =
-    "Witness: b (not connected) serves no clients\nQuorums: writes need 2 of 2 voting members, elections need 2\n";
+    "Witness: c (not connected) serves no clients\nQuorums: writes need 3 of 3 voting members, elections need 3\n";
   for (const ran of [list, status]) assert.deepEqual([ran.status, ran.stderr], [0, warning + notes]);
   for (const ran of [json, quorums]) assert.deepEqual([ran.status, ran.stderr], [0, warning]);
-  assert.match(list.stdout, /^(?:\w+, started, [ab], \S+, \S*, false\n){2}$/);
-  assert.match(status.stdout, new RegExp(`^http://${address}, .*\n$`));
-  assert.match(json.stdout, /"isWitness":true.*"acceptQuorum":2,"prepareQuorum":2/);
+  assert.match(list.stdout, /^(?:\w+, started, [abc], \S+, \S*, false\n){3}$/);
+  assert.match(status.stdout, /^(?:http:\S+, .*\n){2}$/);
+  assert.match(json.stdout, /"isWitness":true.*"acceptQuorum":3,"prepareQuorum":2/);
   assert.deepEqual([strict.status, strict.stdout], [1, ""]);
-  replica.release();
 });
 
 test("`member quorums` without options only shows the sizes on a terminal, and resets them in a script", async (t) => {
-  const { address, replica } = await runServer(t);
-  await replica.changeQuorums({ accept: 1 });
+  const { address, replica } = await runServer(t, { size: 3 });
+  await replica.changeQuorums({ accept: 1, prepare: 3 });
   const shown = await clientOf(address, ON_A_TERMINAL)("member", "quorums");
-  assert.match(shown.stdout, /^writes need 1 members and survive 1 failures\nelections need 2 /);
+  assert.match(shown.stdout, /^writes need 1 members and survive 2 failures\nelections need 3 /);
   assert.equal((await clientOf(address)("member", "quorums", "--show", "--accept=2")).status, 2);
-  assert.equal(replica.quorums.accept.size, 1);
+  assert.equal(replica.status().quorums.accept.size, 1);
   const reset = await clientOf(address)("member", "quorums");
   assert.match(reset.stdout, /^writes need 2 members/);
-  assert.match(reset.stderr, /^Warning: .*--majority or --show\n.*--accept=1 --prepare=2 /);
+  assert.match(reset.stderr, /^Warning: .*--majority or --show\n.*--accept=1 --prepare=3 /);
 });
 
 test("a name may look like an ID, but the ID of a member comes first", async (t) => {
-  const { address, replica } = await runServer(t);
-  const [a, b] = replica.list;
-  const idOfB = memberIdOf(CLUSTER_ID, 2).toString(16);
-  replica.list = [a!, b!, { ...b!, id: 3, name: idOfB }, { ...b!, id: 4, name: "cafe" }];
+  const { address, replica, cluster } = await runServer(t, { size: 3 });
+  const idOfC = cluster.idOf(3).toString(16);
+  await replica.addMember({ name: idOfC, address: "d:1", learner: true });
+  await replica.addMember({ name: "cafe", address: "e:1", learner: true });
   const synod = clientOf(address);
   assert.equal((await synod("member", "update", "cafe", "--peer-urls=http://moved:1")).status, 0);
-  assert.equal(replica.list.at(-1)!.address, "moved:1");
-  assert.equal((await synod("member", "remove", idOfB)).status, 0);
+  assert.equal(replica.members().at(-1)!.address, "moved:1");
+  assert.equal((await synod("member", "remove", idOfC)).status, 0);
+  await cluster.time.skipUntil(() => replica.members().length === 4);
   assert.deepEqual(
-    replica.list.map(({ id }) => id),
-    [1, 3, 4],
+    replica.members().map(({ id }) => id),
+    [1, 2, 4, 5],
   );
-  assert.equal((await synod("move-leader", "cafe")).status, 0);
-  assert.equal(replica.leader, 4);
+  // This name is a hex number too.
+  assert.equal((await synod("move-leader", "b")).status, 0);
+  assert.equal(replica.leader, 2);
 });
 
 test("what the commands print as the next step works in a shell, with all members on one machine", async (t) => {

@@ -1,9 +1,10 @@
 // etcd's alarms for this member. Those that follow a fault of the member or the quota end with their cause; only
 // those that a client has raised need to be disarmed.
+import type { ReplicaStatus } from "../../../library/replica/status.js";
 import { type AlarmMember, AlarmType } from "../../../transport/proto/gen/rpc.js";
 import type { ScheduledBackups } from "../../backup/scheduled-backups.js";
 import type { ClusterLimits } from "../../kv/state/cluster-limits.js";
-import type { KvReplica, KvReplicaStatus } from "./kv-replica.js";
+import type { KvReplica } from "./kv-replica.js";
 
 export type BackupStatus = Pick<ScheduledBackups, "lastAt" | "intervalMs" | "alarms">;
 
@@ -19,7 +20,7 @@ export function alarmTexts(replica: KvReplica, backups: BackupStatus | undefined
 
 /** Those that follow a fault of the member. */
 export function activeAlarms(
-  status: Pick<KvReplicaStatus, "isOutOfSpace" | "isFenced" | "rebuildingUpTo">,
+  status: Pick<ReplicaStatus, "isOutOfSpace" | "isFenced" | "rebuildingUpTo">,
 ): AlarmType[] {
   const alarms: AlarmType[] = [];
   if (status.isOutOfSpace) alarms.push(AlarmType.NOSPACE);

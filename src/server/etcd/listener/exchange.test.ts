@@ -10,13 +10,11 @@ import type { GrpcError } from "../../../transport/grpc/codes.js";
 import { SnapshotResponse } from "../../../transport/proto/gen/rpc.js";
 import { connectGrpc } from "../../../transport/sockets/grpc-channel.js";
 import { Dispatch } from "../calls/dispatch.js";
-import { LeaderLoss } from "../calls/leader-loss.js";
 import { DEFAULT_LIMITS } from "../calls/limits.js";
 import { type CallContext, type Exchange, exchange } from "../calls/service.js";
 import { SharedBudget } from "../calls/shared-budget.js";
-import { ReplicaForTests } from "../replica-for-tests.js";
 import { GrpcTransport } from "./grpc-transport.js";
-import { Routes } from "./routes.js";
+import { NO_ROUTES } from "./routes.js";
 
 const PATH = "/etcdserverpb.Watch/Watch";
 /** Any message with a number in it. */
@@ -32,30 +30,21 @@ async function echo(messages: Messages): Promise<void> {
 async function serve(
   t: TestContext,
   handle: (messages: Messages, call: CallContext) => Promise<void> = echo,
-  electionMs = 20,
-  leader = 1,
 ) {
-  const replica = await ReplicaForTests.open();
-  replica.lead(leader);
-  const bugs: unknown[] = [];
   const dispatch = new Dispatch([exchange(PATH, SnapshotResponse, SnapshotResponse, handle)], {
     gate: { admitAtOnce: () => undefined, identify: async () => undefined, denial: () => null, ended() {} },
     clock: new NodeClock(),
     isLearner: () => false,
-    refusalWithoutLeader: (isStream) => leaderLoss.refusal(isStream),
-    onBug: (error) => bugs.push(error),
+    refusalWithoutLeader: () => null,
+    onBug: (error) => assert.ifError(error),
   });
-  const leaderLoss = new LeaderLoss(replica, new NodeClock(), electionMs, (failure) =>
-    dispatch.leaderLost(failure),
-  );
-  t.after(() => leaderLoss.stop());
   const budget = new SharedBudget(DEFAULT_LIMITS);
   const transport = new GrpcTransport({
     dispatch,
     served: dispatch.methods,
     budget,
     gateway: null,
-    routes: new Routes({ replica, requestTimeoutMs: 10, metrics: () => Promise.reject(new Error("none")) }),
+    routes: NO_ROUTES,
     limits: DEFAULT_LIMITS,
     requestTimeoutMs: 10,
   });
@@ -71,8 +60,8 @@ async function serve(
     close();
     server.close();
   });
-  const open = (metadata: Record<string, string> = {}): ClientCall => client.open(PATH, { metadata });
-  return { replica, dispatch, budget, bugs, open, counts: dispatch.counts.get(PATH)! };
+  const open = (): ClientCall => client.open(PATH, {});
+  return { dispatch, budget, open, counts: dispatch.counts.get(PATH)! };
 }
 
 const request = (number: number): Uint8Array =>
@@ -112,56 +101,6 @@ test("a server that closes ends the stream, whatever its handler waits for", asy
   dispatch.close();
   assert.equal(await endOf(call), "14 etcdserver: server stopped");
   assert.equal(await endOf(open()), "14 etcdserver: server stopped");
-});
-
-test("without a leader, streams that need one end after three election timeouts", async (t) => {
-  const { open, replica, bugs } = await serve(t);
-  const [needy, other] = [open({ hasleader: "true" }), open()];
-  for (const call of [needy, other]) {
-    await call.send(request(1));
-    await reply(call);
-  }
-  replica.lead(0);
-  replica.lead(2);
-  replica.lead(0);
-  assert.equal(await endOf(needy), "14 etcdserver: no leader");
-  assert.equal(await endOf(open({ hasleader: "true" })), "14 etcdserver: no leader");
-  await other.send(request(2));
-  assert.equal(await reply(other), 2);
-  assert.deepEqual(bugs, []);
-});
-
-test("before its first leader, a member ends streams with an error after which clients try again", async (t) => {
-  const { open, replica } = await serve(t, echo, 20, 0);
-  const ending = (): Promise<string> => endOf(open({ hasleader: "true" }));
-  // The first is open when the time is over, and the second comes later.
-  assert.equal(await ending(), "14 etcdserver: this member cannot serve its state now");
-  assert.equal(await ending(), "14 etcdserver: this member cannot serve its state now");
-  replica.lead(2);
-  replica.lead(0);
-  assert.equal(await ending(), "14 etcdserver: no leader");
-});
-
-test("an election does not disturb streams that need a leader, old or new", async (t) => {
-  const { open, replica } = await serve(t, echo, 1_000_000);
-  const old = open({ hasleader: "true" });
-  await old.send(request(1));
-  await reply(old);
-  replica.lead(0);
-  for (const call of [old, open({ hasleader: "true" })]) {
-    await call.send(request(2));
-    assert.equal(await reply(call), 2);
-  }
-});
-
-test("while a member starts, it sends clients who need a leader to the others", async (t) => {
-  const { open, replica } = await serve(t);
-  replica.isStarting = true;
-  replica.lead(0);
-  assert.equal(
-    await endOf(open({ hasleader: "true" })),
-    "14 etcdserver: this member cannot serve its state now",
-  );
 });
 
 test("a client that cancels ends the handler", async (t) => {

@@ -1,34 +1,43 @@
-// A watch stream whose client misbehaves. `watch-service.test.ts` has what clients see.
+// A watch stream whose client misbehaves. `test/server/services/watch-service.test.ts` has what clients see.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { PATIENT_THREE, run as runMember } from "../../../../test/support/member-cluster.js";
+import { countCalls } from "../../../../test/support/replica-mocks.js";
+import { until } from "../../../../test/support/until.js";
 import { NodeClock } from "../../../library/node/node-clock.js";
 import { WatchRequest, type WatchResponse } from "../../../transport/proto/gen/rpc.js";
 import { CallSignal } from "../calls/call-signal.js";
 import { Headers } from "../calls/header.js";
 import type { Exchange } from "../calls/service.js";
 import { UserCounts } from "../calls/user-counts.js";
-import { CLUSTER_ID } from "../client-for-tests.js";
-import { ReplicaForTests } from "../replica-for-tests.js";
 import { WatchStream } from "./watch-stream.js";
 
 async function run(t: TestContext, exchange: Omit<Exchange<WatchRequest, WatchResponse>, "send">) {
-  const replica = await ReplicaForTests.open();
+  const { replica, store, cluster } = await runMember(t, PATIENT_THREE);
   const signal = new CallSignal();
-  t.after(() => {
-    signal.abort();
-    replica.leaseTimes.stop();
-  });
-  const { watches, access } = replica;
+  t.after(() => signal.abort());
+  const { watches, access } = store;
   const host = {
     ...{ clock: new NodeClock(), randomHex: () => "0" },
-    ...{ replica, watches, access, gate: { ended: () => {} }, headers: new Headers(replica, CLUSTER_ID) },
+    ...{
+      replica,
+      watches,
+      access,
+      gate: { ended: () => {} },
+      headers: new Headers(replica, cluster.clusterId),
+    },
     ...{ maxResponseBytes: 1000, progressIntervalMs: 1000, ofUsers: new UserCounts(access, () => 0) },
   };
   const call = { signal, caller: undefined, address: "", metadata: () => undefined };
-  replica.isHolding = true;
-  return { replica, ended: new WatchStream(host, { ...exchange, send: async () => {} }, call).run() };
+  const [calls, resume] = [countCalls(t, replica), cluster.pauseOthers()];
+  return {
+    watches,
+    calls,
+    resume,
+    ended: new WatchStream(host, { ...exchange, send: async () => {} }, call).run(),
+  };
 }
 
 test("requests are not read while their client does not take the answers", async (t) => {
@@ -49,9 +58,10 @@ test("requests are not read while their client does not take the answers", async
 test("no watch is opened after a malformed request has ended the stream", async (t) => {
   const requests = [WatchRequest.fromPartial({ createRequest: {} })];
   const next = async () => requests.pop() ?? Promise.reject(new Error("malformed"));
-  const { replica, ended } = await run(t, { next, sendAll: async () => {} });
+  const { watches, calls, resume, ended } = await run(t, { next, sendAll: async () => {} });
   await assert.rejects(ended, /malformed/);
-  replica.release();
+  resume();
+  await until(() => calls.waiting === 0);
   await nextTurn();
-  assert.equal(replica.watches.counts.open, 0);
+  assert.equal(watches.counts.open, 0);
 });

@@ -1,12 +1,8 @@
 // Watches as clients see them on the wire: ids, refusals, progress, fragments and ends.
+
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import test, { type TestContext } from "node:test";
-import { until } from "../../../../test/support/until.js";
-import type { ClientCall } from "../../../transport/grpc/client-call.js";
-import type { GrpcError } from "../../../transport/grpc/codes.js";
-import { WatchCreateRequest, WatchRequest, WatchResponse } from "../../../transport/proto/gen/rpc.js";
-import { connectGrpc } from "../../../transport/sockets/grpc-channel.js";
 import {
   bytes,
   compact,
@@ -16,9 +12,14 @@ import {
   putRequest,
   text,
   txn,
-} from "../../kv/requests/requests-for-tests.js";
-import type { EtcdServerOptions } from "../client-for-tests.js";
-import { type Running, run } from "../client-for-tests.js";
+} from "../../../src/server/kv/requests/requests-for-tests.js";
+import type { ClientCall } from "../../../src/transport/grpc/client-call.js";
+import type { GrpcError } from "../../../src/transport/grpc/codes.js";
+import { WatchCreateRequest, WatchRequest, WatchResponse } from "../../../src/transport/proto/gen/rpc.js";
+import { connectGrpc } from "../../../src/transport/sockets/grpc-channel.js";
+import { type Running, type RunOptions, run } from "../../support/member-cluster.js";
+import { countCalls, fence } from "../../support/replica-mocks.js";
+import { until } from "../../support/until.js";
 
 class Watcher {
   readonly #call: ClientCall;
@@ -66,7 +67,7 @@ class Watcher {
 
 async function open(
   t: TestContext,
-  options: Partial<EtcdServerOptions> = {},
+  options: RunOptions = {},
 ): Promise<Running & { watcher: Watcher; another: (metadata?: Record<string, string>) => Watcher }> {
   const running = await run(t, options);
   const { client, close } = await connectGrpc(connect(running.port, "127.0.0.1"), {
@@ -81,11 +82,12 @@ async function open(
 }
 
 test("a watch is created, gets what follows, and is canceled", async (t) => {
-  const { watcher, replica } = await open(t);
+  const { watcher, replica, store } = await open(t);
   await replica.propose(put("a", "before"));
+  const calls = countCalls(t, replica);
   await watcher.create("a", { rangeEnd: bytes("c") });
   assert.deepEqual(await watcher.told(), { revision: 2, created: true, changes: [] });
-  assert.equal(replica.quorumReads, 1);
+  assert.equal(calls.quorumReads, 1);
   await replica.propose(put("b", "1"));
   assert.deepEqual(await watcher.told(), { revision: 3, changes: ["b=1"] });
   await replica.propose(put("c", "1"));
@@ -94,11 +96,11 @@ test("a watch is created, gets what follows, and is canceled", async (t) => {
   await watcher.send({ cancelRequest: { watchId: 7n } });
   await watcher.send({ cancelRequest: { watchId: 0n } });
   assert.deepEqual(await watcher.told(), { revision: 5, canceled: true, changes: [] });
-  assert.deepEqual(replica.watches.counts, { open: 0, behind: 0 });
+  assert.deepEqual(store.watches.counts, { open: 0, behind: 0 });
 });
 
 test("ids are the client's or the next free ones, and the answers come in the order of the requests", async (t) => {
-  const { watcher, replica } = await open(t);
+  const { watcher, store } = await open(t);
   const nothing = { revision: 1, changes: [] };
   await watcher.create("a", { watchId: 1n });
   // This one waits for a quorum, the next one does not.
@@ -116,7 +118,7 @@ test("ids are the client's or the next free ones, and the answers come in the or
   await watcher.create("b", { startRevision: -1 });
   const compacted = "etcdserver: mvcc: required revision has been compacted";
   assert.deepEqual(await watcher.told(), { ...refused, cancelReason: compacted });
-  assert.equal(replica.watches.counts.open, 3);
+  assert.equal(store.watches.counts.open, 3);
 });
 
 test("a watch starts in the past, at a revision to come, or ends because the past is compacted", async (t) => {
@@ -200,7 +202,7 @@ test("a response is split only if the client allows it", async (t) => {
 });
 
 test("a client that does not read holds nobody up, costs little memory, and misses nothing", async (t) => {
-  const { watcher, another, replica } = await open(t);
+  const { watcher, another, replica, store } = await open(t);
   const quick = another();
   for (const one of [watcher, quick]) {
     await one.create("a");
@@ -212,7 +214,7 @@ test("a client that does not read holds nobody up, costs little memory, and miss
     await replica.propose(put("a", `${i}${value}`));
     while (before <= i) before += (await quick.told()).changes.length;
   }
-  const { behind } = replica.watches.counts;
+  const { behind } = store.watches.counts;
   assert.equal(behind, 1);
   const seen: number[] = [];
   while (seen.length < 500) {
@@ -225,18 +227,18 @@ test("a client that does not read holds nobody up, costs little memory, and miss
 });
 
 test("without a quorum the stream ends, so that the client tries another member", async (t) => {
-  const { watcher, replica } = await open(t);
+  const { watcher, replica, store } = await open(t);
   await watcher.create("a", { startRevision: 1 });
   await watcher.told();
-  replica.diverge();
+  fence(t, replica);
   assert.equal(await watcher.end(), "14 etcdserver: this member cannot serve its state now");
-  await until(() => replica.watches.counts.open === 0);
+  await until(() => store.watches.counts.open === 0);
 });
 
 test("a client that goes away ends its watches", async (t) => {
-  const { watcher, replica } = await open(t);
+  const { watcher, store } = await open(t);
   await watcher.create("a");
   await watcher.told();
   watcher.cancel();
-  await until(() => replica.watches.counts.open === 0);
+  await until(() => store.watches.counts.open === 0);
 });

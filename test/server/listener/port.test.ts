@@ -4,10 +4,12 @@ import assert from "node:assert/strict";
 import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
 import test, { type TestContext } from "node:test";
-import { until } from "../../../../test/support/until.js";
-import { PutRequest, PutResponse } from "../../../transport/proto/gen/rpc.js";
-import { putRequest } from "../../kv/requests/requests-for-tests.js";
-import { call, LOOPBACK, type Running, run, serve, serverOptionsOf } from "../client-for-tests.js";
+import { startEtcdServer } from "../../../src/server/etcd/server.js";
+import { putRequest } from "../../../src/server/kv/requests/requests-for-tests.js";
+import { PutRequest, PutResponse } from "../../../src/transport/proto/gen/rpc.js";
+import { call } from "../../support/grpc-calls.js";
+import { LOOPBACK, PATIENT_THREE, type Running, run } from "../../support/member-cluster.js";
+import { until } from "../../support/until.js";
 
 const PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
@@ -72,8 +74,12 @@ test("a connection that sends nothing times out", async (t) => {
 });
 
 test("an answer may take longer than a header may", async (t) => {
-  const running = await run(t, { limits: { headerTimeoutMs: 1000 }, requestTimeoutMs: 1500 });
-  running.replica.isHolding = true;
+  const running = await run(t, {
+    ...PATIENT_THREE,
+    limits: { headerTimeoutMs: 1000 },
+    requestTimeoutMs: 1500,
+  });
+  running.cluster.pauseOthers();
   assert.match(await exchange(running, get("/health")), /^HTTP\/1\.1 503 /);
 });
 
@@ -118,10 +124,10 @@ test("closing ends all idle connections", async (t) => {
 });
 
 test("listens on several addresses, and reports a port that is in use", async (t) => {
-  const { server, port, replica } = await run(t, { listenClientUrls: [LOOPBACK, LOOPBACK] });
+  const { server, port, api } = await run(t, { listenClientUrls: [LOOPBACK, LOOPBACK] });
   assert.equal(new Set(server.addresses).size, 2);
   await assert.rejects(
-    serve({ ...serverOptionsOf(replica), listenClientUrls: [LOOPBACK, { ...LOOPBACK, port }] }),
+    startEtcdServer(api, { listenClientUrls: [LOOPBACK, { ...LOOPBACK, port }] }),
     ({ name, message }) =>
       name === "ListenError" &&
       message.startsWith(`cannot listen for clients at 127.0.0.1:${port} (EADDRINUSE)`),

@@ -1,23 +1,18 @@
 // HTTP/1.1 and HTTP/2 on the client port: probes, version and metrics.
+
 import assert from "node:assert/strict";
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { connect as connectSocket } from "node:net";
 import test from "node:test";
-import { freePort } from "../../../../test/support/free-port.js";
-import { NoSpace, OutcomeUnknown } from "../../../library/replica/calls/errors.js";
-import { PutRequest, PutResponse } from "../../../transport/proto/gen/rpc.js";
-import { putRequest } from "../../kv/requests/requests-for-tests.js";
-import { memberIdOf } from "../calls/member-id.js";
-import { packageVersion } from "../calls/version.js";
-import {
-  type CallOptions,
-  CLUSTER_ID,
-  call,
-  connect,
-  failureOfCall,
-  LOOPBACK,
-  run,
-} from "../client-for-tests.js";
+import { Histogram } from "../../../src/base/histogram.js";
+import { OutcomeUnknown } from "../../../src/library/replica/calls/errors.js";
+import { packageVersion } from "../../../src/server/etcd/calls/version.js";
+import { putRequest } from "../../../src/server/kv/requests/requests-for-tests.js";
+import { PutRequest, PutResponse } from "../../../src/transport/proto/gen/rpc.js";
+import { freePort } from "../../support/free-port.js";
+import { type CallOptions, call, connect, failureOfCall } from "../../support/grpc-calls.js";
+import { LOOPBACK, PATIENT_THREE, run } from "../../support/member-cluster.js";
+import { fence } from "../../support/replica-mocks.js";
 
 function answerOf(session: ClientHttp2Session, headers: Record<string, string>) {
   return new Promise<Awaited<ReturnType<typeof get>>>((resolve, reject) => {
@@ -42,18 +37,19 @@ async function get(address: string, path: string, method = "GET") {
 }
 
 test("/health", async (t) => {
-  const { address, replica } = await run(t, { requestTimeoutMs: 50 });
+  const { address, cluster } = await run(t, { ...PATIENT_THREE, requestTimeoutMs: 50 });
   const healthy = { status: 200, type: "application/json", text: '{"health":"true"}' };
   assert.deepEqual(await get(address, "/health"), healthy);
-  replica.lead(0);
+  await cluster.cutOff("a");
   assert.deepEqual(await get(address, "/health"), {
     ...healthy,
     status: 503,
     text: '{"health":"false","reason":"RAFT NO LEADER"}',
   });
   assert.deepEqual(await get(address, "/health?serializable=true"), healthy);
-  replica.lead(1);
-  replica.isHolding = true;
+  await cluster.reconnect();
+  await cluster.lead("a");
+  cluster.pauseOthers();
   const stuck = await get(address, "/health");
   assert.equal(stuck.status, 503);
   assert.match(stuck.text, /^\{"health":"false","reason":"QGET ERROR:/);
@@ -71,7 +67,7 @@ test("/version returns etcd's version and Synod's", async (t) => {
 
 test("a member whose state differs from the majority's is unhealthy, also in its metrics", async (t) => {
   const { address, replica } = await run(t);
-  replica.fence = "the state differs";
+  fence(t, replica);
   for (const path of ["/health", "/health?serializable=true"]) {
     assert.match((await get(address, path)).text, /"health":"false".*the state differs/, path);
   }
@@ -80,11 +76,11 @@ test("a member whose state differs from the majority's is unhealthy, also in its
 });
 
 test("a member with a full disk is ready, but unhealthy unless that alarm is excluded", async (t) => {
-  const { address, replica } = await run(t);
+  const { address, cluster } = await run(t);
   const isTold = async () =>
     (await get(address, "/metrics")).text.split("\n").includes("synod_out_of_space 1");
   assert.equal(await isTold(), false);
-  replica.isOutOfSpace = true;
+  await cluster.fillDisk("a");
   assert.equal(await isTold(), true);
   for (const path of ["/health", "/health?serializable=true", "/health?exclude=CORRUPT"]) {
     const { status, text } = await get(address, path);
@@ -96,7 +92,7 @@ test("a member with a full disk is ready, but unhealthy unless that alarm is exc
 });
 
 test("/livez and /readyz name the failed checks, and with `verbose` the others too", async (t) => {
-  const { address, replica } = await run(t, { requestTimeoutMs: 50 });
+  const { address, cluster } = await run(t, { ...PATIENT_THREE, requestTimeoutMs: 50 });
   const type = "text/plain; charset=utf-8";
   for (const path of ["/livez", "/readyz", "/readyz?exclude=nothing_known", "/readyz/linearizable_read"]) {
     assert.deepEqual(await get(address, path), { status: 200, type, text: "ok\n" }, path);
@@ -104,7 +100,7 @@ test("/livez and /readyz name the failed checks, and with `verbose` the others t
   assert.equal((await get(address, "/livez?verbose")).text, "[+]serializable_read ok\nok\n");
   const readyz = await get(address, "/readyz?verbose&exclude=non_learner&exclude=data_corruption");
   assert.equal(readyz.text, "[+]serializable_read ok\n[+]linearizable_read ok\nok\n");
-  replica.isHolding = true;
+  cluster.pauseOthers();
   assert.equal((await get(address, "/livez")).status, 200);
   const { status, text } = await get(address, "/readyz");
   assert.equal(status, 503);
@@ -124,7 +120,7 @@ test("/livez and /readyz name the failed checks, and with `verbose` the others t
 
 test("a member that is replacing its state is not ready, but should not be restarted", async (t) => {
   const { address, replica } = await run(t);
-  replica.fence = "the state differs";
+  fence(t, replica);
   const { status, text } = await get(address, "/readyz");
   assert.equal(status, 503);
   assert.match(text, /^\[-\]data_corruption failed: alarm activated: CORRUPT$/m);
@@ -141,12 +137,12 @@ test("a member that cannot vote yet is neither healthy nor ready, but should not
 });
 
 test("HEAD is answered like GET, without the body", async (t) => {
-  const { address, replica } = await run(t);
+  const { address, cluster } = await run(t, { size: 3 });
   for (const path of ["/metrics", "/health", "/livez", "/readyz", "/version"]) {
     const { status, text } = await get(address, path, "HEAD");
     assert.deepEqual([status, text], [200, ""], path);
   }
-  replica.lead(0);
+  await cluster.cutOff("a");
   assert.equal((await get(address, "/health", "HEAD")).status, 503);
   assert.equal((await get(address, "/nothing", "HEAD")).status, 404);
   const refused = await fetch(`http://${address}/metrics`, { method: "DELETE" });
@@ -181,23 +177,29 @@ test("anything else is not found", async (t) => {
 });
 
 test("/metrics has metrics of the process and of calls, etcd's and Synod's own", async (t) => {
-  const { address, client, replica } = await run(t);
+  const { address, client, replica, cluster } = await run(t, { size: 3 });
+  const changes = "etcd_server_leader_changes_seen_total";
+  const changesBefore = Number(
+    (await firstMetrics(address)).find((line) => line.startsWith(changes))!.split(" ")[1],
+  );
   const put = (key: string) =>
     call(client, "/etcdserverpb.KV/Put", [PutRequest, PutResponse], putRequest(key, "v"));
   await put("a");
   await put("b");
   await failureOfCall(put(""));
-  replica.lead(0);
-  replica.lead(2);
+  await cluster.lead("b");
+  await replica.catchUp();
+  const status = replica.status();
+  t.mock.method(replica, "status", () => ({ ...status, counters: { ...status.counters, badFrames: 3 } }));
   const { text, type } = await get(address, "/metrics");
   assert.match(type!, /^text\/plain/);
   const calls = 'grpc_type="unary",grpc_service="etcdserverpb.KV",grpc_method="Put"';
   for (const line of [
     "etcd_server_has_leader 1",
     "etcd_server_is_leader 0",
-    "etcd_server_leader_changes_seen_total 1",
-    "etcd_server_proposals_committed_total 2",
-    "etcd_server_proposals_applied_total 2",
+    `${changes} ${changesBefore + 1}`,
+    `etcd_server_proposals_committed_total ${status.chosenUpTo}`,
+    `etcd_server_proposals_applied_total ${status.appliedUpTo}`,
     "etcd_server_proposals_pending 0",
     "etcd_server_proposals_failed_total 0",
     "etcd_debugging_mvcc_keys_total 2",
@@ -207,7 +209,7 @@ test("/metrics has metrics of the process and of calls, etcd's and Synod's own",
     "etcd_debugging_lease_ttl_total_count 0",
     "etcd_debugging_mvcc_current_revision 3",
     "synod_replica_bad_frames_total 3",
-    "synod_round 7",
+    `synod_round ${status.round}`,
     "# TYPE nodejs_eventloop_lag_p999_seconds gauge",
     "# TYPE nodejs_eventloop_lag_max_seconds gauge",
     "synod_calls 0",
@@ -233,8 +235,7 @@ async function firstMetrics(address: string): Promise<string[]> {
 }
 
 test("the cluster's version stays at 3.6 until all members are upgraded", async (t) => {
-  const { address, replica } = await run(t);
-  replica.roster = { version: 4 };
+  const { address } = await run(t, { version: 4 });
   assert.equal(JSON.parse((await get(address, "/version")).text).etcdcluster, "3.6.0");
 });
 
@@ -272,11 +273,17 @@ test("every method has all codes and durations from the start", async (t) => {
 });
 
 test("metrics of disk and members have etcd's names, labels and meaning", async (t) => {
-  const { address, replica } = await run(t);
-  for (const seconds of [0.0005, 0.0015, 3]) replica.logSyncs.observe(seconds);
+  const { address, replica, cluster } = await run(t);
+  const [logSyncs, roundTrips] = [new Histogram([0.001, 0.002]), new Histogram([0.001])];
+  for (const seconds of [0.0005, 0.0015, 3]) logSyncs.observe(seconds);
+  const peers = [{ id: 2, sentBytes: 10, receivedBytes: 20, failedSends: 3, roundTrips }];
+  t.mock.method(replica, "measurements", () => ({ logSyncs, peers }));
   const lines = await firstMetrics(address);
+  const size = Number(
+    lines.find((line) => line.startsWith("etcd_mvcc_db_total_size_in_bytes"))!.split(" ")[1],
+  );
   const syncs = "etcd_disk_wal_fsync_duration_seconds";
-  const member = memberIdOf(CLUSTER_ID, 2).toString(16);
+  const member = cluster.idOf(2).toString(16);
   for (const line of [
     `${syncs}_bucket{le="0.001"} 1`,
     `${syncs}_bucket{le="0.002"} 2`,
@@ -284,7 +291,7 @@ test("metrics of disk and members have etcd's names, labels and meaning", async 
     `${syncs}_count 3`,
     `${syncs}_sum 3.002`,
     'etcd_disk_backend_commit_duration_seconds_bucket{le="+Inf"} 0',
-    "etcd_server_quota_backend_bytes 1000000",
+    `etcd_server_quota_backend_bytes ${size + 2 ** 30}`,
     `etcd_network_peer_sent_bytes_total{To="${member}"} 10`,
     `etcd_network_peer_received_bytes_total{From="${member}"} 20`,
     `etcd_network_peer_sent_failures_total{To="${member}"} 3`,
@@ -295,7 +302,7 @@ test("metrics of disk and members have etcd's names, labels and meaning", async 
 });
 
 test("only commands whose outcome is unknown count as failed proposals", async (t) => {
-  const { address, client, replica } = await run(t);
+  const { address, client, replica, cluster } = await run(t);
   const failed = async () =>
     (await firstMetrics(address)).find((line) => line.startsWith("etcd_server_proposals_failed_total"));
   const put = () =>
@@ -306,10 +313,10 @@ test("only commands whose outcome is unknown count as failed proposals", async (
       }),
     );
   assert.equal((await put()).text, "etcdserver: key not found");
-  replica.failure = new NoSpace("the disk is full");
-  await put();
+  await cluster.fillDisk("a");
+  assert.match((await put()).text, /space/);
   assert.equal(await failed(), "etcd_server_proposals_failed_total 0");
-  replica.failure = new OutcomeUnknown("no quorum");
+  t.mock.method(replica, "propose", () => Promise.reject(new OutcomeUnknown("no quorum")));
   await put();
   assert.equal(await failed(), "etcd_server_proposals_failed_total 1");
 });
@@ -317,8 +324,9 @@ test("only commands whose outcome is unknown count as failed proposals", async (
 test("a client that waits until its deadline counts as a timeout, one that cancels earlier does not", {
   timeout: 60_000,
 }, async (t) => {
-  const { address, client, replica } = await run(t);
-  replica.isHolding = true;
+  const { address, client, machine } = await run(t);
+  // A single member, because no time is skipped for its election: its clock agrees with the deadlines.
+  machine.disk.manners.slowness = 1e9;
   const put = (options: CallOptions) =>
     failureOfCall(
       call(client, "/etcdserverpb.KV/Put", [PutRequest, PutResponse], putRequest("a", ""), options),
@@ -336,10 +344,10 @@ test("a client that waits until its deadline counts as a timeout, one that cance
 });
 
 test("a client that closes its side after the request gets its health check, but its watch ends", async (t) => {
-  const { port, replica } = await run(t, { requestTimeoutMs: 200 });
+  const { port, cluster } = await run(t, { ...PATIENT_THREE, requestTimeoutMs: 200 });
   const ask = async (request: string): Promise<string> =>
     (await connectSocket(port, "127.0.0.1").end(request).toArray()).join("");
-  replica.isHolding = true;
+  cluster.pauseOthers();
   assert.match(await ask("GET /health HTTP/1.0\r\n\r\n"), /QGET ERROR/);
   const body = '{"create_request":{"key":"aw=="}}';
   await ask(`POST /v3/watch HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`);

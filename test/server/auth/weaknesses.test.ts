@@ -4,15 +4,21 @@ import assert from "node:assert/strict";
 import { connect as connectHttp2 } from "node:http2";
 import { test } from "node:test";
 import { connect as connectTls } from "node:tls";
-import { freePort } from "../../../../test/support/free-port.js";
-import { AlarmRequest_AlarmAction as AlarmAction } from "../../../transport/proto/gen/rpc.js";
-import { connectGrpc } from "../../../transport/sockets/grpc-channel.js";
-import { CertificateFolder } from "../../../transport/tls/certificates-for-tests.js";
-import { Credentials } from "../../../transport/tls/credentials.js";
-import { protocolOptions } from "../../../transport/tls/protocol-options.js";
-import { encodeCommand } from "../../kv/requests/codec.js";
-import { bytes, compare, putRequest, range, text } from "../../kv/requests/requests-for-tests.js";
-import { LOOPBACK } from "../client-for-tests.js";
+import { encodeCommand } from "../../../src/server/kv/requests/codec.js";
+import {
+  bytes,
+  compare,
+  putRequest,
+  range,
+  text,
+} from "../../../src/server/kv/requests/requests-for-tests.js";
+import { AlarmRequest_AlarmAction as AlarmAction } from "../../../src/transport/proto/gen/rpc.js";
+import { connectGrpc } from "../../../src/transport/sockets/grpc-channel.js";
+import { CertificateFolder } from "../../../src/transport/tls/certificates-for-tests.js";
+import { Credentials } from "../../../src/transport/tls/credentials.js";
+import { protocolOptions } from "../../../src/transport/tls/protocol-options.js";
+import { freePort } from "../../support/free-port.js";
+import { LOOPBACK } from "../../support/member-cluster.js";
 import {
   addUser,
   BAD_TOKEN,
@@ -22,7 +28,7 @@ import {
   permission,
   secured,
   TestUser,
-} from "./users-for-tests.js";
+} from "../../support/users.js";
 
 const DENIED_WATCH = `rpc error: code = PermissionDenied desc = ${DENIED}`;
 
@@ -112,10 +118,10 @@ test("GHSA-528j-9r78-wffx: neither passwords nor tokens enter the log, and a log
   await root.call("userChangePassword", { name: "new", password: "another password" });
   const log = propose.mock.calls.map(({ arguments: [command] }) => text(encodeCommand(command))).join("");
   assert.ok(!log.includes("password") && !log.includes(root.metadata.token!.split(".").at(-1)!));
-  const before = replica.proposed;
+  const before = propose.mock.callCount();
   await stranger.logIn("new", "another password");
   assert.equal(await stranger.outcome("put", putRequest("k", "v")), NO_USER);
-  assert.equal(replica.proposed, before);
+  assert.equal(propose.mock.callCount(), before);
 });
 
 test("revoked watch: it ends before the next change, and the others of its stream go on", async (t) => {

@@ -1,11 +1,12 @@
 // The Lock and Election services as clients see them, which call most of it without streams.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../../../test/support/until.js";
-import * as election from "../../../transport/proto/gen/election.js";
-import * as locks from "../../../transport/proto/gen/lock.js";
-import * as rpc from "../../../transport/proto/gen/rpc.js";
-import { type CallOptions, call, failureOfCall, type Running, run } from "../client-for-tests.js";
+import * as election from "../../../src/transport/proto/gen/election.js";
+import * as locks from "../../../src/transport/proto/gen/lock.js";
+import * as rpc from "../../../src/transport/proto/gen/rpc.js";
+import { type CallOptions, call, failureOfCall } from "../../support/grpc-calls.js";
+import { type Running, run } from "../../support/member-cluster.js";
+import { until } from "../../support/until.js";
 
 const bytes = (text: string) => Buffer.from(text);
 const NAME = bytes("jobs");
@@ -73,16 +74,19 @@ test("without a lease, the lock lasts for a minute", async (t) => {
 
 test("waiting renews only a lease that the server has granted for the call", async (t) => {
   const running = await run(t);
-  const { keeper } = running.replica.leaseTimes;
+  const renewed = async (): Promise<number> => {
+    const metrics = await (await fetch(`http://${running.address}/metrics`)).text();
+    return Number(/^etcd_debugging_lease_renewed_total (\d+)$/m.exec(metrics)![1]);
+  };
   for (const lease of [1n, 2n]) await grant(running, lease);
   const { key } = await lock(running, 1n);
   const second = lock(running, 2n);
   await untilKeys(running, 2);
   await unlock(running, key);
   const held = await second;
-  assert.equal(keeper.renewed, 0);
+  assert.equal(await renewed(), 0);
   const third = lock(running, 0n);
-  await until(() => keeper.renewed > 0);
+  await until(async () => (await renewed()) > 0);
   await unlock(running, held.key);
   await third;
 });

@@ -5,8 +5,8 @@ import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { scratchFolder } from "../../../../test/support/scratch-folder.js";
-import { run } from "../client-for-tests.js";
+import { run } from "../../support/member-cluster.js";
+import { scratchFolder } from "../../support/scratch-folder.js";
 
 test("a URL for HTTP serves the gateway, but not gRPC, also on a Unix socket", async (t) => {
   const path = join(scratchFolder(), "socket");

@@ -4,12 +4,12 @@ import { connect as connectHttp2 } from "node:http2";
 import { request } from "node:https";
 import { type TestContext, test } from "node:test";
 import type { SecureContextOptions } from "node:tls";
-import { freePort } from "../../../../test/support/free-port.js";
-import { CertificateFolder, makeAuthority } from "../../../transport/tls/certificates-for-tests.js";
-import { Credentials } from "../../../transport/tls/credentials.js";
-import { protocolOptions } from "../../../transport/tls/protocol-options.js";
-import { LOOPBACK, run } from "../client-for-tests.js";
-import type { ClientTls } from "./client-tls.js";
+import type { ClientTls } from "../../../src/server/etcd/listener/client-tls.js";
+import { CertificateFolder, makeAuthority } from "../../../src/transport/tls/certificates-for-tests.js";
+import { Credentials } from "../../../src/transport/tls/credentials.js";
+import { protocolOptions } from "../../../src/transport/tls/protocol-options.js";
+import { freePort } from "../../support/free-port.js";
+import { LOOPBACK, run } from "../../support/member-cluster.js";
 
 /** Returns the body, or why the request failed. */
 function healthOver1(port: number, options: SecureContextOptions): Promise<string> {

@@ -1,20 +1,20 @@
-// For tests: a server with authentication on, and clients that call it as one user or another.
+// A member with authentication on, and clients that call it as one user or another.
 import { connect } from "node:net";
 import type { TestContext } from "node:test";
-import type { GrpcClient } from "../../../transport/grpc/client.js";
-import { GrpcError } from "../../../transport/grpc/codes.js";
-import { AuthDefinition } from "../../../transport/proto/gen/auth.js";
-import { ElectionDefinition } from "../../../transport/proto/gen/election.js";
-import { HealthDefinition } from "../../../transport/proto/gen/health.js";
-import { LockDefinition } from "../../../transport/proto/gen/lock.js";
-import { type Permission, Permission_Type } from "../../../transport/proto/gen/permission.js";
-import { QuorumsDefinition } from "../../../transport/proto/gen/quorums.js";
-import * as rpc from "../../../transport/proto/gen/rpc.js";
-import { SessionDefinition } from "../../../transport/proto/gen/session.js";
-import { connectGrpc } from "../../../transport/sockets/grpc-channel.js";
-import { bytes } from "../../kv/requests/requests-for-tests.js";
-import { METHOD_PATHS } from "../calls/rules.js";
-import { type EtcdServerOptions, type Running, run } from "../client-for-tests.js";
+import { METHOD_PATHS } from "../../src/server/etcd/calls/rules.js";
+import { bytes } from "../../src/server/kv/requests/requests-for-tests.js";
+import type { GrpcClient } from "../../src/transport/grpc/client.js";
+import { GrpcError } from "../../src/transport/grpc/codes.js";
+import { AuthDefinition } from "../../src/transport/proto/gen/auth.js";
+import { ElectionDefinition } from "../../src/transport/proto/gen/election.js";
+import { HealthDefinition } from "../../src/transport/proto/gen/health.js";
+import { LockDefinition } from "../../src/transport/proto/gen/lock.js";
+import { type Permission, Permission_Type } from "../../src/transport/proto/gen/permission.js";
+import { QuorumsDefinition } from "../../src/transport/proto/gen/quorums.js";
+import * as rpc from "../../src/transport/proto/gen/rpc.js";
+import { SessionDefinition } from "../../src/transport/proto/gen/session.js";
+import { connectGrpc } from "../../src/transport/sockets/grpc-channel.js";
+import { type Running, type RunOptions, run } from "./member-cluster.js";
 
 export const DENIED = "etcdserver: permission denied";
 export const NO_USER = "etcdserver: user name is empty";
@@ -126,7 +126,7 @@ export interface Secured extends Running {
   readonly app: TestUser;
 }
 
-export async function secured(t: TestContext, options: Partial<EtcdServerOptions> = {}): Promise<Secured> {
+export async function secured(t: TestContext, options: RunOptions = {}): Promise<Secured> {
   const running = await run(t, { limits: { drainMs: 0 }, ...options });
   const stranger = await strangerAt(t, running.port);
   await addUser(stranger, "root");

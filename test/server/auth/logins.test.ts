@@ -1,16 +1,20 @@
 // Tokens, passwords, streams whose rights end, members that lag, and the audit log, through the client port.
+
 import assert from "node:assert/strict";
 import { generateKeyPairSync, sign } from "node:crypto";
 import { once } from "node:events";
 import { test } from "node:test";
 import { WebSocket } from "ws";
-import { accountCommand } from "../../kv/requests/account-orders.js";
-import { bytes, putRequest, range } from "../../kv/requests/requests-for-tests.js";
-import { MEMBER } from "../../kv/state/accounts.js";
-import { run } from "../client-for-tests.js";
-import type { AuditEntry } from "./audit.js";
-import { AuditLog } from "./audit-log.js";
-import { jwtKeysOf, jwtTokens } from "./jwt.js";
+import type { AuditEntry } from "../../../src/server/etcd/auth/audit.js";
+import { AuditLog } from "../../../src/server/etcd/auth/audit-log.js";
+import { jwtKeysOf, jwtTokens } from "../../../src/server/etcd/auth/jwt.js";
+import { simpleTokens } from "../../../src/server/etcd/auth/tokens.js";
+import { accountCommand } from "../../../src/server/kv/requests/account-orders.js";
+import { bytes, putRequest, range } from "../../../src/server/kv/requests/requests-for-tests.js";
+import { MEMBER } from "../../../src/server/kv/state/accounts.js";
+import { PATIENT_THREE, run } from "../../support/member-cluster.js";
+import { countCalls } from "../../support/replica-mocks.js";
+import { until } from "../../support/until.js";
 import {
   addUser,
   BAD_TOKEN,
@@ -18,23 +22,29 @@ import {
   NO_USER,
   outcomeOf,
   permission,
-  type Secured,
   secured,
   strangerAt,
-} from "./users-for-tests.js";
+} from "../../support/users.js";
 
 const FAILED = "etcdserver: authentication failed, invalid user ID or password";
 const READ = range("app/k");
 
-const sameState = ({ replica }: Secured) => ({ replica, access: replica.access, limits: { drainMs: 0 } });
-
 test("a simple token works on every member of its cluster, and only there", async (t) => {
-  const first = await secured(t);
-  const elsewhere = async (clusterId?: string) => {
-    const { port } = await run(t, { ...sameState(first), ...(clusterId && { clusterId }) });
-    return (await strangerAt(t, port)).with(first.app.metadata).outcome("range", READ);
+  const first = await secured(t, { size: 3 });
+  const { cluster, store, replica } = first;
+  const elsewhere = await strangerAt(t, cluster.member("b").port);
+  assert.equal(await elsewhere.with(first.app.metadata).outcome("range", READ), "ok");
+  // A cluster that was restored from a backup has the same users and the same secret.
+  const signedIn = async (clusterId: string) => {
+    const tokens = simpleTokens(store.access, clusterId, 600_000, replica.clock);
+    const user = store.access.accounts.users.get("app")!;
+    const token = await tokens.sign(user, tokens.revisionOf(first.app.metadata.token!));
+    return elsewhere.with({ token }).outcome("range", READ);
   };
-  assert.deepEqual([await elsewhere(), await elsewhere("00000000000000ff")], ["ok", BAD_TOKEN]);
+  assert.deepEqual(
+    [await signedIn(cluster.clusterId), await signedIn("00000000000000ff")],
+    ["ok", BAD_TOKEN],
+  );
   const [name, revision, end, signature] = first.app.metadata.token!.split(".");
   const forged = [
     [btoa("root").replaceAll("=", ""), revision, end, signature],
@@ -47,8 +57,7 @@ test("a simple token works on every member of its cluster, and only there", asyn
 });
 
 test("a simple token ends unless it is used, but its open streams go on", async (t) => {
-  const { app } = await secured(t);
-  t.mock.timers.enable({ apis: ["Date"], now: Date.now() });
+  const { app, machine } = await secured(t);
   const watch = app.open("watch", { createRequest: READ });
   await watch.next();
   for (const [seconds, outcome] of [
@@ -56,7 +65,7 @@ test("a simple token ends unless it is used, but its open streams go on", async 
     [200, "ok"],
     [300, BAD_TOKEN],
   ] as const) {
-    t.mock.timers.tick(seconds * 1000);
+    machine.process!.life.wallAhead += seconds * 1000;
     assert.equal(await app.outcome("range", READ), outcome);
   }
   watch.send({ createRequest: READ });
@@ -84,7 +93,7 @@ test("JWT: only the configured method and key count, until the token's end", asy
   await assert.rejects(jwtKeysOf("RS256", pem));
   await assert.rejects(jwtKeysOf("EdDSA", pem, publicPem(other.publicKey)), /does not belong/);
   const tokens = jwtTokens(await jwtKeysOf("EdDSA", pem, publicPem()), "here", 60_000);
-  const { app, root } = await secured(t, { auth: { tokens } });
+  const { app, root, machine } = await secured(t, { auth: { tokens } });
   const exp = Math.floor(Date.now() / 1000) + 600;
   const made = (claims: object, alg = "EdDSA", key = privateKey) => {
     const parts = [{ alg }, { username: "app", revision: 8, exp, ...claims }];
@@ -107,6 +116,7 @@ test("JWT: only the configured method and key count, until the token's end", asy
   t.mock.timers.enable({ apis: ["Date"], now: Date.now() });
   for (const outcome of ["ok", BAD_TOKEN]) {
     t.mock.timers.tick(35_000);
+    machine.process!.life.wallAhead += 35_000;
     assert.equal(await root.outcome("status"), outcome);
   }
 });
@@ -136,11 +146,11 @@ test("passwords: hashes from elsewhere, users without one, and limits", async (t
 });
 
 test("users and roles wait until all members know them", async (t) => {
-  const { replica, port } = await run(t, { limits: { drainMs: 0 } });
-  replica.roster = { version: 4 };
+  const { replica, port } = await run(t, { version: 4, limits: { drainMs: 0 } });
+  const calls = countCalls(t, replica);
   const stranger = await strangerAt(t, port);
   assert.match(await stranger.outcome("roleAdd", { name: "r" }), /needs all members to run Synod 0.3.0/);
-  assert.equal(replica.proposed, 0);
+  assert.equal(calls.proposed, 0);
 });
 
 test("waiting and observing end with the right, and open streams of strangers when authentication begins", async (t) => {
@@ -191,19 +201,22 @@ test("a member that lags judges by the newest rights, except for serializable re
 });
 
 test("a new member shows no keys from the time before authentication was turned on", async (t) => {
-  const { replica, port } = await run(t, { limits: { drainMs: 0 } });
-  const [read, stranger] = [replica.read.bind(replica), await strangerAt(t, port)];
+  const { electionMs } = PATIENT_THREE;
+  const { replica, cluster } = await run(t, { electionMs, limits: { drainMs: 0 } });
+  const learner = await cluster.addLearner();
+  // It lags, but knows its leader.
+  const wire = cluster.site.network.wire(1, 2);
+  wire.loss = 1;
   await replica.propose(accountCommand({ action: "userAdd", user: "root" }));
   await replica.propose(accountCommand({ action: "userGrantRole", user: "root", role: "root" }));
-  const lagging: typeof read = async (query, options) => {
-    if (options?.local !== true)
-      await replica.propose(accountCommand({ action: "enable", secret: bytes("s") }));
-    return read(query, options);
-  };
-  t.mock.method(replica, "read", lagging);
-  replica.isLearner = true;
+  await replica.propose(accountCommand({ action: "enable", secret: bytes("s") }));
+  const [calls, stranger] = [countCalls(t, learner.replica), await strangerAt(t, learner.port)];
   assert.equal(await stranger.outcome("status"), "ok");
-  assert.equal(await stranger.outcome("range", { ...READ, serializable: true }), NO_USER);
+  const reading = stranger.outcome("range", { ...READ, serializable: true });
+  await until(() => calls.waiting === 1);
+  wire.loss = 0;
+  await cluster.time.skipUntil(() => calls.waiting === 0);
+  assert.equal(await reading, NO_USER);
 });
 
 test("a WebSocket takes its token from the handshake", async (t) => {

@@ -4,9 +4,9 @@ import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../../test/support/until.js";
-import { DEFAULT_LIMITS } from "../calls/limits.js";
-import { type Running, run } from "../client-for-tests.js";
+import { DEFAULT_LIMITS } from "../../../src/server/etcd/calls/limits.js";
+import { PATIENT_THREE, type Running, run } from "../../support/member-cluster.js";
+import { until } from "../../support/until.js";
 
 interface Answer {
   readonly status: number;
@@ -83,7 +83,6 @@ test("errors have etcd's statuses, codes and texts", async (t) => {
   const page = { origin: "http://example.org" };
   assert.equal((await failure("/v3/kv/range", { key: "YQ==" }, page))[0], 403);
   assert.equal((await fetch(`http://${running.address}/v3/kv/range`)).status, 501);
-  assert.deepEqual(running.bugs, []);
 });
 
 test("a request that is too large has etcd's status, which depends on its size", async (t) => {
@@ -100,8 +99,8 @@ test("a request that is too large has etcd's status, which depends on its size",
 });
 
 test("a call that takes too long fails", async (t) => {
-  const running = await run(t, { requestTimeoutMs: 50 });
-  running.replica.isHolding = true;
+  const running = await run(t, { ...PATIENT_THREE, requestTimeoutMs: 50 });
+  running.cluster.pauseOthers();
   const { status, body } = await post(running, "/v3/kv/range", { key: "YQ==" });
   assert.deepEqual([status, body.message], [503, "etcdserver: request timed out"]);
 });
@@ -241,7 +240,7 @@ test("methods and paths are understood as by etcd", async (t) => {
 });
 
 test("Grpc-Timeout limits calls and streams", async (t) => {
-  const running = await run(t);
+  const running = await run(t, PATIENT_THREE);
   const range = (timeout: string) => post(running, "/v3/kv/range", KEY, { "grpc-timeout": timeout });
   for (const timeout of ["0S", "99999999H", "500000000000n"])
     assert.equal((await range(timeout)).status, 200);
@@ -249,7 +248,7 @@ test("Grpc-Timeout limits calls and streams", async (t) => {
   const headers = { "grpc-timeout": "50m" };
   const watch = await fetch(`http://${running.address}/v3/watch`, { method: "POST", headers, body: WATCH });
   assert.match(await watch.text(), /"code":4,"message":"context deadline exceeded"\}\}?\n?$/);
-  running.replica.isHolding = true;
+  running.cluster.pauseOthers();
   for (const timeout of ["1n", "50m"]) {
     const { status, body } = await range(timeout);
     assert.deepEqual([status, body.code, body.message], [504, 4, "context deadline exceeded"]);

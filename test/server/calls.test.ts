@@ -1,17 +1,18 @@
 // What all calls have in common: timeouts, cancellation, leader checks, limits and malformed messages.
+
 import assert from "node:assert/strict";
 import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp } from "node:net";
 import test from "node:test";
 import type { Client, ServiceError } from "@grpc/grpc-js";
-import { until } from "../../../../test/support/until.js";
-import { Closed, OutcomeUnknown, Overloaded } from "../../../library/replica/calls/errors.js";
-import type { GrpcError } from "../../../transport/grpc/codes.js";
+import { Closed, OutcomeUnknown, Overloaded } from "../../src/library/replica/calls/errors.js";
+import { putRequest, range } from "../../src/server/kv/requests/requests-for-tests.js";
+import type { GrpcError } from "../../src/transport/grpc/codes.js";
 import {
   HealthCheckRequest,
   HealthCheckResponse,
   HealthCheckResponse_ServingStatus as ServingStatus,
-} from "../../../transport/proto/gen/health.js";
+} from "../../src/transport/proto/gen/health.js";
 import {
   MemberListRequest,
   MemberListResponse,
@@ -21,11 +22,12 @@ import {
   RangeResponse,
   StatusRequest,
   StatusResponse,
-} from "../../../transport/proto/gen/rpc.js";
-import { connectGrpc } from "../../../transport/sockets/grpc-channel.js";
-import { putRequest, range } from "../../kv/requests/requests-for-tests.js";
-import { CLUSTER_ID, call, callBytes, connect, failureOfCall, run } from "../client-for-tests.js";
-import { memberIdOf } from "./member-id.js";
+} from "../../src/transport/proto/gen/rpc.js";
+import { connectGrpc } from "../../src/transport/sockets/grpc-channel.js";
+import { call, callBytes, connect, failureOfCall } from "../support/grpc-calls.js";
+import { PATIENT_THREE, run } from "../support/member-cluster.js";
+import { countCalls, FENCE_REASON, fence } from "../support/replica-mocks.js";
+import { until } from "../support/until.js";
 
 const PUT = "/etcdserverpb.KV/Put";
 const RANGE = "/etcdserverpb.KV/Range";
@@ -33,18 +35,20 @@ const puts = [PutRequest, PutResponse] as const;
 const ranges = [RangeRequest, RangeResponse] as const;
 
 test("without a quorum calls time out, but serializable reads are answered", async (t) => {
-  const { client, replica } = await run(t, { requestTimeoutMs: 50 });
-  replica.isHolding = true;
+  const { client, replica, cluster } = await run(t, { ...PATIENT_THREE, requestTimeoutMs: 50 });
+  const calls = countCalls(t, replica);
+  cluster.pauseOthers();
   const timedOut = { code: 14, text: "etcdserver: request timed out" };
   assert.deepEqual(await failureOfCall(call(client, PUT, puts, putRequest("k", "v"))), timedOut);
   assert.deepEqual(await failureOfCall(call(client, RANGE, ranges, range("k"))), timedOut);
-  assert.equal(replica.aborted, 2);
+  assert.deepEqual([calls.proposed, calls.quorumReads, calls.waiting], [1, 1, 0]);
   assert.equal((await call(client, RANGE, ranges, range("k", { serializable: true }))).count, 0);
 });
 
 test("a call that is canceled or past its deadline no longer occupies the replica", async (t) => {
-  const { client, replica } = await run(t);
-  replica.isHolding = true;
+  const { client, replica, cluster } = await run(t, PATIENT_THREE);
+  const calls = countCalls(t, replica);
+  cluster.pauseOthers();
   let cancel = (): void => {};
   const put = call(client, PUT, puts, putRequest("k", "v"), {
     onCall: (how) => {
@@ -52,26 +56,31 @@ test("a call that is canceled or past its deadline no longer occupies the replic
     },
   });
   const failure = failureOfCall(put);
-  await until(() => replica.held === 1);
+  await until(() => calls.waiting === 1);
   cancel();
   assert.equal((await failure).code, 1);
-  await until(() => replica.aborted === 1);
-  const deadline = new Date(Date.now() + 50);
-  assert.equal((await failureOfCall(call(client, RANGE, ranges, range("k"), { deadline }))).code, 4);
-  await until(() => replica.aborted === 2);
+  await until(() => calls.waiting === 0);
+  // On a busy machine the deadline may pass before the call is sent.
+  await until(async () => {
+    const deadline = new Date(Date.now() + 50);
+    assert.equal((await failureOfCall(call(client, RANGE, ranges, range("k"), { deadline }))).code, 4);
+    return calls.quorumReads > 0;
+  });
+  await until(() => calls.waiting === 0);
 });
 
 test("deadlines may be any time in the future, and differ from call to call", async (t) => {
-  const { client, replica } = await run(t);
+  const { client, store } = await run(t);
   for (const hours of [24 * 24, 720, 1_000_000]) {
     const deadline = new Date(Date.now() + hours * 3_600_000);
     await call(client, PUT, puts, putRequest("k", "v"), { deadline });
   }
-  assert.equal(replica.proposed, 3);
+  assert.equal(store.revision, 4);
 });
 
 test("a put past its deadline ends with a timeout, never with a code that makes clients send it again", async (t) => {
-  const { port, replica } = await run(t);
+  const { port, replica, cluster } = await run(t, PATIENT_THREE);
+  const calls = countCalls(t, replica);
   const options = { authority: "a", userAgent: "test", timeoutMs: 10_000 };
   const { client, close } = await connectGrpc(connectTcp(port, "127.0.0.1"), options);
   t.after(close);
@@ -85,42 +94,46 @@ test("a put past its deadline ends with a timeout, never with a code that makes 
       ({ code, message }: GrpcError) => outcomes.add(`${code} ${message}`),
     );
   const timeouts = ["0m", "1n", "500u", "2m", "5m", "10m", "20m", "40m"];
-  for (replica.isHolding of [false, true]) {
-    await Promise.all(timeouts.flatMap((timeout) => Array.from({ length: 100 }, () => put(timeout))));
-  }
+  const putAll = () =>
+    Promise.all(timeouts.flatMap((timeout) => Array.from({ length: 100 }, () => put(timeout))));
+  await putAll();
+  await put("1M");
+  cluster.pauseOthers();
+  await putAll();
   assert.deepEqual([...outcomes].sort(), ["14 etcdserver: request timed out", "done"]);
-  assert.ok(replica.proposed <= 1600, `${replica.proposed} proposals`);
+  assert.ok(calls.proposed <= 1601, `${calls.proposed} proposals`);
 });
 
 test("errors of the replica have etcd's codes and texts", async (t) => {
-  const { client, replica, bugs } = await run(t);
-  const put = () => failureOfCall(call(client, PUT, puts, putRequest("k", "v")));
-  replica.failure = new Overloaded("x");
-  assert.deepEqual(await put(), { code: 8, text: "etcdserver: too many requests" });
-  replica.failure = new OutcomeUnknown("x");
-  assert.deepEqual(await put(), { code: 14, text: "etcdserver: request timed out" });
-  replica.failure = new Closed("x");
-  assert.deepEqual(await put(), { code: 14, text: "etcdserver: server stopped" });
-  assert.deepEqual(bugs, []);
-  replica.failure = new TypeError("oops");
-  assert.deepEqual(await put(), { code: 2, text: "etcdserver: internal error" });
-  assert.deepEqual(bugs, [replica.failure]);
+  const { client, replica, cluster } = await run(t);
+  const put = (error: Error) => {
+    t.mock.method(replica, "propose", () => Promise.reject(error), { times: 1 });
+    return failureOfCall(call(client, PUT, puts, putRequest("k", "v")));
+  };
+  assert.deepEqual(await put(new Overloaded("x")), { code: 8, text: "etcdserver: too many requests" });
+  assert.deepEqual(await put(new OutcomeUnknown("x")), { code: 14, text: "etcdserver: request timed out" });
+  assert.deepEqual(await put(new Closed("x")), { code: 14, text: "etcdserver: server stopped" });
+  assert.deepEqual(cluster.bugs, []);
+  const bug = new TypeError("oops");
+  assert.deepEqual(await put(bug), { code: 2, text: "etcdserver: internal error" });
+  assert.deepEqual(cluster.bugs.splice(0), [bug]);
 });
 
 test("calls with `hasleader` fail if there is no leader for a while", async (t) => {
-  const { client, replica } = await run(t, { electionMs: 1 });
+  const { client, cluster } = await run(t, { size: 3 });
   const metadata = { hasleader: "true" };
   const get = (options: { metadata?: Record<string, string> }) =>
     call(client, RANGE, ranges, range("k", { serializable: true }), options);
   await get({ metadata });
-  replica.lead(0);
-  await new Promise((resolve) => setTimeout(resolve, 20));
+  await cluster.cutOff("a");
+  await cluster.time.skip(3 * 500);
   assert.deepEqual(await failureOfCall(get({ metadata })), { code: 14, text: "etcdserver: no leader" });
   await get({});
 });
 
 test("unknown methods and malformed messages are rejected", async (t) => {
   const { client, replica } = await run(t);
+  const calls = countCalls(t, replica);
   for (const path of ["/etcdserverpb.KV/NoSuchMethod", "/no.Such/Thing"]) {
     assert.equal((await failureOfCall(callBytes(client, path, new Uint8Array()))).code, 12, path);
   }
@@ -133,28 +146,30 @@ test("unknown methods and malformed messages are rejected", async (t) => {
     assert.equal(failure.code, 13);
     assert.match(failure.text, /^grpc: failed to unmarshal the received message: /);
   }
-  assert.equal(replica.proposed, 0);
+  assert.equal(calls.proposed, 0);
 });
 
 test("calls above the limit are refused, and the others finish", async (t) => {
-  const { client, replica, address } = await run(t, { limits: { maxCalls: 10 } });
+  const { client, replica, address, cluster } = await run(t, { ...PATIENT_THREE, limits: { maxCalls: 10 } });
   const other = connect(address);
   t.after(() => other.close());
-  replica.isHolding = true;
+  const calls = countCalls(t, replica);
+  const resume = cluster.pauseOthers();
   const put = (by: Client) => call(by, PUT, puts, putRequest("k", "v"));
   const first = Array.from({ length: 10 }, () => put(client));
-  await until(() => replica.held === 10);
+  await until(() => calls.waiting === 10);
   for (let i = 0; i < 5; i += 1) {
     assert.deepEqual(await failureOfCall(put(other)), { code: 8, text: "etcdserver: too many requests" });
   }
-  replica.release();
+  resume();
   await Promise.all(first);
   await put(other);
 });
 
 test("of a hundred large requests at once, only as many are accepted as fit into memory", async (t) => {
-  const { client, replica } = await run(t, { limits: { maxBytes: 10_000_000 } });
-  replica.isHolding = true;
+  const { client, replica, cluster } = await run(t, { ...PATIENT_THREE, limits: { maxBytes: 10_000_000 } });
+  const calls = countCalls(t, replica);
+  const resume = cluster.pauseOthers();
   const value = new Uint8Array(1_000_000);
   let refusals = 0;
   const outcomes = Array.from({ length: 100 }, async (_, i) => {
@@ -166,8 +181,8 @@ test("of a hundred large requests at once, only as many are accepted as fit into
     }
   });
   await until(() => refusals === 91);
-  assert.equal(replica.held, 9);
-  replica.release();
+  assert.equal(calls.waiting, 9);
+  resume();
   await Promise.all(outcomes);
   assert.equal(refusals, 91);
   await call(client, PUT, puts, { ...putRequest("k", ""), value });
@@ -195,10 +210,10 @@ test("incomplete requests time out, and count against the limits until then", as
 test("a member whose state differs from the majority's reports it and serves nothing", async (t) => {
   const { client, replica } = await run(t);
   await call(client, PUT, puts, putRequest("k", "v"));
-  replica.fence = "the state differs";
+  fence(t, replica);
   const status = await call(client, "/etcdserverpb.Maintenance/Status", [StatusRequest, StatusResponse], {});
   assert.deepEqual(status.errors, [`memberID:${status.header!.memberId} alarm:CORRUPT `]);
-  assert.deepEqual(status.alarms, ["the state differs"]);
+  assert.deepEqual(status.alarms, [FENCE_REASON]);
   assert.equal(status.header!.revision, 0);
   const check = [HealthCheckRequest, HealthCheckResponse] as const;
   const health = await call(client, "/grpc.health.v1.Health/Check", check, { service: "" });
@@ -206,40 +221,42 @@ test("a member whose state differs from the majority's reports it and serves not
 });
 
 test("a member with a full disk reports etcd's alarm", async (t) => {
-  const { client, replica } = await run(t);
-  replica.isOutOfSpace = true;
+  const { client, cluster } = await run(t);
+  await cluster.fillDisk("a");
   const status = await call(client, "/etcdserverpb.Maintenance/Status", [StatusRequest, StatusResponse], {});
-  assert.deepEqual(status.errors, [`memberID:${memberIdOf(CLUSTER_ID, 1)} alarm:NOSPACE `]);
+  assert.deepEqual(status.errors, [`memberID:${cluster.idOf(1)} alarm:NOSPACE `]);
 });
 
 test("status, members and health", async (t) => {
-  const { client, replica } = await run(t);
+  const { client, replica, cluster } = await run(t, { size: 3 });
   await call(client, PUT, puts, putRequest("k", "v"));
   const ask = () => call(client, "/etcdserverpb.Maintenance/Status", [StatusRequest, StatusResponse], {});
   const status = await ask();
   assert.match(status.version, /^3\.7\.\d+$/);
-  assert.deepEqual([status.leader, status.raftTerm, status.raftIndex], [memberIdOf(CLUSTER_ID, 1), 7, 1]);
+  const { round, chosenUpTo } = replica.status();
+  assert.deepEqual([status.leader, status.raftTerm, status.raftIndex], [cluster.idOf(1), round, chosenUpTo]);
   assert.equal(status.header!.revision, 2);
   assert.deepEqual(status.errors, []);
-  replica.lead(0);
+  await cluster.cutOff("a");
   assert.deepEqual((await ask()).errors, ["etcdserver: no leader"]);
   assert.equal((await ask()).leader, 0n);
-  replica.lead(1);
+  await cluster.reconnect();
 
+  const calls = countCalls(t, replica);
   const list = (linearizable: boolean) =>
     call(client, "/etcdserverpb.Cluster/MemberList", [MemberListRequest, MemberListResponse], {
       linearizable,
     });
   const { members, header } = await list(true);
-  assert.equal(replica.quorumReads, 1);
+  assert.equal(calls.quorumReads, 1);
   assert.equal(header!.revision, 0);
-  assert.deepEqual(members.map(({ name, ID, clientURLs }) => [name, ID, clientURLs]).sort(), [
-    ["a", memberIdOf(CLUSTER_ID, 1), ["http://127.0.0.1:2379"]],
-    ["b", memberIdOf(CLUSTER_ID, 2), []],
-  ]);
-  assert.ok(members[0]!.ID < members[1]!.ID);
+  assert.deepEqual(
+    members.map(({ name, ID, clientURLs }) => [name, ID, clientURLs]).sort(),
+    ["a", "b", "c"].map((name, i) => [name, cluster.idOf(i + 1), [`http://${cluster.member(name).address}`]]),
+  );
+  assert.ok(members[0]!.ID < members[1]!.ID && members[1]!.ID < members[2]!.ID);
   await list(false);
-  assert.equal(replica.quorumReads, 1);
+  assert.equal(calls.quorumReads, 1);
 
   const check = (service: string) =>
     call(client, "/grpc.health.v1.Health/Check", [HealthCheckRequest, HealthCheckResponse], { service });
@@ -249,10 +266,11 @@ test("status, members and health", async (t) => {
 });
 
 test("closing lets calls finish, ends streams and refuses new calls", async (t) => {
-  const { client, replica, server } = await run(t);
-  replica.isHolding = true;
+  const { client, replica, server, cluster } = await run(t, PATIENT_THREE);
+  const calls = countCalls(t, replica);
+  const resume = cluster.pauseOthers();
   const put = call(client, PUT, puts, putRequest("k", "v"));
-  await until(() => replica.held === 1);
+  await until(() => calls.waiting === 1);
   const statuses: number[] = [];
   const watch = client.makeServerStreamRequest(
     "/grpc.health.v1.Health/Watch",
@@ -266,18 +284,19 @@ test("closing lets calls finish, ends streams and refuses new calls", async (t) 
   const closed = server.close();
   const { code, details } = await watchEnd;
   assert.deepEqual([statuses, code, details], [[1], 14, "etcdserver: server stopped"]);
-  replica.release();
+  resume();
   assert.equal((await put).header!.revision, 2);
   await closed;
   assert.equal((await failureOfCall(call(client, PUT, puts, putRequest("k", "v")))).code, 14);
 });
 
 test("closing does not wait longer than the drain time", async (t) => {
-  const { client, replica, server } = await run(t, { limits: { drainMs: 50 } });
-  replica.isHolding = true;
+  const { client, replica, server, cluster } = await run(t, { ...PATIENT_THREE, limits: { drainMs: 50 } });
+  const calls = countCalls(t, replica);
+  cluster.pauseOthers();
   const put = failureOfCall(call(client, PUT, puts, putRequest("k", "v")));
-  await until(() => replica.held === 1);
+  await until(() => calls.waiting === 1);
   await server.close();
   assert.equal((await put).code, 14);
-  await until(() => replica.aborted === 1);
+  await until(() => calls.waiting === 0);
 });

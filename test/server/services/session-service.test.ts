@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PassingTime } from "../../../testing/passing-time.js";
-import { PutRequest, PutResponse } from "../../../transport/proto/gen/rpc.js";
-import { SessionOpenRequest, SessionOpenResponse } from "../../../transport/proto/gen/session.js";
-import { call, failureOfCall, type Running, run } from "../client-for-tests.js";
-import { ReplicaForTests } from "../replica-for-tests.js";
-import { SessionKeeper } from "./session-keeper.js";
+import { SessionKeeper } from "../../../src/server/etcd/services/session-keeper.js";
+import { PassingTime } from "../../../src/testing/passing-time.js";
+import { PutRequest, PutResponse } from "../../../src/transport/proto/gen/rpc.js";
+import { SessionOpenRequest, SessionOpenResponse } from "../../../src/transport/proto/gen/session.js";
+import { call, failureOfCall } from "../../support/grpc-calls.js";
+import { type Running, run } from "../../support/member-cluster.js";
+import { fence } from "../../support/replica-mocks.js";
 
 function put({ client }: Running, write?: string): Promise<PutResponse> {
   const metadata: Record<string, string> = write === undefined ? {} : { "synod-write": write };
@@ -42,12 +43,8 @@ test("a write of an unknown session, or with wrong metadata, is not executed", a
 });
 
 test("the leader closes sessions that were unused for an hour", async (t) => {
-  const replica = await ReplicaForTests.open();
+  const { replica, cluster } = await run(t, { size: 3 });
   const keeper = new SessionKeeper(replica, new PassingTime(), (error) => assert.fail(error as Error));
-  t.after(() => {
-    keeper.stop();
-    replica.leaseTimes.stop();
-  });
   const lookAfter = async (minutes: number): Promise<number[]> => {
     await keeper.look(minutes * 60_000);
     const answer = await replica.read({ kind: "sessions" }, { local: true });
@@ -59,12 +56,12 @@ test("the leader closes sessions that were unused for an hour", async (t) => {
   const write = { session: 2, number: 1, settled: 0 };
   await replica.propose({ kind: "sessionWrite", write, command: { kind: "put", request } });
   assert.deepEqual(await lookAfter(60), [1, 2]);
-  replica.lead(2);
+  await cluster.lead("b");
   assert.deepEqual(await lookAfter(61), [1, 2], "another member leads");
-  replica.lead(1);
+  await cluster.lead("a");
   assert.deepEqual(await lookAfter(62), [2], "the hour has not started again");
-  replica.fence = "the state differs";
+  const unfence = fence(t, replica);
   await keeper.look(200 * 60_000);
-  replica.fence = null;
+  unfence();
   assert.deepEqual(await lookAfter(120), []);
 });

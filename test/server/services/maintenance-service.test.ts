@@ -1,11 +1,13 @@
 // The Maintenance service: snapshots of every size as etcd's clients download them, and alarms.
+
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { connect, constants } from "node:http2";
-import { test } from "node:test";
-import { until } from "../../../../test/support/until.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
+import { type TestContext, test } from "node:test";
+import { Unavailable } from "../../../src/library/replica/calls/errors.js";
+import { decodeTrailer } from "../../../src/server/kv/persistence/backup-format.js";
+import { put as putCommand } from "../../../src/server/kv/requests/requests-for-tests.js";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequest,
@@ -23,9 +25,11 @@ import {
   SnapshotResponse,
   StatusRequest,
   StatusResponse,
-} from "../../../transport/proto/gen/rpc.js";
-import { decodeTrailer } from "../../kv/persistence/backup-format.js";
-import { CLUSTER_ID, call, failureOfCall, type Running, run } from "../client-for-tests.js";
+} from "../../../src/transport/proto/gen/rpc.js";
+import { call, failureOfCall } from "../../support/grpc-calls.js";
+import { type Running, run } from "../../support/member-cluster.js";
+import { fence } from "../../support/replica-mocks.js";
+import { until } from "../../support/until.js";
 
 const PATH = "/etcdserverpb.Maintenance/Snapshot";
 
@@ -38,11 +42,29 @@ function snapshot({ client }: Running) {
   );
 }
 
+/** The replica's snapshots have this content. Like those from a disk, a piece is valid only until the next one. */
+function mockSnapshot(
+  t: TestContext,
+  { replica }: Running,
+  bytes: number,
+  pieces: Iterable<Uint8Array>,
+): void {
+  async function* lend() {
+    for (const piece of pieces) {
+      await new Promise(setImmediate);
+      const lent = Uint8Array.from(piece);
+      yield lent;
+      lent.fill(0);
+    }
+  }
+  t.mock.method(replica, "snapshot", async () => ({ slot: 1, bytes, lentPieces: lend() }));
+}
+
 for (const bytes of [536, 1024, 3_000_001]) {
   test(`a snapshot of ${bytes} bytes`, async (t) => {
     const running = await run(t);
     const content = Buffer.alloc(bytes, "content");
-    running.replica.pieces = [content.subarray(0, 500), content.subarray(500)];
+    mockSnapshot(t, running, bytes, [content.subarray(0, 500), content.subarray(500)]);
     const responses: SnapshotResponse[] = [];
     for await (const response of snapshot(running)) responses.push(response as SnapshotResponse);
     const all = Buffer.concat(responses.map(({ blob }) => blob));
@@ -51,7 +73,10 @@ for (const bytes of [536, 1024, 3_000_001]) {
     assert.equal(all.length % 512, 32);
     assert.ok(all.subarray(-32).equals(createHash("sha256").update(all.subarray(0, -32)).digest()));
     const { clusterId, snapshotBytes } = decodeTrailer(all.subarray(-544, -32))!;
-    assert.deepEqual({ clusterId, snapshotBytes }, { clusterId: CLUSTER_ID, snapshotBytes: bytes });
+    assert.deepEqual(
+      { clusterId, snapshotBytes },
+      { clusterId: running.cluster.clusterId, snapshotBytes: bytes },
+    );
     assert.equal(responses.at(-1)!.remainingBytes, 0);
     assert.equal(responses[0]!.remainingBytes, all.length - responses[0]!.blob.length);
     assert.equal(responses[0]!.header, undefined);
@@ -60,7 +85,7 @@ for (const bytes of [536, 1024, 3_000_001]) {
 
 test("if no snapshot can be created, the call fails as unavailable", async (t) => {
   const running = await run(t);
-  running.replica.failure = new Unavailable("none can be made now");
+  t.mock.method(running.replica, "snapshot", () => Promise.reject(new Unavailable("none can be made now")));
   await assert.rejects(
     async () => {
       for await (const _ of snapshot(running));
@@ -73,9 +98,7 @@ test("a client that disconnects ends the snapshot", async (t) => {
   const running = await run(t);
   let given = 0;
   let isEnded = false;
-  running.replica.pieces = {
-    length: 0,
-    reduce: () => 2 ** 40,
+  mockSnapshot(t, running, 2 ** 40, {
     *[Symbol.iterator]() {
       try {
         for (; ; given += 1) yield Buffer.alloc(65_536);
@@ -83,7 +106,7 @@ test("a client that disconnects ends the snapshot", async (t) => {
         isEnded = true;
       }
     },
-  } as unknown as Uint8Array[];
+  });
   const stream = snapshot(running);
   stream.on("error", () => {});
   await new Promise((resolve) => stream.once("data", resolve));
@@ -102,7 +125,7 @@ class Pieces {
     this.length = length;
   }
 
-  reduce(): number {
+  get bytes(): number {
     return this.length * 100_000;
   }
 
@@ -129,7 +152,7 @@ async function unread({ address }: Running) {
 test("a client that does not read is sent very little, and gets everything when it continues", async (t) => {
   const running = await run(t);
   const pieces = new Pieces(50);
-  running.replica.pieces = pieces as unknown as Uint8Array[];
+  mockSnapshot(t, running, pieces.bytes, pieces);
   const { session, stream } = await unread(running);
   await new Promise((resolve) => setTimeout(resolve, 200));
   assert.ok(pieces.given <= 2, `${pieces.given} pieces`);
@@ -148,7 +171,7 @@ test("a client that does not read is sent very little, and gets everything when 
 test("a client that disconnects without reading ends the snapshot", async (t) => {
   const running = await run(t);
   const pieces = new Pieces(50);
-  running.replica.pieces = pieces as unknown as Uint8Array[];
+  mockSnapshot(t, running, pieces.bytes, pieces);
   const { session, stream } = await unread(running);
   await new Promise((resolve) => setTimeout(resolve, 50));
   assert.equal(pieces.isEnded, false);
@@ -169,7 +192,7 @@ test("alarms begin and end with the member's faults", async (t) => {
     (await alarm(running, AlarmAction.GET, type)).alarms.map((one) => one.alarm);
   assert.deepEqual(await types(AlarmType.NONE), []);
   assert.deepEqual((await alarm(running, AlarmAction.DEACTIVATE, AlarmType.NOSPACE)).alarms, []);
-  running.replica.isOutOfSpace = true;
+  const free = await running.cluster.fillDisk("a");
   assert.deepEqual(await types(AlarmType.NONE), [AlarmType.NOSPACE]);
   assert.deepEqual(await types(AlarmType.CORRUPT), []);
   const { header, alarms } = await alarm(running, AlarmAction.GET, AlarmType.NOSPACE);
@@ -178,11 +201,29 @@ test("alarms begin and end with the member's faults", async (t) => {
     (await failureOfCall(alarm(running, AlarmAction.DEACTIVATE, AlarmType.NOSPACE))).text,
     /^etcdserver: alarm NOSPACE clears automatically once its cause is fixed;/,
   );
-  running.replica.fence = "the state differs";
+  const unfence = fence(t, running.replica);
   assert.deepEqual(await types(AlarmType.NONE), [AlarmType.NOSPACE, AlarmType.CORRUPT]);
-  running.replica.isOutOfSpace = false;
-  running.replica.fence = null;
+  unfence();
+  await free();
   assert.deepEqual(await types(AlarmType.NONE), []);
+});
+
+test("an alarm is listed by others until it ends or its member falls silent, and by itself without a leader", async (t) => {
+  const { cluster } = await run(t, { size: 3 });
+  const listedBy = async (name: string) => {
+    await cluster.time.skip(2000);
+    return (await alarm(cluster.member(name), AlarmAction.GET, AlarmType.NONE)).alarms;
+  };
+  const full = [{ memberID: cluster.idOf(2), alarm: AlarmType.NOSPACE }];
+  const free = await cluster.fillDisk("b");
+  assert.deepEqual([await listedBy("a"), await listedBy("c")], [full, full]);
+  await free();
+  assert.deepEqual(await listedBy("a"), []);
+  await cluster.fillDisk("b");
+  assert.deepEqual(await listedBy("a"), full);
+  await cluster.cutOff("b");
+  await cluster.time.skip(4000);
+  assert.deepEqual([await listedBy("a"), await listedBy("b")], [[], full]);
 });
 
 test("a member that cannot show its state still reports its size, and with a full disk no room to grow", async (t) => {
@@ -197,10 +238,16 @@ test("a member that cannot show its state still reports its size, and with a ful
     );
     return { dbSize, dbSizeQuota };
   };
-  running.replica.fence = "the state differs";
-  assert.deepEqual(await sizes(), { dbSize: 4096, dbSizeQuota: 1_004_096 });
-  running.replica.isOutOfSpace = true;
-  assert.deepEqual(await sizes(), { dbSize: 4096, dbSizeQuota: 4096 });
+  const { cluster, machine, replica } = running;
+  await replica.propose(putCommand("k", "v"));
+  await cluster.time.skipUntil(() => machine.medium.records.bytes > 0);
+  const dbSize = machine.medium.records.bytes;
+  const unfence = fence(t, replica);
+  assert.deepEqual(await sizes(), { dbSize, dbSizeQuota: dbSize + 2 ** 30 });
+  unfence();
+  await cluster.fillDisk("a");
+  fence(t, replica);
+  assert.deepEqual(await sizes(), { dbSize, dbSizeQuota: dbSize });
 });
 
 test("the hash of the keys is that of the asked revision, with etcd's errors", async (t) => {

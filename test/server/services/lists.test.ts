@@ -1,13 +1,14 @@
 // Long lists over the network: they are read at the pace of their client, outlast the server's time limit, leave room
 // for other clients, and never end with half an answer that looks whole.
+
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type ClientHttp2Stream, connect, constants } from "node:http2";
 import test, { type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../../../test/support/until.js";
-import { GrpcCode } from "../../../transport/grpc/codes.js";
-import { prefixOf } from "../../../transport/grpc/response-blocks.js";
+import { compact, del, put, putRequest, range } from "../../../src/server/kv/requests/requests-for-tests.js";
+import { GrpcCode } from "../../../src/transport/grpc/codes.js";
+import { prefixOf } from "../../../src/transport/grpc/response-blocks.js";
 import {
   PutRequest,
   PutResponse,
@@ -15,10 +16,11 @@ import {
   RangeResponse,
   RangeStreamResponse,
   RangeRequest_SortOrder as SortOrder,
-} from "../../../transport/proto/gen/rpc.js";
-import { compact, del, put, putRequest, range } from "../../kv/requests/requests-for-tests.js";
-import type { EtcdServerOptions } from "../client-for-tests.js";
-import { call, failureOfCall, type Running, run } from "../client-for-tests.js";
+} from "../../../src/transport/proto/gen/rpc.js";
+import { call, failureOfCall } from "../../support/grpc-calls.js";
+import { PATIENT_THREE, type Running, type RunOptions, run } from "../../support/member-cluster.js";
+import { countCalls, fence } from "../../support/replica-mocks.js";
+import { until } from "../../support/until.js";
 
 const KEYS = 40;
 const VALUE = "v".repeat(100_000);
@@ -26,7 +28,7 @@ const RANGE = "/etcdserverpb.KV/Range";
 const ranges = [RangeRequest, RangeResponse] as const;
 const all = (more = {}) => range("\0", { rangeEnd: "\0", ...more });
 
-async function filled(t: TestContext, options: Partial<EtcdServerOptions> = {}): Promise<Running> {
+async function filled(t: TestContext, options: RunOptions = {}): Promise<Running> {
   const running = await run(t, { ...options, limits: { drainMs: 0, ...options.limits } });
   for (let i = 0; i < KEYS; i += 1) await running.replica.propose(put(`key-${i}`, VALUE));
   return running;
@@ -56,9 +58,10 @@ async function streamed({ client }: Running, request: RangeRequest): Promise<Ran
 test("a list waits for its client beyond the server's time limit, and shows the revision at which it began", async (t) => {
   const running = await filled(t, { requestTimeoutMs: 500 });
   const { replica } = running;
+  const calls = countCalls(t, replica);
   const stream = await stalled(t, running);
   await sleep(700);
-  assert.equal(replica.localReads, 1, "only the first piece has been read");
+  assert.equal(calls.localReads, 1, "only the first piece has been read");
   const { revision } = await replica.propose(del("\0", "\0"));
   await replica.propose(compact(revision));
   const { kvs, count, header } = await restOf(stream);
@@ -67,8 +70,8 @@ test("a list waits for its client beyond the server's time limit, and shows the 
 });
 
 test("the time limit still holds for the wait for a quorum", async (t) => {
-  const { client, replica } = await run(t, { requestTimeoutMs: 50 });
-  replica.isHolding = true;
+  const { client, cluster } = await run(t, { ...PATIENT_THREE, requestTimeoutMs: 50 });
+  cluster.pauseOthers();
   assert.equal(
     (await failureOfCall(call(client, RANGE, ranges, all()))).text,
     "etcdserver: request timed out",
@@ -78,10 +81,9 @@ test("the time limit still holds for the wait for a quorum", async (t) => {
 test("a list that cannot go on is reset, so that its client asks again", async (t) => {
   const running = await filled(t);
   const stream = await stalled(t, running);
-  running.replica.diverge();
+  fence(t, running.replica);
   await assert.rejects(restOf(stream));
   assert.equal(stream.rstCode, constants.NGHTTP2_REFUSED_STREAM);
-  assert.deepEqual(running.bugs, []);
 });
 
 test("unread sorted lists use up the budget for such lists, but others can still write and list", async (t) => {

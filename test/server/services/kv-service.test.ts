@@ -1,10 +1,18 @@
 // The KV service, called with the npm package etcd3 and directly: results, headers, error texts, and which requests go
 // through the log.
+
 import assert from "node:assert/strict";
 import test from "node:test";
 import { Etcd3 } from "etcd3";
-import { callGateway } from "../../../../test/support/gateway-calls.js";
-import { until } from "../../../../test/support/until.js";
+import {
+  bytes,
+  compare,
+  deleteRequest,
+  putRequest,
+  range,
+  text,
+  txnRequest,
+} from "../../../src/server/kv/requests/requests-for-tests.js";
 import {
   CompactionRequest,
   CompactionResponse,
@@ -16,19 +24,12 @@ import {
   RangeResponse,
   TxnRequest,
   TxnResponse,
-} from "../../../transport/proto/gen/rpc.js";
-import {
-  bytes,
-  compare,
-  deleteRequest,
-  putRequest,
-  range,
-  text,
-  txnRequest,
-} from "../../kv/requests/requests-for-tests.js";
-import { memberIdOf } from "../calls/member-id.js";
-import { CLUSTER_ID, call, callBytes, failureOfCall, run } from "../client-for-tests.js";
-import { DISK_FOR_TESTS } from "../replica-for-tests.js";
+} from "../../../src/transport/proto/gen/rpc.js";
+import { callGateway } from "../../support/gateway-calls.js";
+import { call, callBytes, failureOfCall } from "../../support/grpc-calls.js";
+import { PATIENT_THREE, run } from "../../support/member-cluster.js";
+import { countCalls } from "../../support/replica-mocks.js";
+import { until } from "../../support/until.js";
 
 const PUT = "/etcdserverpb.KV/Put";
 const RANGE = "/etcdserverpb.KV/Range";
@@ -64,11 +65,14 @@ test("etcd3 can put, get, list, delete and compare", async (t) => {
 });
 
 test("a member that is short of memory refuses only what adds data", async (t) => {
-  const memory = { limit: 100, used: () => 90, isShort: false };
-  const { address } = await run(t, { memory });
+  const { address, machine, cluster } = await run(t, { hasMemoryLimit: true });
+  const setShort = (isShort: boolean): Promise<void> => {
+    machine.process!.isShortOfMemory = isShort;
+    return cluster.time.skip(1000);
+  };
   const key = btoa("a");
   await callGateway(address, "kv/put", { key });
-  memory.isShort = true;
+  await setShort(true);
   for (const [method, request] of [
     ["kv/put", { key }],
     ["kv/txn", { failure: [{ request_put: { key } }] }],
@@ -79,17 +83,17 @@ test("a member that is short of memory refuses only what adds data", async (t) =
   await callGateway(address, "kv/range", { key });
   const { header } = await callGateway(address, "kv/deleterange", { key });
   await callGateway(address, "kv/compaction", { revision: header.revision });
-  memory.isShort = false;
+  await setShort(false);
   await callGateway(address, "kv/put", { key });
 });
 
 test("every response header has cluster, member, revision and round", async (t) => {
-  const { client } = await run(t);
+  const { client, replica, cluster } = await run(t);
   const header = (revision: number) => ({
-    clusterId: 0xdeadbeefn,
-    memberId: memberIdOf(CLUSTER_ID, 1),
+    clusterId: BigInt(`0x${cluster.clusterId}`),
+    memberId: cluster.idOf(1),
     revision,
-    raftTerm: 7,
+    raftTerm: replica.status().round,
   });
   assert.deepEqual((await call(client, RANGE, ranges, range("a"))).header, header(1));
   assert.deepEqual((await call(client, PUT, puts, putRequest("a", "1"))).header, header(2));
@@ -117,7 +121,8 @@ test("every response header has cluster, member, revision and round", async (t) 
 
 test("reads do not go through the log, and serializable ones ask no other member", async (t) => {
   const { client, replica } = await run(t);
-  const counts = () => [replica.proposed, replica.quorumReads, replica.localReads];
+  const calls = countCalls(t, replica);
+  const counts = () => [calls.proposed, calls.quorumReads, calls.localReads];
   await call(client, RANGE, ranges, range("a"));
   assert.deepEqual(counts(), [0, 1, 0]);
   await call(client, RANGE, ranges, range("a", { serializable: true }));
@@ -147,6 +152,7 @@ test("keys and values can be any bytes", async (t) => {
 
 test("invalid requests get etcd's codes and texts, and are not proposed", async (t) => {
   const { client, replica } = await run(t);
+  const calls = countCalls(t, replica);
   const put = (request: PutRequest) => failureOfCall(call(client, PUT, puts, request));
   const get = (request: RangeRequest) => failureOfCall(call(client, RANGE, ranges, request));
   const txn = (request: TxnRequest) => failureOfCall(call(client, TXN, txns, request));
@@ -175,7 +181,7 @@ test("invalid requests get etcd's codes and texts, and are not proposed", async 
     ],
   ] as const;
   for (const [failure, code, expected] of table) assert.deepEqual(await failure, { code, text: expected });
-  assert.equal(replica.proposed, 0);
+  assert.equal(calls.proposed, 0);
   assert.deepEqual(await put(putRequest("k", "", { ignoreValue: true })), {
     code: 3,
     text: "etcdserver: key not found",
@@ -188,15 +194,15 @@ test("invalid requests get etcd's codes and texts, and are not proposed", async 
 
 test("only a physical compaction waits until the records are freed, and the server's time limit does not end it", async (t) => {
   const waiting: (() => void)[] = [];
-  const disk = { ...DISK_FOR_TESTS, compacted: () => new Promise<void>((free) => waiting.push(free)) };
-  const { client, replica } = await run(t, { disk, requestTimeoutMs: 500 });
+  const { client, store, cluster } = await run(t, { ...PATIENT_THREE, requestTimeoutMs: 500 });
+  t.mock.method(store, "settled", () => new Promise<void>((free) => waiting.push(free)));
   for (const value of ["1", "2", "3"]) await call(client, PUT, puts, putRequest("k", value));
   await call(client, COMPACT, compactions, { revision: 2, physical: false });
   assert.equal(waiting.length, 0);
   let isFreed = false;
   const answer = call(client, COMPACT, compactions, { revision: 3, physical: true }).then(() => isFreed);
   await until(() => waiting.length === 1);
-  replica.isHolding = true;
+  cluster.pauseOthers();
   assert.match((await failureOfCall(call(client, PUT, puts, putRequest("k", "4")))).text, /timed out/);
   isFreed = true;
   waiting[0]!();
@@ -220,6 +226,7 @@ test("reading compacted revisions, and compacting to invalid ones, fails", async
 
 test("puts over 1.5 MiB and messages over 2 MiB are rejected, answers may be larger", async (t) => {
   const { client, replica } = await run(t);
+  const calls = countCalls(t, replica);
   const put = (size: number) =>
     call(client, PUT, puts, { ...putRequest("k", ""), value: new Uint8Array(size) });
   assert.deepEqual(await failureOfCall(put(1.5 * 1024 * 1024)), {
@@ -229,7 +236,7 @@ test("puts over 1.5 MiB and messages over 2 MiB are rejected, answers may be lar
   const over = await failureOfCall(put(2 * 1024 * 1024));
   assert.equal(over.code, 8);
   assert.match(over.text, /^Received message larger than max \(2097\d+ vs 2097152\)$/);
-  assert.equal(replica.proposed, 0);
+  assert.equal(calls.proposed, 0);
   for (const key of ["a", "b", "c"]) {
     await call(client, PUT, puts, { ...putRequest(key, ""), value: new Uint8Array(1_500_000) });
   }
@@ -263,8 +270,7 @@ test("transactions can be nested 128 levels deep, and deeper ones have too many 
 });
 
 test("transactions that write have at most 49 levels while a member of 0.2.0 may read the log", async (t) => {
-  const { client, replica } = await run(t);
-  replica.roster = { version: 4 };
+  const { client } = await run(t, { version: 4 });
   assert.equal((await call(client, TXN, txns, nested(49))).succeeded, true);
   const { code, text } = await failureOfCall(call(client, TXN, txns, nested(50)));
   assert.equal(code, 3);

@@ -1,12 +1,18 @@
 // Every method with every kind of caller, and generated roles and requests against an oracle that looks at each key.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SEED } from "../../../../test/support/seeded.js";
-import { Random } from "../../../base/random.js";
-import type { Permission } from "../../../transport/proto/gen/permission.js";
-import type { RequestOp, TxnRequest } from "../../../transport/proto/gen/rpc.js";
-import { bytes, compare, putRequest, range, text } from "../../kv/requests/requests-for-tests.js";
-import { METHOD_PATHS } from "../calls/rules.js";
+import { Random } from "../../../src/base/random.js";
+import { METHOD_PATHS } from "../../../src/server/etcd/calls/rules.js";
+import {
+  bytes,
+  compare,
+  putRequest,
+  range,
+  text,
+} from "../../../src/server/kv/requests/requests-for-tests.js";
+import type { Permission } from "../../../src/transport/proto/gen/permission.js";
+import type { RequestOp, TxnRequest } from "../../../src/transport/proto/gen/rpc.js";
+import { SEED } from "../../support/seeded.js";
 import {
   addUser,
   BAD_TOKEN,
@@ -16,7 +22,7 @@ import {
   permission,
   secured,
   type TestUser,
-} from "./users-for-tests.js";
+} from "../../support/users.js";
 
 const FOR_ANYONE = /Health\/|Watch\/Watch|Authenticate|AuthStatus|Progress/;
 const FOR_USERS =
@@ -25,7 +31,7 @@ const FOR_USERS =
 const WITH_KEY = /\/(Range|RangeStream|Put|DeleteRange|Lock|Unlock|Campaign|Leader|Observe|UserAdd)$/;
 
 test("every method is for anyone, for users or for root", async (t) => {
-  const { stranger, app, root, bugs } = await secured(t);
+  const { stranger, app, root } = await secured(t);
   const denialOf = async ({ client, metadata }: TestUser, path: string): Promise<string> => {
     const call = client.open(path, { metadata });
     const key = path.includes("v3lock") ? "app/l" : "app/e";
@@ -51,7 +57,6 @@ test("every method is for anyone, for users or for root", async (t) => {
       : [NO_USER, BAD_TOKEN, FOR_USERS.test(path) ? "admitted" : DENIED];
     assert.deepEqual([path, ...outcomes], [path, ...expected, "admitted"]);
   }
-  assert.deepEqual(bugs, []);
 });
 
 /** Ranges start and end at these. */
@@ -185,7 +190,7 @@ function keysIn(value: unknown, field = ""): string[] {
 }
 
 test("users may do exactly what their roles allow, and see no key that they may not read", async (t) => {
-  const { root, stranger, bugs } = await secured(t);
+  const { root, stranger } = await secured(t);
   const [draw, oracle] = [new Draw(), new Oracle()];
   const seen = { allowed: 0, denied: 0, keys: 0 };
   for (let round = 0; round < 30; round += 1) {
@@ -224,5 +229,4 @@ test("users may do exactly what their roles allow, and see no key that they may 
     Object.values(seen).every((count) => count > 100),
     JSON.stringify(seen),
   );
-  assert.deepEqual(bugs, []);
 });

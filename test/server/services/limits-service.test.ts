@@ -1,9 +1,10 @@
 // The quota and its alarms as clients and operators see them.
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { until } from "../../../../test/support/until.js";
-import { GrpcCode } from "../../../transport/grpc/codes.js";
-import { LimitsChangeRequest, LimitsResponse } from "../../../transport/proto/gen/limits.js";
+import { compact, del, putRequest } from "../../../src/server/kv/requests/requests-for-tests.js";
+import { GrpcCode } from "../../../src/transport/grpc/codes.js";
+import { LimitsChangeRequest, LimitsResponse } from "../../../src/transport/proto/gen/limits.js";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequest,
@@ -15,23 +16,21 @@ import {
   PutResponse,
   StatusRequest,
   StatusResponse,
-} from "../../../transport/proto/gen/rpc.js";
-import { compact, del, putRequest } from "../../kv/requests/requests-for-tests.js";
-import type { LimitValues } from "../../kv/state/cluster-limits.js";
-import { call, failureOfCall, run } from "../client-for-tests.js";
+} from "../../../src/transport/proto/gen/rpc.js";
+import { call, failureOfCall } from "../../support/grpc-calls.js";
+import { type RunOptions, run } from "../../support/member-cluster.js";
+import { countCalls } from "../../support/replica-mocks.js";
+import { until } from "../../support/until.js";
 
 const QUOTA = "quota-backend-bytes";
 const NO_SPACE = { code: GrpcCode.resourceExhausted, text: "etcdserver: mvcc: database space exceeded" };
 
-async function start(t: TestContext, limitFlags: LimitValues = {}) {
-  const notices: string[] = [];
-  const running = await run(t, { limitFlags, onLimitNotice: (_, text) => notices.push(text) });
-  const { client, address, bugs } = running;
-  t.after(() => assert.deepEqual(bugs, []));
+async function start(t: TestContext, options: RunOptions = {}) {
+  const running = await run(t, options);
+  const { client, address } = running;
   const maintenance = "/etcdserverpb.Maintenance";
   return {
     ...running,
-    notices,
     put: (length: number) =>
       call(client, "/etcdserverpb.KV/Put", [PutRequest, PutResponse], putRequest("a", "x".repeat(length))),
     set: (name: string, value: bigint) =>
@@ -45,8 +44,11 @@ async function start(t: TestContext, limitFlags: LimitValues = {}) {
 }
 
 test("the quota warns at 80 %, raises NOSPACE when it is reached, and has room once a compaction is answered", async (t) => {
-  const { server, client, replica, put, status, alarm, health, notices } = await start(t, { [QUOTA]: 1000 });
-  await server.limitsEntered();
+  const { client, cluster, put, status, alarm, health } = await start(t, {
+    size: 3,
+    limitFlags: { [QUOTA]: 1000 },
+  });
+  const { notices } = cluster;
   await put(800);
   const warned = await status();
   assert.deepEqual([warned.dbSizeQuota, warned.errors, await alarm(AlarmAction.GET)], [1000, [], []]);
@@ -55,7 +57,7 @@ test("the quota warns at 80 %, raises NOSPACE when it is reached, and has room o
   assert.deepEqual(await failureOfCall(put(0)), NO_SPACE);
   const { header, errors, alarms } = await status();
   assert.deepEqual(errors, [`memberID:${header!.memberId} alarm:NOSPACE `]);
-  assert.equal((await alarm(AlarmAction.GET, AlarmType.NOSPACE)).length, replica.list.length);
+  assert.equal((await alarm(AlarmAction.GET, AlarmType.NOSPACE)).length, 3);
   assert.match(await health(), /ALARM NOSPACE/);
   const disarming = await failureOfCall(alarm(AlarmAction.DEACTIVATE, AlarmType.NOSPACE, header!.memberId));
   assert.match(disarming.text, /clears automatically/);
@@ -65,20 +67,22 @@ test("the quota warns at 80 %, raises NOSPACE when it is reached, and has room o
   await put(0);
   assert.deepEqual([await alarm(AlarmAction.GET), (await status()).alarms], [[], []]);
   assert.equal(await health(), '{"health":"true"}');
-  await until(() => notices.at(-1) === "the store is well within its quota again");
+  await until(() => notices.includes("the store is well within its quota again"));
 });
 
 test("the leader counts what a compaction has freed, and drops the flags of former members", async (t) => {
-  const { replica, put, set } = await start(t);
+  const { replica, store, put, set } = await start(t);
+  // It has not started, so it does not enter flags of its own.
+  await replica.addMember({ name: "b", address: "b:1", learner: true });
   await put(2000);
   for (const member of [2, 9])
     await replica.propose({
       kind: "limits",
       change: { kind: "flags", member, values: { [QUOTA]: (10_000 / (member + 1)) | 0 } },
     });
-  await until(() => replica.limits().quota === 3333 && replica.limits().liveBytes === 2033);
+  await until(() => store.limits.quota === 3333 && store.limits.liveBytes === 2033);
   await replica.propose(compact((await replica.propose(del("a"))).revision));
-  await until(() => replica.limits().liveBytes === 0);
+  await until(() => store.limits.liveBytes === 0);
   assert.deepEqual((await set(QUOTA, 50n)).limits[0], {
     ...{ name: QUOTA, value: 50, isOverridden: true },
     flags: [{ member: "b", value: 3333 }],
@@ -106,13 +110,17 @@ test("a client raises an alarm and clears it", async (t) => {
 });
 
 test("nothing about limits is proposed while a member may run 0.2.0", async (t) => {
-  const { server, replica, set, alarm } = await start(t, { [QUOTA]: 1000 });
-  replica.roster = { version: 4 };
-  const entered = server.limitsEntered();
+  const { cluster, machine, replica, store, set, alarm } = await start(t, {
+    version: 4,
+    limitFlags: { [QUOTA]: 1000 },
+  });
+  const calls = countCalls(t, replica);
   for (const change of [() => set(QUOTA, 5n), () => alarm(AlarmAction.ACTIVATE, AlarmType.NOSPACE)])
     assert.match((await failureOfCall(change())).text, /needs all members to run Synod 0.3.0/);
-  assert.equal(replica.proposed, 0);
-  replica.roster = { version: 5 };
-  await entered;
-  await until(() => replica.limits().quota === 1000);
+  await cluster.time.skip(1000);
+  assert.deepEqual([calls.proposed, store.limits.quota], [0, 0]);
+  await cluster.kill(machine);
+  machine.version = 5;
+  const upgraded = await cluster.start(machine);
+  await cluster.time.skipUntil(() => upgraded.store.limits.quota === 1000);
 });

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { on, once } from "node:events";
 import { type TestContext, test } from "node:test";
 import { WebSocket } from "ws";
-import { until } from "../../../../test/support/until.js";
-import { put } from "../../kv/requests/requests-for-tests.js";
-import { type Running, run } from "../client-for-tests.js";
+import { put } from "../../../src/server/kv/requests/requests-for-tests.js";
+import { type Running, run } from "../../support/member-cluster.js";
+import { until } from "../../support/until.js";
 
 const WATCH = '{"create_request":{"key":"YQ=="}}';
 
@@ -33,7 +33,7 @@ test("watches are created and canceled on one WebSocket, and end with it", async
   socket.ping();
   await once(socket, "pong");
   socket.close();
-  await until(() => running.replica.watches.counts.open === 0);
+  await until(() => running.store.watches.counts.open === 0);
 });
 
 test("a call with one response closes the WebSocket", async (t) => {

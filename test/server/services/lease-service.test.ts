@@ -1,8 +1,11 @@
 // The Lease service as clients see it.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as rpc from "../../../transport/proto/gen/rpc.js";
-import { call, failureOfCall, type Running, run } from "../client-for-tests.js";
+import * as rpc from "../../../src/transport/proto/gen/rpc.js";
+import { call, failureOfCall } from "../../support/grpc-calls.js";
+import { type Running, run } from "../../support/member-cluster.js";
+import { fence } from "../../support/replica-mocks.js";
 
 function grant({ client }: Running, ID: bigint, TTL: number) {
   const codecs = [rpc.LeaseGrantRequest, rpc.LeaseGrantResponse] as const;
@@ -82,7 +85,7 @@ test("a renewal that cannot be confirmed ends the stream", async (t) => {
   const running = await run(t);
   await grant(running, 1n, 100);
   const stream = keepAlive(running);
-  running.replica.fence = "the state differs";
+  fence(t, running.replica);
   stream.write({ ID: 1n });
   const error = await new Promise<{ code: number }>((resolve) => stream.on("error", resolve));
   assert.equal(error.code, 14);

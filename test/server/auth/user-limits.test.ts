@@ -1,16 +1,19 @@
 // The limits for each user: whoever reaches one is refused, and others are not.
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { until } from "../../../../test/support/until.js";
-import { bytes } from "../../kv/requests/requests-for-tests.js";
-import { MEMBER } from "../../kv/state/accounts.js";
-import type { LimitName } from "../../kv/state/cluster-limits.js";
-import { addUser, permission, secured, type TestUser } from "./users-for-tests.js";
+import { bytes, put } from "../../../src/server/kv/requests/requests-for-tests.js";
+import { MEMBER } from "../../../src/server/kv/state/accounts.js";
+import type { LimitName } from "../../../src/server/kv/state/cluster-limits.js";
+import { PATIENT_THREE, type RunOptions } from "../../support/member-cluster.js";
+import { countCalls } from "../../support/replica-mocks.js";
+import { until } from "../../support/until.js";
+import { addUser, permission, secured, strangerAt, type TestUser } from "../../support/users.js";
 
 const key = bytes("app/a");
 
-async function limited(t: TestContext) {
-  const running = await secured(t);
+async function limited(t: TestContext, options?: RunOptions) {
+  const running = await secured(t, options);
   await addUser(running.root, "other", permission("READWRITE", "app/", "app0"));
   const limit = (name: LimitName, value: number) =>
     running.replica.propose({ kind: "limits", change: { kind: "override", name, value }, caller: MEMBER });
@@ -39,16 +42,17 @@ test("watches count on all streams of a user, also those from before the limit, 
 });
 
 test("calls and open streams of a user count until they end", async (t) => {
-  const { app, other, root, limit, replica } = await limited(t);
+  const { app, other, root, limit, replica, cluster } = await limited(t, PATIENT_THREE);
   await limit("max-requests-per-user", 2);
   const stream = app.open("leaseKeepAlive", { ID: 1n });
   await stream.next();
-  replica.isHolding = true;
+  const calls = countCalls(t, replica);
+  const resume = cluster.pauseOthers();
   const held = [app, other, root, root, root].map((user) => user.outcome("put", { key }));
-  await until(() => replica.held === held.length);
+  await until(() => calls.waiting === held.length);
   for (const name of ["range", "leaseKeepAlive", "rangeStream"] as const)
     assert.equal(await app.outcome(name, {}), "etcdserver: too many requests");
-  replica.release();
+  resume();
   assert.deepEqual(new Set(await Promise.all(held)), new Set(["ok"]));
   await limit("max-requests-per-user", 1);
   assert.notEqual(await app.outcome("put", { key }), "ok");
@@ -58,13 +62,27 @@ test("calls and open streams of a user count until they end", async (t) => {
 });
 
 test("the leases that a user was granted count until they end, also after a snapshot", async (t) => {
-  const { app, other, root, limit, replica } = await limited(t);
+  const running = await limited(t, { size: 3 });
+  const { cluster, replica, limit } = running;
+  const { machine } = cluster.member("c");
+  await cluster.kill(machine);
   const grant = (user: TestUser, ID = 0n) => user.outcome("leaseGrant", { ID, TTL: 600 });
-  await grant(app, 1n);
+  await grant(running.app, 1n);
   await limit("max-leases-per-user", 2);
-  assert.equal(await grant(app), "ok");
-  const restore = await replica.mark();
-  await restore();
+  assert.equal(await grant(running.app), "ok");
+  // The others drop the log that c has missed.
+  for (let i = 0; i < 20; i += 1) {
+    await replica.propose(put("filler", "x".repeat(50_000)));
+    await cluster.time.skip(1000);
+  }
+  const { port, replica: restarted } = await cluster.start(machine);
+  await cluster.time.skipUntil(() => restarted.status().counters.snapshotsInstalled === 1);
+  const stranger = await strangerAt(t, port);
+  const [app, other, root] = [
+    stranger.with(running.app.metadata),
+    stranger.with(running.other.metadata),
+    stranger.with(running.root.metadata),
+  ];
   assert.match(await grant(app), /^etcdserver: user has too many leases/);
   assert.match(await app.outcome("lock", { name: key }), /too many leases/);
   for (const user of [other, root, root, root]) assert.equal(await grant(user), "ok");

@@ -1,7 +1,9 @@
 // Members as clients of etcd see and change them, and what a member without a vote answers.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemberError, type MemberErrorCode } from "../../../library/replica/members/member-error.js";
+import { MemberError, type MemberErrorCode } from "../../../src/library/replica/members/member-error.js";
+import { putRequest, range } from "../../../src/server/kv/requests/requests-for-tests.js";
 import {
   MemberAddRequest,
   MemberAddResponse,
@@ -21,13 +23,13 @@ import {
   RangeResponse,
   StatusRequest,
   StatusResponse,
-} from "../../../transport/proto/gen/rpc.js";
-import { putRequest, range } from "../../kv/requests/requests-for-tests.js";
-import { memberIdOf } from "../calls/member-id.js";
-import { CLUSTER_ID, call, failureOfCall, type Running, run } from "../client-for-tests.js";
+} from "../../../src/transport/proto/gen/rpc.js";
+import { call, failureOfCall } from "../../support/grpc-calls.js";
+import { PATIENT_THREE, type Running, run } from "../../support/member-cluster.js";
+import { countCalls } from "../../support/replica-mocks.js";
+import { until } from "../../support/until.js";
 
 const path = (name: string): string => `/etcdserverpb.Cluster/${name}`;
-const idOf = (replica: number): bigint => memberIdOf(CLUSTER_ID, replica);
 
 const add = ({ client }: Running, request: Partial<MemberAddRequest>) =>
   call(client, path("MemberAdd"), [MemberAddRequest, MemberAddResponse], MemberAddRequest.create(request));
@@ -39,81 +41,109 @@ const update = ({ client }: Running, ID: bigint, peerURLs: string[]) =>
   call(client, path("MemberUpdate"), [MemberUpdateRequest, MemberUpdateResponse], { ID, peerURLs });
 const list = ({ client }: Running) =>
   call(client, path("MemberList"), [MemberListRequest, MemberListResponse], { linearizable: false });
+const move = ({ client }: Running, targetID: bigint) =>
+  call(client, "/etcdserverpb.Maintenance/MoveLeader", [MoveLeaderRequest, MoveLeaderResponse], { targetID });
 
+/** Nobody is at this address of the simulated network. */
 const URL = "http://127.0.0.1:22380";
 
-test("a member is added as a learner, promoted, moved and removed", async (t) => {
+test("a member is added as a learner, moved, promoted and removed", async (t) => {
   const running = await run(t);
+  const { cluster } = running;
   const added = await add(running, { peerURLs: [URL], isLearner: true });
-  const three = {
-    ...{ ID: idOf(3), name: "", peerURLs: [URL], clientURLs: [], isLearner: true, replaces: 0n },
+  const two = {
+    ...{ ID: cluster.idOf(2), name: "", peerURLs: [URL], clientURLs: [], isLearner: true, replaces: 0n },
     ...{ isWitness: undefined, reservedName: undefined, isDisconnected: undefined },
   };
-  assert.deepEqual(added.member, three);
+  assert.deepEqual(added.member, two);
   assert.equal(added.header!.revision, 0);
   assert.deepEqual(
-    added.members.find(({ ID }) => ID === three.ID),
-    three,
+    added.members.find(({ ID }) => ID === two.ID),
+    two,
   );
-  const promoted = await promote(running, three.ID);
-  assert.equal(promoted.members.find(({ ID }) => ID === three.ID)!.isLearner, false);
-  const moved = await update(running, three.ID, ["https://host:1"]);
-  assert.deepEqual(moved.members.find(({ ID }) => ID === three.ID)!.peerURLs, ["https://host:1"]);
-  const { members } = await remove(running, three.ID);
+  const moved = await update(running, two.ID, ["https://host:1"]);
+  assert.deepEqual(moved.members.find(({ ID }) => ID === two.ID)!.peerURLs, ["https://host:1"]);
+  await cluster.addLearner();
+  const promoted = await promote(running, cluster.idOf(3));
+  assert.equal(promoted.members.find(({ name }) => name === "b")!.isLearner, false);
+  const { members } = await remove(running, two.ID);
   assert.deepEqual(members, (await list(running)).members);
   assert.deepEqual(members.map(({ name }) => name).sort(), ["a", "b"]);
 });
 
 test("a member can replace another one, at the same address", async (t) => {
-  const running = await run(t);
-  const { member } = await add(running, { peerURLs: ["http://127.0.0.1:12380"], replaces: idOf(2) });
-  assert.equal(member!.replaces, idOf(2));
+  const running = await run(t, { size: 3 });
+  const { cluster } = running;
+  const { machine } = cluster.member("b");
+  await cluster.kill(machine);
+  const { member } = await add(running, {
+    peerURLs: [`http://${machine.address}`],
+    replaces: cluster.idOf(2),
+  });
+  assert.equal(member!.replaces, cluster.idOf(2));
 });
 
 test("a member that lags catches up before it says that there is no such member", async (t) => {
-  const running = await run(t);
-  const { client, replica } = running;
-  const [a] = replica.list;
-  const move = [MoveLeaderRequest, MoveLeaderResponse] as const;
+  const { cluster, replica } = await run(t, { size: 3, requestTimeoutMs: 120_000 });
+  const lagging = cluster.member("c");
+  const calls = countCalls(t, lagging.replica);
+  const changes = [
+    (ID: bigint) => assert.rejects(promote(lagging, ID), /in sync with leader/),
+    (ID: bigint) => update(lagging, ID, [URL]),
+    (ID: bigint) => remove(lagging, ID),
+  ];
+  for (const [i, change] of changes.entries()) {
+    await cluster.cutOff("c");
+    const { id } = await replica.addMember({ address: `new:${i + 1}`, learner: true });
+    const changing = change(cluster.idOf(id));
+    await until(() => calls.waiting === 1);
+    await cluster.reconnect();
+    await changing;
+  }
+});
+
+test("so does a new leader that has not executed the last changes, also before it calls itself the only voter", async (t) => {
   for (const change of [
-    () => promote(running, idOf(2)),
-    () => update(running, idOf(2), [URL]),
-    () => add(running, { peerURLs: [URL], replaces: idOf(2) }),
-    () => call(client, "/etcdserverpb.Maintenance/MoveLeader", move, { targetID: idOf(2) }),
-    () => remove(running, idOf(2)),
-    // It is not the only voter any more.
-    () => remove(running, idOf(1)),
+    (running: Running) => add(running, { peerURLs: [URL], replaces: running.cluster.idOf(2) }),
+    (running: Running) => move(running, running.cluster.idOf(2)),
+    (running: Running) => remove(running, running.cluster.idOf(1)),
   ]) {
-    replica.outdatedList = [a!];
-    await change();
+    const running = await run(t, { size: 3, requestTimeoutMs: 120_000 });
+    const { replica } = running;
+    const [calls, members] = [countCalls(t, replica), replica.members()];
+    const outdated = t.mock.method(replica, "members", () => {
+      if (calls.quorumReads === 0) return members.slice(0, 1);
+      outdated.mock.restore();
+      return members;
+    });
+    await change(running);
   }
 });
 
 test("the list and the status have the witness and the quorum sizes; a witness cannot lead", async (t) => {
-  const running = await run(t);
-  const { client, replica } = running;
-  const [a, b] = replica.list;
-  replica.list = [a!, { ...b!, isWitness: true }];
-  replica.connected = [];
-  replica.quorums = { accept: { size: 1, survives: 1 }, prepare: { size: 2, survives: 0 } };
+  const running = await run(t, { size: 3, witness: "c" });
+  const { client, replica, cluster } = running;
+  await replica.changeQuorums({ accept: 3, prepare: 2 });
+  assert.equal(
+    (await failureOfCall(move(running, cluster.idOf(3)))).text,
+    "etcdserver: bad leader transferee",
+  );
+  await cluster.kill(cluster.site.machines[2]!);
+  await cluster.time.skipUntil(() => replica.status().connected.length === 1);
   const { members, acceptQuorum, prepareQuorum } = await list(running);
-  assert.deepEqual([acceptQuorum, prepareQuorum], [1, 2]);
+  assert.deepEqual([acceptQuorum, prepareQuorum], [3, 2]);
   const marks = members.map(
     ({ name, isWitness, isDisconnected }) => `${name} ${isWitness} ${isDisconnected}`,
   );
-  assert.deepEqual(marks.sort(), ["a undefined undefined", "b true true"]);
+  assert.deepEqual(marks.sort(), ["a undefined undefined", "b undefined undefined", "c true true"]);
   const status = await call(client, "/etcdserverpb.Maintenance/Status", [StatusRequest, StatusResponse], {});
-  assert.deepEqual([status.acceptQuorum, status.prepareQuorum, status.witness], [1, 2, idOf(2)]);
-  const codecs = [MoveLeaderRequest, MoveLeaderResponse] as const;
-  const move = call(client, "/etcdserverpb.Maintenance/MoveLeader", codecs, { targetID: idOf(2) });
-  assert.equal((await failureOfCall(move)).text, "etcdserver: bad leader transferee");
+  assert.deepEqual([status.acceptQuorum, status.prepareQuorum, status.witness], [3, 2, cluster.idOf(3)]);
 });
 
 test("a new member's name is reserved, but shown as its name only once it has started", async (t) => {
   const running = await run(t);
   const { member } = await add(running, { peerURLs: [URL], name: "c" });
   assert.deepEqual([member!.name, member!.reservedName], ["", "c"]);
-  running.replica.refusal = new MemberError("MEMBER_EXISTS", "");
   const refusal = async (url: string) =>
     (await failureOfCall(add(running, { peerURLs: [url], name: "c" }))).text;
   assert.equal(await refusal("http://h:1"), "synod: another member has this name");
@@ -121,16 +151,19 @@ test("a new member's name is reserved, but shown as its name only once it has st
 });
 
 test("a member that is being removed is listed as long as it has a vote", async (t) => {
-  const running = await run(t);
-  const [a, b] = running.replica.list;
-  running.replica.list = [a!, { ...b!, goal: "gone" }];
-  assert.equal((await list(running)).members.length, 2);
-  running.replica.list = [a!, { ...b!, goal: "gone", isVoter: false }];
-  assert.equal((await list(running)).members.length, 1);
+  const running = await run(t, { size: 2 });
+  const [a, b] = running.replica.members();
+  for (const isVoter of [true, false]) {
+    // Neither state lasts.
+    const { mock } = t.mock.method(running.replica, "members", () => [a, { ...b, goal: "gone", isVoter }]);
+    assert.equal((await list(running)).members.length, isVoter ? 2 : 1);
+    mock.restore();
+  }
 });
 
 test("refusals have etcd's codes and texts", async (t) => {
   const running = await run(t);
+  const ID = running.cluster.idOf(1);
   const notFound = { code: 5, text: "etcdserver: member not found" };
   for (const change of [remove, promote]) {
     assert.deepEqual(await failureOfCall(change(running, 5n)), notFound);
@@ -147,7 +180,7 @@ test("refusals have etcd's codes and texts", async (t) => {
     ["http://host:1", "https://host:2"],
   ]) {
     assert.deepEqual(await failureOfCall(add(running, { peerURLs: urls })), bad, urls.join());
-    assert.deepEqual(await failureOfCall(update(running, idOf(2), urls)), bad, urls.join());
+    assert.deepEqual(await failureOfCall(update(running, ID, urls)), bad, urls.join());
   }
   const refusals: Readonly<Record<MemberErrorCode, readonly [number, string]>> = {
     MEMBER_NOT_FOUND: [5, "etcdserver: member not found"],
@@ -159,29 +192,26 @@ test("refusals have etcd's codes and texts", async (t) => {
     MEMBER_TOO_OLD: [9, "synod: the release of this member is too old for the cluster"],
   };
   for (const [refusal, [code, text]] of Object.entries(refusals)) {
-    running.replica.refusal = new MemberError(refusal as MemberErrorCode, "");
-    assert.deepEqual(await failureOfCall(promote(running, idOf(2))), { code, text });
+    const refuse = () => Promise.reject(new MemberError(refusal as MemberErrorCode, ""));
+    t.mock.method(running.replica, "promoteMember", refuse, { times: 1 });
+    assert.deepEqual(await failureOfCall(promote(running, ID)), { code, text });
   }
-  running.replica.list = running.replica.list.slice(0, 1);
-  assert.deepEqual(await failureOfCall(remove(running, idOf(1))), {
+  assert.deepEqual(await failureOfCall(remove(running, ID)), {
     code: 9,
     text: "etcdserver: re-configuration failed due to not enough started members",
   });
-  assert.deepEqual(running.bugs, []);
 });
 
 test("a change that takes too long ends with a timeout", async (t) => {
-  const running = await run(t, { requestTimeoutMs: 50 });
-  running.replica.isHolding = true;
+  const running = await run(t, { ...PATIENT_THREE, requestTimeoutMs: 50 });
+  running.cluster.pauseOthers();
   const timedOut = { code: 14, text: "etcdserver: request timed out" };
-  assert.deepEqual(await failureOfCall(remove(running, idOf(2))), timedOut);
-  running.replica.release();
+  assert.deepEqual(await failureOfCall(remove(running, running.cluster.idOf(2))), timedOut);
 });
 
 test("a learner answers serializable reads and its status, as in etcd", async (t) => {
-  const running = await run(t);
-  const { client, replica, address } = running;
-  replica.isLearner = true;
+  const running = await (await run(t)).cluster.addLearner();
+  const { client, address } = running;
   const get = (options: { serializable: boolean }) =>
     call(client, "/etcdserverpb.KV/Range", [RangeRequest, RangeResponse], range("k", options));
   assert.equal((await get({ serializable: true })).count, 0);
@@ -200,26 +230,25 @@ test("a learner answers serializable reads and its status, as in etcd", async (t
 });
 
 test("the leader hands over to another voter", async (t) => {
-  const running = await run(t);
-  const { client, replica } = running;
-  const move = (targetID: bigint) =>
-    call(client, "/etcdserverpb.Maintenance/MoveLeader", [MoveLeaderRequest, MoveLeaderResponse], {
-      targetID,
-    });
+  const running = await run(t, { size: 3 });
+  const { cluster, replica } = running;
   await add(running, { peerURLs: [URL], isLearner: true });
-  for (const id of [5n, idOf(3)]) {
-    assert.deepEqual(await failureOfCall(move(id)), {
+  for (const id of [5n, cluster.idOf(4)]) {
+    assert.deepEqual(await failureOfCall(move(running, id)), {
       code: 9,
       text: "etcdserver: bad leader transferee",
     });
   }
-  assert.equal((await move(idOf(2))).header, undefined);
+  assert.equal((await move(running, cluster.idOf(2))).header, undefined);
   assert.equal(replica.leader, 2);
-  assert.deepEqual(await failureOfCall(move(idOf(1))), { code: 9, text: "etcdserver: not leader" });
+  assert.deepEqual(await failureOfCall(move(running, cluster.idOf(1))), {
+    code: 9,
+    text: "etcdserver: not leader",
+  });
 });
 
 test("the members over HTTP", async (t) => {
-  const { address } = await run(t);
+  const { address, cluster } = await run(t);
   const post = async (method: string, body: object) =>
     (
       await fetch(`http://${address}/v3/cluster/member/${method}`, {
@@ -228,8 +257,9 @@ test("the members over HTTP", async (t) => {
       })
     ).json() as Promise<{ member?: { ID: string }; members?: { ID: string }[]; message?: string }>;
   const { member } = await post("add", { peerURLs: [URL], isLearner: true });
-  assert.equal(member!.ID, String(idOf(3)));
-  assert.equal((await post("promote", { ID: member!.ID })).members!.length, 3);
+  assert.equal(member!.ID, String(cluster.idOf(2)));
+  await cluster.addLearner();
+  assert.equal((await post("promote", { ID: String(cluster.idOf(3)) })).members!.length, 3);
   assert.equal((await post("update", { ID: member!.ID, peerURLs: ["http://h:1"] })).members!.length, 3);
   assert.equal((await post("remove", { ID: member!.ID })).members!.length, 2);
   assert.equal((await post("remove", { ID: member!.ID })).message, "etcdserver: member not found");
@@ -241,6 +271,9 @@ test("a member can have several peer URLs, but none of another member", async (t
   assert.deepEqual(member!.peerURLs, ["http://x:1", "http://y:1"]);
   const taken = { code: 9, text: "etcdserver: Peer URLs already exists" };
   assert.deepEqual(await failureOfCall(add(running, { peerURLs: ["http://y:1"] })), taken);
-  assert.deepEqual(await failureOfCall(update(running, idOf(2), ["http://w:1", "http://x:1"])), taken);
+  assert.deepEqual(
+    await failureOfCall(update(running, running.cluster.idOf(1), ["http://w:1", "http://x:1"])),
+    taken,
+  );
   await update(running, member!.ID, ["http://y:1"]);
 });
