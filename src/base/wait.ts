@@ -49,7 +49,7 @@ export async function inTime<T>(
   });
   try {
     const first = Promise.race([promise, late]);
-    return await (signal === undefined ? first : untilCanceled(first, signal));
+    return await (signal ? untilCanceled(first, signal) : first);
   } finally {
     clock.cancel(timer);
   }

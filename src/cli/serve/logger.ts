@@ -17,7 +17,16 @@ export async function openLogger(plan: Pick<ServePlan, "name" | "logLevel" | "lo
   }
   // Loaded only here, because most servers log JSON.
   const { readableLog } = await import("./readable-log.js");
-  return pino(optionsOf(plan.name, plan.logLevel), readableLog(LOG_OUTPUT, process.stderr.isTTY === true));
+  const logger = pino(
+    optionsOf(plan.name, plan.logLevel),
+    readableLog(LOG_OUTPUT, process.stderr.isTTY === true),
+  );
+  // Node.js would print it only after the listeners of `exit`, one of which ends the process.
+  process.on("uncaughtException", (error) => {
+    logger.fatal({ error }, messageOf(error));
+    process.exit(1);
+  });
+  return logger;
 }
 
 /** Logs as JSON why the process ends, at any log level, after the warnings among `notes`. Returns the exit status. */

@@ -47,7 +47,8 @@ async function* answers<C, R, Q, A>(
   const isDue = () =>
     replica.isReadable && !isGuessed(replica) && (replica.revision !== seen || clock.now() >= nextAt);
   for (;;) {
-    await waitUntil(replica, isDue, { at: nextAt, signal });
+    // After `nextAt`, it only waits for the replica to serve.
+    await waitUntil(replica, isDue, { at: clock.now() < nextAt ? nextAt : undefined, signal });
     if (signal?.aborted) throw signal.reason;
     if (!replica.isOpen) break;
     // It may not serve at `nextAt`, or have stopped serving in the same turn.

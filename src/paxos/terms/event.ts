@@ -55,7 +55,7 @@ export type Event =
   | { readonly kind: "fenced"; readonly members: readonly ReplicaId[] }
   /** A replica whose state differed from the majority's has replaced it. */
   | { readonly kind: "resynced" }
-  /** The `learn` messages of this witness were held back until now (W3), so nobody has failed to answer them. */
+  /** The `learn` messages were held back until now, as by a witness (W3), so nobody has failed to answer them. */
   | { readonly kind: "mayLearn" }
   /** Whether this replica's disk is full. Until the first such event, it counts as not full. */
   | { readonly kind: "room"; readonly isFull: boolean }

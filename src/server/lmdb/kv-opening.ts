@@ -150,9 +150,9 @@ async function replace(
     );
   }
   const name = await setAside(directory);
-  const source = isAlone ? "its log" : "its log and the other replicas";
+  const source = isAlone ? "its log" : "its log and the other members";
   tell(
-    `the store was damaged (${damage}): it has been set aside as ${name}, and the replica rebuilds it from ${source}`,
+    `the store was damaged (${damage}): it has been set aside as ${name}, and this member rebuilds it from ${source}`,
   );
 }
 

@@ -8,7 +8,11 @@ import { RealCluster } from "../../support/real-cluster.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 
 /** A member with a thread that waits forever to open a pipe. SIGUSR2 makes it throw. */
-async function stuckMember(t: TestContext, env: NodeJS.ProcessEnv = {}): Promise<Running> {
+async function stuckMember(
+  t: TestContext,
+  env: NodeJS.ProcessEnv = {},
+  flags: string[] = [],
+): Promise<Running> {
   const folder = scratchFolder();
   const [pipe, preload] = [join(folder, "pipe"), join(folder, "stuck.cjs")];
   await run("mkfifo", [pipe]);
@@ -17,7 +21,10 @@ async function stuckMember(t: TestContext, env: NodeJS.ProcessEnv = {}): Promise
     `if (process.argv.includes("serve")) require("node:fs").open(${JSON.stringify(pipe)}, () => {});
     process.on("SIGUSR2", () => { throw new Error("planted"); });`,
   );
-  const cluster = await RealCluster.start(1, { env: { ...env, NODE_OPTIONS: `--require ${preload}` } });
+  const cluster = await RealCluster.start(1, {
+    flags,
+    env: { ...env, NODE_OPTIONS: `--require ${preload}` },
+  });
   t.after(() => cluster.close());
   return cluster.members[0]!.running!;
 }
@@ -34,6 +41,12 @@ test("after a failure, with status 1 and the reason", LIMIT, async (t) => {
   const member = await stuckMember(t);
   assert.equal(await member.stop("SIGUSR2"), 1);
   assert.match(member.output, /^Error: planted$/m);
+});
+
+test("after a failure, also with the reason in a log for people", LIMIT, async (t) => {
+  const member = await stuckMember(t, {}, ["--log-format", "console"]);
+  assert.equal(await member.stop("SIGUSR2"), 1);
+  assert.match(member.output, /Error: planted/);
 });
 
 test("by a kill, if it has to go through the exit of Node.js", LIMIT, async (t) => {

@@ -3,7 +3,7 @@ import type { CancelSignal } from "../../../base/cancel.js";
 import type { Timers } from "../../../base/clock.js";
 
 export interface WaitOptions {
-  /** The wait ends at this time, unless that has passed already. */
+  /** The wait ends at this time, or soon if that has passed. */
   readonly at?: number | undefined;
   readonly signal?: CancelSignal | undefined;
 }
@@ -43,7 +43,7 @@ export class Waiters {
         resolve();
       };
       const stopObserving = this.observe(() => condition() && end());
-      const timer = at > clock.now() && Number.isFinite(at) ? clock.at(at, end) : undefined;
+      const timer = Number.isFinite(at) ? clock.at(at, end) : undefined;
       signal?.addEventListener("abort", end);
     });
   }

@@ -71,6 +71,8 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
       isCopying: opened.held.isCopying,
       isExplained: () => executor.isFenced || executor.isReplacing || space.isFull,
     });
+    /** The slot of the last request for chosen values that the executor had no room for; 0: none. */
+    let heldBack = 0;
     const path = new CommandPath({
       core,
       requests: [{ take: () => (this.#mayPropose ? proposals.take() : NOTHING) }, reads, executor],
@@ -81,6 +83,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
             message.kind === "learn" &&
             (this.#keeper?.isLearning === false || !executor.takes(message.fromSlot));
           if (!waits) this.#transfer.send(to, message);
+          else if (this.#keeper === null) heldBack = message.fromSlot;
         },
       },
       executor,
@@ -96,6 +99,11 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     path.subscribe(() => lostData.applied());
     path.subscribe((appliedUpTo) => reads.applied(appliedUpTo));
     path.subscribe(() => joined.commit());
+    path.subscribe(() => {
+      if (heldBack === 0 || !executor.takes(heldBack)) return;
+      heldBack = 0;
+      path.post({ kind: "mayLearn" });
+    });
     this.#divergence = new Divergence(opened, {
       clock,
       network,
