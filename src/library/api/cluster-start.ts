@@ -107,7 +107,7 @@ export class ClusterStart<C, R, Q, A> {
     const isOver = () => !this.#mustWait() || this.clock.now() >= deadline;
     while (!isOver() && this.#replica.isOpen && signal?.aborted !== true) {
       const until = this.#patientUntil;
-      const at = Math.min(deadline, until);
+      const at = until > this.clock.now() ? Math.min(deadline, until) : deadline;
       await waitUntil(this.#replica, () => isOver() || this.#patientUntil !== until, { at, signal });
     }
   }
