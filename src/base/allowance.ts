@@ -16,22 +16,18 @@ export class Allowance {
   readonly targetDelayMs: number;
   bytes: number;
   /** How long something takes when it does not have to wait. */
-  quickestMs: number;
+  quickestMs = Number.POSITIVE_INFINITY;
   /** When `bytes` last changed. Data sent before that says nothing about whether the limit can be raised further. */
-  changedAt: number;
+  changedAt = Number.NEGATIVE_INFINITY;
   /** Whether something had to wait since then, which means that a higher limit might help. */
-  isShort: boolean;
+  isShort = false;
   /** Whether the limit was ever lowered. From then on it grows slowly. */
-  hasShrunk: boolean;
+  hasShrunk = false;
 
   constructor(mostBytes: number, targetDelayMs: number) {
     this.mostBytes = mostBytes;
     this.targetDelayMs = targetDelayMs;
     this.bytes = Math.min(LEAST_BYTES, mostBytes);
-    this.quickestMs = Number.POSITIVE_INFINITY;
-    this.changedAt = Number.NEGATIVE_INFINITY;
-    this.isShort = false;
-    this.hasShrunk = false;
   }
 
   /**

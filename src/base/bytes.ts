@@ -56,7 +56,7 @@ const FULL_ENOUGH = 7 / 8;
 /** A buffer that grows as needed. Numbers are little-endian. */
 export class ByteWriter {
   #buffer: Uint8Array;
-  length: number;
+  length = 0;
 
   /**
    * Returns a writer for something short that is encoded often, where allocating a buffer would cost more than the
@@ -68,7 +68,6 @@ export class ByteWriter {
 
   constructor(capacity = 256) {
     this.#buffer = new Uint8Array(capacity);
-    this.length = 0;
   }
 
   /**

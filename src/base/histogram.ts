@@ -13,13 +13,12 @@ export interface Distribution {
 export class Histogram implements Distribution {
   readonly bounds: readonly number[];
   readonly counts: number[];
-  sum: number;
+  sum = 0;
 
   /** `bounds` must be ascending. */
   constructor(bounds: readonly number[]) {
     this.bounds = bounds;
     this.counts = new Array<number>(bounds.length + 1).fill(0);
-    this.sum = 0;
   }
 
   observe(value: number): void {

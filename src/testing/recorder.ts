@@ -97,18 +97,18 @@ export class Recorder implements NetworkWatch {
   readonly #machine: SomeMachine;
   readonly #query: unknown;
   #scene: Scene;
-  readonly #moments: Moment[];
+  readonly #moments: Moment[] = [];
   /** Every message, in the order of sending. */
-  readonly #travels: Travel[];
-  readonly #underway: Underway[];
+  readonly #travels: Travel[] = [];
+  readonly #underway: Underway[] = [];
   /** By receiver: what has arrived, until the core handles it. */
-  #delivered: readonly WeakMap<PeerMessage, Travel>[];
-  #isOver: boolean;
-  #replicas: readonly ReplicaView[];
+  #delivered: readonly WeakMap<PeerMessage, Travel>[] = [];
+  #isOver = false;
+  #replicas: readonly ReplicaView[] = [];
   /** What is chosen, as text. */
-  readonly #chosen: Map<Slot, Pick<Cell, "text" | "isNoop">>;
+  readonly #chosen = new Map<Slot, Pick<Cell, "text" | "isNoop">>();
   /** Results by replica and slot, such as `2 17`, in the order of the commands. */
-  readonly #results: Map<string, string[]>;
+  readonly #results = new Map<string, string[]>();
   readonly #words: WeakMap<Value, Value>;
 
   /** `query` shows the state of a machine that does not show it by itself. */
@@ -116,14 +116,6 @@ export class Recorder implements NetworkWatch {
     this.#machine = machine;
     this.#query = query;
     this.#scene = { ids: [], now: () => 0, isDown: () => true, isCut: () => false };
-    this.#moments = [];
-    this.#travels = [];
-    this.#underway = [];
-    this.#delivered = [];
-    this.#isOver = false;
-    this.#replicas = [];
-    this.#chosen = new Map();
-    this.#results = new Map();
     this.#words = new WeakMap();
   }
 

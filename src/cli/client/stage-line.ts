@@ -18,11 +18,10 @@ const CLEAR = "\r\u001b[K";
 
 export class StageLine {
   readonly #to: Target;
-  #shown: string;
+  #shown = "";
 
   constructor(to: Target) {
     this.#to = to;
-    this.#shown = "";
   }
 
   show({ text, percent }: Stage): void {

@@ -70,7 +70,7 @@ const MAX_PAUSE_MS = 200;
 export class Calls {
   readonly #connections: Connections;
   readonly #options: CallsOptions;
-  readonly #atClose: Set<() => void>;
+  readonly #atClose = new Set<() => void>();
   #loggingIn: Promise<string> | null = null;
   /** If set, writes are repeated where servers have sessions. This costs the first write a round trip. */
   sessions: WriteSessions | null = null;
@@ -79,7 +79,6 @@ export class Calls {
   constructor(connections: Connections, options: CallsOptions) {
     this.#connections = connections;
     this.#options = options;
-    this.#atClose = new Set();
   }
 
   /** Makes a call that is safe to execute more than once. */

@@ -27,20 +27,17 @@ export class Connections {
   readonly #links: readonly Link[];
   /** The index of the link that is in use. */
   #at: number;
-  #dialing: Promise<boolean> | null;
-  #spareTimer: NodeJS.Timeout | null;
+  #dialing: Promise<boolean> | null = null;
+  #spareTimer: NodeJS.Timeout | null = null;
   #sparePauseMs: number;
-  #isClosed: boolean;
+  #isClosed = false;
 
   constructor(options: ConnectionsOptions) {
     this.#options = options;
     this.#links = options.endpoints.map((endpoint) => new Link(endpoint, options));
     // Many clients with the same list should not all use its first endpoint.
     this.#at = options.keepsSpares ? Math.floor(Math.random() * options.endpoints.length) : 0;
-    this.#dialing = null;
-    this.#spareTimer = null;
     this.#sparePauseMs = FIRST_PAUSE_MS;
-    this.#isClosed = false;
     if (!options.keepsSpares) return;
     for (const link of this.#links) {
       link.onEnd = () => {

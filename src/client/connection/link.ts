@@ -28,26 +28,20 @@ export class Link {
   readonly endpoint: Endpoint;
   readonly #options: LinkOptions;
   /** For TLS. Read for the first connection. */
-  #credentials: Credentials | null;
-  #channel: GrpcChannel | null;
-  #opening: Promise<boolean> | null;
-  #isClosed: boolean;
+  #credentials: Credentials | null = null;
+  #channel: GrpcChannel | null = null;
+  #opening: Promise<boolean> | null = null;
+  #isClosed = false;
   /** Why the last attempt failed; null if it did not. */
-  refusal: Refusal | null;
+  refusal: Refusal | null = null;
   /** Called when an open connection has ended. */
-  onEnd: () => void;
+  onEnd: () => void = () => {};
   /** Called when a call has given up on the server, so that streams leave it too. */
   readonly atHang = new Set<() => void>();
 
   constructor(endpoint: Endpoint, options: LinkOptions) {
     this.endpoint = endpoint;
     this.#options = options;
-    this.#credentials = null;
-    this.#channel = null;
-    this.#opening = null;
-    this.#isClosed = false;
-    this.refusal = null;
-    this.onEnd = () => {};
   }
 
   /** Null if no connection is open. */

@@ -38,10 +38,10 @@ export class KeptLease implements Lease {
   readonly signal: LossSignal;
   readonly #calls: Calls;
   readonly #loss: AbortController;
-  #endsAt: number;
+  #endsAt = 0;
   #renewal: NodeJS.Timeout | undefined;
   #expiry: NodeJS.Timeout | undefined;
-  #isRevoked: boolean;
+  #isRevoked = false;
   readonly #ignoreClose: () => void;
   readonly #ignoreHistory: () => void;
 
@@ -51,8 +51,6 @@ export class KeptLease implements Lease {
     this.#calls = calls;
     this.#loss = new AbortController();
     this.signal = this.#loss.signal;
-    this.#endsAt = 0;
-    this.#isRevoked = false;
     this.#ignoreClose = calls.onClose(() => this.#lose("the client was closed"));
     // The backup may have the lease, but not all that was done with it.
     this.#ignoreHistory = calls.histories.current.onEnd((error) => this.#lose(error.message, error));

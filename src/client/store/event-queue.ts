@@ -33,16 +33,16 @@ export class EventQueue implements Watch, Watcher {
   readonly #start: WatchStart;
   readonly #options: WatchOptions;
   readonly #ready: Promise<void>;
-  #settleReady: (error: Error | null) => void;
+  #settleReady: (error: Error | null) => void = () => {};
   #timer: NodeJS.Timeout | undefined;
-  #waiting: WatchResponse[];
-  #waitingEvents: number;
-  #waitingBytes: number;
-  #isPaused: boolean;
+  #waiting: WatchResponse[] = [];
+  #waitingEvents = 0;
+  #waitingBytes = 0;
+  #isPaused = false;
   #nextRevision: number;
   /** Why the watch has ended: null if it was closed, undefined if it has not. */
   #end: { readonly error: unknown } | null | undefined;
-  #wakeReader: () => void;
+  #wakeReader: () => void = () => {};
   readonly #abort: () => void;
   #ignoreHistory: () => void = () => {};
 
@@ -51,18 +51,12 @@ export class EventQueue implements Watch, Watcher {
     checkCallOptions(options);
     this.#start = start;
     this.#options = options;
-    this.#settleReady = () => {};
     this.#ready = new Promise((resolve, reject) => {
       this.#settleReady = (error) => (error === null ? resolve() : reject(error));
     });
     // The reader gets the same error.
     this.#ready.catch(() => {});
-    this.#waiting = [];
-    this.#waitingEvents = 0;
-    this.#waitingBytes = 0;
-    this.#isPaused = false;
     this.#nextRevision = wholeNumber(options.startRevision, "startRevision", 1);
-    this.#wakeReader = () => {};
     this.#abort = () => this.#finish({ error: options.signal!.reason });
     if (options.type !== undefined && options.type !== "put" && options.type !== "delete") {
       throw new InvalidArgument(`type is "${options.type}"; use "put" or "delete"`);

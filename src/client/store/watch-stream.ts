@@ -36,31 +36,24 @@ const FOR_ALL = -1n;
 
 export class WatchStream {
   readonly #calls: Calls;
-  readonly #watchers: Set<Watcher>;
+  readonly #watchers = new Set<Watcher>();
   /** The watches that the server has created, by its IDs. */
-  readonly #taken: Map<bigint, Watcher>;
-  readonly #ids: Map<Watcher, bigint>;
+  readonly #taken = new Map<bigint, Watcher>();
+  readonly #ids = new Map<Watcher, bigint>();
   /** The watches whose creation was requested, in order. Null for those that were removed since. */
-  #asked: (Watcher | null)[];
-  #call: ClientCall | null;
+  #asked: (Watcher | null)[] = [];
+  #call: ClientCall | null = null;
   /** Starts probing the server of `#call`, and returns a function that stops it. */
   #probe: () => () => void = () => () => {};
   /** Set while the server is probed, which is while it owes an answer. */
   #stopProbing: (() => void) | null = null;
   /** Until a server creates a watch again. */
   #loginsLeft = MAX_LOGINS;
-  #isRunning: boolean;
-  #isClosed: boolean;
+  #isRunning = false;
+  #isClosed = false;
 
   constructor(calls: Calls) {
     this.#calls = calls;
-    this.#watchers = new Set();
-    this.#taken = new Map();
-    this.#ids = new Map();
-    this.#asked = [];
-    this.#call = null;
-    this.#isRunning = false;
-    this.#isClosed = false;
   }
 
   add(watcher: Watcher): void {

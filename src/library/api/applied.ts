@@ -60,23 +60,14 @@ interface Kept<Result> {
 /** The last commands that were executed here. */
 export class History<Result> implements ExecutionListener<Result> {
   /** By their numbers, which are consecutive. A number that is skipped tells a reader that it has missed something. */
-  readonly #kept: Map<number, Kept<Result>>;
-  #next: number;
-  #bytes: number;
+  readonly #kept = new Map<number, Kept<Result>>();
+  #next = 0;
+  #bytes = 0;
   /** All commands from this slot on are here. Null: the replica has not opened its state yet. */
-  #completeFrom: number | null;
-  #lastSlot: number;
+  #completeFrom: number | null = null;
+  #lastSlot = 0;
   /** Of the next command in `#lastSlot`. */
-  #nextIndex: number;
-
-  constructor() {
-    this.#kept = new Map();
-    this.#next = 0;
-    this.#bytes = 0;
-    this.#completeFrom = null;
-    this.#lastSlot = 0;
-    this.#nextIndex = 0;
-  }
+  #nextIndex = 0;
 
   get isOpen(): boolean {
     return this.#completeFrom !== null;

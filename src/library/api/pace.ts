@@ -14,17 +14,14 @@ export class Pace {
   readonly #clock: Pick<Clock, "now" | "at">;
   /** Grows by 1 with each command, and once the replica was overloaded, by 1 with each round of commands. */
   #limit: number;
-  #wasOverloaded: boolean;
-  #inFlight: number;
+  #wasOverloaded = false;
+  #inFlight = 0;
   /** Each starts a command that was rejected again. */
-  readonly #rejected: (() => void)[];
+  readonly #rejected: (() => void)[] = [];
 
   constructor(clock: Pick<Clock, "now" | "at">) {
     this.#clock = clock;
     this.#limit = FIRST;
-    this.#wasOverloaded = false;
-    this.#inFlight = 0;
-    this.#rejected = [];
   }
 
   /** How many commands may be in flight. */

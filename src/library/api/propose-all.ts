@@ -81,18 +81,15 @@ class Source<Command> {
   readonly #iterator: Iterator<Command> | AsyncIterator<Command>;
   readonly #signal: CancelSignal | undefined;
   /** Resolves when the next command has been read. Null: none is being read. */
-  reading: Promise<void> | null;
+  reading: Promise<void> | null = null;
   /** No more commands are read: there are none, or they are not wanted. */
-  isOver: boolean;
-  #failure: { readonly reason: unknown } | null;
+  isOver = false;
+  #failure: { readonly reason: unknown } | null = null;
 
   constructor(commands: Iterable<Command> | AsyncIterable<Command>, signal: CancelSignal | undefined) {
     this.#iterator =
       Symbol.asyncIterator in commands ? commands[Symbol.asyncIterator]() : commands[Symbol.iterator]();
     this.#signal = signal;
-    this.reading = null;
-    this.isOver = false;
-    this.#failure = null;
   }
 
   read(take: (command: Command) => void): void {

@@ -61,12 +61,11 @@ class Raiser<C, R, Q, A> {
   readonly #control: MachineControl;
   /** The last difference between migrations that was reported. */
   #difference: string | null = null;
-  #nextRaise: number;
+  #nextRaise = Number.NEGATIVE_INFINITY;
 
   constructor(replica: Replica<C, R, Q, A>, control: MachineControl) {
     this.#replica = replica;
     this.#control = control;
-    this.#nextRaise = Number.NEGATIVE_INFINITY;
   }
 
   async raise(recent: ReadonlyMap<number, Report>): Promise<void> {

@@ -47,34 +47,25 @@ export class StateReader {
   /** The bytes from `#at` to `#end` have arrived but have not been read yet. */
   #buffer: Uint8Array;
   #view: DataView;
-  #at: number;
+  #at = 0;
   #end: number;
-  readonly #objects: object[];
-  readonly #stack: Frame[];
-  #isBegun: boolean;
-  #isWhole: boolean;
-  #root: unknown;
+  readonly #objects: object[] = [];
+  readonly #stack: Frame[] = [];
+  #isBegun = false;
+  #isWhole = false;
+  #root: unknown = undefined;
   /** The string or bytes being read: the kind, the content so far, and how many units are missing. */
-  #longKind: number;
-  #text: string;
+  #longKind = 0;
+  #text = "";
   #bytes: Uint8Array;
-  #longLeft: number;
+  #longLeft = 0;
 
   /** With `whole`, which is read where it is, nothing can be added. */
   constructor(whole?: Uint8Array) {
     this.#buffer = whole ?? new Uint8Array(4 * PART_BYTES);
     this.#view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length);
-    this.#at = 0;
     this.#end = whole?.length ?? 0;
-    this.#objects = [];
-    this.#stack = [];
-    this.#isBegun = false;
-    this.#isWhole = false;
-    this.#root = undefined;
-    this.#longKind = 0;
-    this.#text = "";
     this.#bytes = new Uint8Array(0);
-    this.#longLeft = 0;
   }
 
   add(chunk: Uint8Array): void {

@@ -57,11 +57,10 @@ const NO_KEYS: readonly string[] = [];
 /** Numbers objects in the order in which they are first seen. */
 class Numbers {
   readonly #maps: Map<object, number>[];
-  #size: number;
+  #size = 0;
 
   constructor() {
     this.#maps = [new Map()];
-    this.#size = 0;
   }
 
   /** Returns the number of an object that was seen before. Otherwise gives it the next number and returns undefined. */
@@ -93,12 +92,12 @@ export class StateWriter {
   readonly #allowsBuffers: boolean;
   readonly #buffer: Uint8Array;
   readonly #view: DataView;
-  readonly #stack: Frame[];
-  #filled: number;
-  #isBegun: boolean;
+  readonly #stack: Frame[] = [];
+  #filled = 0;
+  #isBegun = false;
   /** The long string or bytes being written, if there is more to come. */
-  #long: string | Uint8Array | null;
-  #longAt: number;
+  #long: string | Uint8Array | null = null;
+  #longAt = 0;
 
   /**
    * With `keepsIdentity`, an object that occurs twice is written once. Without it, it is written twice, which is
@@ -112,11 +111,6 @@ export class StateWriter {
     this.#buffer = spare ?? new Uint8Array(CHUNK_BYTES + 2 * PART_BYTES);
     spare = null;
     this.#view = new DataView(this.#buffer.buffer);
-    this.#stack = [];
-    this.#filled = 0;
-    this.#isBegun = false;
-    this.#long = null;
-    this.#longAt = 0;
   }
 
   /** The next chunk, valid until the next call, or null at the end. Throws `StateNotWritable`. */

@@ -35,15 +35,13 @@ export interface JoiningOptions extends Pick<Platform, "clock" | "askMembers"> {
 export class JoiningPlace implements PlaceFinder {
   readonly #options: JoiningOptions;
   /** Why the last attempt to join has failed; null if none has. */
-  #reason: Words | null;
+  #reason: Words | null = null;
   /** Whether a member has said so, and its cluster is formed. */
-  #isRefused: boolean;
+  #isRefused = false;
   readonly #stopping = new AbortController();
 
   constructor(options: JoiningOptions) {
     this.#options = options;
-    this.#reason = null;
-    this.#isRefused = false;
   }
 
   async find(disk: Disk): Promise<OwnPlace> {

@@ -43,30 +43,23 @@ export function numbered(round: number): PeerMessage {
 export class NetworkRecorder implements NetworkHandlers {
   readonly network: Network;
   /** Peers as they went up and down: `up 2`, `down 3`. */
-  readonly links: string[];
-  readonly identities: Identity[];
+  readonly links: string[] = [];
+  readonly identities: Identity[] = [];
   /** `from:round` of each canvass. */
-  readonly messages: string[];
+  readonly messages: string[] = [];
   readonly faults: { readonly peer: ReplicaId; readonly text: string }[];
   /** Peers with whom a long message was on its way. */
-  readonly carried: Set<ReplicaId>;
+  readonly carried = new Set<ReplicaId>();
   /** Replicas that `onLinkUp` refuses. */
-  readonly refused: Set<ReplicaId>;
+  readonly refused = new Set<ReplicaId>();
   /** Replicas that `refusal` refuses, and why. */
-  readonly refusals: Map<ReplicaId, string>;
+  readonly refusals = new Map<ReplicaId, string>();
   /** Replicas that may connect although they are not among the peers. */
-  readonly guests: Set<ReplicaId>;
+  readonly guests = new Set<ReplicaId>();
 
   constructor(network: Network) {
     this.network = network;
-    this.links = [];
-    this.identities = [];
-    this.messages = [];
     this.faults = [];
-    this.carried = new Set();
-    this.refused = new Set();
-    this.refusals = new Map();
-    this.guests = new Set();
   }
 
   refusal(peer: Identity): string | null {

@@ -110,7 +110,7 @@ export class Replica<C, R, Q, A> {
   /** What the replica is doing, and can do: see `phase.ts`. */
   #phase: Phase<C, R, Q, A>;
   /** Null until it takes part. */
-  #rosterWatch: RosterWatch<C, R, Q, A> | null;
+  #rosterWatch: RosterWatch<C, R, Q, A> | null = null;
   /** Null without a logger, and until the data directory is open. */
   #log: ClusterLog<C, R, Q, A> | null = null;
   readonly #listeners: Listeners;
@@ -118,15 +118,15 @@ export class Replica<C, R, Q, A> {
   readonly waiters: Waiters;
   /** Null until the data directory is open. */
   #execution: Execution<R> | null;
-  #executionListener: ExecutionListener<R> | null;
-  #stage: Stage;
+  #executionListener: ExecutionListener<R> | null = null;
+  #stage: Stage = "starting";
   /** Settles when `start` is done, well or not. */
-  #started: Promise<void>;
-  #closing: Promise<void> | null;
-  #failure: Error | null;
-  #faults: number;
+  #started: Promise<void> = Promise.resolve();
+  #closing: Promise<void> | null = null;
+  #failure: Error | null = null;
+  #faults = 0;
   #isRefreshing = false;
-  #tellCrashed: (error: Error) => void;
+  #tellCrashed: (error: Error) => void = () => {};
   /** Resolves when the replica had to stop by itself, with the reason; a program then ends with status 1. */
   readonly crashed: Promise<Error>;
 
@@ -170,16 +170,8 @@ export class Replica<C, R, Q, A> {
     this.#phase = this.#opening;
     this.#listeners = new Listeners(options.clock);
     this.waiters = new Waiters(options.clock);
-    this.#rosterWatch = null;
     this.waiters.observe(() => this.#rosterWatch?.changed());
     this.#execution = null;
-    this.#executionListener = null;
-    this.#stage = "starting";
-    this.#started = Promise.resolve();
-    this.#closing = null;
-    this.#failure = null;
-    this.#faults = 0;
-    this.#tellCrashed = () => {};
     this.crashed = new Promise((resolve) => {
       this.#tellCrashed = resolve;
     });

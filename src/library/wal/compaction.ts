@@ -33,20 +33,17 @@ export class Compaction {
   /** The slot up to which compaction was requested, at least the durable one. */
   #wanted: Slot;
   /** The copies must be written again, even if nothing has changed. */
-  #isRestated: boolean;
+  #isRestated = false;
   /** Later segments with which the log could begin, in ascending order. */
   #starts: SegmentStart[];
-  #waiters: Waiter[];
+  #waiters: Waiter[] = [];
   /** Set once no more requests are accepted; makes the error for them. */
-  #refusal: ((upTo: Slot) => Error) | null;
+  #refusal: ((upTo: Slot) => Error) | null = null;
 
   constructor(durable: Manifest, starts: readonly SegmentStart[]) {
     this.#durable = durable;
     this.#wanted = durable.compactedUpTo;
-    this.#isRestated = false;
     this.#starts = starts.filter(({ segment }) => segment > durable.lowest);
-    this.#waiters = [];
-    this.#refusal = null;
   }
 
   get compactedUpTo(): Slot {

@@ -91,13 +91,12 @@ export class DataDirectory {
   #identity: DirectoryIdentity;
   #genesis: Uint8Array | null;
   /** The files are replaced one after the other. */
-  #last: Promise<unknown>;
+  #last: Promise<unknown> = Promise.resolve();
 
   private constructor(disk: Disk, identity: DirectoryIdentity, genesis: Uint8Array | null) {
     this.#disk = disk;
     this.#identity = identity;
     this.#genesis = genesis;
-    this.#last = Promise.resolve();
   }
 
   get identity(): DirectoryIdentity {

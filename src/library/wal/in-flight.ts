@@ -3,13 +3,8 @@
 import type { DiskCallback } from "./disk.js";
 
 export class InFlight {
-  #steps: number;
-  #waiting: (() => void)[];
-
-  constructor() {
-    this.#steps = 0;
-    this.#waiting = [];
-  }
+  #steps = 0;
+  #waiting: (() => void)[] = [];
 
   /** Returns the callback for the operation to use instead of `done`. Within `done`, another operation may start. */
   step(done: DiskCallback): DiskCallback {

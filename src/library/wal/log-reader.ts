@@ -14,14 +14,13 @@ export class LogReader {
   readonly #segments: SegmentFiles;
   readonly #onDamaged: (slot: Slot) => void;
   /** How many values turned out to be damaged after they were written. */
-  damaged: number;
+  damaged = 0;
 
   /** `onDamaged` is called when the value of a slot that is known to be chosen cannot be read. */
   constructor(index: SlotIndex, segments: SegmentFiles, onDamaged: (slot: Slot) => void) {
     this.#index = index;
     this.#segments = segments;
     this.#onDamaged = onDamaged;
-    this.damaged = 0;
   }
 
   /**

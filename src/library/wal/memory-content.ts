@@ -20,36 +20,27 @@ const ZEROS = new Uint8Array(SECTOR);
 
 export class MemoryContent {
   bytes: Uint8Array;
-  length: number;
+  length = 0;
   /** For each sector that differs from what readers see: what the disk really holds. */
-  readonly #behind: (Uint8Array | undefined)[];
+  readonly #behind: (Uint8Array | undefined)[] = [];
   /**
    * Sectors that the next sync must write. A failed sync removes them too, because the kernel then considers them clean
    * (F10).
    */
-  #dirty: number[];
-  #flushes: Flush[];
+  #dirty: number[] = [];
+  #flushes: Flush[] = [];
   /** The length of the file after a crash. */
-  syncedLength: number;
+  syncedLength = 0;
   /** From here on, nothing but zeros was ever written. */
-  #zeroFrom: number;
+  #zeroFrom = 0;
   /** A reader has the bytes, so they must be copied before they change. */
-  #isShared: boolean;
+  #isShared = false;
   /** Sectors that the disk cannot read, and those that have been rewritten since but exist only in the kernel. */
-  readonly #lost: Set<number>;
-  readonly #covered: Set<number>;
+  readonly #lost = new Set<number>();
+  readonly #covered = new Set<number>();
 
   constructor() {
     this.bytes = new Uint8Array(0);
-    this.length = 0;
-    this.#behind = [];
-    this.#dirty = [];
-    this.#flushes = [];
-    this.syncedLength = 0;
-    this.#zeroFrom = 0;
-    this.#isShared = false;
-    this.#lost = new Set();
-    this.#covered = new Set();
   }
 
   /** An independent copy, including data that is not on the disk yet, but without syncs in progress. */

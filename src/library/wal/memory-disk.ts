@@ -27,28 +27,22 @@ function named(files: Map<string, MemoryContent>, name: string, content: MemoryC
 
 export class MemoryDisk implements Disk {
   readonly #options: MemoryDiskOptions;
-  #files: Map<string, MemoryContent>;
+  #files = new Map<string, MemoryContent>();
   /** The directory as of its last sync. */
-  #durable: Map<string, MemoryContent>;
+  #durable = new Map<string, MemoryContent>();
   /** The changes to names since then, in order. Null: the name was removed. */
   #changes: { readonly name: string; readonly content: MemoryContent | null }[];
   /** Counts crashes and kills. Operations from before are never reported as done. */
-  #life: number;
+  #life = 0;
   /** The most bytes that all files together may have. */
-  quota: number;
+  quota = Number.POSITIVE_INFINITY;
   /** The operations so far, for tests that count them. */
-  writes: number;
-  syncs: number;
+  writes = 0;
+  syncs = 0;
 
   constructor(options: MemoryDiskOptions = {}) {
     this.#options = options;
-    this.#files = new Map();
-    this.#durable = new Map();
     this.#changes = [];
-    this.#life = 0;
-    this.quota = Number.POSITIVE_INFINITY;
-    this.writes = 0;
-    this.syncs = 0;
   }
 
   /**

@@ -105,11 +105,11 @@ const FIRST_BUFFER = 4096;
 export class BatchAssembler {
   #buffer: Uint8Array;
   #view: DataView;
-  #length: number;
+  #length = 0;
   /** The encoded copy of the previous list, for the next batch. */
   #repeat: Uint8Array;
-  #repeats: number;
-  #records: number;
+  #repeats = 0;
+  #records = 0;
   #previousKnown: boolean;
   #link: number;
   #maxSlot: Slot;
@@ -121,7 +121,7 @@ export class BatchAssembler {
   /** The number of the next batch. */
   sequence: number;
   /** Where the values begin in the assembled batch, one after the other. */
-  valuesAt: number;
+  valuesAt = 0;
 
   /** `restates` applies to the first batch. `previous` is the list of the batch before it; null if unknown. */
   constructor(
@@ -134,10 +134,7 @@ export class BatchAssembler {
   ) {
     this.#buffer = new Uint8Array(FIRST_BUFFER);
     this.#view = new DataView(this.#buffer.buffer);
-    this.#length = 0;
     this.#repeat = new Uint8Array(REPEAT * 64);
-    this.#repeats = 0;
-    this.#records = 0;
     this.#previousKnown = previous !== null;
     this.#link = link;
     this.#maxSlot = maxSlot;
@@ -145,7 +142,6 @@ export class BatchAssembler {
     this.#first = sequence;
     this.#restates = restates;
     this.sequence = sequence;
-    this.valuesAt = 0;
     if (previous !== null) this.#repeatList(previous);
   }
 

@@ -84,58 +84,45 @@ export interface LogEnd {
 export class Recovery {
   readonly index: SlotIndex;
   /** The highest ballot in any record. */
-  ballot: Ballot;
+  ballot: Ballot = 0;
   /** How many batches were damaged, completely or in part. */
-  damaged: number;
+  damaged = 0;
   /** The damaged places in log order, for people to read. */
-  readonly places: DamagedPlace[];
+  readonly places: DamagedPlace[] = [];
   /** Segments with an intact start, with which the log may begin. */
-  starts: SegmentStart[];
+  starts: SegmentStart[] = [];
   /**
    * Votes hidden by damage no longer matter from this slot on, according to the last such record (A8); 0 if there is
    * none.
    */
-  voidFrom: Slot;
+  voidFrom: Slot = 0;
   /** The last batch with any damage; 0 if there is none. */
-  #damagedAt: number;
+  #damagedAt = 0;
   #sequence: number;
-  #link: number;
+  #link = 0;
   #maxSlot: Slot;
   /** Whether the list of the last batch is known. */
-  #isLastKnown: boolean;
+  #isLastKnown = true;
   /** If that batch is lost: its list, as copied in the batch after it. */
-  #lastRepeat: readonly ListEntry[] | null;
-  #lastBatch: Batch | null;
+  #lastRepeat: readonly ListEntry[] | null = null;
+  #lastBatch: Batch | null = null;
   /**
    * Batches not processed yet because they may not have been synced: a single one, followed by those of later starts
    * that restated it.
    */
-  readonly #pending: Batch[];
+  readonly #pending: Batch[] = [];
   /** Whether nothing in the last processed batch is damaged. */
-  #isWhole: boolean;
+  #isWhole = false;
   /** What follows the last intact header: nothing, a batch that was never synced, or something we cannot identify. */
-  #tail: "zero" | "torn" | "undecidable";
+  #tail: "zero" | "torn" | "undecidable" = "zero";
   /** Where that begins. */
   #tailAt: { readonly segment: number; readonly offset: number };
 
   constructor({ sequence, compactedUpTo }: Manifest) {
     this.index = new SlotIndex();
     this.index.compact(compactedUpTo);
-    this.ballot = 0;
-    this.damaged = 0;
-    this.places = [];
-    this.starts = [];
-    this.voidFrom = 0;
-    this.#damagedAt = 0;
     this.#sequence = sequence;
-    this.#link = 0;
     this.#maxSlot = compactedUpTo;
-    this.#isLastKnown = true;
-    this.#lastRepeat = null;
-    this.#lastBatch = null;
-    this.#pending = [];
-    this.#isWhole = false;
-    this.#tail = "zero";
     this.#tailAt = { segment: 0, offset: 0 };
   }
 

@@ -22,16 +22,13 @@ interface Noted {
 
 export class Rolling {
   readonly #ports: RollingPorts;
-  #noted: Noted | null;
-  #isCompacting: boolean;
+  #noted: Noted | null = null;
+  #isCompacting = false;
   /** What to do after the current compaction; null if the segment is not ready yet. */
-  #afterwards: (() => void) | null;
+  #afterwards: (() => void) | null = null;
 
   constructor(ports: RollingPorts) {
     this.#ports = ports;
-    this.#noted = null;
-    this.#isCompacting = false;
-    this.#afterwards = null;
   }
 
   /** Whether the log is waiting for its next segment. */

@@ -84,25 +84,25 @@ export class SegmentFiles {
   /** See `WalOptions`. */
   readonly #timeSync: (done: DiskCallback) => DiskCallback;
   /** The open files of segments in use. Those found at startup are opened when they are first read. */
-  readonly #files: Map<number, Promise<DiskFile>>;
+  readonly #files = new Map<number, Promise<DiskFile>>();
   /** Reads in progress, with their segments, and writes and syncs. No file is closed before these have ended. */
-  readonly #reads: Map<Promise<Uint8Array>, number>;
+  readonly #reads = new Map<Promise<Uint8Array>, number>();
   readonly #inFlight: InFlight;
   /** The size of each segment, in ascending order of numbers. */
   readonly #sizes: Map<number, { bytes: number; used: number }>;
   /** Segments below this one have been removed, or are being removed. */
-  #lowest: number;
-  #removing: Promise<void>;
-  #active: Segment | null;
-  #prepared: Segment | null;
-  #preparing: Promise<void> | null;
+  #lowest = 0;
+  #removing: Promise<void> = Promise.resolve();
+  #active: Segment | null = null;
+  #prepared: Segment | null = null;
+  #preparing: Promise<void> | null = null;
   /** Called when the next segment is ready, or with false if the log was closed while there was no space. */
-  #waiting: ((isThere: boolean) => void) | null;
-  #isClosed: boolean;
+  #waiting: ((isThere: boolean) => void) | null = null;
+  #isClosed = false;
   /** The position for the next batch in the active segment. */
-  position: number;
+  position = 0;
   /** The size of all segments together. */
-  size: number;
+  size = 0;
 
   constructor(
     disk: Disk,
@@ -120,19 +120,8 @@ export class SegmentFiles {
     this.#space = space;
     this.#onFailed = onFailed;
     this.#timeSync = timeSync;
-    this.#files = new Map();
-    this.#reads = new Map();
     this.#inFlight = new InFlight();
     this.#sizes = new Map();
-    this.#lowest = 0;
-    this.#removing = Promise.resolve();
-    this.#active = null;
-    this.#prepared = null;
-    this.#preparing = null;
-    this.#waiting = null;
-    this.#isClosed = false;
-    this.position = 0;
-    this.size = 0;
   }
 
   /** Whether the files are closed, so that nothing can be read. */

@@ -32,26 +32,18 @@ export interface Position {
 }
 
 export class SlotIndex {
-  readonly #pages: Map<number, Page>;
+  readonly #pages = new Map<number, Page>();
   /**
    * Slots up to the watermark in which a vote was written after it. A later watermark may show that the vote is for the
    * chosen value.
    */
-  readonly #reopened: Set<Slot>;
+  readonly #reopened = new Set<Slot>();
   /** The highest `chosen` record so far. */
-  watermark: Slot;
+  watermark: Slot = 0;
   /** Slots up to this one may have lost records, even if they have none in the log. */
-  lostUpTo: Slot;
+  lostUpTo: Slot = 0;
   /** Slots up to this one are compacted. Nothing is stored for them, whatever the log contains (A5). */
-  compactedUpTo: Slot;
-
-  constructor() {
-    this.#pages = new Map();
-    this.#reopened = new Set();
-    this.watermark = 0;
-    this.lostUpTo = 0;
-    this.compactedUpTo = 0;
-  }
+  compactedUpTo: Slot = 0;
 
   #page(slot: Slot): Page {
     const number = Math.floor(slot / PAGE);

@@ -36,30 +36,30 @@ export class Wal {
   readonly #rolling: Rolling;
   readonly #markAfterMs: number;
   /** The last turn that was appended, the last one included in a batch, and the last one proven to be synced. */
-  #turn: number;
-  #inFlightTurn: number;
-  #provenTurn: number;
+  #turn = 0;
+  #inFlightTurn = 0;
+  #provenTurn = 0;
   /** Records waiting for the next batch. */
-  #waiting: WalRecord[];
-  #waitingPromise: Ballot;
-  #urgent: boolean;
+  #waiting: WalRecord[] = [];
+  #waitingPromise: Ballot = 0;
+  #urgent = false;
   /** The batch that is being written. */
-  #records: WalRecord[];
+  #records: WalRecord[] = [];
   #promised: Ballot;
   #highest: number;
-  #busy: boolean;
-  #announcing: boolean;
+  #busy = false;
+  #announcing = false;
   /** Whether the last batch has votes or learned values and no batch follows it. */
-  #needsMark: boolean;
+  #needsMark = false;
   #idleSince: number;
-  #timer: unknown;
-  #closing: boolean;
+  #timer: unknown = null;
+  #closing = false;
   /** Once this is set, nothing more is written or proven. */
-  #failure: Error | null;
+  #failure: Error | null = null;
   /** Called when no write is in progress. */
-  #whenIdle: (() => void) | null;
+  #whenIdle: (() => void) | null = null;
   /** The length of the batch that is being written. */
-  #inFlightBytes: number;
+  #inFlightBytes = 0;
   /** Created only once, because there are many batches. */
   readonly #batchDone: DiskCallback;
 
@@ -78,24 +78,9 @@ export class Wal {
       onFailed: (error) => this.#fail(error),
     });
     this.#markAfterMs = options.markAfterMs ?? MARK_AFTER_MS;
-    this.#turn = 0;
-    this.#inFlightTurn = 0;
-    this.#provenTurn = 0;
-    this.#waiting = [];
-    this.#waitingPromise = 0;
-    this.#urgent = false;
-    this.#records = [];
     this.#promised = parts.promised;
     this.#highest = parts.segments.index;
-    this.#busy = false;
-    this.#announcing = false;
-    this.#needsMark = false;
     this.#idleSince = options.clock.now();
-    this.#timer = null;
-    this.#closing = false;
-    this.#failure = null;
-    this.#whenIdle = null;
-    this.#inFlightBytes = 0;
     this.#batchDone = (error) => (error === null ? this.#done(this.#inFlightBytes) : this.#fail(error));
   }
 

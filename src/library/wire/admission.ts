@@ -34,12 +34,11 @@ interface AdmissionOptions {
 export class Admission {
   readonly #self: Sighting & { readonly clusterId: string };
   readonly #options: AdmissionOptions;
-  readonly #seen: Map<ReplicaId, Map<string, SeenRun>>;
+  readonly #seen = new Map<ReplicaId, Map<string, SeenRun>>();
 
   constructor(self: Sighting & { readonly clusterId: string }, options: AdmissionOptions) {
     this.#self = self;
     this.#options = options;
-    this.#seen = new Map();
   }
 
   /**

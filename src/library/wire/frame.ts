@@ -74,23 +74,19 @@ const GROWTH = 16;
 export class FrameParser {
   /** The largest payload accepted, in bytes. */
   limit: number;
-  fault: FrameFault | null;
+  fault: FrameFault | null = null;
   #chunk: Uint8Array;
-  #at: number;
+  #at = 0;
   /** The start of an incomplete frame. Its first `#gathered` bytes are filled. */
   #partial: Uint8Array;
-  #gathered: number;
+  #gathered = 0;
   /** The length of the frame in `#partial`, including its header. Until that is known, the length of the header. */
-  #wanted: number;
+  #wanted = 0;
 
   constructor(limit: number) {
     this.limit = limit;
-    this.fault = null;
     this.#chunk = new Uint8Array(0);
-    this.#at = 0;
     this.#partial = new Uint8Array(0);
-    this.#gathered = 0;
-    this.#wanted = 0;
   }
 
   /** Call this only after `next` has returned null. The chunk must not change while its payloads are in use. */

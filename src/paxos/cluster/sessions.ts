@@ -20,14 +20,9 @@ interface Session {
 }
 
 export class Sessions {
-  #table: Map<ReplicaId, Session>;
+  #table = new Map<ReplicaId, Session>();
   /** The origins in the table, in ascending order; null if they must be sorted again. */
-  #origins: readonly ReplicaId[] | null;
-
-  constructor() {
-    this.#table = new Map();
-    this.#origins = null;
-  }
+  #origins: readonly ReplicaId[] | null = null;
 
   /**
    * Records a chosen command. Returns true if it must be executed, and false if it was executed before or is too old.

@@ -14,7 +14,7 @@ export class Acceptor {
   /** The promise found at startup. Votes hidden by a damaged record cannot have a higher ballot than this (A3, A6). */
   readonly foundPromise: Ballot;
   /** Votes in slots above `chosenUpTo`. Below that the outcome is known, so they are dropped. */
-  votes: Map<Slot, Accepted>;
+  votes = new Map<Slot, Accepted>();
   /**
    * Slots whose records are unreadable, so we cannot say whether this replica voted there (A4). Disjoint, ascending.
    */
@@ -28,7 +28,6 @@ export class Acceptor {
   ) {
     this.promised = promised;
     this.foundPromise = foundPromise;
-    this.votes = new Map();
     for (const vote of accepted) this.votes.set(vote.slot, vote);
     this.faulty = [...faulty];
   }

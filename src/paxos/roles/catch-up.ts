@@ -10,22 +10,14 @@ const MOST_DOUBLINGS = 4;
 
 export class CatchUp {
   /** According to `source`, all slots up to this one are chosen. */
-  heardUpTo: Slot;
-  source: ReplicaId;
+  heardUpTo: Slot = 0;
+  source: ReplicaId = 0;
   /** Who was asked last; 0 if nobody was since we last made progress. */
-  askedLast: ReplicaId;
+  askedLast: ReplicaId = 0;
   /** When to ask, if this replica is still behind. Infinity: nothing is missing. */
-  askAt: number;
+  askAt = Number.POSITIVE_INFINITY;
   /** Requests sent since the last answer of any kind. A long answer may still be arriving, so each wait is longer. */
-  repeats: number;
-
-  constructor() {
-    this.heardUpTo = 0;
-    this.source = 0;
-    this.askedLast = 0;
-    this.askAt = Number.POSITIVE_INFINITY;
-    this.repeats = 0;
-  }
+  repeats = 0;
 
   /** `source` knows that all slots up to `upTo` are chosen. If some are still missing here at `askAt`, ask for them. */
   hear(source: ReplicaId, upTo: Slot, chosenUpTo: Slot, askAt: number): void {

@@ -57,22 +57,18 @@ function voiceAt(voices: readonly StateDigest[], slot: Slot): StateDigest | unde
 
 export class Digests {
   /** The latest digests of each replica, in ascending order of slots. */
-  voices: Map<ReplicaId, readonly StateDigest[]>;
+  voices = new Map<ReplicaId, readonly StateDigest[]>();
   /** The last result of `newest`, until another digest arrives. */
   newestVoices: { readonly voters: readonly ReplicaId[]; readonly all: readonly StateDigest[] } | null;
   /** This replica's state differs from the majority's. It answers no reads and does not lead. */
-  isFenced: boolean;
+  isFenced = false;
   /** Since when some digests have differed without a majority; Infinity if that is not so. */
-  dividedSince: number;
+  dividedSince = Number.POSITIVE_INFINITY;
   /** The slot for which we reported that no majority can be found; 0 if we have not. */
-  dividedAt: Slot;
+  dividedAt: Slot = 0;
 
   constructor() {
-    this.voices = new Map();
     this.newestVoices = null;
-    this.isFenced = false;
-    this.dividedSince = Number.POSITIVE_INFINITY;
-    this.dividedAt = 0;
   }
 
   /**

@@ -27,11 +27,11 @@ export class Election {
   readonly timeout: number;
   readonly chance: Chance;
   /** The leader last heard from, its ballot, and when it last said that it was connected to a quorum. */
-  leader: ReplicaId;
-  leaderBallot: Ballot;
-  heardAt: number;
+  leader: ReplicaId = 0;
+  leaderBallot: Ballot = 0;
+  heardAt = Number.NEGATIVE_INFINITY;
   /** The connection to the leader closed, and reconnecting failed (F31). */
-  isSuspected: boolean;
+  isSuspected = false;
   /** The highest ballot seen anywhere. This replica's next ballot will be higher (P1). */
   highestSeen: Ballot;
   /** When to start a canvass; Infinity while leading. */
@@ -40,45 +40,33 @@ export class Election {
    * Whether this replica has postponed its own canvass in favour of another candidate. Reset when it hears from a
    * leader, makes a promise or starts a canvass.
    */
-  hasYielded: boolean;
-  canvass: Canvass | null;
+  hasYielded = false;
+  canvass: Canvass | null = null;
   nextRound: number;
   /** The peers to which there is a connection. */
-  linked: Set<ReplicaId>;
+  linked = new Set<ReplicaId>();
   /**
    * The peers that this process has connected to, or failed to. While some are missing, `isFresh` is true, for T at
    * most.
    */
-  tried: Set<ReplicaId>;
+  tried = new Set<ReplicaId>();
   /** When a peer was last connected to for the first time. */
-  metAt: number;
+  metAt = Number.NEGATIVE_INFINITY;
   readonly startedAt: number;
   /** This replica is about to stop, and no longer runs for leader. */
-  isLeaving: boolean;
+  isLeaving = false;
   /** The peer through which to reach the leader when there is no direct connection (F28); 0: none. */
-  via: ReplicaId;
+  via: ReplicaId = 0;
   /** When a peer with a state last offered to be that way. */
-  offeredWayAt: number;
+  offeredWayAt = Number.NEGATIVE_INFINITY;
 
   constructor(self: ReplicaId, timeout: number, seed: number, now: number, promised: Ballot) {
     this.self = self;
     this.timeout = timeout;
     this.chance = new Chance(seed);
-    this.leader = 0;
-    this.leaderBallot = 0;
-    this.heardAt = Number.NEGATIVE_INFINITY;
-    this.isSuspected = false;
     this.highestSeen = promised;
-    this.hasYielded = false;
-    this.canvass = null;
     this.nextRound = Math.floor(this.chance.next() * 2 ** 31) + 1;
-    this.linked = new Set();
-    this.tried = new Set();
-    this.metAt = Number.NEGATIVE_INFINITY;
     this.startedAt = now;
-    this.isLeaving = false;
-    this.via = 0;
-    this.offeredWayAt = Number.NEGATIVE_INFINITY;
     this.candidacyAt = now + this.chance.between(timeout / 10, timeout / 2);
   }
 

@@ -34,38 +34,28 @@ interface Parcel {
 export class Flow {
   allowance: Allowance;
   /** In the order in which they were sent. */
-  parcels: Parcel[];
-  bytes: number;
+  parcels: Parcel[] = [];
+  bytes = 0;
   /** How long the parcel that arrived last took, in milliseconds. */
-  lately: number;
+  lately = 0;
   /** How many times in a row something was considered lost. Reset when a value that was sent only once arrives. */
-  losses: number;
+  losses = 0;
   /** The highest slot that was considered lost. */
-  lostUpTo: Slot;
+  lostUpTo: Slot = 0;
   /**
    * The oldest parcel, as of the moment when a heartbeat sent after it was first seen to have arrived; that moment; and
    * the round of that heartbeat.
    */
-  overtaken: Slot;
-  overtakenAt: number;
-  overtakenBy: number;
+  overtaken: Slot = 0;
+  overtakenAt = 0;
+  overtakenBy = 0;
   /** Some proposal was lost, or was not sent because there was no room. */
-  isBehind: boolean;
+  isBehind = false;
   /** How many of this turn's proposals there was room for. They are always the first ones. */
-  fresh: number;
+  fresh = 0;
 
   constructor(electionMs: number) {
     this.allowance = new Allowance(IN_FLIGHT_BYTES, electionMs * TARGET_DELAY);
-    this.parcels = [];
-    this.bytes = 0;
-    this.lately = 0;
-    this.losses = 0;
-    this.lostUpTo = 0;
-    this.overtaken = 0;
-    this.overtakenAt = 0;
-    this.overtakenBy = 0;
-    this.isBehind = false;
-    this.fresh = 0;
   }
 
   hasRoom(length: number): boolean {
@@ -176,13 +166,12 @@ export class Flows {
   /** To the leader's own disk. */
   own: Flow;
   /** To the disks of the other voters. */
-  others: Map<ReplicaId, Flow>;
+  others = new Map<ReplicaId, Flow>();
 
   constructor(others: readonly ReplicaId[], self: ReplicaId, electionMs: number) {
     this.self = self;
     this.electionMs = electionMs;
     this.own = new Flow(electionMs);
-    this.others = new Map();
     this.reached = others;
     for (const voter of others) this.others.set(voter, new Flow(electionMs));
   }

@@ -12,33 +12,25 @@ export class Forwarding {
   readonly self: ReplicaId;
   readonly incarnation: number;
   /** Commands not known to be chosen, by number, in the order in which they were proposed. */
-  pending: Map<number, Command>;
+  pending = new Map<number, Command>();
   /** Numbers of commands not yet sent to the current leader. Some may no longer be pending; they are skipped. */
-  unsent: number[];
+  unsent: number[] = [];
   /**
    * The ballot of the leader to which the other pending commands were sent, and the replica they went through; 0: none.
    */
-  handedTo: Ballot;
-  handedVia: ReplicaId;
+  handedTo: Ballot = 0;
+  handedVia: ReplicaId = 0;
   /** The oldest pending command when we last checked, and since when it has been the oldest; 0 if there was none. */
-  oldest: number;
-  oldestSince: number;
+  oldest = 0;
+  oldestSince = 0;
   /** How long the previous oldest command was the oldest. */
-  lately: number;
+  lately = 0;
   /** How often everything was sent again because this command was late. */
-  repeats: number;
+  repeats = 0;
 
   constructor(self: ReplicaId, incarnation: number) {
     this.self = self;
     this.incarnation = incarnation;
-    this.pending = new Map();
-    this.unsent = [];
-    this.handedTo = 0;
-    this.handedVia = 0;
-    this.oldest = 0;
-    this.oldestSince = 0;
-    this.lately = 0;
-    this.repeats = 0;
   }
 
   add(number: number, settled: number, payload: Uint8Array): void {

@@ -10,43 +10,34 @@ export class Heartbeats {
   /**
    * The latest round. It is never reset while the process runs, not even at a new ballot, so each number is used once.
    */
-  round: number;
+  round = 0;
   /**
    * When the latest rounds for every replica were sent, oldest first. Rounds for a quorum only, of which there can be
    * thousands in a second, count as sent with the one before them.
    */
   sent: { readonly round: number; readonly at: number }[];
   /** The latest round that each replica has acknowledged at the current ballot. */
-  acked: Map<ReplicaId, number>;
+  acked = new Map<ReplicaId, number>();
   /**
    * For each replica, when the latest heartbeat it acknowledged was sent, or when a long message last made progress.
    */
-  ackedSentAt: Map<ReplicaId, number>;
+  ackedSentAt = new Map<ReplicaId, number>();
   /**
    * The replicas whose last acknowledgement asked for a new ballot (A8), with the round in which they started to ask.
    */
-  asking: Map<ReplicaId, number>;
+  asking = new Map<ReplicaId, number>();
   /** The replicas whose last acknowledgement said that their disk is full. */
-  full: Set<ReplicaId>;
+  full = new Set<ReplicaId>();
   /** What each replica has synced, according to its acknowledgements at the current ballot. */
-  synced: Map<ReplicaId, Slot>;
+  synced = new Map<ReplicaId, Slot>();
   /** The replicas that have acknowledged the latest round, in the order of their answers. */
-  answered: ReplicaId[];
+  answered: ReplicaId[] = [];
   /** Until then, a round for reads need not go to every replica. */
-  quorumOnlyUntil: number;
-  nextAt: number;
+  quorumOnlyUntil = 0;
+  nextAt = 0;
 
   constructor() {
-    this.round = 0;
     this.sent = [];
-    this.acked = new Map();
-    this.ackedSentAt = new Map();
-    this.asking = new Map();
-    this.full = new Set();
-    this.synced = new Map();
-    this.answered = [];
-    this.quorumOnlyUntil = 0;
-    this.nextAt = 0;
   }
 
   /** This replica starts to lead at a new ballot. The replicas that promised it count as heard from just now. */

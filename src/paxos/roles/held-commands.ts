@@ -10,11 +10,7 @@ interface Life {
 
 export class HeldCommands {
   /** For each replica, the commands of its latest incarnation. */
-  #lives: Map<ReplicaId, Life>;
-
-  constructor() {
-    this.#lives = new Map();
-  }
+  #lives = new Map<ReplicaId, Life>();
 
   /** Returns false if the command is already here. */
   add({ origin, incarnation, number }: Command): boolean {

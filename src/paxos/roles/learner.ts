@@ -13,21 +13,18 @@ export class Learner {
   /** The log no longer has the values of slots up to this one, so other replicas cannot get them here. */
   compactedUpTo: Slot;
   /** Values known to be chosen above the first gap. */
-  above: Map<Slot, Value>;
+  above = new Map<Slot, Value>();
   /** The chosen values from `recentFrom` to `chosenUpTo`. */
-  recent: Map<Slot, Value>;
+  recent = new Map<Slot, Value>();
   recentFrom: Slot;
-  recentBytes: number;
+  recentBytes = 0;
 
   constructor(chosenUpTo: Slot, compactedUpTo: Slot, above: readonly ChosenEntry[]) {
     assert(compactedUpTo <= chosenUpTo, "compactedUpTo <= chosenUpTo");
     this.chosenUpTo = chosenUpTo;
     this.compactedUpTo = compactedUpTo;
-    this.above = new Map();
     for (const entry of above) if (entry.slot > chosenUpTo) this.above.set(entry.slot, entry.value);
-    this.recent = new Map();
     this.recentFrom = chosenUpTo + 1;
-    this.recentBytes = 0;
   }
 
   isChosen(slot: Slot): boolean {

@@ -18,19 +18,15 @@ interface Report {
 
 export class PhaseOne {
   readonly ballot: Ballot;
-  reports: Report[];
+  reports: Report[] = [];
   /** The highest slot for which any promise reports a vote or damage, not counting damage without an end; 0 if none. */
-  highestReported: Slot;
+  highestReported: Slot = 0;
   /** The highest `chosenUpTo` in any promise, and the replica that reported it. All slots up to it are chosen. */
-  chosenUpTo: Slot;
-  chosenBy: ReplicaId;
+  chosenUpTo: Slot = 0;
+  chosenBy: ReplicaId = 0;
 
   constructor(ballot: Ballot) {
     this.ballot = ballot;
-    this.reports = [];
-    this.highestReported = 0;
-    this.chosenUpTo = 0;
-    this.chosenBy = 0;
   }
 
   /** The last slot to recover. No promise reports anything above it, neither votes nor chosen values. */

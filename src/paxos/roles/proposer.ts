@@ -43,59 +43,41 @@ interface Waiting {
 export type ProposerPhase = "idle" | "preparing" | "leading";
 
 export class Proposer {
-  phase: ProposerPhase;
+  phase: ProposerPhase = "idle";
   /** The ballot that is being prepared or led. Once given up, a ballot is never led again (P6). */
-  ballot: Ballot;
+  ballot: Ballot = 0;
   phaseOne: PhaseOne;
   /** When this ballot started, and when its `prepare` was last sent. */
-  startedAt: number;
-  preparedAt: number;
+  startedAt = 0;
+  preparedAt = 0;
   /** The candidate's own promise counts once this turn is synced (P1). */
-  promiseTurn: number;
+  promiseTurn = 0;
   /** The ballot whose leader handed over to this one, and gave up a lease (R5); 0 if none did. */
-  released: Ballot;
-  firstSlot: Slot;
-  nextSlot: Slot;
+  released: Ballot = 0;
+  firstSlot: Slot = 1;
+  nextSlot: Slot = 1;
   /** The value of `emptyAbove` in the heartbeats of this ballot, and the first slot of the membership it is for. */
   emptyAbove: Slot;
-  emptyFor: Slot;
+  emptyFor: Slot = 0;
   /** The first slot of the newest membership for whose slots there are enough promises; 0 if none was checked. */
-  coveredFrom: Slot;
+  coveredFrom: Slot = 0;
   /** The same for the newest membership whose voters were asked for promises. */
-  askedFrom: Slot;
+  askedFrom: Slot = 0;
   /** A change of the membership that waits for a slot. */
-  change: Value | null;
+  change: Value | null = null;
   /** A roster that waits for a slot. */
-  roster: Value | null;
-  inFlight: Map<Slot, Proposal>;
-  inFlightBytes: number;
-  waiting: Waiting[];
-  waitingFrom: number;
-  waitingBytes: number;
+  roster: Value | null = null;
+  inFlight = new Map<Slot, Proposal>();
+  inFlightBytes = 0;
+  waiting: Waiting[] = [];
+  waitingFrom = 0;
+  waitingBytes = 0;
   /** Commands of other replicas that are waiting or in flight. */
   held: HeldCommands;
 
   constructor() {
-    this.phase = "idle";
-    this.ballot = 0;
     this.phaseOne = new PhaseOne(0);
-    this.startedAt = 0;
-    this.preparedAt = 0;
-    this.promiseTurn = 0;
-    this.released = 0;
-    this.firstSlot = 1;
-    this.nextSlot = 1;
     this.emptyAbove = LAST_SLOT;
-    this.emptyFor = 0;
-    this.coveredFrom = 0;
-    this.askedFrom = 0;
-    this.change = null;
-    this.roster = null;
-    this.inFlight = new Map();
-    this.inFlightBytes = 0;
-    this.waiting = [];
-    this.waitingFrom = 0;
-    this.waitingBytes = 0;
     this.held = new HeldCommands();
   }
 

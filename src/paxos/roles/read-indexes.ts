@@ -51,29 +51,22 @@ export class ReadIndexes {
   /** The next id. It includes the incarnation, so ids stay unique across restarts. */
   nextId: number;
   /** Reads of this replica's clients that have not been requested yet. */
-  fresh: number[];
+  fresh: number[] = [];
   /** The ballot of the leader that was last asked, and the replica the request went through; 0 if none. */
-  askedOf: Ballot;
-  askedVia: ReplicaId;
+  askedOf: Ballot = 0;
+  askedVia: ReplicaId = 0;
   /** Reads of this replica's clients that have not been answered yet. */
-  open: Set<number>;
+  open = new Set<number>();
   /** Requests with at least one unanswered read, oldest first. */
-  attempts: Attempt[];
+  attempts: Attempt[] = [];
   /** At the leader: requests waiting for the next heartbeat round. */
-  waiting: ReadRequest[];
+  waiting: ReadRequest[] = [];
   /** At the leader: rounds in progress, oldest first. */
-  rounds: ReadRound[];
+  rounds: ReadRound[] = [];
 
   constructor(incarnation: number) {
     assert(incarnation < 2 ** 20, "an incarnation fits 20 bits");
     this.nextId = incarnation * 2 ** 32 + 1;
-    this.fresh = [];
-    this.askedOf = 0;
-    this.askedVia = 0;
-    this.open = new Set();
-    this.attempts = [];
-    this.waiting = [];
-    this.rounds = [];
   }
 
   add(read: number): void {

@@ -80,55 +80,55 @@ export class PaxosState {
   readonly catchUp: CatchUp;
   readonly forwarding: Forwarding;
   readonly digests: Digests;
-  told: Told[];
+  told: Told[] = [];
   /** The latest watermark that this leader has sent to all others, and when to send a newer one (L2). */
-  announcedUpTo: Slot;
-  announceAt: number;
+  announcedUpTo: Slot = 0;
+  announceAt = Number.POSITIVE_INFINITY;
   /** The latest `chosenUpTo` written to the log. */
   recordedUpTo: Slot;
   /** The value of `chosenUpTo` for each turn that is not synced yet, if it has grown. */
   unsyncedChosen: { readonly turn: number; readonly upTo: Slot }[];
   /** This candidate waits until then for missing chosen values before it prepares (E4); 0 if it is not waiting. */
-  catchUpUntil: number;
+  catchUpUntil = 0;
   /** This replica was offered a snapshot that it needs, and does not lead until then; 0 if there was no offer. */
-  offeredUntil: number;
+  offeredUntil = 0;
   /**
    * The value of `chosenUpTo` when this leader last took a new ballot because a proposal was late (P7); -1 if it has
    * not.
    */
-  preparedAnewAt: Slot;
+  preparedAnewAt: Slot = -1;
   /** The slot for which we last reported that this replica's own disk is slow; 0 if none. */
-  slowAt: Slot;
+  slowAt: Slot = 0;
   /** The earliest time to take a new ballot for replicas that ask for one (A8). */
   renewAt: number;
   /** Whether this replica's disk is full; and until when it leads even so, because a handover has just failed. */
-  isFull: boolean;
+  isFull = false;
   leadFullUntil: number;
   /**
    * Whether too few replicas for a quorum have free disk space, according to the leader; and what was last reported.
    */
-  isQuorumFull: boolean;
-  noticedFull: boolean;
+  isQuorumFull = false;
+  noticedFull = false;
   /** The damaged slots that block the recovery, as last reported. */
   noticedLost: LostSlots;
   /** Caches the result of `others`, with the voters it was computed from. */
-  othersOf: readonly ReplicaId[] | null;
-  othersNext: readonly ReplicaId[] | null;
-  otherVoters: readonly ReplicaId[];
+  othersOf: readonly ReplicaId[] | null = null;
+  othersNext: readonly ReplicaId[] | null = null;
+  otherVoters: readonly ReplicaId[] = [];
   /** Everything up to this slot is known to be chosen, and on disk. */
   durableUpTo: Slot;
   /**
    * If damage may hide votes in unused slots: they are in slots up to this one plus alpha (A8). Infinity: not known
    * yet.
    */
-  hiddenUpTo: Slot;
+  hiddenUpTo: Slot = Number.POSITIVE_INFINITY;
   /** The first slot of the newest membership that this leader has reported as settled. */
-  settledFrom: Slot;
+  settledFrom: Slot = 0;
   /** At the leader: whether a witness gets values, because too few other voters answer (W2). */
-  asksWitness: boolean;
+  asksWitness = false;
   /** The leader and ballot that were last reported. */
-  noticedLeader: ReplicaId;
-  noticedBallot: number;
+  noticedLeader: ReplicaId = 0;
+  noticedBallot = 0;
 
   constructor(options: CoreOptions) {
     const { recovered } = options;
@@ -155,30 +155,12 @@ export class PaxosState {
     this.catchUp = new CatchUp();
     this.forwarding = new Forwarding(options.self, options.incarnation);
     this.digests = new Digests();
-    this.told = [];
-    this.announcedUpTo = 0;
-    this.announceAt = Number.POSITIVE_INFINITY;
     this.recordedUpTo = recovered.chosenUpTo;
     this.unsyncedChosen = [];
-    this.catchUpUntil = 0;
-    this.offeredUntil = 0;
-    this.preparedAnewAt = -1;
-    this.slowAt = 0;
     this.renewAt = options.now;
-    this.isFull = false;
     this.leadFullUntil = options.now;
-    this.isQuorumFull = false;
-    this.noticedFull = false;
     this.noticedLost = NONE_LOST;
-    this.othersOf = null;
-    this.othersNext = null;
-    this.otherVoters = [];
     this.durableUpTo = recovered.chosenUpTo;
-    this.hiddenUpTo = Number.POSITIVE_INFINITY;
-    this.settledFrom = 0;
-    this.asksWitness = false;
-    this.noticedLeader = 0;
-    this.noticedBallot = 0;
     if (this.acceptor.isFreeFaulty) this.reads.add(OWN_READ);
   }
 

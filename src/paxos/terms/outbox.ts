@@ -103,31 +103,22 @@ export class Outbox {
   /** Counts the turns since the start, from 1. A proof for one turn also covers all earlier ones. */
   turn: number;
   /** The promise to make durable in this turn; 0 if it has not changed. */
-  promise: Ballot;
+  promise: Ballot = 0;
   /** To be saved with the promise: the longest lease that this replica grants (R4); null if it has not changed. */
-  leaseMs: number | null;
+  leaseMs: number | null = null;
   /** In the order in which they must appear in the log. */
-  readonly records: LogRecord[];
-  readonly sendNow: Envelope<ImmediateMessage>[];
+  readonly records: LogRecord[] = [];
+  readonly sendNow: Envelope<ImmediateMessage>[] = [];
   /** Chosen values to execute, in slot order and without gaps. */
-  readonly chosen: ChosenEntry[];
-  readonly notices: Notice[];
-  readonly #afterSync: Envelope<DurableMessage>[];
+  readonly chosen: ChosenEntry[] = [];
+  readonly notices: Notice[] = [];
+  readonly #afterSync: Envelope<DurableMessage>[] = [];
   /** Called just before the after-sync messages are released, if set. */
-  onRelease: ((proof: Synced) => void) | null;
-  #isHastened: boolean;
+  onRelease: ((proof: Synced) => void) | null = null;
+  #isHastened = false;
 
   constructor(turn: number) {
-    this.#isHastened = false;
     this.turn = turn;
-    this.promise = 0;
-    this.leaseMs = null;
-    this.records = [];
-    this.sendNow = [];
-    this.chosen = [];
-    this.notices = [];
-    this.#afterSync = [];
-    this.onRelease = null;
   }
 
   /**

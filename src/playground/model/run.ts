@@ -28,12 +28,11 @@ export class Run {
   readonly setup: Setup;
   readonly #world: World;
   readonly #steps: Step[];
-  readonly #moves: TimedMove[];
+  readonly #moves: TimedMove[] = [];
 
   constructor(setup: Setup) {
     this.setup = setup;
     this.#world = new World(setup);
-    this.#moves = [];
     const output = this.#world.takeOutput();
     this.#steps = [
       { cause: { kind: "start" }, ...output, view: this.#world.view(), delay: 0, isQuiet: false },

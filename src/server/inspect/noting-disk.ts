@@ -8,11 +8,10 @@ import type { Inspection } from "./inspection.js";
 export class NotingDisk implements Disk {
   readonly #disk: Disk;
   /** Positions of the bad sectors, by file. */
-  readonly #bad: Map<string, Set<number>>;
+  readonly #bad = new Map<string, Set<number>>();
 
   constructor(disk: Disk) {
     this.#disk = disk;
-    this.#bad = new Map();
   }
 
   list = () => this.#disk.list();

@@ -22,9 +22,9 @@ export class Environment {
   #directory: string;
   #growth: Growth;
   /** A write has failed, after which lmdb never confirms a flush or a close. */
-  #hasFailed: boolean;
+  #hasFailed = false;
   /** The last write failed for lack of space. lmdb confirms flushes again after the next successful write. */
-  #hadNoRoom: boolean;
+  #hadNoRoom = false;
 
   private constructor(directory: string, values: ValueCopies, room: RoomSource, mapBytes: number) {
     this.db = openDatabase(directory, values, mapBytes);
@@ -32,8 +32,6 @@ export class Environment {
     this.#room = room;
     this.#directory = directory;
     this.#growth = new Growth(directory, room, () => this.extent());
-    this.#hasFailed = false;
-    this.#hadNoRoom = false;
   }
 
   /** Opens or creates the file in `directory`, with a map for at least `bytes`. */

@@ -44,19 +44,16 @@ export class Growth {
   readonly #source: RoomSource;
   readonly #extent: () => Extent;
   /** What the writes in flight may add to the file. */
-  #claimed: number;
+  #claimed = 0;
   /** There was room for a file of this length. */
-  #roomUpTo: number;
+  #roomUpTo = 0;
   /** The file has blocks up to here. Less than `#roomUpTo` if they cannot be allocated. */
-  #allocatedUpTo: number;
+  #allocatedUpTo = 0;
 
   constructor(directory: string, source: RoomSource, extent: () => Extent) {
     this.#directory = directory;
     this.#source = source;
     this.#extent = extent;
-    this.#claimed = 0;
-    this.#roomUpTo = 0;
-    this.#allocatedUpTo = 0;
   }
 
   /**

@@ -51,13 +51,13 @@ export class LmdbRecordStore implements RecordStore {
   readonly #clearing: Change;
   readonly #pace = new BackgroundPace();
   /** A replacement's records are in another area, which becomes this one with a commit. */
-  #area: number;
+  #area = 0;
   /** Areas that were replaced, until a later commit has removed them. */
-  #leftAreas: number[];
+  #leftAreas: number[] = [];
   /** Records of this area that a commit should have removed, but had no space to. */
-  #needless: readonly RevisionKey[];
+  #needless: readonly RevisionKey[] = [];
   /** A commit has failed, and may have left packs that overlap those of the next one. */
-  #hasLeftovers: boolean;
+  #hasLeftovers = false;
 
   private constructor(file: StoreFile, values: ValueCopies, watch: StoreWatch) {
     this.#file = file;
@@ -65,10 +65,6 @@ export class LmdbRecordStore implements RecordStore {
     this.#values = values;
     this.#watch = watch;
     this.#entries = new RecordEntries(file, values, () => this.yieldToLoop());
-    this.#needless = [];
-    this.#hasLeftovers = false;
-    this.#area = 0;
-    this.#leftAreas = [];
   }
 
   /**

@@ -38,14 +38,14 @@ export class StoreMark {
   readonly unreadable: readonly string[];
   readonly #scrubPath: string;
   /** Open as long as the store. Followed by its content, the content that it should have, and the write in progress. */
-  #scrubFile: FileHandle | null;
+  #scrubFile: FileHandle | null = null;
   #scrubSays: string;
   #scrubWanted: string;
-  #saying: Promise<void> | null;
-  #isCondemned: boolean;
-  #timer: NodeJS.Timeout | null;
+  #saying: Promise<void> | null = null;
+  #isCondemned = false;
+  #timer: NodeJS.Timeout | null = null;
   /** Writes run one at a time, in the order of the calls. */
-  #written: Promise<void>;
+  #written: Promise<void> = Promise.resolve();
 
   private constructor(directory: string, mark: Text, scrub: Text) {
     this.#path = join(directory, MARK_NAME);
@@ -54,13 +54,8 @@ export class StoreMark {
     this.diedInScrub = scrub === UNREADABLE || scrub === IN_PROGRESS;
     const isUnread = (text: Text) => text === UNREADABLE;
     this.unreadable = [...(isUnread(mark) ? [MARK_NAME] : []), ...(isUnread(scrub) ? [SCRUB_NAME] : [])];
-    this.#scrubFile = null;
     this.#scrubSays = IDLE;
     this.#scrubWanted = IDLE;
-    this.#saying = null;
-    this.#isCondemned = false;
-    this.#timer = null;
-    this.#written = Promise.resolve();
   }
 
   /** Reads the mark of the store in `directory`. Neither has to exist. */

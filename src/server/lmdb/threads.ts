@@ -11,13 +11,11 @@ export interface NativeEnvironment {
 }
 
 export class WriteThreads {
-  #running: number;
-  #waiting: (() => void)[];
+  #running = 0;
+  #waiting: (() => void)[] = [];
 
   /** Starts counting the threads of `environment`. */
   constructor(environment: NativeEnvironment) {
-    this.#running = 0;
-    this.#waiting = [];
     const start = environment.startWriting.bind(environment);
     const counted: NativeEnvironment["startWriting"] = (instructions, told) => {
       const started = start(instructions, (status) => {

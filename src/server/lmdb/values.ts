@@ -8,11 +8,10 @@ export class ValueCopies {
   /** lmdb may pass its own buffer, because it is copied. */
   readonly needsStableBuffer = false;
   readonly #blocks: ByteBlocks;
-  #isLending: boolean;
+  #isLending = false;
 
   constructor() {
     this.#blocks = new ByteBlocks();
-    this.#isLending = false;
     // lmdb calls this as a function.
     this.decode = this.decode.bind(this);
   }

@@ -4,11 +4,7 @@ import { ignoreAbandonedWrites, reasonOf } from "./errors.js";
 
 export class LmdbWrites {
   /** lmdb returns the same promise for all writes of a transaction. */
-  readonly #answers: Promise<unknown>[];
-
-  constructor() {
-    this.#answers = [];
-  }
+  readonly #answers: Promise<unknown>[] = [];
 
   get isEmpty(): boolean {
     return this.#answers.length === 0;

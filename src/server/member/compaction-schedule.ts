@@ -29,17 +29,15 @@ export function scheduleOf(rule: CompactionRule): CompactionSchedule {
 class Periodic implements CompactionSchedule {
   readonly intervalMs: number;
   /** The revisions at the last ticks. The first one is from a period ago. */
-  readonly #revisions: number[];
+  readonly #revisions: number[] = [];
   readonly #mostRevisions: number;
   #ticksLeft: number;
-  #last: number;
+  #last = 0;
 
   constructor(periodMs: number) {
     this.intervalMs = Math.min(periodMs, HOUR_MS) / TICKS;
-    this.#revisions = [];
     this.#mostRevisions = Math.floor(periodMs / this.intervalMs) + 1;
     this.#ticksLeft = Math.ceil(periodMs / this.intervalMs) + 1;
-    this.#last = 0;
   }
 
   due(revision: number, isLeader: boolean): number | null {
@@ -59,13 +57,11 @@ class Periodic implements CompactionSchedule {
 class ByRevision implements CompactionSchedule {
   readonly intervalMs = REVISION_INTERVAL_MS;
   readonly #kept: number;
-  #hasBegun: boolean;
-  #last: number;
+  #hasBegun = false;
+  #last = 0;
 
   constructor(kept: number) {
     this.#kept = kept;
-    this.#hasBegun = false;
-    this.#last = 0;
   }
 
   due(revision: number, isLeader: boolean): number | null {

@@ -11,11 +11,10 @@ const SYNC_MS = [0.1, 0.3] as const;
 export class VirtualDisk {
   readonly #memory: MemoryDisk;
   readonly #random: Random;
-  #life: ProcessLife | null;
+  #life: ProcessLife | null = null;
 
   constructor(queue: EventQueue, random: Random) {
     this.#random = random;
-    this.#life = null;
     this.#memory = new MemoryDisk({
       schedule: (operation, _bytes, task) => {
         const stirring = () => {

@@ -23,33 +23,26 @@ export interface Task {
 
 export class EventQueue {
   /** True time, in milliseconds. */
-  now: number;
+  now = 0;
   /** How many tasks have run. */
-  events: number;
+  events = 0;
   /** Set when a promise may have settled: microtasks must run before the next step. */
-  isStirred: boolean;
+  isStirred = false;
   /**
    * A binary heap, with the times of its tasks in an array beside it: reading a time from the task would cost another
    * memory access.
    */
-  readonly #heap: Task[];
+  readonly #heap: Task[] = [];
   #times: Float64Array;
-  #order: number;
+  #order = 0;
   /**
    * Tasks to run before time moves on, in order. Only the first `#deferredCount` entries count; the array is reused.
    */
-  readonly #deferred: Task[];
-  #deferredCount: number;
+  readonly #deferred: Task[] = [];
+  #deferredCount = 0;
 
   constructor() {
-    this.now = 0;
-    this.events = 0;
-    this.isStirred = false;
-    this.#heap = [];
     this.#times = new Float64Array(256);
-    this.#order = 0;
-    this.#deferred = [];
-    this.#deferredCount = 0;
   }
 
   get size(): number {

@@ -105,24 +105,24 @@ export class SimNetwork {
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #watch: NetworkWatch;
-  readonly #ids: ReplicaId[];
-  readonly #stations: Map<ReplicaId, Station>;
+  readonly #ids: ReplicaId[] = [];
+  readonly #stations = new Map<ReplicaId, Station>();
   /** Indexed by `pairOf`; null: no link. */
-  readonly #links: (Link | null)[];
+  readonly #links: (Link | null)[] = [];
   /** Indexed by `wireOf`. */
-  readonly #wires: Wire[];
+  readonly #wires: Wire[] = [];
   /** When the last message leaves the wire, indexed by `wireOf`. */
   readonly #freeAt: Float64Array;
   /** How many bytes per millisecond all processes can handle together, if they share one processor. */
-  processorBytesPerMs: number;
-  #processorFreeAt: number;
+  processorBytesPerMs = Number.POSITIVE_INFINITY;
+  #processorFreeAt = 0;
   /** Ring buffers of the last messages sent: the wire (as in `wireOf`) and the message. */
   readonly #pastWires: Int32Array;
-  readonly #past: PeerMessage[];
+  readonly #past: PeerMessage[] = [];
   /** Whether messages may be replayed. Keeping them for that costs more than everything else that a message costs. */
   readonly #keepsPast: boolean;
-  readonly #texts: Map<string, Map<string, string>>;
-  #sent: number;
+  readonly #texts = new Map<string, Map<string, string>>();
+  #sent = 0;
   /** One function shared by all messages, because there are many. */
   readonly #arrive: (task: Task) => void;
 
@@ -135,20 +135,11 @@ export class SimNetwork {
   ) {
     this.#queue = queue;
     this.#random = random;
-    this.#ids = [];
     this.#watch = watch;
-    this.#stations = new Map();
-    this.#links = [];
-    this.#wires = [];
     this.#freeAt = new Float64Array(MOST_IDS * MOST_IDS);
     for (const id of ids) this.add(id);
-    this.processorBytesPerMs = Number.POSITIVE_INFINITY;
-    this.#processorFreeAt = 0;
     this.#pastWires = new Int32Array(REPLAYED);
-    this.#past = [];
     this.#keepsPast = keepsPast;
-    this.#texts = new Map();
-    this.#sent = 0;
     this.#arrive = (task) => this.#arrived(task as Delivery);
   }
 

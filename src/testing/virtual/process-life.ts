@@ -24,16 +24,16 @@ export class ProcessLife implements Clock, TaskOwner {
   /** The highest reading so far: the clock never goes back. */
   #shown: number;
   /** Tasks that became due during a pause. */
-  #backlog: Task[];
+  #backlog: Task[] = [];
   #asleepSince: number | null = null;
   /** By how much the time of day has moved while the monotonic clock did not. */
   wallAhead = 0;
-  isAlive: boolean;
-  isPaused: boolean;
+  isAlive = true;
+  isPaused = false;
   /** Promises of this process that somebody awaits. While there are any, microtasks run after each of its tasks. */
-  awaited: number;
+  awaited = 0;
   /** Answers that clients await. While there are any, microtasks run after every event that may have produced one. */
-  asked: number;
+  asked = 0;
 
   /**
    * `random`: null if `soon` never lets time pass. `rate`: local milliseconds per millisecond of true time. `reading`:
@@ -46,11 +46,6 @@ export class ProcessLife implements Clock, TaskOwner {
     this.#bornAt = queue.now;
     this.#bornReading = reading;
     this.#shown = reading;
-    this.#backlog = [];
-    this.isAlive = true;
-    this.isPaused = false;
-    this.awaited = 0;
-    this.asked = 0;
   }
 
   now(): number {

@@ -34,14 +34,13 @@ export class GrpcClient {
   readonly #connection: Http2Connection<null>;
   readonly #options: GrpcClientOptions;
   /** Encoded header blocks of calls without metadata, by path. */
-  readonly #blocks: Map<string, Uint8Array>;
+  readonly #blocks = new Map<string, Uint8Array>();
   /** The last text of each metadata key, and its encoding: a token is the same for many calls. */
   readonly #lastFields = new Map<string, { readonly value: string; readonly bytes: Uint8Array }>();
 
   constructor(connection: Http2Connection<null>, options: GrpcClientOptions) {
     this.#connection = connection;
     this.#options = options;
-    this.#blocks = new Map();
   }
 
   /** Sends one message and returns the single message of the answer. Rejects with `GrpcError`. */

@@ -23,7 +23,7 @@ export class Deadlines {
   readonly #onFirst: () => void;
   /** The last slot that was checked, counted from time 0. */
   #at: number;
-  size: number;
+  size = 0;
 
   /**
    * `onFirst` is called when an entry is added while there are no others. From then on `advance` must be called
@@ -33,7 +33,6 @@ export class Deadlines {
     this.#onFirst = onFirst;
     this.#slots = Array.from({ length: SLOTS }, () => new Slot());
     this.#at = Math.floor(now / SLOT_MS);
-    this.size = 0;
   }
 
   /** Calls `expire` at `dueAt` or up to two slots later. */

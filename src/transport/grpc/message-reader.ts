@@ -21,14 +21,12 @@ export function messageLength(bytes: Uint8Array, at: number): number {
 export class MessageReader {
   readonly #rules: MessageRules;
   #buffer: Uint8Array;
-  #from: number;
-  #to: number;
+  #from = 0;
+  #to = 0;
 
   constructor(rules: MessageRules) {
     this.#rules = rules;
     this.#buffer = NO_BYTES;
-    this.#from = 0;
-    this.#to = 0;
   }
 
   /** Number of bytes that have not been read as messages yet. */

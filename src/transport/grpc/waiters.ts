@@ -1,11 +1,7 @@
 // Callers that wait for something to happen on a call: for a message, or until more can be sent.
 
 export class Waiters {
-  #resolves: (() => void)[];
-
-  constructor() {
-    this.#resolves = [];
-  }
+  #resolves: (() => void)[] = [];
 
   wait(): Promise<void> {
     return new Promise((resolve) => {

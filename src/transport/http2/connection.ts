@@ -51,20 +51,20 @@ export class Http2Connection<Meaning> {
   readonly #streams: Streams<Meaning>;
   /** Number of bytes of the preface that have arrived. */
   #greeted: number;
-  #hasSettings: boolean;
+  #hasSettings = false;
   readonly #partialBlock: PartialBlock;
   /** How many streams the other end allows this one to open. */
   #maxOwnStreams: number;
   /** Since when a frame or header block has been incomplete; -1 if none is. */
-  #insideSince: number;
+  #insideSince = -1;
   /** Since when there has been no open stream. */
   #idleSince: number;
   #now: number;
   #tickedAt: number;
   /** One end has announced with GOAWAY that it is closing, so there will be no new streams. */
-  isClosing: boolean;
+  isClosing = false;
   /** Why the connection has ended. What `output` still returns must be sent, but nothing else. */
-  fault: ConnectionFault | null;
+  fault: ConnectionFault | null = null;
 
   /** `now` is in milliseconds, from a clock that never goes back. */
   constructor(options: ConnectionOptions<Meaning>, now: number) {
@@ -90,15 +90,11 @@ export class Http2Connection<Meaning> {
       now,
     );
     this.#greeted = this.#isServer ? 0 : PREFACE_BYTES.length;
-    this.#hasSettings = false;
     this.#partialBlock = new PartialBlock(limits.maxHeaderBlockBytes);
     this.#maxOwnStreams = MAX_WINDOW;
-    this.#insideSince = -1;
     this.#idleSince = now;
     this.#now = now;
     this.#tickedAt = now;
-    this.isClosing = false;
-    this.fault = null;
     this.#greet();
   }
 

@@ -6,29 +6,22 @@ const NO_BYTES = new Uint8Array(0);
 
 export class FrameReader {
   #chunk: Uint8Array;
-  #at: number;
+  #at = 0;
   /** The beginning of an incomplete frame. Once the frame's header is here, the array is as long as the whole frame. */
   #partial: Uint8Array;
-  #have: number;
+  #have = 0;
   /** The frame that `next` found. Its payload is `bytes` from `from` to `to`. */
-  kind: number;
-  flags: number;
-  id: number;
+  kind = 0;
+  flags = 0;
+  id = 0;
   bytes: Uint8Array;
-  from: number;
-  to: number;
+  from = 0;
+  to = 0;
 
   constructor() {
     this.#chunk = NO_BYTES;
-    this.#at = 0;
     this.#partial = NO_BYTES;
-    this.#have = 0;
-    this.kind = 0;
-    this.flags = 0;
-    this.id = 0;
     this.bytes = NO_BYTES;
-    this.from = 0;
-    this.to = 0;
   }
 
   /** A frame has begun but is not complete. */

@@ -16,18 +16,14 @@ const SHORT = 32;
 export class FrameWriter {
   #slab: Uint8Array;
   /** Where the bytes that have not been taken yet begin and end. */
-  #from: number;
-  #to: number;
-  #lastTaken: number;
+  #from = 0;
+  #to = 0;
+  #lastTaken = 0;
   /** The other end has made the header table smaller, so the next header block must say that it uses no table. */
-  mustResetTable: boolean;
+  mustResetTable = false;
 
   constructor() {
     this.#slab = NO_BYTES;
-    this.#from = 0;
-    this.#to = 0;
-    this.#lastTaken = 0;
-    this.mustResetTable = false;
   }
 
   /** Number of bytes that wait to be taken. */

@@ -22,33 +22,26 @@ export class HeaderDecoder {
   readonly #maxListBytes: number;
   readonly #names: string[];
   readonly #values: string[];
-  #newest: number;
-  #count: number;
-  #size: number;
+  #newest = 0;
+  #count = 0;
+  #size = 0;
   #maxSize: number;
   /** The decoder's position in the block. */
-  #at: number;
+  #at = 0;
   /** Usually a token, which clients that do not use the table send with every call. */
   #lastLong = "";
   /** Name, value, name, value, ... of the last decoded block. The array is reused for the next one. */
-  readonly fields: string[];
+  readonly fields: string[] = [];
   /** The list was larger than allowed, so `fields` is incomplete. */
-  isTooLarge: boolean;
+  isTooLarge = false;
   /** Number of changes to the table. While it stays the same, equal blocks mean equal fields. */
-  changes: number;
+  changes = 0;
 
   constructor(maxListBytes: number) {
     this.#maxListBytes = maxListBytes;
     this.#names = new Array<string>(RING).fill("");
     this.#values = new Array<string>(RING).fill("");
-    this.#newest = 0;
-    this.#count = 0;
-    this.#size = 0;
     this.#maxSize = TABLE_BYTES;
-    this.#at = 0;
-    this.fields = [];
-    this.isTooLarge = false;
-    this.changes = 0;
   }
 
   /** Throws `ConnectionFault`. After a block that cannot be decoded, no other block can be decoded either. */

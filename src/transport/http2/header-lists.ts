@@ -12,28 +12,24 @@ export class HeaderList<Meaning> {
   /** Name, value, name, value, ... without the varying field. */
   readonly fields: readonly string[];
   /** What the layer above has derived from the fields. It is kept with them. */
-  meaning: Meaning | undefined;
+  meaning: Meaning | undefined = undefined;
   /** True for requests and responses, false for trailers. */
   readonly hasPseudoFields: boolean;
   /** What is wrong with the list, or null; undefined until the connection has checked it. */
-  fault: string | null | undefined;
+  fault: string | null | undefined = undefined;
   /** The value of the `content-length` field; -1 if it is missing or not a number. */
   readonly contentLength: number;
   /** The last block that was decoded to this list. It is valid only for one state of the table. */
   block: Uint8Array;
-  tableChanges: number;
-  varying: string;
+  tableChanges = -1;
+  varying = "";
 
   constructor(fields: readonly string[]) {
     this.fields = fields;
-    this.meaning = undefined;
     this.hasPseudoFields = fields.some((text, i) => i % 2 === 0 && text.startsWith(":"));
-    this.fault = undefined;
     const length = fieldValue(fields, "content-length");
     this.contentLength = length !== undefined && /^\d{1,15}$/.test(length) ? Number(length) : -1;
     this.block = NO_BYTES;
-    this.tableChanges = -1;
-    this.varying = "";
   }
 
   get(name: string): string | undefined {
@@ -44,17 +40,14 @@ export class HeaderList<Meaning> {
 export class HeaderLists<Meaning> {
   readonly #decoder: HeaderDecoder;
   readonly #varyingName: string;
-  readonly #known: HeaderList<Meaning>[];
-  #next: number;
+  readonly #known: HeaderList<Meaning>[] = [];
+  #next = 0;
   /** The value of the varying field in the last list, or an empty string. */
-  varying: string;
+  varying = "";
 
   constructor(maxListBytes: number, varyingName: string) {
     this.#decoder = new HeaderDecoder(maxListBytes);
     this.#varyingName = varyingName;
-    this.#known = [];
-    this.#next = 0;
-    this.varying = "";
   }
 
   /** Returns null if the list is larger than allowed. Throws `ConnectionFault` if the block cannot be decoded. */

@@ -9,9 +9,9 @@ export class KeepAlive {
   readonly #limits: Pick<ConnectionLimits, "pingIntervalMs" | "pingTimeoutMs" | "minPingIntervalMs">;
   #heardAt: number;
   /** -1 if no ping is waiting for an answer. */
-  #pingedAt: number;
-  #theirLastPing: number;
-  #strikes: number;
+  #pingedAt = -1;
+  #theirLastPing = Number.NEGATIVE_INFINITY;
+  #strikes = 0;
 
   constructor(
     limits: Pick<ConnectionLimits, "pingIntervalMs" | "pingTimeoutMs" | "minPingIntervalMs">,
@@ -19,9 +19,6 @@ export class KeepAlive {
   ) {
     this.#limits = limits;
     this.#heardAt = now;
-    this.#pingedAt = -1;
-    this.#theirLastPing = Number.NEGATIVE_INFINITY;
-    this.#strikes = 0;
   }
 
   /** Called when bytes have arrived, which shows that the other end is there. */

@@ -8,15 +8,13 @@ export class PartialBlock {
   readonly #maxBytes: number;
   #bytes: Uint8Array;
   /** The stream that the block belongs to; 0 if no block has begun. */
-  id: number;
+  id = 0;
   /** Nothing follows the block on its stream. */
-  isLast: boolean;
+  isLast = false;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
     this.#bytes = NO_BYTES;
-    this.id = 0;
-    this.isLast = false;
   }
 
   begin(id: number, isLast: boolean, bytes: Uint8Array): void {

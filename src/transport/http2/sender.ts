@@ -11,16 +11,16 @@ export class Sender<Meaning> {
   /** Size of the other end's window for a new stream. */
   initialWindow: number;
   /** Bytes of data waiting on all streams. */
-  waitingBytes: number;
+  waitingBytes = 0;
   /**
    * How many bytes may be in `out` before data has to wait: what the socket accepts at the moment. Negative if it
    * already holds too many.
    */
   room: number;
   /** Streams that may send, in the order of their turns. */
-  readonly #ready: Set<Stream<Meaning>>;
+  readonly #ready = new Set<Stream<Meaning>>();
   /** Streams that wait for the connection's window. */
-  readonly #held: Set<Stream<Meaning>>;
+  readonly #held = new Set<Stream<Meaning>>();
   readonly #onDone: (stream: Stream<Meaning>) => void;
 
   /** `onDone` is called when everything on a stream has been sent, including its end. */
@@ -28,10 +28,7 @@ export class Sender<Meaning> {
     this.out = new FrameWriter();
     this.window = DEFAULT_WINDOW;
     this.initialWindow = DEFAULT_WINDOW;
-    this.waitingBytes = 0;
     this.room = MAX_WINDOW;
-    this.#ready = new Set();
-    this.#held = new Set();
     this.#onDone = onDone;
   }
 

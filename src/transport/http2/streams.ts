@@ -37,19 +37,19 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
   readonly #limits: ConnectionLimits;
   readonly #isServer: boolean;
   readonly #floodBudget: FloodBudget;
-  #open: Map<number, Stream<Meaning>>;
+  #open = new Map<number, Stream<Meaning>>();
   readonly #renewal = new Renewal();
-  readonly #left: Set<number>;
+  readonly #left = new Set<number>();
   readonly sender: Sender<Meaning>;
   /** Bytes received since the last update of the connection's window. */
-  #received: number;
-  #nextId: number;
+  #received = 0;
+  #nextId = 1;
   /** The highest id of a stream that the other end has opened. */
-  lastRemoteId: number;
+  lastRemoteId = 0;
   /** Streams with a higher id are no longer accepted. */
   #lastTakenId: number;
   /** Streams that the other end has not reset. It may still reset each of them, even if the stream has just ended. */
-  #resetsToCome: number;
+  #resetsToCome = 0;
   /** Tiny window updates that sent messages have paid for. Thousands of streams may answer at once. */
   #updatesToCome = 0;
   now: number;
@@ -59,14 +59,8 @@ export class Streams<Meaning> implements StreamHost<Meaning> {
     this.#limits = options.limits;
     this.#isServer = options.isServer;
     this.#floodBudget = options.floodBudget;
-    this.#open = new Map();
-    this.#left = new Set();
     this.sender = new Sender((stream) => this.#sent(stream));
-    this.#received = 0;
-    this.#nextId = 1;
-    this.lastRemoteId = 0;
     this.#lastTakenId = MAX_WINDOW;
-    this.#resetsToCome = 0;
     this.now = now;
   }
 

@@ -22,7 +22,7 @@ export interface GrpcConnectionsOptions
 export class GrpcConnections {
   readonly #limits: ConnectionLimits;
   readonly #server: GrpcServer;
-  readonly #open: Set<Http2Connection<RequestHead>>;
+  readonly #open = new Set<Http2Connection<RequestHead>>();
 
   constructor(options: GrpcConnectionsOptions) {
     const { limits, ...serverOptions } = options;
@@ -33,7 +33,6 @@ export class GrpcConnections {
       encodings: ENCODINGS,
       unpack,
     });
-    this.#open = new Set();
   }
 
   accept(socket: Socket): void {

@@ -27,8 +27,8 @@ export class Http2Socket {
   readonly #socket: Socket;
   readonly #connection: AnyConnection;
   readonly #stallTimeoutMs: number;
-  #isWaiting: boolean;
-  #isEnding: boolean;
+  #isWaiting = false;
+  #isEnding = false;
   /** When the socket last sent something. */
   #movedAt: number;
   readonly #onWritten: () => void;
@@ -37,8 +37,6 @@ export class Http2Socket {
     this.#socket = socket;
     this.#connection = connection;
     this.#stallTimeoutMs = stallTimeoutMs;
-    this.#isWaiting = false;
-    this.#isEnding = false;
     this.#movedAt = performance.now();
     this.#onWritten = () => {
       this.#movedAt = performance.now();

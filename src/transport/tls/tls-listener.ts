@@ -28,7 +28,7 @@ export class TlsListener {
   readonly #credentials: Credentials;
   readonly #server: Server;
   /** Connections whose handshake is in progress, by their origin. */
-  readonly #pending: Map<string, Socket>;
+  readonly #pending = new Map<string, Socket>();
   readonly #looks: NodeJS.Timeout;
   #material: Material;
 
@@ -36,7 +36,6 @@ export class TlsListener {
     const { credentials, asksForCertificate, protocols, handshakeMs } = options;
     this.#credentials = credentials;
     this.#material = credentials.current;
-    this.#pending = new Map();
     this.#looks = setInterval(() => this.#look(), LOOK_MS);
     this.#server = createServer({
       ...this.#material.options,

@@ -112,13 +112,12 @@ class NodeFile implements DiskFile {
   readonly #path: string;
   readonly #descriptor: number;
   /** The same file, opened for `writeAndSync` when that is first called. */
-  #through: number | null;
+  #through: number | null = null;
 
   constructor(directory: string, name: string, descriptor: number) {
     this.name = name;
     this.#path = join(directory, name);
     this.#descriptor = descriptor;
-    this.#through = null;
   }
 
   async size(): Promise<number> {

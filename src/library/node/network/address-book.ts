@@ -14,14 +14,13 @@ export class AddressBook {
   readonly #settings: Addresses;
   readonly #othersOf: (address: HostPort) => readonly HostPort[];
   #listed: Addresses;
-  readonly #attempts: Map<ReplicaId, Attempt>;
+  readonly #attempts = new Map<ReplicaId, Attempt>();
 
   /** `othersOf` says where else the replica with an address can be reached. */
   constructor(settings: Addresses, othersOf: (address: HostPort) => readonly HostPort[] = () => []) {
     this.#othersOf = othersOf;
     this.#settings = settings;
     this.#listed = settings;
-    this.#attempts = new Map();
   }
 
   /** Replaces the replicas, with the addresses that the cluster has for them. */

@@ -34,16 +34,14 @@ export class SecureLinks {
   readonly #options: SecureLinksOptions;
   readonly #client: Credentials;
   readonly #listener: TlsListener;
-  readonly #undecided: Set<Socket>;
+  readonly #undecided = new Set<Socket>();
   /** Replicas that have answered without TLS. The next attempt will not use it either. */
-  readonly #plain: Set<ReplicaId>;
+  readonly #plain = new Set<ReplicaId>();
   readonly #reminder: NodeJS.Timeout | undefined;
 
   private constructor(options: SecureLinksOptions, server: Credentials, client: Credentials) {
     this.#options = options;
     this.#client = client;
-    this.#undecided = new Set();
-    this.#plain = new Set();
     if (options.tls.allowPlaintext === true) {
       const remind = (): void =>
         options.tell(

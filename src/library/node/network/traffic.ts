@@ -15,12 +15,11 @@ interface Counts {
 const ROUND_TRIP_BOUNDS = doublingBounds(0.0001, 16);
 
 export class Traffic {
-  readonly #peers: Map<ReplicaId, Counts>;
+  readonly #peers = new Map<ReplicaId, Counts>();
   /** Links count their own bytes. */
   readonly #links: ReadonlySet<Link>;
 
   constructor(links: ReadonlySet<Link>) {
-    this.#peers = new Map();
     this.#links = links;
   }
 

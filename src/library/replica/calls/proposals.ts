@@ -41,20 +41,20 @@ export class Proposals<Result> {
   readonly #clock: Pick<Clock, "now">;
   /** Of `#pending`. */
   readonly #allowance: Allowance;
-  #pendingBytes: number;
+  #pendingBytes = 0;
   /** What the last command that got its outcome took since it was handed over. */
-  #latelyMs: number;
+  #latelyMs = 0;
   /** In the order of the calls; not handed over. */
-  #queued: Set<Pending<Result>>;
+  #queued = new Set<Pending<Result>>();
   /** Handed over, by number, ascending. */
-  #pending: Map<number, Pending<Result>>;
+  #pending = new Map<number, Pending<Result>>();
   readonly #renewal = new Renewal();
-  #abandoned: number[];
-  #last: number;
+  #abandoned: number[] = [];
+  #last = 0;
   /** Every number up to it has its outcome. */
-  #settled: number;
-  #bytes: number;
-  #idleWaiters: (() => void)[];
+  #settled = 0;
+  #bytes = 0;
+  #idleWaiters: (() => void)[] = [];
 
   constructor(
     timeoutMs: number,
@@ -67,15 +67,6 @@ export class Proposals<Result> {
     this.#explain = explain;
     this.#clock = clock;
     this.#allowance = new Allowance(HANDED_BYTES, TARGET_DELAY_MS);
-    this.#pendingBytes = 0;
-    this.#latelyMs = 0;
-    this.#queued = new Set();
-    this.#pending = new Map();
-    this.#abandoned = [];
-    this.#last = 0;
-    this.#settled = 0;
-    this.#bytes = 0;
-    this.#idleWaiters = [];
   }
 
   /** Commands without an outcome. */

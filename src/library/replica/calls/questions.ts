@@ -54,19 +54,15 @@ export interface QuestionsOptions {
 export class Questions {
   readonly #options: QuestionsOptions;
   /** By id, oldest first. */
-  readonly #pending: Map<number, PendingQuestion>;
+  readonly #pending = new Map<number, PendingQuestion>();
   /** 0: none has been asked. */
-  #lastId: number;
-  #leader: ReplicaId;
+  #lastId = 0;
+  #leader: ReplicaId = 0;
   /** By topic. */
-  readonly #answers: Map<number, AnswerQuestion>;
+  readonly #answers = new Map<number, AnswerQuestion>();
 
   constructor(options: QuestionsOptions) {
     this.#options = options;
-    this.#pending = new Map();
-    this.#lastId = 0;
-    this.#leader = 0;
-    this.#answers = new Map();
   }
 
   answerWith(topic: number, answer: AnswerQuestion): void {

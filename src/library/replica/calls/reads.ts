@@ -32,14 +32,14 @@ export class Reads<Query, Answer> {
   readonly #onWork: () => void;
   /** As that of `Proposals`. */
   readonly #explain: () => string;
-  #queued: PendingRead<Query, Answer>[];
+  #queued: PendingRead<Query, Answer>[] = [];
   /** Asked for: reads by the id of their question. */
-  #asked: Map<number, PendingRead<Query, Answer>[]>;
+  #asked = new Map<number, PendingRead<Query, Answer>[]>();
   /** Linearizable once `slot` is executed; ascending. */
   readonly #waiting: { readonly slot: Slot; readonly reads: readonly PendingRead<Query, Answer>[] }[];
-  #abandoned: number[];
-  #lastId: number;
-  #size: number;
+  #abandoned: number[] = [];
+  #lastId = 0;
+  #size = 0;
   /** The state after `#freshSlot` has every command that was answered anywhere before this time. */
   #freshAt = Number.NEGATIVE_INFINITY;
   #freshSlot: Slot = 0;
@@ -54,12 +54,7 @@ export class Reads<Query, Answer> {
     this.#timeoutMs = timeoutMs;
     this.#onWork = onWork;
     this.#explain = explain;
-    this.#queued = [];
-    this.#asked = new Map();
     this.#waiting = [];
-    this.#abandoned = [];
-    this.#lastId = 0;
-    this.#size = 0;
   }
 
   /** When the oldest read is given up, or before; Infinity: there is none. */

@@ -7,12 +7,11 @@ import type { Clock } from "../ports.js";
 export class Stamps {
   readonly #clock: Pick<Clock, "wallNow">;
   readonly #randomHex: (bytes: number) => string;
-  #random: Random | null;
+  #random: Random | null = null;
 
   constructor(clock: Pick<Clock, "wallNow">, randomHex: (bytes: number) => string) {
     this.#clock = clock;
     this.#randomHex = randomHex;
-    this.#random = null;
   }
 
   next(ballot?: number): Stamp {
@@ -29,13 +28,12 @@ class CommandStamp implements Stamp {
   readonly now: number;
   readonly ballot: number | undefined;
   readonly #stamps: Stamps;
-  #seed: number | null;
+  #seed: number | null = null;
 
   constructor(stamps: Stamps, now: number, ballot: number | undefined) {
     this.#stamps = stamps;
     this.now = now;
     this.ballot = ballot;
-    this.#seed = null;
   }
 
   get seed(): number {

@@ -40,21 +40,21 @@ export class Bootstrap {
   readonly #diskId: string;
   readonly #config: ClusterConfig;
   /** Disk ids of the connected replicas, without those in `#quarantined`. */
-  readonly #linked: Map<ReplicaId, string>;
+  readonly #linked = new Map<ReplicaId, string>();
   /** Replicas with another disk or genesis than expected. Their messages are ignored. */
-  readonly #quarantined: Set<ReplicaId>;
+  readonly #quarantined = new Set<ReplicaId>();
   /** Replicas that have saved the genesis, including this one. */
   readonly #confirmed: Set<ReplicaId>;
   #genesis: Genesis | null;
   #bytes: Uint8Array | null;
   /** Being made durable. */
-  #saving: Uint8Array | null;
+  #saving: Uint8Array | null = null;
   /** The disks of the voters, if they are not those of the genesis any more. */
-  #voters: Disks;
+  #voters: Disks = new Map();
   /** The disks of all members in the roster. */
-  #members: Disks;
+  #members: Disks = new Map();
   #isComplete: boolean;
-  #isDiskUnknown: boolean;
+  #isDiskUnknown = false;
 
   /** `hasVoted`: the log contains votes or a promise, so the cluster was formed before. */
   constructor(
@@ -67,17 +67,11 @@ export class Bootstrap {
     this.#self = self;
     this.#diskId = diskId;
     this.#config = config;
-    this.#linked = new Map();
-    this.#quarantined = new Set();
     this.#confirmed = new Set(saved === null ? [] : [self]);
     this.#genesis = saved === null ? null : decodeGenesis(saved);
     this.#bytes = this.#genesis === null ? null : saved;
-    this.#saving = null;
-    this.#voters = new Map();
-    this.#members = new Map();
     const isAlone = this.#founders.length === 1;
     this.#isComplete = this.#genesis !== null && (hasVoted || isAlone || this.#comesLater);
-    this.#isDiskUnknown = false;
   }
 
   /** It joins a cluster that exists. It learns the genesis from the others, and is not a voter yet. */

@@ -76,18 +76,18 @@ const NEVER = Number.POSITIVE_INFINITY;
 
 export class CommandPath implements Timed {
   readonly #ports: CommandPathPorts;
-  readonly #listeners: Set<AppliedListener>;
-  #inbox: Event[];
+  readonly #listeners = new Set<AppliedListener>();
+  #inbox: Event[] = [];
   /** Swapped with `#inbox` in every turn. */
-  #emptyInbox: Event[];
-  #isTurnScheduled: boolean;
-  #isSliceScheduled: boolean;
-  #isStopped: boolean;
-  turns: number;
+  #emptyInbox: Event[] = [];
+  #isTurnScheduled = false;
+  #isSliceScheduled = false;
+  #isStopped = false;
+  turns = 0;
   /** Outboxes whose records are not synced yet, oldest first. */
-  #unsynced: Outbox[];
+  #unsynced: Outbox[] = [];
   /** An outbox without records, to be used again. */
-  #spare: Outbox | null;
+  #spare: Outbox | null = null;
   /** The least by which the time of day was ahead of the monotonic clock, since the machine last slept. */
   #wallAhead = Number.POSITIVE_INFINITY;
   /** Created only once, because there are many turns. */
@@ -95,15 +95,6 @@ export class CommandPath implements Timed {
 
   constructor(ports: CommandPathPorts) {
     this.#ports = ports;
-    this.#listeners = new Set();
-    this.#inbox = [];
-    this.#emptyInbox = [];
-    this.#isTurnScheduled = false;
-    this.#isSliceScheduled = false;
-    this.#isStopped = false;
-    this.turns = 0;
-    this.#unsynced = [];
-    this.#spare = null;
     this.#runTurn = () => {
       this.#isTurnScheduled = false;
       this.#guard(() => this.#turn());

@@ -35,27 +35,22 @@ export class Divergence<C, R, Q, A> {
   readonly #opened: Opened<C, R, Q, A>;
   readonly #ports: DivergencePorts;
   /** Null unless a majority agrees on another state. */
-  #fence: Fence | null;
+  #fence: Fence | null = null;
   /** Another state may take the place of the wrong one. */
-  #isReplaceable: boolean;
+  #isReplaceable = false;
   /** Null unless some states differ without a majority. `isOpen`: missing digests may still decide. */
   #divided: { readonly slot: Slot; readonly isOpen: boolean } | null;
-  #healing: Promise<void>;
+  #healing: Promise<void> = Promise.resolve();
   /** Ends the pauses between the requests for a snapshot. */
   #asking = newAbortion();
-  #isStopped: boolean;
+  #isStopped = false;
   /** How often this replica was fenced since it started. */
-  fences: number;
+  fences = 0;
 
   constructor(opened: Opened<C, R, Q, A>, ports: DivergencePorts) {
     this.#opened = opened;
     this.#ports = ports;
-    this.#fence = null;
-    this.#isReplaceable = false;
     this.#divided = null;
-    this.#healing = Promise.resolve();
-    this.#isStopped = false;
-    this.fences = 0;
   }
 
   /** A replica that was fenced when it stopped still is. */

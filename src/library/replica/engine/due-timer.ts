@@ -15,18 +15,15 @@ export class DueTimer {
   readonly #clock: Clock;
   readonly #parts: Timed[];
   /** Infinity if the timer is not set. */
-  #at: number;
-  #handle: unknown;
-  #isStopped: boolean;
+  #at = NEVER;
+  #handle: unknown = null;
+  #isStopped = false;
   /** Created only once, because the timer is set after every turn. */
   readonly #onDue: () => void;
 
   constructor(clock: Clock, parts: readonly Timed[]) {
     this.#clock = clock;
     this.#parts = [...parts];
-    this.#at = NEVER;
-    this.#handle = null;
-    this.#isStopped = false;
     this.#onDue = () => {
       this.#at = NEVER;
       const now = this.#clock.now();

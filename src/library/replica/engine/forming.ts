@@ -28,16 +28,13 @@ export function named(members: ClusterConfig["members"], ids: readonly ReplicaId
 
 export class Forming {
   readonly #ports: FormingPorts;
-  #timer: unknown;
-  #isLate: boolean;
+  #timer: unknown = null;
+  #isLate = false;
   /** The members that were reported as missing. */
-  #told: string;
+  #told = "";
 
   constructor(ports: FormingPorts) {
     this.#ports = ports;
-    this.#timer = null;
-    this.#isLate = false;
-    this.#told = "";
   }
 
   /** Which members are missing, as a sentence; null if none are. */

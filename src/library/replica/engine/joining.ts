@@ -28,12 +28,12 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
   readonly opened: Opened<C, R, Q, A>;
   readonly lostData: LostData;
   readonly peers: Peers;
-  #isStopped: boolean;
-  #onFormed: () => void;
+  #isStopped = false;
+  #onFormed: () => void = () => {};
   /** The version of the data directory is being raised. */
-  #isRaising: boolean;
+  #isRaising = false;
   /** Settles when the file that says so is written; null unless this replica was ousted. */
-  #ousted: Promise<void> | null;
+  #ousted: Promise<void> | null = null;
 
   constructor(opening: Opening<C, R, Q, A>, { machine, opened }: OpenDisk<C, R, Q, A>) {
     const { surroundings, space } = opening;
@@ -46,10 +46,6 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
     this.space = space;
     this.opened = opened;
     this.lostData = new LostData(opened, events);
-    this.#isStopped = false;
-    this.#onFormed = () => {};
-    this.#isRaising = false;
-    this.#ousted = null;
     this.peers = new Peers({
       self: options.id,
       members: options.cluster.members,

@@ -14,13 +14,11 @@ export interface LogServerPorts {
 export class LogServer {
   readonly #ports: LogServerPorts;
   /** Replicas for which the log is being read. */
-  readonly #serving: Set<ReplicaId>;
-  #isStopped: boolean;
+  readonly #serving = new Set<ReplicaId>();
+  #isStopped = false;
 
   constructor(ports: LogServerPorts) {
     this.#ports = ports;
-    this.#serving = new Set();
-    this.#isStopped = false;
   }
 
   serve(to: ReplicaId, fromSlot: Slot): void {

@@ -210,14 +210,14 @@ export class MembershipReconciler<C, R, Q, A> {
   /** `replaces`: the first slot of the voters before. */
   readonly #changing: InFlight<{ readonly replaces: Slot; readonly membership: Membership }>;
   /** The first slot of the newest voters that are known to have everything. */
-  #settledFrom: Slot;
+  #settledFrom: Slot = 0;
   /** The members for which a change waits. */
-  #awaited: readonly ReplicaId[];
+  #awaited: readonly ReplicaId[] = [];
   readonly #stuck: MissingMembers;
   /** Only one request or step at a time, so that each is decided on the outcome of the last one. */
-  #isBusy: boolean;
+  #isBusy = false;
   #isStopped: boolean;
-  #timer: unknown;
+  #timer: unknown = null;
 
   constructor(joined: Joining<C, R, Q, A>, core: Core, path: CommandPath) {
     const { options, questions, events } = joined.surroundings;
@@ -236,8 +236,6 @@ export class MembershipReconciler<C, R, Q, A> {
       clock,
       "whether the voters have changed is unknown: see who they are before you try again",
     );
-    this.#settledFrom = 0;
-    this.#awaited = [];
     const down = () => this.#awaited.filter((id) => id !== options.id && !joined.peers.linked.includes(id));
     this.#stuck = new MissingMembers({
       ...{ members: () => joined.peers.members, clock, events, graceMs: STUCK_MS },
@@ -249,9 +247,7 @@ export class MembershipReconciler<C, R, Q, A> {
       relief: () =>
         core.isLeading && !this.#isStopped ? "the change of members is no longer blocked" : null,
     });
-    this.#isBusy = false;
     this.#isStopped = false;
-    this.#timer = null;
     questions.answerWith(Topic.members, async (bytes) =>
       encodeAnswer(await this.answer(decodeRequest(bytes))),
     );
@@ -513,16 +509,13 @@ class InFlight<Details> {
   /** What to say if the outcome stays unknown. */
   readonly #advice: string;
   /** Null if none is in flight. */
-  step: Details | null;
-  #timer: unknown;
-  #settle: (error: Error | null) => void;
+  step: Details | null = null;
+  #timer: unknown = null;
+  #settle: (error: Error | null) => void = () => {};
 
   constructor(clock: Clock, advice: string) {
     this.#clock = clock;
     this.#advice = advice;
-    this.step = null;
-    this.#timer = null;
-    this.#settle = () => {};
   }
 
   begin(step: Details): Promise<void> {

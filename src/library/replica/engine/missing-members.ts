@@ -25,13 +25,11 @@ export interface MissingMembersPorts {
 export class MissingMembers {
   readonly #ports: MissingMembersPorts;
   /** Runs while some are missing, until that is reported. */
-  #timer: unknown;
-  #isTold: boolean;
+  #timer: unknown = null;
+  #isTold = false;
 
   constructor(ports: MissingMembersPorts) {
     this.#ports = ports;
-    this.#timer = null;
-    this.#isTold = false;
   }
 
   get alarms(): readonly Sentence[] {

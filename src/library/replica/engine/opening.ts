@@ -27,14 +27,12 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
   readonly fenceReason = null;
   readonly unsoundReason = null;
   /** Closes what has been opened so far, in this order. */
-  readonly #toClose: ClosingStep[];
-  #storage: Storage<C, R, Q, A> | null;
+  readonly #toClose: ClosingStep[] = [];
+  #storage: Storage<C, R, Q, A> | null = null;
   readonly space: DiskSpace;
 
   constructor(surroundings: Surroundings<C, R, Q, A>) {
     this.surroundings = surroundings;
-    this.#toClose = [];
-    this.#storage = null;
     this.space = new DiskSpace(surroundings.options.clock, surroundings.events);
   }
 

@@ -68,19 +68,19 @@ export class Peers implements NetworkHandlers {
   readonly #rivals: Rivals;
   readonly #majority: MissingMembers;
   readonly #reserve: MissingMembers;
-  readonly #linked: Set<ReplicaId>;
+  readonly #linked = new Set<ReplicaId>();
   /** The newest protocol version that each replica knows which has ever been connected, or tried to. */
-  readonly #versions: Map<ReplicaId, number>;
+  readonly #versions = new Map<ReplicaId, number>();
   /** Replicas whose connection was lost. */
-  readonly #down: Set<ReplicaId>;
+  readonly #down = new Set<ReplicaId>();
   /** Null until the cluster is formed. */
-  #participant: Participant | null;
+  #participant: Participant | null = null;
   #membership: Membership;
   /** Settles when the genesis has been saved. */
-  #saving: Promise<unknown>;
-  #isStopped: boolean;
+  #saving: Promise<unknown> = Promise.resolve();
+  #isStopped = false;
   /** Number of messages that were ignored. */
-  ignored: number;
+  ignored = 0;
 
   constructor(options: PeersOptions) {
     this.#options = options;
@@ -103,14 +103,7 @@ export class Peers implements NetworkHandlers {
         say`one more failure would stop the cluster: this member has no connection to ${names}; start or replace those that are down, or check the network`,
       relief: () => (this.toleratedFailures > 0 ? "the cluster can survive a failure again" : null),
     });
-    this.#linked = new Set();
-    this.#versions = new Map();
-    this.#down = new Set();
-    this.#participant = null;
     this.#membership = majorityOf(members.map(({ id }) => id));
-    this.#saving = Promise.resolve();
-    this.#isStopped = false;
-    this.ignored = 0;
   }
 
   /** Connected replicas whose messages are not ignored. */

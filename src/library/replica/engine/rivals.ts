@@ -38,18 +38,15 @@ export interface RivalsOptions extends Pick<ClusterConfig, "members"> {
 export class Rivals {
   readonly #options: RivalsOptions;
   /** Until when each of them counts. */
-  readonly #rivals: Map<ReplicaId, number>;
-  readonly #addresses: Map<ReplicaId, string>;
+  readonly #rivals = new Map<ReplicaId, number>();
+  readonly #addresses = new Map<ReplicaId, string>();
   #youngUntil: number;
   /** A later member has the same genesis, although the roster here may not have it yet. */
-  #hasGrown: boolean;
+  #hasGrown = false;
 
   constructor(options: RivalsOptions) {
     this.#options = options;
-    this.#rivals = new Map();
-    this.#addresses = new Map();
     this.#youngUntil = options.bootstrap.genesis === null ? Number.POSITIVE_INFINITY : 0;
-    this.#hasGrown = false;
   }
 
   /** Call this when the cluster is formed. */

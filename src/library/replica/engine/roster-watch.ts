@@ -28,19 +28,19 @@ export class RosterWatch<C, R, Q, A> {
   readonly #peers: KnownPeers;
   readonly preferred: PreferredLeader<C, R, Q, A>;
   /** What was seen last: nothing is to be done until one of them changes. */
-  #seen: readonly unknown[];
+  #seen: readonly unknown[] = [];
   /**
    * Whether the leader knows what this replica says about itself. Once that is in the roster, this replica does not
    * repeat it in this run, so that `updateMember` has the last word.
    */
-  #isIntroduced: boolean;
-  #introducing: unknown;
+  #isIntroduced = false;
+  #introducing: unknown = null;
   /** Whether it was reported that the leader refuses the name of this replica. */
-  #isRefusalTold: boolean;
+  #isRefusalTold = false;
   /** Not null while this replica tells the leader its options. */
   #entering: unknown = null;
   /** Not null once this replica was removed. */
-  #departing: unknown;
+  #departing: unknown = null;
 
   constructor(replica: Caller, joined: Joining<C, R, Q, A>, running: Running<C, R, Q, A>) {
     this.#replica = replica;
@@ -48,11 +48,6 @@ export class RosterWatch<C, R, Q, A> {
     this.#running = running;
     this.#peers = new KnownPeers(joined.surroundings.options);
     this.preferred = new PreferredLeader(joined, running);
-    this.#seen = [];
-    this.#isIntroduced = false;
-    this.#introducing = null;
-    this.#isRefusalTold = false;
-    this.#departing = null;
   }
 
   /** Call this when the leader or the state may have changed. It is often called in vain. */

@@ -44,7 +44,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   readonly genesis: Genesis;
   readonly #firstRoster: Roster;
   /** Whether the cluster knows the disk of this replica. */
-  #isBound: boolean;
+  #isBound = false;
   /** The protocol version that the data directory has been raised to, or soon will be. */
   #version: number;
   /** How often a witness has tried another replica as its way to the leader. */
@@ -61,7 +61,6 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     this.#joined = joined;
     this.genesis = opened.bootstrap.genesis!;
     this.#firstRoster = firstRoster(this.genesis);
-    this.#isBound = false;
     this.#core = makeCore(joined);
     const core = this.#core;
     this.#standstill = new Standstill({

@@ -59,17 +59,14 @@ export class StateTransfer<C, R, Q, A> {
   readonly #receiver: SnapshotReceiver;
   readonly #scrubber: Scrubber;
   /** The highest slot of which the log cannot show the value; 0: none. */
-  #lostUpTo: Slot;
-  #isCompacting: boolean;
-  #isStopped: boolean;
+  #lostUpTo: Slot = 0;
+  #isCompacting = false;
+  #isStopped = false;
 
   constructor(opened: Opened<C, R, Q, A>, ports: StateTransferPorts) {
     const { held, executor, committer, wal, space } = opened;
     this.#opened = opened;
     this.#ports = ports;
-    this.#lostUpTo = 0;
-    this.#isCompacting = false;
-    this.#isStopped = false;
     this.#scrubber = new Scrubber({
       durable: held.durable,
       log: wal,

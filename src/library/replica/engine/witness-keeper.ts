@@ -36,25 +36,20 @@ export class WitnessKeeper<C, R, Q, A> implements Timed {
   readonly #opened: Opened<C, R, Q, A>;
   readonly #state: WitnessState;
   readonly #ports: KeeperPorts;
-  #isStopped: boolean;
-  #looking: Promise<void>;
+  #isStopped = false;
+  #looking: Promise<void> = Promise.resolve();
   /** Whether it has everything that it could not get from a replica with a state. Then it may ask for the rest. */
-  #isLevel: boolean;
+  #isLevel = false;
   /** The value of `isLearning` at the last look. */
-  #wasLearning: boolean;
+  #wasLearning = false;
   /** The least size of the log since the last snapshot came. */
-  #leastBytes: number;
+  #leastBytes = 0;
   deadline: number;
 
   constructor(opened: Opened<C, R, Q, A>, state: WitnessState, ports: KeeperPorts) {
     this.#opened = opened;
     this.#state = state;
     this.#ports = ports;
-    this.#isStopped = false;
-    this.#looking = Promise.resolve();
-    this.#isLevel = false;
-    this.#wasLearning = false;
-    this.#leastBytes = 0;
     this.deadline = ports.clock.now() + LOOK_MS;
   }
 

@@ -39,25 +39,19 @@ export class Scrubber {
   readonly #ports: ScrubberPorts;
   #machineAt: number;
   #logAt: number;
-  #nextSlot: Slot;
-  #isReadingLog: boolean;
-  #step: Promise<void>;
+  #nextSlot: Slot = 1;
+  #isReadingLog = false;
+  #step: Promise<void> = Promise.resolve();
   /** In this life. */
-  checkedRecords: number;
-  checkedLogBytes: number;
-  passes: number;
+  checkedRecords = 0;
+  checkedLogBytes = 0;
+  passes = 0;
 
   constructor(ports: ScrubberPorts) {
     const first = ports.now() + FIRST_AFTER_MS;
     this.#ports = ports;
     this.#machineAt = ports.durable.scrub === undefined ? NEVER : first;
     this.#logAt = first;
-    this.#nextSlot = 1;
-    this.#isReadingLog = false;
-    this.#step = Promise.resolve();
-    this.checkedRecords = 0;
-    this.checkedLogBytes = 0;
-    this.passes = 0;
   }
 
   /** When `elapse` has something to do. */

@@ -14,16 +14,14 @@ const TOGETHER_MS = 200;
 export class Introductions {
   readonly #settings: readonly ClusterMember[];
   readonly #shared: readonly ClusterMember[];
-  readonly #pending: Map<ReplicaId, Introduction>;
+  readonly #pending = new Map<ReplicaId, Introduction>();
   /** When to save them. */
-  dueAt: number;
+  dueAt = Number.POSITIVE_INFINITY;
 
   /** `areShared`: whether all members were given these settings, so that what they say is no news. */
   constructor(settings: readonly ClusterMember[], areShared: boolean) {
     this.#settings = settings;
     this.#shared = areShared ? settings : [];
-    this.#pending = new Map();
-    this.dueAt = Number.POSITIVE_INFINITY;
   }
 
   /** Why the member cannot have the name that it gives; null if it can. The first one to ask for a name gets it. */

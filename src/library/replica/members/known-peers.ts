@@ -19,13 +19,11 @@ export interface KnownPeersOptions {
 
 export class KnownPeers {
   readonly #options: KnownPeersOptions;
-  #peers: ReadonlyMap<ReplicaId, string>;
-  #farewell: unknown;
+  #peers: ReadonlyMap<ReplicaId, string> = new Map();
+  #farewell: unknown = null;
 
   constructor(options: KnownPeersOptions) {
     this.#options = options;
-    this.#peers = new Map();
-    this.#farewell = null;
   }
 
   know({ members, nextId }: Roster): void {

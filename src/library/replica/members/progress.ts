@@ -11,13 +11,8 @@ interface Round {
 
 export class Progress {
   /** What each learner is on its way to. */
-  readonly #rounds: Map<ReplicaId, Round>;
-  readonly #close: Set<ReplicaId>;
-
-  constructor() {
-    this.#rounds = new Map();
-    this.#close = new Set();
-  }
+  readonly #rounds = new Map<ReplicaId, Round>();
+  readonly #close = new Set<ReplicaId>();
 
   /** Call this again and again: `replica` has everything up to `synced`, and the leader up to `chosen`. */
   note(replica: ReplicaId, synced: Slot, chosen: Slot, now: number): void {

@@ -22,20 +22,15 @@ export interface SnapshotCheckPorts {
 export class SnapshotCheck {
   readonly #ports: SnapshotCheckPorts;
   /** The files that `begin` was called for, each once. The first one is being read. */
-  readonly #due: SnapshotInfo[];
+  readonly #due: SnapshotInfo[] = [];
   /** The one that was checked last, and when. */
-  #last: SnapshotInfo | null;
-  #at: number;
-  #isStopped: boolean;
-  #reading: Promise<void> | null;
+  #last: SnapshotInfo | null = null;
+  #at = 0;
+  #isStopped = false;
+  #reading: Promise<void> | null = null;
 
   constructor(ports: SnapshotCheckPorts) {
     this.#ports = ports;
-    this.#due = [];
-    this.#last = null;
-    this.#at = 0;
-    this.#isStopped = false;
-    this.#reading = null;
   }
 
   /**

@@ -38,23 +38,18 @@ interface Held {
 
 export class SnapshotFiles {
   readonly #disk: Disk;
-  readonly #held: Map<Slot, Held>;
-  #isWriting: boolean;
-  #isReceiving: boolean;
+  readonly #held = new Map<Slot, Held>();
+  #isWriting = false;
+  #isReceiving = false;
   /** Resolves after the last change of names. */
-  #renamed: Promise<unknown>;
+  #renamed: Promise<unknown> = Promise.resolve();
   /** The files that this process has set aside because they were damaged. */
-  readonly damaged: string[];
+  readonly damaged: string[] = [];
   /** Whether another replica is fetching the snapshot of a slot. `removeOld` keeps it then. */
   isFetched: (slot: Slot) => boolean;
 
   private constructor(disk: Disk) {
     this.#disk = disk;
-    this.#held = new Map();
-    this.#isWriting = false;
-    this.#isReceiving = false;
-    this.#renamed = Promise.resolve();
-    this.damaged = [];
     this.isFetched = () => false;
   }
 

@@ -112,15 +112,12 @@ export class FrameRow {
   /** Where the next frame begins. */
   position: number;
   /** The number of frames so far, and their checksum. */
-  frames: number;
-  sum: number;
-  #lastKind: FrameKind | null;
+  frames = 0;
+  sum = 0;
+  #lastKind: FrameKind | null = null;
 
   constructor() {
     this.position = SECTOR;
-    this.frames = 0;
-    this.sum = 0;
-    this.#lastKind = null;
   }
 
   /** Whether the frames so far are the complete snapshot `info`. */

@@ -36,8 +36,8 @@ export class Incoming {
   #begun: Uint8Array;
   /** Reused to join pieces: a new buffer for each would produce as much garbage as the snapshot is long. */
   #memory: Uint8Array;
-  #isBusy: boolean;
-  #isClosed: boolean;
+  #isBusy = false;
+  #isClosed = false;
 
   private constructor(info: SnapshotInfo, ports: IncomingPorts, file: DiskFile) {
     this.info = info;
@@ -47,8 +47,6 @@ export class Incoming {
     this.#row = new FrameRow();
     this.#begun = new Uint8Array(0);
     this.#memory = new Uint8Array(0);
-    this.#isBusy = false;
-    this.#isClosed = false;
   }
 
   static async begin(info: SnapshotInfo, ports: IncomingPorts): Promise<Incoming> {

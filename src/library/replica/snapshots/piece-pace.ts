@@ -25,23 +25,19 @@ interface Piece {
 export class PiecePace {
   readonly #mostBytes: number;
   #bytes: number;
-  #info: SnapshotInfo | null;
+  #info: SnapshotInfo | null = null;
   /** Consecutive pieces for which the next request has not come yet. */
-  #inFlight: Piece[];
+  #inFlight: Piece[] = [];
   readonly #allowance: Allowance;
   /** The shortest time between sending a piece and the next request: the distance of the other replica. */
-  #leastMs: number;
+  #leastMs = Number.POSITIVE_INFINITY;
   /** Pieces since it was last reset. */
-  #count: number;
+  #count = 0;
 
   constructor(mostBytes: number) {
     this.#mostBytes = mostBytes;
     this.#bytes = Math.min(LEAST_BYTES, mostBytes);
-    this.#info = null;
-    this.#inFlight = [];
     this.#allowance = new Allowance(MOST_IN_FLIGHT, SLOW_MS);
-    this.#leastMs = Number.POSITIVE_INFINITY;
-    this.#count = 0;
   }
 
   /** How many bytes to send in answer to a request for `offset`; 0: they are already on their way. */

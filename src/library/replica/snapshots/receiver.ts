@@ -68,23 +68,17 @@ interface Source {
 
 export class SnapshotReceiver {
   readonly #ports: SnapshotReceiverPorts;
-  #fetch: Fetch | null;
+  #fetch: Fetch | null = null;
   /** The last replica that was still writing its snapshot. */
-  #writer: Source | null;
-  #step: Promise<void>;
-  #isClosed: boolean;
+  #writer: Source | null = null;
+  #step: Promise<void> = Promise.resolve();
+  #isClosed = false;
   /** Bytes received, and snapshots installed, since the start. */
-  bytes: number;
-  installed: number;
+  bytes = 0;
+  installed = 0;
 
   constructor(ports: SnapshotReceiverPorts) {
     this.#ports = ports;
-    this.#fetch = null;
-    this.#writer = null;
-    this.#step = Promise.resolve();
-    this.#isClosed = false;
-    this.bytes = 0;
-    this.installed = 0;
   }
 
   /** How much of a snapshot has arrived, from 0 to 1; null if none is being received. */

@@ -62,41 +62,36 @@ export class SnapshotSender {
   readonly #ports: SnapshotSenderPorts;
   readonly #pieceBytes: number;
   /** When the snapshot of a slot was last offered or requested. */
-  readonly #usedAt: Map<Slot, number>;
+  readonly #usedAt = new Map<Slot, number>();
   /**
    * If `areMachines`: which snapshot each replica has requested last, and when. Keys below 0 are from before the start.
    */
   readonly #fetched: Map<ReplicaId, { readonly slot: Slot; readonly at: number }>;
-  #lookAt: number;
+  #lookAt = NEVER;
   /** Replicas that get the next snapshot, with the slot that it must reach. */
-  #waiting: Map<ReplicaId, Slot>;
-  #making: Promise<void> | null;
+  #waiting = new Map<ReplicaId, Slot>();
+  #making: Promise<void> | null = null;
   /** Slot of the snapshot that is being written, or was last. */
-  #madeSlot: Slot;
+  #madeSlot: Slot = 0;
   readonly #check: SnapshotCheck;
   /**
    * Replicas for which a piece is being read, with the last request that came meanwhile. It replaces earlier ones,
    * which the replica no longer waits for.
    */
-  readonly #serving: Map<ReplicaId, SnapshotRequestMessage | null>;
-  readonly #paces: Map<ReplicaId, PiecePace>;
+  readonly #serving = new Map<ReplicaId, SnapshotRequestMessage | null>();
+  readonly #paces = new Map<ReplicaId, PiecePace>();
   /** Slot of the snapshot that is being installed here, or 0. */
-  #installing: Slot;
+  #installing: Slot = 0;
   /** File operations that must end before the directory is closed. */
-  readonly #inFlight: Set<Promise<void>>;
-  #isStopped: boolean;
+  readonly #inFlight = new Set<Promise<void>>();
+  #isStopped = false;
   /** Pieces sent since the start. */
-  pieces: number;
+  pieces = 0;
 
   constructor(ports: SnapshotSenderPorts) {
     this.#ports = ports;
     this.#pieceBytes = (ports.sizes ?? REPLICA_SIZES).pieceBytes;
-    this.#usedAt = new Map();
     this.#fetched = new Map();
-    this.#lookAt = NEVER;
-    this.#waiting = new Map();
-    this.#making = null;
-    this.#madeSlot = 0;
     this.#check = new SnapshotCheck({
       files: ports.files,
       now: () => ports.now(),
@@ -108,12 +103,6 @@ export class SnapshotSender {
       onChecked: () => this.#offerAll(),
       onFailed: (error) => ports.onFailed(error),
     });
-    this.#serving = new Map();
-    this.#paces = new Map();
-    this.#installing = 0;
-    this.#inFlight = new Set();
-    this.#isStopped = false;
-    this.pieces = 0;
     ports.files.isFetched = (slot) => [...this.#fetched.values()].some((fetched) => fetched.slot === slot);
     // They may have been offered before the start. A machine keeps more than two only because they were being fetched.
     const { all } = ports.files;

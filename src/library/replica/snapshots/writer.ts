@@ -23,14 +23,12 @@ const FIRST_BYTES = 1 << 12;
  */
 export class SteppedFile {
   readonly #file: DiskFile;
-  #unsynced: number;
+  #unsynced = 0;
   /** The sync of the previous step. */
-  #syncing: Promise<void>;
+  #syncing: Promise<void> = Promise.resolve();
 
   constructor(file: DiskFile) {
     this.#file = file;
-    this.#unsynced = 0;
-    this.#syncing = Promise.resolve();
   }
 
   async write(position: number, bytes: Uint8Array): Promise<void> {
@@ -72,20 +70,17 @@ class FrameWriter {
   /** The previous frame, which is written while this one is filled. */
   #other: Uint8Array;
   #filled: number;
-  written: Promise<void>;
+  written: Promise<void> = Promise.resolve();
   position: number;
-  frames: number;
-  sum: number;
+  frames = 0;
+  sum = 0;
 
   constructor(file: SteppedFile) {
     this.#file = file;
     this.#frame = new Uint8Array(FIRST_BYTES);
     this.#other = new Uint8Array(FIRST_BYTES);
     this.#filled = FRAME_HEAD;
-    this.written = Promise.resolve();
     this.position = SECTOR;
-    this.frames = 0;
-    this.sum = 0;
   }
 
   async add(kind: FrameKind, bytes: Uint8Array): Promise<void> {

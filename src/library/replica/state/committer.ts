@@ -53,33 +53,25 @@ export class Committer {
   readonly #pace: CommitPace;
   #heldUpTo: Slot;
   /** When the oldest unsaved command was executed; Infinity if there is none. */
-  #since: number;
-  #commit: Promise<void> | null;
-  #isSuspended: boolean;
+  #since = NEVER;
+  #commit: Promise<void> | null = null;
+  #isSuspended = false;
   /** There was no disk space for the last commit. None is begun until it is time to try again. */
-  #isWithoutSpace: boolean;
+  #isWithoutSpace = false;
   /** Commit as soon as possible. */
-  #isWanted: boolean;
+  #isWanted = false;
   /** Each is called when the next attempt to save the state has ended, with the reason if it has failed. */
-  #waiting: ((failure: Error | null) => void)[];
+  #waiting: ((failure: Error | null) => void)[] = [];
   /** When to call `poke` next. */
-  deadline: number;
+  deadline = NEVER;
   /** Why the state cannot be saved, for the operator; null if it can. */
-  alarm: string | null;
+  alarm: string | null = null;
 
   constructor(durable: DurableState, heldUpTo: Slot, ports: CommitterPorts) {
     this.#durable = durable;
     this.#ports = ports;
     this.#pace = ports.pace ?? STORE_PACE;
     this.#heldUpTo = heldUpTo;
-    this.#since = NEVER;
-    this.#commit = null;
-    this.#isSuspended = false;
-    this.#isWithoutSpace = false;
-    this.#isWanted = false;
-    this.#waiting = [];
-    this.deadline = NEVER;
-    this.alarm = null;
   }
 
   get heldUpTo(): Slot {

@@ -22,12 +22,11 @@ export interface DigestingOptions {
 
 export class Digesting {
   readonly #options: DigestingOptions;
-  #halvings: number;
+  #halvings = 0;
   #endedAt: number;
 
   constructor(options: DigestingOptions) {
     this.#options = options;
-    this.#halvings = 0;
     this.#endedAt = options.now();
   }
 

@@ -83,26 +83,26 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   readonly #options: ExecutorOptions<C, R, Q, A>;
   readonly #sizes: ReplicaSizes;
   /** From `#next` on, the slots after `appliedUpTo`, without gaps. It may end before `chosenUpTo`. */
-  #queue: ChosenEntry[];
-  #next: number;
-  #queuedBytes: number;
-  #isReading: boolean;
+  #queue: ChosenEntry[] = [];
+  #next = 0;
+  #queuedBytes = 0;
+  #isReading = false;
   /** Nothing is executed until a commit has begun. */
-  isPaused: boolean;
+  isPaused = false;
   /** Nothing is executed while a snapshot replaces the state. */
-  isReplacing: boolean;
+  isReplacing = false;
   /** Nothing is executed while the state differs from the majority's. */
-  isFenced: boolean;
+  isFenced = false;
   readonly #digesting: Digesting;
   /** Computes a digest; nothing is executed until it is done. */
-  #steps: Iterator<unknown, NotedDigest | null> | null;
+  #steps: Iterator<unknown, NotedDigest | null> | null = null;
   /** The rest of the slot after `appliedUpTo`, if that has been begun. */
-  #slotSteps: Iterator<unknown, void> | null;
+  #slotSteps: Iterator<unknown, void> | null = null;
   /** The rest of the command in which that slot has paused. */
-  #commandSteps: Iterator<unknown, R> | null;
+  #commandSteps: Iterator<unknown, R> | null = null;
   /** Called when that slot ends. */
-  #afterSlot: (() => void)[];
-  #isStopped: boolean;
+  #afterSlot: (() => void)[] = [];
+  #isStopped = false;
   sessions: Sessions;
   /** Part of the state, like `sessions`. Null before the cluster is formed. */
   memberships: Memberships | null;
@@ -115,27 +115,15 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   chosenUpTo: Slot;
   appliedUpTo: Slot;
   /** Commands executed since the start, without duplicates. */
-  executed: number;
-  revision: number;
-  listener: ExecutionListener<R> | null;
+  executed = 0;
+  revision = 0;
+  listener: ExecutionListener<R> | null = null;
 
   constructor(options: ExecutorOptions<C, R, Q, A>) {
     this.#options = options;
     this.#sizes = options.sizes ?? REPLICA_SIZES;
-    this.#queue = [];
-    this.#next = 0;
-    this.#queuedBytes = 0;
-    this.#isReading = false;
-    this.isPaused = false;
-    this.isReplacing = false;
-    this.isFenced = false;
     const { machine, digestInterval: interval, now } = options;
     this.#digesting = new Digesting({ machine, interval, now });
-    this.#steps = null;
-    this.#slotSteps = null;
-    this.#commandSteps = null;
-    this.#afterSlot = [];
-    this.#isStopped = false;
     this.sessions = options.sessions;
     this.memberships = options.memberships;
     this.checkVersion(options.roster);
@@ -144,9 +132,6 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.#untold = this.#noted === null ? [] : [this.#noted];
     this.chosenUpTo = options.appliedUpTo;
     this.appliedUpTo = options.appliedUpTo;
-    this.executed = 0;
-    this.revision = 0;
-    this.listener = null;
   }
 
   /** Whether `run` would do something now. A slot that has been begun is finished, whatever else waits. */

@@ -24,12 +24,11 @@ export class WitnessState implements DurableState {
   readonly #disk: Disk;
   #held: Held;
   /** All replicas with a state have everything up to this slot, as far as this one has heard (W3). */
-  neededAfter: Slot;
+  neededAfter: Slot = 0;
 
   private constructor(disk: Disk, held: Held) {
     this.#disk = disk;
     this.#held = held;
-    this.neededAfter = 0;
   }
 
   /** If the file is damaged, the witness starts from what the others tell it. */

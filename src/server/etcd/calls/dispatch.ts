@@ -128,20 +128,16 @@ class OneCall implements UnaryCall {
   readonly signal: CallSignal;
   readonly #origin: Origin;
   readonly #responder: Responder;
-  caller: Caller | undefined;
-  isCounted: boolean;
-  isCanceled: boolean;
-  sentBytes: number;
+  caller: Caller | undefined = undefined;
+  isCounted = false;
+  isCanceled = false;
+  sentBytes = 0;
 
   constructor(request: Uint8Array, origin: Origin, responder: Responder, clock: Pick<Clock, "now">) {
     this.request = request;
     this.signal = new CallSignal();
     this.#origin = origin;
     this.#responder = responder;
-    this.caller = undefined;
-    this.isCounted = false;
-    this.isCanceled = false;
-    this.sentBytes = 0;
     origin.onCancel((isGone) => {
       this.isCanceled = isGone && !isPast(origin.dueAt, clock.now());
       this.signal.abort();
@@ -172,15 +168,13 @@ export class Dispatch {
   readonly methods: ReadonlyMap<string, Method>;
   readonly counts: ReadonlyMap<string, MethodCounts>;
   readonly #options: DispatchOptions;
-  readonly #streams: Set<OpenStream>;
-  #isClosing: boolean;
+  readonly #streams = new Set<OpenStream>();
+  #isClosing = false;
 
   constructor(methods: readonly Method[], options: DispatchOptions) {
     this.methods = new Map(methods.map((method) => [method.path, method]));
     this.counts = new Map(methods.map((method) => [method.path, emptyCounts(method)]));
     this.#options = options;
-    this.#streams = new Set();
-    this.#isClosing = false;
   }
 
   /** Refuses new calls and ends streams. Other calls may finish. */

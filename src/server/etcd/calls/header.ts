@@ -10,7 +10,7 @@ import { SingleKeyResponses } from "./single-key-response.js";
 export class Headers {
   readonly #clusterId: string;
   readonly #shownClusterId: bigint;
-  readonly #memberIds: Map<number, bigint>;
+  readonly #memberIds = new Map<number, bigint>();
   readonly #ownId: bigint;
   readonly #singleKey: SingleKeyResponses;
   #term: number;
@@ -21,7 +21,6 @@ export class Headers {
   constructor(replica: KvReplica, clusterId: string) {
     this.#clusterId = clusterId;
     this.#shownClusterId = clusterIdOf(clusterId);
-    this.#memberIds = new Map();
     const { id, round } = replica.status();
     this.#ownId = this.memberId(id);
     this.#singleKey = new SingleKeyResponses(this.#shownClusterId, this.#ownId);

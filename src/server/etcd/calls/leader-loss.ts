@@ -15,8 +15,8 @@ export class LeaderLoss {
   readonly #onLost: (failure: GrpcError) => void;
   #hasHadLeader = false;
   #timer: unknown;
-  #isLost: boolean;
-  #isOver: boolean;
+  #isLost = false;
+  #isOver = false;
 
   /** `onLost` is called with the error for streams when the member has known no leader for too long. */
   constructor(
@@ -29,8 +29,6 @@ export class LeaderLoss {
     this.#clock = clock;
     this.#waitMs = ELECTION_TIMEOUTS * electionMs;
     this.#onLost = onLost;
-    this.#isLost = false;
-    this.#isOver = false;
     this.#follow(replica.status().leader);
     replica.on("leader", ({ leader }) => this.#follow(leader));
   }

@@ -13,20 +13,15 @@ const LAST_RESORT = 8;
 
 export class SharedBudget implements CallBudget {
   readonly #limits: Pick<Limits, "maxCalls" | "maxStreams" | "maxBytes">;
-  #requestBytes: number;
-  #answerBytes: number;
-  calls: number;
+  #requestBytes = 0;
+  #answerBytes = 0;
+  calls = 0;
   /** Calls whose clients send a stream, which may last. */
-  streams: number;
-  refused: number;
+  streams = 0;
+  refused = 0;
 
   constructor(limits: Pick<Limits, "maxCalls" | "maxStreams" | "maxBytes">) {
     this.#limits = limits;
-    this.#requestBytes = 0;
-    this.#answerBytes = 0;
-    this.calls = 0;
-    this.streams = 0;
-    this.refused = 0;
   }
 
   get bytes(): number {

@@ -313,14 +313,12 @@ class WebOrigin extends Timed implements Origin {
 
 class Answer {
   readonly #web: WebExchange;
-  #hasBegun: boolean;
+  #hasBegun = false;
   /** Each message has its own line. */
-  isStream: boolean;
+  isStream = false;
 
   constructor(web: WebExchange) {
     this.#web = web;
-    this.#hasBegun = false;
-    this.isStream = false;
   }
 
   send(json: string): Promise<void> {

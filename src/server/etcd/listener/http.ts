@@ -41,8 +41,8 @@ export class HttpFace {
   readonly #gateway: Gateway | null;
   readonly #server: Server;
   readonly #limits: Pick<Limits, "headerTimeoutMs" | "http2">;
-  readonly #connections: Map<Socket, Connection>;
-  #isClosing: boolean;
+  readonly #connections = new Map<Socket, Connection>();
+  #isClosing = false;
 
   constructor(
     routes: Pick<Routes, "reply">,
@@ -68,8 +68,6 @@ export class HttpFace {
       });
     }
     this.#limits = limits;
-    this.#connections = new Map();
-    this.#isClosing = false;
   }
 
   /** Takes over a connection from which nothing has been read yet. */

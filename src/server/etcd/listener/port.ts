@@ -37,12 +37,12 @@ export interface PortHandlers {
 export class ClientPort {
   readonly #handlers: PortHandlers;
   readonly #limits: Pick<Limits, "maxConnections" | "headerTimeoutMs">;
-  readonly #listeners: Server[];
+  readonly #listeners: Server[] = [];
   /** Accepts the connections of https URLs. */
   readonly #secure: TlsListener | null;
-  readonly #sockets: Set<Socket>;
+  readonly #sockets = new Set<Socket>();
   /** Connections whose protocol is not known yet. */
-  readonly #undecided: Set<Socket>;
+  readonly #undecided = new Set<Socket>();
   readonly counts: PortCounts;
 
   constructor(
@@ -52,15 +52,12 @@ export class ClientPort {
   ) {
     this.#handlers = handlers;
     this.#limits = limits;
-    this.#listeners = [];
     const onRefused = (text: string | null): void => {
       this.counts.garbage += 1;
       if (text !== null) handlers.onRefused(text);
     };
     this.#secure =
       tls && listenerFor(tls, limits.headerTimeoutMs, (socket) => this.#decide(socket, null), onRefused);
-    this.#sockets = new Set();
-    this.#undecided = new Set();
     this.counts = { open: 0, accepted: 0, garbage: 0, silent: 0, turnedAway: 0 };
   }
 

@@ -113,7 +113,7 @@ export class Http2Exchange implements WebExchange, StreamReceiver<RequestHead> {
   readonly #readers: Waiters;
   readonly #writers: Waiters;
   #isWhole: boolean;
-  #isClosed: boolean;
+  #isClosed = false;
   readonly method: string;
   readonly path: string;
   readonly address: string;
@@ -129,7 +129,6 @@ export class Http2Exchange implements WebExchange, StreamReceiver<RequestHead> {
     this.#readers = new Waiters();
     this.#writers = new Waiters();
     this.#isWhole = stream.isRemoteDone;
-    this.#isClosed = false;
     this.method = list.get(":method")!;
     this.path = list.get(":path")!;
   }

@@ -44,9 +44,9 @@ class WebSocketExchange implements WebExchange {
   readonly #request: IncomingMessage;
   readonly #peer: WebSocket;
   readonly #stallTimeoutMs: number;
-  readonly #arrived: Buffer[];
+  readonly #arrived: Buffer[] = [];
   readonly #readers: Waiters;
-  #hasEnded: boolean;
+  #hasEnded = false;
   readonly method = "POST";
   readonly path: string;
   readonly address: string;
@@ -58,9 +58,7 @@ class WebSocketExchange implements WebExchange {
     this.#request = request;
     this.#peer = peer;
     this.#stallTimeoutMs = limits.stallTimeoutMs;
-    this.#arrived = [];
     this.#readers = new Waiters();
-    this.#hasEnded = false;
     this.path = request.url ?? "";
     this.address = plainAddress(request.socket.remoteAddress);
     peer.on("message", (message: Buffer) => {

@@ -48,13 +48,13 @@ export class Metrics {
   readonly #registry: Registry;
   readonly #metrics: ScrapedMetrics;
   readonly #sources: MetricSources;
-  readonly #replicaCounters: Map<string, Counter>;
+  readonly #replicaCounters = new Map<string, Counter>();
   readonly #eventLoop: EventLoopDelay;
-  #leaderChanges: number;
+  #leaderChanges = 0;
   /** From the last scrape. */
   #store: StoreStatus;
   /** The size to which the store can grow, in bytes. */
-  #limit: number;
+  #limit = 0;
   /** Between the last two scrapes. */
   #delays: Delays;
 
@@ -62,10 +62,7 @@ export class Metrics {
     this.#registry = new Registry();
     this.#metrics = new ScrapedMetrics(this.#registry);
     this.#sources = sources;
-    this.#replicaCounters = new Map();
-    this.#leaderChanges = 0;
     this.#store = NO_STORE_STATUS;
-    this.#limit = 0;
     this.#eventLoop = new EventLoopDelay();
     this.#delays = NO_DELAYS;
     let leader = sources.replica.status().leader;

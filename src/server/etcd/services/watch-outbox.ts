@@ -11,25 +11,19 @@ const RESPONSE_BYTES = 128;
 export class WatchOutbox {
   readonly #exchange: Pick<RawExchange, "sendAll">;
   readonly #onRoom: () => void;
-  #queue: (readonly Uint8Array[])[];
-  #queuedBytes: number;
-  #sendingBytes: number;
-  #isSending: boolean;
+  #queue: (readonly Uint8Array[])[] = [];
+  #queuedBytes = 0;
+  #sendingBytes = 0;
+  #isSending = false;
   /** The events that were added last. */
-  #last: readonly Uint8Array[] | null;
+  #last: readonly Uint8Array[] | null = null;
   /** Number of events that wait, for the metrics. */
-  events: number;
+  events = 0;
 
   /** `onRoom` is called when there is room again. */
   constructor(exchange: Pick<RawExchange, "sendAll">, onRoom: () => void) {
     this.#exchange = exchange;
     this.#onRoom = onRoom;
-    this.#queue = [];
-    this.#queuedBytes = 0;
-    this.#sendingBytes = 0;
-    this.#isSending = false;
-    this.#last = null;
-    this.events = 0;
   }
 
   hasRoom(watches: number): boolean {

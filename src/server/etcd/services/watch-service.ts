@@ -8,11 +8,10 @@ import { type WatchHost, WatchStream } from "./watch-stream.js";
 
 export class WatchService {
   readonly #host: WatchHost;
-  readonly #streams: Set<WatchStream>;
+  readonly #streams = new Set<WatchStream>();
 
   constructor(host: WatchHost) {
     this.#host = host;
-    this.#streams = new Set();
     host.access.onChange(() => {
       for (const stream of this.#streams) stream.rightsChanged();
     });

@@ -74,7 +74,7 @@ class OpenWatch implements Watcher {
   readonly wantsProgress: boolean;
   readonly watch: Watch;
   /** It has sent nothing since the last progress interval began. */
-  isQuiet: boolean;
+  isQuiet = true;
 
   constructor(
     stream: WatchStream,
@@ -89,7 +89,6 @@ class OpenWatch implements Watcher {
     this.encodedId = encodeMessage(WatchResponse, { ...EMPTY, watchId: id });
     this.isFragmented = fragment;
     this.wantsProgress = progressNotify;
-    this.isQuiet = true;
     const hidesPuts = filters.includes(FilterType.NOPUT);
     const hidesDeletes = filters.includes(FilterType.NODELETE);
     this.watch = watches.open({ bounds, hidesPuts, hidesDeletes, withPrevious }, startRevision, this);
@@ -112,33 +111,28 @@ export class WatchStream {
   readonly #host: WatchHost;
   readonly #exchange: Exchange<WatchRequest, WatchResponse>;
   readonly #call: CallContext;
-  readonly #watches: Map<bigint, OpenWatch>;
+  readonly #watches = new Map<bigint, OpenWatch>();
   /** Watches that a compaction has ended. As in etcd, their ids are taken until the client cancels them. */
-  readonly #compacted: Set<bigint>;
+  readonly #compacted = new Set<bigint>();
   readonly #outbox: WatchOutbox;
   /** They get events again once there is room in the outbox. */
-  #blocked: OpenWatch[];
+  #blocked: OpenWatch[] = [];
   readonly #sent = new Waiters();
   /** Requests that were still waiting then must not open a watch, which nobody would close. */
   #isOver = false;
   #nextId: bigint;
   #stopProgress: (() => void) | undefined;
   /** Ends the search for a moment at which all watches are up to date. */
-  #stopWaiting: (() => void) | null;
+  #stopWaiting: (() => void) | null = null;
   /** Ends the call with an error. */
-  fail: (error: Error) => void;
+  fail: (error: Error) => void = () => {};
 
   constructor(host: WatchHost, exchange: Exchange<WatchRequest, WatchResponse>, call: CallContext) {
     this.#host = host;
     this.#exchange = exchange;
     this.#call = call;
-    this.#watches = new Map();
-    this.#compacted = new Set();
     this.#outbox = new WatchOutbox(exchange, () => this.#resume());
-    this.#blocked = [];
     this.#nextId = 0n;
-    this.#stopWaiting = null;
-    this.fail = () => {};
   }
 
   get pendingEvents(): number {

@@ -33,19 +33,19 @@ export class ChunkEncoder {
   readonly #maxKeys: number;
   readonly #writer: ByteWriter;
   /** Number of keys visited. */
-  keys: number;
+  keys = 0;
   /** Where the next slice or the next chunk starts; null if there are no more keys. */
   next: string | null;
   /** The key whose changes the last slice did not finish, if any. */
-  #open: string | null;
+  #open: string | null = null;
   /** For the key being written: its last change up to the base, and the revision that was written most recently. */
-  #lastMain: number;
-  #lastMark: number;
-  #before: number;
+  #lastMain = 0;
+  #lastMark = 0;
+  #before = 0;
   /** Where its changes begin in the chunk. */
-  #changesAt: number;
-  #left: number;
-  #isCut: boolean;
+  #changesAt = 0;
+  #left = 0;
+  #isCut = false;
   /** Writes the changes before the last one. One function for all keys, instead of one for each. */
   readonly #addEarlier: (main: number, mark: number) => boolean;
 
@@ -57,15 +57,7 @@ export class ChunkEncoder {
     this.#maxKeys = maxKeys;
     this.#writer = ByteWriter.forShort();
     this.#writer.u32(0);
-    this.keys = 0;
     this.next = start;
-    this.#open = null;
-    this.#lastMain = 0;
-    this.#lastMark = 0;
-    this.#before = 0;
-    this.#changesAt = 0;
-    this.#left = 0;
-    this.#isCut = false;
     this.#addEarlier = (main, mark) => {
       if (main > this.#lastMain || (main === this.#lastMain && mark >= this.#lastMark)) return false;
       // A slice ends between two revisions, never between two changes of the same revision.

@@ -15,16 +15,14 @@ const CHANGES_A_KEY = 8;
 
 export class IndexDecoder {
   readonly #index: KeyIndex;
-  readonly #keys: string[];
-  readonly #ids: number[];
+  readonly #keys: string[] = [];
+  readonly #ids: number[] = [];
   readonly #leaseOfKey: KeyMap<bigint>;
 
   /** `index` must be empty. The leases of keys are added to `leaseOfKey`. */
   constructor(index: KeyIndex, leaseOfKey: KeyMap<bigint>) {
     this.#index = index;
     this.#leaseOfKey = leaseOfKey;
-    this.#keys = [];
-    this.#ids = [];
   }
 
   /** Adds the next chunk, in steps, because a key may have any number of changes. Throws `StoreCorrupt`. */

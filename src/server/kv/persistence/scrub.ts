@@ -10,25 +10,19 @@ export class Scrub {
   readonly #records: RecordStore;
   readonly #store: MvccStore;
   /** The next chunk to check. The head and the chunks before it are done. */
-  #chunk: number;
+  #chunk = 0;
   /** The next key to check, and the revision up to which its changes are done. */
-  #key: string;
-  #doneMain: number;
-  #doneSub: number;
+  #key = "";
+  #doneMain = 0;
+  #doneSub = 0;
   /** That key's newest revision when its turn came. Later ones wait for the next pass, so that this one ends. */
-  #lastMain: number;
+  #lastMain = 0;
   /** How many of its changes up to there have not been counted as progress yet. */
-  #left: number;
+  #left = 0;
 
   constructor(records: RecordStore, store: MvccStore) {
     this.#records = records;
     this.#store = store;
-    this.#chunk = 0;
-    this.#key = "";
-    this.#doneMain = 0;
-    this.#doneSub = 0;
-    this.#lastMain = 0;
-    this.#left = 0;
   }
 
   /** `head` is null while a commit may be replacing it. Its chunks are then checked in the next pass. */

@@ -4,13 +4,12 @@
 export class SnapshotFrames implements AsyncIterableIterator<Uint8Array> {
   readonly #frames: AsyncGenerator<Uint8Array>;
   readonly #letGo: () => void;
-  #isHeld: boolean;
+  #isHeld = true;
 
   /** `letGo` is called once, to release the state. */
   constructor(frames: AsyncGenerator<Uint8Array>, letGo: () => void) {
     this.#frames = frames;
     this.#letGo = letGo;
-    this.#isHeld = true;
   }
 
   [Symbol.asyncIterator](): this {

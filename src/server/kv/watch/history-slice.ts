@@ -41,7 +41,7 @@ export class HistorySlice {
   readonly #at: { main: number; sub: number };
   /** The last record that was read. */
   #main: number;
-  #sub: number;
+  #sub = 0;
   #bytes = 0;
   /** The revision of the last event. */
   #lastAdded = 0;
@@ -55,7 +55,6 @@ export class HistorySlice {
     this.#at = { main: part.from, sub: 0 };
     // What is left of the compacted revision itself may be any of its parts, or none.
     this.#main = Math.max(part.from - 1, part.oldest);
-    this.#sub = 0;
   }
 
   /** The last revision that is part of the slice, once that is complete. */

@@ -7,11 +7,10 @@ import type { Interest, Watch } from "./watch.js";
 
 export class Audience {
   readonly interest: Interest;
-  readonly watches: Set<Watch>;
+  readonly watches = new Set<Watch>();
 
   constructor(interest: Interest) {
     this.interest = interest;
-    this.watches = new Set();
   }
 }
 
@@ -19,12 +18,11 @@ export class Audience {
 class Place implements KeyRange {
   readonly start: string;
   readonly end: string | null;
-  audiences: Audience[];
+  audiences: Audience[] = [];
 
   constructor({ start, end }: Bounds) {
     this.start = start;
     this.end = end;
-    this.audiences = [];
   }
 }
 

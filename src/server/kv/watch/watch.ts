@@ -29,13 +29,12 @@ export class Watch {
   next: number;
   /** No revision below this one is a progress report. */
   readonly progressFrom: number;
-  isOpen: boolean;
+  isOpen = true;
 
   constructor(interest: Interest, watcher: Watcher, next: number, progressFrom: number) {
     this.interest = interest;
     this.watcher = watcher;
     this.next = next;
     this.progressFrom = progressFrom;
-    this.isOpen = true;
   }
 }
