@@ -117,7 +117,11 @@ export class Member {
     await this.#commit;
     const life = this.#life;
     const source: Life | undefined = peer.#life;
-    if (!source?.canSend || source.slot < life.slot || !(await life.install(source))) return;
+    if (!source?.canSend || source.slot < life.slot) return;
+    const installed = life.install(source);
+    // Other lists are mostly over by the time that the state is replaced.
+    this.#beginRead(() => installed);
+    if (!(await installed)) return;
     const hasIndex = life.slot >= this.#scene.upgradeSlot;
     this.#scene.reached.add(
       hasIndex ? "a snapshot with an index is installed" : "a snapshot of records is installed",
@@ -138,12 +142,13 @@ export class Member {
     }
   }
 
-  #beginRead(): void {
+  /** With `dawdle`, it is a list, which waits for that after each piece. */
+  #beginRead(dawdle?: () => Promise<unknown>): void {
     const kinds = ["range", "list", "whole", "watch"] as const;
-    const kind = kinds[this.#scene.random.below(kinds.length)]!;
+    const kind = dawdle === undefined ? kinds[this.#scene.random.below(kinds.length)]! : "list";
     void this.#scene.begin(
       `a read (${kind})`,
-      this.#unlessClosed(new Readers(this.#scene, this.#life)[kind]()),
+      this.#unlessClosed(new Readers(this.#scene, this.#life, dawdle)[kind]()),
     );
   }
 

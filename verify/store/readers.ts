@@ -20,8 +20,10 @@ import type { Scene } from "./scene.js";
 export class Readers {
   readonly #scene: Scene;
   readonly #life: Life;
+  readonly #dawdle: (() => Promise<unknown>) | undefined;
 
-  constructor(scene: Scene, life: Life) {
+  constructor(scene: Scene, life: Life, dawdle?: () => Promise<unknown>) {
+    this.#dawdle = dawdle;
     this.#scene = scene;
     this.#life = life;
   }
@@ -74,6 +76,7 @@ export class Readers {
         if (!list.hasBegun && this.#isRefused(request, answer)) return;
         assert.ok(answer.kind === "list");
         for (let pauses = this.#scene.random.below(20); pauses > 0; pauses -= 1) await this.#scene.pause();
+        await this.#dawdle?.();
         pieces.push(answer.piece.slice());
         if (list.holdsUpCompaction) this.#scene.reached.add("a list outlasts a compaction");
       } while (!list.isDone && !life.isClosed);

@@ -2,12 +2,9 @@
 // runs without interruption, and one that commits, crashes, restarts, compacts and moves to another store by snapshot.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkpointing } from "../../../test/support/checkpointing.js";
-import { fc } from "../../../test/support/seeded.js";
-import type { KeyValue } from "../../transport/proto/gen/kv.js";
-import { KvMachine } from "./machine.js";
-import { MemoryMedium, MemoryRecordStore } from "./records/memory-record-store.js";
-import { encodeAnswer } from "./requests/answer-codec.js";
+import { KvMachine } from "../../src/server/kv/machine.js";
+import { MemoryMedium, MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
+import { encodeAnswer } from "../../src/server/kv/requests/answer-codec.js";
 import {
   bytes,
   compact,
@@ -19,8 +16,11 @@ import {
   range,
   text,
   txn,
-} from "./requests/requests-for-tests.js";
-import type { ClientCommand, KvCommand, KvResult } from "./state/commands.js";
+} from "../../src/server/kv/requests/requests-for-tests.js";
+import type { ClientCommand, KvCommand, KvResult } from "../../src/server/kv/state/commands.js";
+import type { KeyValue } from "../../src/transport/proto/gen/kv.js";
+import { checkpointing } from "../../test/support/checkpointing.js";
+import { fc } from "../../test/support/seeded.js";
 
 /** A checkpoint takes several commits, and the next one follows soon. */
 const PACE = checkpointing(4, 2, 0, 1);
