@@ -64,7 +64,8 @@ run_part() {
 
 # Adds up the runners' own summaries, such as "pass 12".
 sum_of() {
-  find "$scratch/logs" -name '*.log' -exec sed -nE "s/^[^a-z]*$1 ([0-9]+)\$/\1/p" {} + | awk '{ all += $1 } END { print all + 0 }'
+  find "$scratch/logs" -name '*.log' -exec sed -nE "s/^[^a-z]*$1 ([0-9]+)\$/\1/p" {} + |
+    awk '{ all += $1 } END { print all + 0 }'
 }
 
 close_steps() {

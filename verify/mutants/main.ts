@@ -27,8 +27,8 @@ interface Plan {
   readonly budget: number;
   readonly mutants: readonly Mutant[];
   readonly hasControl: boolean;
-  /** `anew`: every bug is due until this run has caught it. */
-  readonly notes: "none" | "some" | "anew";
+  /** `all`: every bug is due until this run has caught it. */
+  readonly notes: "none" | "some" | "all";
 }
 
 const OPTIONS = {
@@ -65,7 +65,7 @@ function readPlan(): Plan | string {
     budget: quick ? Number(values.budget) : Number.POSITIVE_INFINITY,
     mutants: quick || changed ? changedAmong(named, readCatches()) : named,
     hasControl: !values["no-control"],
-    notes: quick ? "none" : changed || values.only !== "" ? "some" : "anew",
+    notes: quick ? "none" : changed || values.only !== "" ? "some" : "all",
   };
 }
 
@@ -133,7 +133,7 @@ async function runAll(plan: Plan): Promise<number> {
   const { campaign, workers, limit, budget, mutants, notes } = plan;
   const before = readCatches();
   const catches = new Map(before);
-  if (notes === "anew") for (const [name, last] of before) catches.set(name, { ...last, sources: DUE });
+  if (notes === "all") for (const [name, last] of before) catches.set(name, { ...last, sources: DUE });
   const save = (all: Catches): void => (notes === "none" ? undefined : writeCatches(all, MUTANTS));
   save(catches);
   console.log(`planting ${mutants.length} of ${MUTANTS.length} bugs`);
