@@ -183,7 +183,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     }
   }
 
-  /** Whether values from `slot` on may be fetched now. Those that cannot be read back must wait for room in the queue. */
+  /** Whether values from `slot` on may be fetched now. Those that cannot be read back wait for room in the queue. */
   takes(slot: Slot): boolean {
     return this.#hasRoom || !this.#isOnlyHere(slot);
   }
