@@ -74,6 +74,7 @@ export class FollowingQueue extends EventQueue {
     this.#skippedMs = Math.max(this.#skippedMs, this.now - performance.now());
     const present = performance.now() + this.#skippedMs;
     this.now = Math.max(this.now, Math.min(this.next, present));
-    this.#timer = setTimeout(() => void this.#run(), Math.min(TICK_MS, this.next - present));
+    const waitMs = Math.max(0, Math.min(TICK_MS, this.next - present));
+    this.#timer = setTimeout(() => void this.#run(), waitMs);
   }
 }
