@@ -5,7 +5,8 @@ import { fork } from "node:child_process";
 import { setTimeout as after, setImmediate as turn } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { PROTOCOL_VERSION } from "../src/base/protocol-versions.js";
-import { networkCounters, TcpNetwork } from "../src/library/node/network/tcp-network.js";
+import { networkCounters } from "../src/library/node/network/network-options.js";
+import { TcpNetwork } from "../src/library/node/network/tcp-network.js";
 import type { LinkFault } from "../src/library/replica/ports.js";
 import type { PeerMessage } from "../src/library/wire/peer-message.js";
 

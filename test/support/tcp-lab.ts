@@ -2,11 +2,8 @@
 // it hang. Networks listen on free ports; the members' addresses are those of the relays.
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { setTimeout as after } from "node:timers/promises";
-import {
-  networkCounters,
-  TcpNetwork,
-  type TcpNetworkOptions,
-} from "../../src/library/node/network/tcp-network.js";
+import { networkCounters, type TcpNetworkOptions } from "../../src/library/node/network/network-options.js";
+import { TcpNetwork } from "../../src/library/node/network/tcp-network.js";
 import {
   type NetworkLab,
   type NetworkRecorder,

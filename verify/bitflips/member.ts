@@ -4,7 +4,8 @@
 import { parseArgs } from "node:util";
 import { StateCorrupt } from "../../src/library/machine/machine.js";
 import { openStorage } from "../../src/library/node/directory/storage.js";
-import { networkCounters, TcpNetwork } from "../../src/library/node/network/tcp-network.js";
+import { networkCounters } from "../../src/library/node/network/network-options.js";
+import { TcpNetwork } from "../../src/library/node/network/tcp-network.js";
 import { NodeClock } from "../../src/library/node/node-clock.js";
 import { randomHex } from "../../src/library/node/random-hex.js";
 import { Replica } from "../../src/library/replica/replica.js";

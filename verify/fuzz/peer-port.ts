@@ -1,7 +1,8 @@
 // The peer port of a member without TLS: frames, the handshake, the inquiry of a new member, and messages up to where
 // they are decoded. Most damaged frames get a correct checksum, because the checksum would hide everything behind it.
 import assert from "node:assert/strict";
-import { networkCounters, TcpNetwork } from "../../src/library/node/network/tcp-network.js";
+import { networkCounters } from "../../src/library/node/network/network-options.js";
+import { TcpNetwork } from "../../src/library/node/network/tcp-network.js";
 import { identityOf, NetworkRecorder, numbered } from "../../src/library/replica/network-contract.js";
 import {
   FRAME_HEADER_BYTES,

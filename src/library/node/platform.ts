@@ -1,20 +1,23 @@
 // What a replica gets from the machine on which it runs. The simulated server has another implementation.
+
 import type { Clock } from "../../base/clock.js";
 import type { RandomHex } from "../../base/random.js";
 import type { DiscoveryPorts } from "../replica/discovery/settings.js";
 import type { OpenStorage } from "../replica/engine/open-directory.js";
 import type { Network } from "../replica/ports.js";
+import type { PeerMeasurements } from "../replica/status.js";
 import { type DiscoveryPlaces, discoveryPorts } from "./discovery-ports.js";
 import { type EmbeddedStorageOptions, embeddedStorage } from "./embedded-storage.js";
 import { askMembers } from "./network/ask-members.js";
-import { TcpNetwork, type TcpNetworkOptions } from "./network/tcp-network.js";
+import type { TcpNetworkOptions } from "./network/network-options.js";
+import { TcpNetwork } from "./network/tcp-network.js";
 import { NodeClock } from "./node-clock.js";
 import { randomHex } from "./random-hex.js";
 
 export interface Platform {
   readonly clock: Clock;
   readonly randomHex: RandomHex;
-  network(options: TcpNetworkOptions): Network & Pick<TcpNetwork, "measured">;
+  network(options: TcpNetworkOptions): Network & { readonly measured: readonly PeerMeasurements[] };
   readonly askMembers: typeof askMembers;
   discovery(places: DiscoveryPlaces): DiscoveryPorts;
   storage<C, R, Q, A>(options: EmbeddedStorageOptions<C, R, Q, A>): OpenStorage<C, R, Q, A>;

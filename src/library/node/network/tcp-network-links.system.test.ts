@@ -11,7 +11,8 @@ import { TcpLab } from "../../../../test/support/tcp-lab.js";
 import { numbered, startRecorder } from "../../replica/network-contract.js";
 import { FRAME_KINDS } from "../../wire/frame.js";
 import { decodeNumber, encodeBare } from "../../wire/handshake.js";
-import { networkCounters, TcpNetwork } from "./tcp-network.js";
+import { networkCounters } from "./network-options.js";
+import { TcpNetwork } from "./tcp-network.js";
 
 let lab: TcpLab;
 

@@ -6,7 +6,6 @@ import { assert } from "../../../base/assert.js";
 import { type HostPort, hostPortText, parseHostPort } from "../../../base/host-port.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
-import type { PeerTls } from "../../../transport/tls/peer-tls.js";
 import { advice, fault, REPLICA, replicaOf, say, type Words } from "../../faults/sentence.js";
 import type { Identity, Network, NetworkHandlers } from "../../replica/ports.js";
 import { Presence, Reception } from "../../replica/reception.js";
@@ -19,10 +18,10 @@ import { NodeClock } from "../node-clock.js";
 import { AddressBook } from "./address-book.js";
 import { Link, type LinkEvents } from "./link.js";
 import { listenAt } from "./listen.js";
+import type { TcpNetworkOptions } from "./network-options.js";
 import { Peer } from "./peer.js";
 import { lookUpPeer } from "./peer-names.js";
 import { SecureLinks } from "./secure-links.js";
-import type { SeveralAddresses } from "./several-addresses.js";
 import { Traffic } from "./traffic.js";
 
 /** Maximum number of connections that have not said hello. */
@@ -45,40 +44,6 @@ const PASSING_CODES = new Set([
   "ENETDOWN",
   "EBADFRAME",
 ]);
-
-/** Updated by the network, read by its owner. */
-export interface NetworkCounters {
-  /** Frames with an invalid checksum, length, kind or content. */
-  badFrames: number;
-  /** Messages dropped because the peer's queue was full. */
-  droppedMessages: number;
-  /** Hellos that this replica refused. */
-  refusedHellos: number;
-}
-
-export function networkCounters(): NetworkCounters {
-  return { badFrames: 0, droppedMessages: 0, refusedHellos: 0 };
-}
-
-export interface TcpNetworkOptions {
-  readonly listen: HostPort;
-  readonly several?: SeveralAddresses | undefined;
-  /** Peer addresses of all members. This replica does not connect to its own. */
-  readonly members: ReadonlyMap<ReplicaId, HostPort>;
-  readonly counters: NetworkCounters;
-  /** If at least this much is waiting for a peer, nothing more is queued. Default: 32 MiB. */
-  readonly queueBytes?: number;
-  /** How long reconnecting may take before `onLinkDown` is called. Default: 30 ms (F31). */
-  readonly reconnectMs?: number;
-  /** Default: 5 s. */
-  readonly handshakeMs?: number;
-  /** A link is closed if nothing could be written for this long. Default: 10 s. */
-  readonly stallMs?: number;
-  /** A link is also closed if nothing was received for this long, not even answers to pings. Default: 5 s. */
-  readonly silenceMs?: number;
-  /** Without it, links do not use TLS. */
-  readonly tls?: PeerTls | Promise<PeerTls> | undefined;
-}
 
 export class TcpNetwork implements Network {
   readonly #options: TcpNetworkOptions & { readonly stallMs: number; readonly silenceMs: number };
