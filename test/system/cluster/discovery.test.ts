@@ -119,6 +119,8 @@ test("a cluster of 0.2.0, with a witness, changes to discovery while it serves, 
   await cluster.ready();
   await voters(cluster, 0, [0, 1, 2]);
   await cluster.members[2]!.running!.line("ready: replica-3 is a witness");
+  // New voters are listed a moment before they can do without the former ones (V3).
+  await synod(cluster, 1, "put", "shape", "square");
   await cluster.signal(0, "SIGKILL");
   await synod(cluster, 1, "put", "shape", "round");
   assert.equal(await synod(cluster, 1, "get", "color"), "color\nblue");

@@ -36,12 +36,12 @@ const WAIT = { timeoutMs: 300_000, everyMs: 50 };
 const IS_RAISED = `globalThis.versionInForce() > ${NOW}`;
 const NEWER: readonly Edit[] = [
   {
-    file: "src/library/wire/handshake.ts",
+    file: "src/base/protocol-versions.ts",
     find: `PROTOCOL_VERSION = ${NOW};`,
     replace: `PROTOCOL_VERSION = ${NEXT};`,
   },
   {
-    file: "src/library/wire/handshake.ts",
+    file: "src/base/protocol-versions.ts",
     find: "const RELEASES = new Map([",
     replace: `const RELEASES = new Map([[${NEXT}, "Synod 99.0.0"],`,
   },
