@@ -168,3 +168,11 @@ test("mistakes get a sentence that says what to do", async () => {
   await assert.rejects(old.read("total"), /get replica 2 from the cluster again/);
   await world.close();
 });
+
+test("a null signal is no signal", async () => {
+  const world = await testCluster({ replicas: 3, machine: sum });
+  const options = { signal: null as never };
+  for await (const total of world.replica(1).proposeAll([{ add: 1 }], options)) assert.equal(total, 1);
+  assert.equal(await world.replica(2).read("total", options), 1);
+  await world.close();
+});

@@ -105,9 +105,7 @@ class Source<Command> {
 
   async #read(take: (command: Command) => void): Promise<void> {
     const next = this.#iterator.next();
-    const { done, value } = await (this.#signal === undefined
-      ? next
-      : untilCanceled(Promise.resolve(next), this.#signal));
+    const { done, value } = await (this.#signal ? untilCanceled(Promise.resolve(next), this.#signal) : next);
     const command = await value;
     if (done === true) this.isOver = true;
     else if (!this.isOver) take(command);

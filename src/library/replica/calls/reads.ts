@@ -95,7 +95,7 @@ export class Reads<Query, Answer> {
     }
     const deadline = now + this.#timeoutMs;
     const read = { id: 0, isDone: false, deadline, wish, signal, reject, onAbort: null };
-    if (signal !== undefined) this.#endOnAbort(read, signal);
+    if (signal) this.#endOnAbort(read, signal);
     this.#queued.push(read);
     this.#size += 1;
     this.#onWork();
