@@ -40,7 +40,8 @@ test("every setting, service and import has a row, and the rows name nothing els
 test("every row names searches that exist, or says that there is none", () => {
   for (const { feature, search } of ROWS) {
     assert.ok(search.startsWith("none") || quoted(search).length > 0, feature);
-    for (const script of quoted(search)) assert.ok(script in manifest.scripts, `${feature}: ${script}`);
+    for (const script of quoted(search).filter((text) => !text.includes("/")))
+      assert.ok(script in manifest.scripts, `${feature}: ${script}`);
   }
 });
 

@@ -15,25 +15,32 @@ const USAGE = "npm run sim:server -- [--seeds A-B | --seeds N --trace] [--worker
 const FULL_CAMPAIGN = 300;
 
 helpIfAsked(USAGE);
-const { values } = parseArgs({
-  options: {
-    seeds: { type: "string", default: `1-${FULL_CAMPAIGN}` },
-    workers: { type: "string", default: String(availableParallelism()) },
-    trace: { type: "boolean", default: false },
-    json: { type: "boolean", default: false },
-    first: { type: "string" },
-  },
-});
-const [, from, to = from] = /^(\d{1,9})(?:-(\d{1,9}))?$/.exec(values.seeds) ?? [];
-const seeds = Array.from({ length: Number(to) - Number(from) + 1 }, (_, i) => Number(from) + i);
-if (seeds.length === 0) refuse(`--seeds ${values.seeds} is not a range of seeds such as 1-100`);
-else if (!/^[1-9]\d*$/.test(values.workers)) refuse(`--workers ${values.workers} is not a number from 1`);
-else if (values.json) console.log(JSON.stringify(await firstFailure()));
+const { values, seeds } = readOptions();
+if (values.json) console.log(JSON.stringify(await firstFailure()));
 else process.exitCode = await campaign();
 
-function refuse(why: string): void {
-  console.error(`Error: ${why}\nUsage: ${USAGE}`);
-  process.exitCode = 2;
+/** Ends the process if the usage is wrong. */
+function readOptions() {
+  try {
+    const { values } = parseArgs({
+      options: {
+        seeds: { type: "string", default: `1-${FULL_CAMPAIGN}` },
+        workers: { type: "string", default: String(availableParallelism()) },
+        trace: { type: "boolean", default: false },
+        json: { type: "boolean", default: false },
+        first: { type: "string" },
+      },
+    });
+    const [, from, to = from] = /^(\d{1,9})(?:-(\d{1,9}))?$/.exec(values.seeds) ?? [];
+    const seeds = Array.from({ length: Number(to) - Number(from) + 1 }, (_, i) => Number(from) + i);
+    if (seeds.length === 0) throw new Error(`--seeds ${values.seeds} is not a range of seeds such as 1-100`);
+    if (!/^[1-9]\d*$/.test(values.workers))
+      throw new Error(`--workers ${values.workers} is not a number from 1`);
+    return { values, seeds };
+  } catch (error) {
+    console.error(`Error: ${(error as Error).message}\nUsage: ${USAGE}`);
+    return process.exit(2);
+  }
 }
 
 async function firstFailure(): Promise<{ by: string | null; violation: string | null }> {

@@ -98,7 +98,7 @@ export interface EtcdApi {
     readonly watch: WatchService;
     readonly memory: MemberMemory;
   };
-  /** Resolves when `limitFlags` have taken effect, or cannot do so soon. */
+  /** Resolves when `limitFlags` have taken effect, or if that will take long. */
   limitsEntered(): Promise<void>;
   /** Refuses new calls and ends streams. Other calls may finish. */
   close(): void;

@@ -1,8 +1,10 @@
 // What the cluster has done, worked out from the commands in its log: every key at every revision, and who had which
 // rights. Each command is judged here when the first member executes it, and clients compare their answers with this.
+
 import { latin1OfBytes } from "../../../src/base/latin1.js";
 import type { KvMachine } from "../../../src/server/kv/machine.js";
 import { encodeAnswer } from "../../../src/server/kv/requests/answer-codec.js";
+import type { Caller } from "../../../src/server/kv/state/accounts.js";
 import { CHANGE_BYTES, LEASE_BYTES, NOT_COUNTED } from "../../../src/server/kv/state/cluster-limits.js";
 import type { KvCommand, KvResult } from "../../../src/server/kv/state/commands.js";
 import { type KeyChange, KeyHistory } from "../../sim/observer/key-history.js";
@@ -147,8 +149,10 @@ export class Truth {
     // A repeated write gets the result of the first.
     if (command.kind === "sessionWrite" && result.kind !== "refused" && result.revision <= revision) return;
     const inner = command.kind === "sessionWrite" ? { ...command.command, caller: command.caller } : command;
-    if (inner.kind === "put") this.#judgePut(inner, result, around.quota, inner !== command);
+    if (inner.kind === "put") this.#judgeRefusal(inner, result, inner !== command);
     if (result.kind === "refused") return;
+    const isWrite = inner.kind === "put" || inner.kind === "txn" || inner.kind === "deleteRange";
+    const wasFull = isWrite && around.quota > 0 && this.liveBytes >= around.quota;
     if (inner.kind === "accounts") this.rights.add(inner.order);
     if (inner.kind === "compact") this.#judgeCompaction(inner.request.revision);
     this.leases +=
@@ -157,7 +161,10 @@ export class Truth {
     history.add(inner, result);
     if (history.revision !== result.revision)
       this.#log.violate(`revisions: ${place} ends at revision ${result.revision}, not ${history.revision}`);
-    for (const change of history.between(revision, history.revision)) this.#add(change);
+    for (const change of history.between(revision, history.revision)) {
+      if (isWrite) this.#judgeChange(change, inner.caller, wasFull);
+      this.#add(change);
+    }
   }
 
   #add(change: KeyChange): void {
@@ -177,26 +184,32 @@ export class Truth {
     this.#values.set(value, true);
   }
 
-  #judgePut(
+  #mayWrite(caller: Caller | undefined, key: string): boolean {
+    return this.rights.verdicts.at(-1)!(caller?.name ?? "", "write", prefixOf(key));
+  }
+
+  #judgeRefusal(
     { request, caller }: KvCommand & { kind: "put" },
     result: KvResult,
-    quota: number,
     hasSession: boolean,
   ): void {
-    const [key, user] = [latin1OfBytes(request.key), caller?.name ?? ""];
-    const isAllowed = this.rights.verdicts.at(-1)!(user, "write", prefixOf(key));
-    const refusal = result.kind === "refused" ? result.refusal : null;
+    if (result.kind !== "refused") return;
+    if (result.refusal === "noSpace") this.#log.reach("a write is refused by the quota");
     // Previous values and leases need further rights, and a session belongs to its user.
-    const isDenied = refusal === "permissionDenied" && !request.prevKv && request.lease === 0n && !hasSession;
-    if (refusal === null ? !isAllowed : isDenied && isAllowed)
-      this.#log.violate(`followsRights: a write of ${key} by "${user}" is ${refusal ?? "executed"}`);
-    if (isDenied) this.#log.reach("a write is denied");
-    if (refusal === "noSpace") this.#log.reach("a write is refused by the quota");
-    if (refusal !== null) return;
-    if (user !== "" && user !== "root") this.#log.reach("a write is allowed to a user");
+    if (result.refusal !== "permissionDenied" || request.prevKv || request.lease !== 0n || hasSession) return;
+    this.#log.reach("a write is denied");
+    const key = latin1OfBytes(request.key);
+    if (this.#mayWrite(caller, key))
+      this.#log.violate(`followsRights: a write of ${key} by ${caller?.name} is denied`);
+  }
+
+  #judgeChange({ key, value }: KeyChange, caller: Caller | undefined, wasFull: boolean): void {
+    if (!this.#mayWrite(caller, key))
+      this.#log.violate(`followsRights: a write of ${key} by ${caller?.name} is executed`);
+    if (wasFull && value !== null)
+      this.#log.violate(`keepsQuota: ${key} is written although the store is full`);
+    if (caller !== undefined && caller.name !== "root") this.#log.reach("a write is allowed to a user");
     if (caller?.by === "certificate") this.#log.reach("a certificate names a user");
-    if (quota > 0 && this.liveBytes >= quota)
-      this.#log.violate(`keepsQuota: ${key} is written with ${this.liveBytes} of ${quota} bytes in use`);
   }
 
   #judgeCompaction(revision: number): void {

@@ -34,7 +34,7 @@ export async function holdLease(ground: Ground, client: Client): Promise<void> {
   log.reach("a lease is revoked");
 }
 
-/** Whoever gets the lock has the oldest key of its queue, unless its lease has just ended. */
+/** Whoever gets the lock has the oldest key of its queue. */
 async function lock({ site, truth }: Ground, client: Client, lease: bigint): Promise<void> {
   const { key, header } = await client.call(
     LOCK.lock,
@@ -42,8 +42,8 @@ async function lock({ site, truth }: Ground, client: Client, lease: bigint): Pro
     { timeoutMs: 4000 },
   );
   const queue = truth.keysAt(header!.revision, `${LOCK_NAME}/`, `${LOCK_NAME}0`);
-  const own = queue.find((one) => one.key === latin1OfBytes(key));
-  const older = queue.find(({ createRevision }) => createRevision < (own?.createRevision ?? 0));
-  demand(older === undefined, () => `oneHolder: ${own?.key} gets the lock before ${older?.key}`);
+  const [oldest] = queue.sort((a, b) => a.createRevision - b.createRevision);
+  const own = latin1OfBytes(key);
+  demand(oldest?.key === own, () => `oneHolder: ${own} gets the lock, but the oldest key is ${oldest?.key}`);
   site.log.reach("a lock is taken");
 }

@@ -53,7 +53,7 @@ export class KeptRevisions {
     let next: string | null = "";
     while (next !== null) {
       const start: string = next;
-      // The first key is free, so that even the shortest slice gets on.
+      // The first key is free, so that even the shortest slice makes progress.
       left = sizes.keptChanges + CHANGES_A_KEY;
       next = null;
       index.visit(start, null, (key, id) => {
