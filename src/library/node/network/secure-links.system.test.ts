@@ -173,7 +173,8 @@ test("a replaced certificate is used for the next connection", async () => {
 test("if listening on the peer port fails, nothing keeps the process running", async () => {
   const network = fileURLToPath(new URL("./tcp-network.js", import.meta.url));
   const script = `
-    const { TcpNetwork, networkCounters } = await import(${JSON.stringify(network)});
+    const { TcpNetwork } = await import(${JSON.stringify(network)});
+    const { networkCounters } = await import(${JSON.stringify(import.meta.resolve("./network-options.js"))});
     const members = new Map([[1, { host: "127.0.0.1", port: 1 }]]);
     const tls = ${JSON.stringify({ ...good, allowPlaintext: true })};
     // An address that no machine has.

@@ -213,7 +213,8 @@ describe("starting and closing", () => {
   test("after closing, nothing keeps the process running", async () => {
     const network = fileURLToPath(new URL("./tcp-network.js", import.meta.url));
     const script = `
-      const { TcpNetwork, networkCounters } = await import(${JSON.stringify(network)});
+      const { TcpNetwork } = await import(${JSON.stringify(network)});
+      const { networkCounters } = await import(${JSON.stringify(import.meta.resolve("./network-options.js"))});
       const address = { host: "127.0.0.1", port: 0 };
       const members = new Map([[1, address], [2, { host: "127.0.0.1", port: 1 }]]);
       const handlers = { onLinkUp: () => true, onLinkDown: () => {}, onCarrying() {}, onMessage() {}, onFault() {} };
