@@ -1,6 +1,7 @@
 // A member with authentication on, and clients that call it as one user or another.
 import { connect } from "node:net";
 import type { TestContext } from "node:test";
+import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { METHOD_PATHS } from "../../src/server/etcd/calls/rules.js";
 import { bytes } from "../../src/server/kv/requests/requests-for-tests.js";
 import type { GrpcClient } from "../../src/transport/grpc/client.js";
@@ -14,7 +15,10 @@ import { QuorumsDefinition } from "../../src/transport/proto/gen/quorums.js";
 import * as rpc from "../../src/transport/proto/gen/rpc.js";
 import { SessionDefinition } from "../../src/transport/proto/gen/session.js";
 import { connectGrpc } from "../../src/transport/sockets/grpc-channel.js";
-import { type Running, type RunOptions, run } from "./member-cluster.js";
+import { CertificateFolder } from "../../src/transport/tls/certificates-for-tests.js";
+import { Credentials } from "../../src/transport/tls/credentials.js";
+import { protocolOptions } from "../../src/transport/tls/protocol-options.js";
+import { LOOPBACK, type Running, type RunOptions, run } from "./member-cluster.js";
 
 export const DENIED = "etcdserver: permission denied";
 export const NO_USER = "etcdserver: user name is empty";
@@ -127,7 +131,32 @@ export interface Secured extends Running {
 }
 
 export async function secured(t: TestContext, options: RunOptions = {}): Promise<Secured> {
-  const running = await run(t, { limits: { drainMs: 0 }, ...options });
+  return secure(t, await run(t, { limits: { drainMs: 0 }, ...options }));
+}
+
+/** Here `app` has a certificate in place of a token, and connects with `tls`. `first` runs before there are users. */
+export async function securedWithCertificate(
+  t: TestContext,
+  first?: (app: TestUser) => Promise<unknown>,
+): Promise<Secured & { readonly tls: ConnectionOptions }> {
+  const folder = await CertificateFolder.make(t);
+  const own = { ...(await folder.issueFiles("server")), ca: folder.caFile, protocol: protocolOptions({}) };
+  const credentials = await Credentials.open({ ...own, usages: ["server"], tell: () => {} });
+  const running = await run(t, {
+    limits: { drainMs: 0 },
+    listenClientUrls: [LOOPBACK, { ...LOOPBACK, isSecure: true }],
+    tls: { credentials, asksForCertificate: true },
+    auth: { hasCertificateUsers: true },
+  });
+  const port = Number(running.server.addresses[1]!.split(":")[1]);
+  const { cert, key } = await folder.issue({ commonName: "app" });
+  const tls = { cert, key, ca: folder.ca.cert, host: "127.0.0.1", port, ALPNProtocols: ["h2"] };
+  const app = new TestUser((await connectGrpc(connectTls(tls), CHANNEL)).client);
+  await first?.(app);
+  return { ...(await secure(t, running)), app, tls };
+}
+
+async function secure(t: TestContext, running: Running): Promise<Secured> {
   const stranger = await strangerAt(t, running.port);
   await addUser(stranger, "root");
   await addUser(stranger, "app", permission("READWRITE", "app/", "app0"));

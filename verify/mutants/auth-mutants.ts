@@ -68,8 +68,8 @@ const BUGS: readonly Mutant[] = [
   {
     name: "revoked watch",
     what: "a watch outlasts its right",
-    file: "src/server/etcd/services/watch-service.ts",
-    find: "stream.rightsChanged();",
+    file: "src/server/etcd/calls/open-stream.ts",
+    find: "this.onRightsChanged?.(before);",
     replace: ";",
   },
   {

@@ -3,6 +3,7 @@
 // those without a place must say what to do.
 import { Backups } from "./checks/backups.js";
 import { Truth } from "./checks/truth.js";
+import { EarlyCaller } from "./clients/early-caller.js";
 import type { Ground } from "./clients/ground.js";
 import { Workload } from "./clients/workload.js";
 import { FAULTS_MS, Faults } from "./faults.js";
@@ -43,11 +44,15 @@ class Run {
     const truth = new Truth(log, settings);
     const backups = new Backups(log, truth);
     const site = new Site(log, dice, settings, {
-      follow: (name, store) => truth.follow(name, store),
+      follow: (name, store) => {
+        truth.follow(name, store);
+        stranger.onOpened(name, store);
+      },
       backupDirectory: (life) => backups.directory(life),
     });
     this.#site = site;
     this.#ground = { site, truth, backups };
+    const stranger = new EarlyCaller(this.#ground);
     this.#workload = new Workload(this.#ground);
     this.#faults = new Faults(site, new Operator(site, this.#workload.root));
   }

@@ -60,7 +60,11 @@ for (const name of ["3.4.23", "3.7.5", "3.7.5-bumped"]) {
     assert.deepEqual(await keysOf(machine), keys);
     assert.equal(machine.leases.get(7n)?.ttl, 900);
     assert.ok(machine.access.accounts.isEnabled);
-    assert.ok(machine.access.accounts.rightsOf("app")?.write.has("app/1"));
+    assert.ok(
+      machine.access.accounts
+        .rightsOf("app")
+        ?.keys.allows("write", { start: "app/1", end: null, isSingle: true }),
+    );
   });
 }
 

@@ -8,6 +8,7 @@ import type { StoreSizes } from "../kv/sizes.js";
 import type { LimitName, LimitValues } from "../kv/state/cluster-limits.js";
 import type { Watches } from "../kv/watch/watches.js";
 import type { AuditEntry } from "./auth/audit.js";
+import { FirstCatchUp } from "./auth/first-catch-up.js";
 import { Gate } from "./auth/gate.js";
 import type { PasswordHasher } from "./auth/passwords.js";
 import { simpleTokens, type TokenFormat, Tokens } from "./auth/tokens.js";
@@ -40,6 +41,7 @@ import { SessionKeeper } from "./services/session-keeper.js";
 import { sessionMethods } from "./services/session-service.js";
 import { type ProposalCounts, StoreCalls } from "./services/store-calls.js";
 import { WatchService } from "./services/watch-service.js";
+import { WatchStarts } from "./services/watch-starts.js";
 
 /** etcd's defaults. */
 const WATCH_PROGRESS_MS = 600_000;
@@ -108,12 +110,15 @@ export function startEtcdApi(options: ApiOptions): EtcdApi {
   const { replica, clock, randomHex, passwords, electionMs, maxRequestBytes, onBug } = options;
   const { memory = UNLIMITED_MEMORY } = options;
   const headers = new Headers(replica, options.clusterId);
-  const store = new StoreCalls(replica, headers, maxRequestBytes, memory, options);
-  const { access, auth = {} } = options;
+  const { access, auth = {}, watches, leases: times } = options;
+  const catchUp = new FirstCatchUp(replica, access);
+  const starts = new WatchStarts({ replica, watches, catchUp, electionMs });
+  const store = new StoreCalls(replica, headers, maxRequestBytes, memory, starts, options);
   const { hasCertificateUsers = false, audit } = auth;
   const tokens =
     auth.tokens ?? simpleTokens(access, options.clusterId, auth.tokenTtlMs ?? TOKEN_TTL_MS, clock);
   const gate = new Gate({
+    catchUp,
     replica,
     access,
     tokens: new Tokens(tokens, access, clock),
@@ -128,14 +133,16 @@ export function startEtcdApi(options: ApiOptions): EtcdApi {
     replica,
     access,
     gate,
-    watches: options.watches,
+    watches,
+    catchUp,
+    starts,
     headers,
     maxResponseBytes: maxRequestBytes + MESSAGE_OVERHEAD_BYTES,
     progressIntervalMs: options.watchProgressMs ?? WATCH_PROGRESS_MS,
   });
-  const { watches, leases: times } = options;
+  const users = new AuthService({ replica, store, access, tokens, passwords, randomHex });
   const leases = new LeaseService(store, times, electionMs, randomHex);
-  const queue = new KeyQueue({ store, watches, leases, times });
+  const queue = new KeyQueue({ store, watches, access, leases, times });
   const alarms = new AlarmBoard(replica, clock);
   const keeper = new LimitsKeeper({
     replica,
@@ -147,7 +154,7 @@ export function startEtcdApi(options: ApiOptions): EtcdApi {
   const methods = [
     ...new KvService(store, options.disk, keeper).methods(),
     ...watch.methods(),
-    ...new AuthService({ replica, store, access, tokens, passwords, randomHex }).methods(),
+    ...users.methods(),
     ...sessionMethods(replica, randomHex),
     ...quorumsMethods(replica),
     ...leaderMethods(replica, (id) => headers.memberId(id)),
@@ -169,15 +176,14 @@ export function startEtcdApi(options: ApiOptions): EtcdApi {
     isLearner: () => replica.isLearner,
     onBug,
   });
-  // Not within the command, because ending a call calls the replica.
-  access.onChange(() => queueMicrotask(() => dispatch.rightsChanged()));
+  access.onChange((concerned) => dispatch.rightsChanged(concerned));
   const sessions = new SessionKeeper(replica, clock, (error) => onBug(error, "closing sessions"));
   const leaderLoss = new LeaderLoss(replica, clock, electionMs, (failure) => dispatch.leaderLost(failure));
   return {
     ...{ options, dispatch, measured: { headers, proposals: store.proposals, watch, memory } },
     limitsEntered: () => keeper.started(),
     close: () => {
-      for (const part of [sessions, alarms, keeper, leaderLoss]) part.stop();
+      for (const part of [sessions, alarms, keeper, leaderLoss, catchUp, users]) part.stop();
       dispatch.close();
     },
   };

@@ -12,9 +12,11 @@ import { simpleTokens } from "../../../src/server/etcd/auth/tokens.js";
 import { accountCommand } from "../../../src/server/kv/requests/account-orders.js";
 import { bytes, putRequest, range } from "../../../src/server/kv/requests/requests-for-tests.js";
 import { MEMBER } from "../../../src/server/kv/state/accounts.js";
-import { PATIENT_THREE, run } from "../../support/member-cluster.js";
+import { LimitsChangeRequest } from "../../../src/transport/proto/gen/limits.js";
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../src/transport/proto/gen/rpc.js";
+import { callGateway, logIn } from "../../support/gateway-calls.js";
+import { run } from "../../support/member-cluster.js";
 import { countCalls } from "../../support/replica-mocks.js";
-import { until } from "../../support/until.js";
 import {
   addUser,
   BAD_TOKEN,
@@ -153,24 +155,18 @@ test("users and roles wait until all members know them", async (t) => {
   assert.equal(calls.proposed, 0);
 });
 
-test("waiting and observing end with the right, and open streams of strangers when authentication begins", async (t) => {
-  const { root, app, stranger } = await secured(t);
-  const name = bytes("app/e");
-  await root.call("campaign", { name });
-  const observing = app.open("observe", { name });
-  await observing.next();
-  const waiting = [app.outcome("lock", { name }), app.outcome("campaign", { name })];
-  await root.call("userRevokeRole", { name: "app", role: "app" });
-  assert.deepEqual(await Promise.all([...waiting, outcomeOf(observing.next())]), [DENIED, DENIED, DENIED]);
-  await root.call("authDisable");
-  const [watch, renewals] = [
-    stranger.open("watch", { createRequest: READ }),
-    stranger.open("leaseKeepAlive"),
-  ];
-  await Promise.all([watch.next(), renewals.next()]);
-  await stranger.call("authEnable");
-  assert.equal((await watch.next()).cancelReason, `rpc error: code = InvalidArgument desc = ${NO_USER}`);
-  assert.equal(await outcomeOf(renewals.next()), NO_USER);
+test("the longest user name can log in and use its token, also over HTTP/1.1", async (t) => {
+  const { root, address } = await secured(t);
+  const user = { name: "n".repeat(8192), password: "p" };
+  assert.match(await root.outcome("userAdd", { ...user, name: `${user.name}n` }), /use at most 8192 bytes/);
+  await root.call("userAdd", user);
+  await callGateway(address, "maintenance/status", {}, await logIn(address, user));
+});
+
+test("an empty range needs the right to its start", async (t) => {
+  const { app } = await secured(t);
+  assert.equal(await app.outcome("range", range("app/k", { rangeEnd: "a" })), "ok");
+  assert.equal(await app.outcome("range", range("secret", { rangeEnd: "a" })), DENIED);
 });
 
 test("a member that lags judges by the newest rights, except for serializable reads", async (t) => {
@@ -200,25 +196,6 @@ test("a member that lags judges by the newest rights, except for serializable re
   assert.equal(await stranger.outcome("memberAdd", { peerURLs: ["http://127.0.0.1:1"] }), NO_USER);
 });
 
-test("a new member shows no keys from the time before authentication was turned on", async (t) => {
-  const { electionMs } = PATIENT_THREE;
-  const { replica, cluster } = await run(t, { electionMs, limits: { drainMs: 0 } });
-  const learner = await cluster.addLearner();
-  // It lags, but knows its leader.
-  const wire = cluster.site.network.wire(1, 2);
-  wire.loss = 1;
-  await replica.propose(accountCommand({ action: "userAdd", user: "root" }));
-  await replica.propose(accountCommand({ action: "userGrantRole", user: "root", role: "root" }));
-  await replica.propose(accountCommand({ action: "enable", secret: bytes("s") }));
-  const [calls, stranger] = [countCalls(t, learner.replica), await strangerAt(t, learner.port)];
-  assert.equal(await stranger.outcome("status"), "ok");
-  const reading = stranger.outcome("range", { ...READ, serializable: true });
-  await until(() => calls.waiting === 1);
-  wire.loss = 0;
-  await cluster.time.skipUntil(() => calls.waiting === 0);
-  assert.equal(await reading, NO_USER);
-});
-
 test("a WebSocket takes its token from the handshake", async (t) => {
   const { address, app } = await secured(t);
   const reasonWith = async (headers: Record<string, string>, key: string): Promise<unknown> => {
@@ -244,6 +221,10 @@ test("the audit log has changes and denials, and nothing else", async (t) => {
   await addUser(root, "new", permission("READ", "a", "b"));
   await root.outcome("roleDelete", { role: "none" });
   await root.call("memberAdd", { peerURLs: ["http://127.0.0.1:1"] });
+  const limit = LimitsChangeRequest.encode({ name: "max-txn-ops", value: 200n }).finish();
+  await root.client.unary("/synod.Limits/Change", limit, { metadata: root.metadata });
+  for (const action of [AlarmAction.ACTIVATE, AlarmAction.GET, AlarmAction.DEACTIVATE])
+    await root.call("alarm", { action, memberID: 10n, alarm: AlarmType.NOSPACE });
   for (const key of ["app/k", "secret"]) await app.outcome("put", putRequest(key, "value"));
   await app.call("watch", { createRequest: range("secret") });
   await stranger.outcome("snapshot");
@@ -259,6 +240,9 @@ test("the audit log has changes and denials, and nothing else", async (t) => {
       'changed RoleGrantPermission by root: {"role":"new","permission":"READ","key":"a","rangeEnd":"b"}',
       'failed RoleDelete by root: {"role":"none"}',
       'changed MemberAdd by root: {"peerURLs":"http://127.0.0.1:1"}',
+      'changed Change by root: {"limit":"max-txn-ops","value":"200"}',
+      'changed Alarm by root: {"member":"a","alarm":"NOSPACE","raised":true}',
+      'changed Alarm by root: {"member":"a","alarm":"NOSPACE","raised":false}',
       'denied Put by app: {"key":"secret"}',
       'denied Watch by app: {"key":"secret"}',
       "denied Snapshot by : undefined",
@@ -266,6 +250,19 @@ test("the audit log has changes and denials, and nothing else", async (t) => {
     ],
   );
   assert.ok(entries.every(({ address }) => address === "127.0.0.1"));
+});
+
+test("the audit log escapes what a terminal or viewer would act on", () => {
+  const user = "\u001b\u007f\u0085\u009b\u2028\u2029\u202e";
+  const lines: string[] = [];
+  new AuditLog(async (text) => void lines.push(text), assert.fail).add({
+    outcome: "denied",
+    call: "Put",
+    user,
+    address: "",
+  });
+  assert.match(lines[0]!, /^[ -~]+\n$/);
+  assert.equal(JSON.parse(lines[0]!).user, user);
 });
 
 test("an audit log that fails or cannot keep up says how many lines are missing, and keeps the changes", async () => {

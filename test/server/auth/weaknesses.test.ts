@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { connect as connectHttp2 } from "node:http2";
 import { test } from "node:test";
-import { connect as connectTls } from "node:tls";
 import { encodeCommand } from "../../../src/server/kv/requests/codec.js";
 import {
   bytes,
@@ -13,21 +12,15 @@ import {
   text,
 } from "../../../src/server/kv/requests/requests-for-tests.js";
 import { AlarmRequest_AlarmAction as AlarmAction } from "../../../src/transport/proto/gen/rpc.js";
-import { connectGrpc } from "../../../src/transport/sockets/grpc-channel.js";
-import { CertificateFolder } from "../../../src/transport/tls/certificates-for-tests.js";
-import { Credentials } from "../../../src/transport/tls/credentials.js";
-import { protocolOptions } from "../../../src/transport/tls/protocol-options.js";
-import { freePort } from "../../support/free-port.js";
-import { LOOPBACK } from "../../support/member-cluster.js";
 import {
   addUser,
   BAD_TOKEN,
-  CHANNEL,
   DENIED,
   NO_USER,
   permission,
   secured,
-  TestUser,
+  securedWithCertificate,
+  type TestUser,
 } from "../../support/users.js";
 
 const DENIED_WATCH = `rpc error: code = PermissionDenied desc = ${DENIED}`;
@@ -67,23 +60,12 @@ test("CVE-2026-73499: the right to one key is none to watch all keys from there 
 });
 
 test("CVE-2018-16886: a certificate names its user in gRPC, but not in the gateway", async (t) => {
-  const folder = await CertificateFolder.make(t);
-  const own = { ...(await folder.issueFiles("server")), ca: folder.caFile, protocol: protocolOptions({}) };
-  const credentials = await Credentials.open({ ...own, usages: ["server"], tell: () => {} });
-  const port = await freePort();
-  const { root } = await secured(t, {
-    listenClientUrls: [LOOPBACK, { ...LOOPBACK, port, isSecure: true }],
-    tls: { credentials, asksForCertificate: true },
-    auth: { hasCertificateUsers: true },
-  });
-  const { cert, key } = await folder.issue({ commonName: "app" });
-  const tls = { cert, key, ca: folder.ca.cert, host: "127.0.0.1", port, ALPNProtocols: ["h2"] };
-  const app = new TestUser((await connectGrpc(connectTls(tls), CHANNEL)).client);
+  const { app, root, tls } = await securedWithCertificate(t);
   assert.equal(await app.outcome("range", range("app/k")), "ok");
   assert.equal(await app.outcome("range", range("secret")), DENIED);
   assert.equal(await app.with(root.metadata).outcome("range", range("secret")), "ok");
   assert.equal(await app.with({ token: "wrong" }).outcome("range", range("app/k")), BAD_TOKEN);
-  const session = connectHttp2(`https://127.0.0.1:${port}`, tls).on("error", () => {});
+  const session = connectHttp2(`https://127.0.0.1:${tls.port}`, tls).on("error", () => {});
   const request = session.request({ ":method": "POST", ":path": "/v3/kv/range" });
   const body = await request.end(JSON.stringify({ key: btoa("app/k") })).toArray();
   session.close();

@@ -17,9 +17,10 @@ import type { ClientCall } from "../../../src/transport/grpc/client-call.js";
 import type { GrpcError } from "../../../src/transport/grpc/codes.js";
 import { WatchCreateRequest, WatchRequest, WatchResponse } from "../../../src/transport/proto/gen/rpc.js";
 import { connectGrpc } from "../../../src/transport/sockets/grpc-channel.js";
-import { type Running, type RunOptions, run } from "../../support/member-cluster.js";
+import { PATIENT_THREE, type Running, type RunOptions, run } from "../../support/member-cluster.js";
 import { countCalls, fence } from "../../support/replica-mocks.js";
 import { until } from "../../support/until.js";
+import { strangerAt } from "../../support/users.js";
 
 class Watcher {
   readonly #call: ClientCall;
@@ -226,7 +227,43 @@ test("a client that does not read holds nobody up, costs little memory, and miss
   );
 });
 
-test("without a quorum the stream ends, so that the client tries another member", async (t) => {
+test("at a member that lags, a watch gets the writes that follow it, and none from before its call", async (t) => {
+  const { cluster, replica } = await run(t, { ...PATIENT_THREE, limits: { drainMs: 0 } });
+  const lagging = cluster.member("c");
+  const [client, calls] = [await strangerAt(t, lagging.port), countCalls(t, lagging.replica)];
+  const wire = cluster.site.network.wire(1, 3);
+  wire.loss = 1;
+  await replica.propose(put("k", "before"));
+  const watch = client.open("watch", { createRequest: { key: bytes("k") } });
+  const written = client.call("put", putRequest("k", "after"));
+  await until(() => calls.waiting === 2 && cluster.member("a").store.revision === 3);
+  wire.loss = 0;
+  await cluster.time.skipUntil(() => calls.waiting === 0);
+  await written;
+  assert.equal((await watch.next()).header!.revision, 2);
+  assert.deepEqual(
+    (await watch.next()).events.map(({ kv }) => text(kv!.value)),
+    ["after"],
+  );
+});
+
+test("without a majority a watch is created, and it and the older ones get what the others write meanwhile", async (t) => {
+  const { watcher, cluster } = await open(t, { size: 3 });
+  await watcher.create("old");
+  await watcher.told();
+  await cluster.lead("b");
+  await cluster.cutOff("a");
+  await watcher.create("new");
+  assert.deepEqual(await watcher.told(), { revision: 1, watchId: 1n, created: true, changes: [] });
+  for (const key of ["old", "new"]) await cluster.member("b").replica.propose(put(key, "1"));
+  await cluster.reconnect();
+  assert.deepEqual([await watcher.told(), await watcher.told()].flatMap(({ changes }) => changes).sort(), [
+    "new=1",
+    "old=1",
+  ]);
+});
+
+test("a member whose state is wrong ends the stream, so that the client tries another member", async (t) => {
   const { watcher, replica, store } = await open(t);
   await watcher.create("a", { startRevision: 1 });
   await watcher.told();

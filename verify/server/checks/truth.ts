@@ -204,6 +204,8 @@ export class Truth {
   }
 
   #judgeChange({ key, value }: KeyChange, caller: Caller | undefined, wasFull: boolean): void {
+    // A member takes a waiter out of the queue of a lock.
+    if (caller?.by === "member" && value === null && key.includes("/lock/")) return;
     if (!this.#mayWrite(caller, key))
       this.#log.violate(`followsRights: a write of ${key} by ${caller?.name} is executed`);
     if (wasFull && value !== null)

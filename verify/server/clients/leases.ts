@@ -1,5 +1,7 @@
 // Clients that hold a lease for a while, with a key or a lock, and then revoke it or let it expire.
 import { bytesOfLatin1, latin1OfBytes } from "../../../src/base/latin1.js";
+import { isDenial } from "../../../src/server/etcd/calls/errors.js";
+import type { GrpcError } from "../../../src/transport/grpc/codes.js";
 import { demand } from "../checks/answers.js";
 import { DRIFT } from "../world/process.js";
 import { type Client, ifRefused, LEASE, LOCK } from "./client.js";
@@ -34,13 +36,19 @@ export async function holdLease(ground: Ground, client: Client): Promise<void> {
   log.reach("a lease is revoked");
 }
 
-/** Whoever gets the lock has the oldest key of its queue. */
+/** Whoever gets the lock has the oldest key of its queue. A waiter that is denied has no key any more. */
 async function lock({ site, truth }: Ground, client: Client, lease: bigint): Promise<void> {
-  const { key, header } = await client.call(
-    LOCK.lock,
-    { name: bytesOfLatin1(LOCK_NAME), lease },
-    { timeoutMs: 4000 },
-  );
+  const { history } = truth;
+  const before = history.revision;
+  const call = client.open(LOCK.lock, { name: bytesOfLatin1(LOCK_NAME), lease }, { timeoutMs: 4000 });
+  const { key, header } = (await call.next().catch((error: GrpcError) => {
+    const own = `${LOCK_NAME}/${lease.toString(16)}`;
+    const last = history.between(before, history.revision).findLast((change) => change.key === own);
+    if (!isDenial(error) || last === undefined) throw error;
+    site.log.reach("a waiting lock ends with its right");
+    demand(last.value === null, () => `leavesQueue: ${own} stays in the queue after its call was denied`);
+    throw error;
+  }))!;
   const queue = truth.keysAt(header!.revision, `${LOCK_NAME}/`, `${LOCK_NAME}0`);
   const [oldest] = queue.sort((a, b) => a.createRevision - b.createRevision);
   const own = latin1OfBytes(key);

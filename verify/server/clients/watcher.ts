@@ -1,5 +1,6 @@
 // A client that watches a prefix, and resumes at another member whenever its stream ends. It must get every event once
 // and in order, and none without the right to it.
+import { REFUSALS } from "../../../src/server/etcd/calls/errors.js";
 import { boundsOf } from "../../../src/server/kv/state/bounds.js";
 import type { WatchResponse } from "../../../src/transport/proto/gen/rpc.js";
 import { WatchGuarantees } from "../../sim/observer/watch-guarantees.js";
@@ -53,12 +54,17 @@ export class Watcher {
       { paceMs: dice.pick([0, 0, 100]), timeoutMs: 4000 },
     );
     guarantees.resumes();
+    const isOpenToAll = (): boolean => this.#ground.truth.rights.verdicts.at(-1)!("", "read", this.#prefix);
+    let wasOpenToAll = false;
     for (let response = await call.next(); response !== null; response = await call.next()) {
       if (response.canceled) {
         call.raw.cancel();
         return this.#onCanceled(response);
       }
+      wasOpenToAll ||= isOpenToAll();
       if (response.created) continue;
+      if (wasOpenToAll && !isOpenToAll() && this.#client.hasCertificate)
+        log.reach("a certificate's watch outlasts the start of authentication");
       this.#onResponse(response);
       if (this.#last !== null && this.#last !== call.at) log.reach("a watch resumes at another member");
       this.#last = call.at;
@@ -82,9 +88,13 @@ export class Watcher {
     );
   }
 
-  async #onCanceled({ compactRevision, created }: WatchResponse): Promise<void> {
+  async #onCanceled({ compactRevision, created, cancelReason }: WatchResponse): Promise<void> {
     const { log } = this.#ground.site;
     if (compactRevision === 0) {
+      demand(
+        !(this.#client.hasCertificate && cancelReason.endsWith(REFUSALS.userEmpty.text)),
+        () => `followsRights: the watch of ${this.#client.user} is not judged by its certificate`,
+      );
       if (!created) log.reach("a watch ends with its right");
       return this.#client.logIn();
     }

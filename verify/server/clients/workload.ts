@@ -4,6 +4,7 @@ import { Admin, USERS } from "./admin.js";
 import { Client, ifRefused, isRefusal } from "./client.js";
 import { type Ground, PREFIXES } from "./ground.js";
 import { holdLease } from "./leases.js";
+import { watchAndPut } from "./new-watch.js";
 import { get, list, readWithMaxAge, saveBackup } from "./reads.js";
 import { Watcher } from "./watcher.js";
 import { deleteRange, put, putInSession, txn } from "./writes.js";
@@ -68,6 +69,7 @@ export class Workload {
         if (machines.some(({ member }) => member?.replica.leadingBallot && member.replica.roster?.lease?.ms))
           log.reach("a read is answered while the leader has a lease");
       },
+      watchAndPut: () => watchAndPut(ground, client),
       list: () => list(ground, client),
       readWithMaxAge: () => readWithMaxAge(ground),
       saveBackup: () => saveBackup(ground, this.root),
@@ -83,6 +85,7 @@ export class Workload {
         holdLease: 3,
         get: 12,
         list: 22,
+        watchAndPut: 3,
         readWithMaxAge: 8,
       },
       ...{ saveBackup: 0.4, changeRights: settings.hasUsers ? 14 : 0, maintain: 3 },

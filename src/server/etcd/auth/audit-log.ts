@@ -44,6 +44,10 @@ export class AuditLog {
   }
 }
 
+/** JSON leaves these as they are, but terminals and viewers act on them. */
+const INVISIBLE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+
 function lineOf(entry: object): string {
-  return `${JSON.stringify({ time: new Date().toISOString(), ...entry })}\n`;
+  const json = JSON.stringify({ time: new Date().toISOString(), ...entry });
+  return `${json.replace(INVISIBLE, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`)}\n`;
 }

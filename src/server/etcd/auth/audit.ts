@@ -1,12 +1,14 @@
-// What the audit log says about a call: every denial, and every change of users, roles and members. Only the fields
-// that are listed here are copied from a request, so that no password, hash or value can get there.
+// What the audit log says about a call: every denial, and every change of users, roles, members, limits and alarms.
+// Only the fields listed here are copied from a request, so that no password, hash or value can get there.
 import type { GrpcError } from "../../../transport/grpc/codes.js";
 import * as auth from "../../../transport/proto/gen/auth.js";
 import { LeaderLeaseRequest, LeaderPriorityRequest } from "../../../transport/proto/gen/leader.js";
+import { LimitsChangeRequest } from "../../../transport/proto/gen/limits.js";
 import { Permission_Type } from "../../../transport/proto/gen/permission.js";
 import { QuorumsChangeRequest } from "../../../transport/proto/gen/quorums.js";
 import * as rpc from "../../../transport/proto/gen/rpc.js";
 import type { Caller } from "../../kv/state/accounts.js";
+import { alarmName } from "../calls/alarms.js";
 import { isDenial } from "../calls/errors.js";
 import { BadMessage, decode, type MessageCodec } from "../calls/messages.js";
 import type { MethodPath } from "../calls/rules.js";
@@ -36,9 +38,10 @@ const user = ({ name }: { name: string }): object => ({ user: cut(name) });
 const member = ({ ID }: { ID: bigint }): object => ({ member: ID.toString(16) });
 const urls = ({ peerURLs }: { peerURLs: string[] }): object => ({ peerURLs: cut(peerURLs.join(",")) });
 
-type Summary = (request: Uint8Array) => object | undefined;
+/** Null if this request changes nothing. */
+type Summary = (request: Uint8Array) => object | undefined | null;
 
-function of<T>(codec: MessageCodec<T>, summary: (request: T) => object): Summary {
+function of<T>(codec: MessageCodec<T>, summary: (request: T) => object | null): Summary {
   return (request) => summary(decode(codec, request));
 }
 
@@ -77,6 +80,15 @@ const CHANGES: Partial<Record<MethodPath, Summary>> = {
     ...urls(asked),
   })),
   "/etcdserverpb.Cluster/MemberPromote": of(rpc.MemberPromoteRequest, member),
+  "/etcdserverpb.Maintenance/Alarm": of(rpc.AlarmRequest, ({ action, memberID, alarm }) => {
+    if (action === rpc.AlarmRequest_AlarmAction.GET) return null;
+    const raised = action === rpc.AlarmRequest_AlarmAction.ACTIVATE;
+    return { ...member({ ID: memberID }), alarm: alarmName(alarm), raised };
+  }),
+  "/synod.Limits/Change": of(LimitsChangeRequest, ({ name, value }) => ({
+    limit: cut(name),
+    value: value?.toString(),
+  })),
   "/synod.Quorums/Change": of(QuorumsChangeRequest, ({ accept, prepare }) => ({ accept, prepare })),
   "/synod.Leader/ChangeLease": of(LeaderLeaseRequest, ({ ms, drift }) => ({ ms, drift })),
   "/synod.Leader/ChangePriority": of(LeaderPriorityRequest, (asked) => ({
@@ -107,17 +119,19 @@ export interface EndedCall {
 export function auditEntryOf({ path, request, caller, address, failure }: EndedCall): AuditEntry | null {
   const isDenied = failure !== null && isDenial(failure);
   if (!isDenied && CHANGES[path] === undefined) return null;
+  const summary = summaryOf(path, request);
+  if (!isDenied && summary === null) return null;
   return {
     outcome: isDenied ? "denied" : failure === null ? "changed" : "failed",
     call: path.slice(path.lastIndexOf("/") + 1),
     user: cut(caller?.name ?? ""),
     address,
-    request: summaryOf(path, request),
+    request: summary ?? undefined,
     error: failure?.message,
   };
 }
 
-function summaryOf(path: MethodPath, request: Uint8Array): object | undefined {
+function summaryOf(path: MethodPath, request: Uint8Array): ReturnType<Summary> {
   try {
     return (CHANGES[path] ?? OTHERS[path])?.(request);
   } catch (error) {

@@ -2,11 +2,11 @@
 import { parentPort } from "node:worker_threads";
 import { compareSync, hashSync } from "bcryptjs";
 
-/** With a cost, the answer is a new hash. With a hash, it is whether the password matches. */
-export type BcryptTask = readonly [password: string, costOrHash: number | string];
+/** With a cost, the answer is a new hash. With hashes, it is the first that the password matches. */
+export type BcryptTask = readonly [password: string, costOrHashes: number | readonly string[]];
 
 parentPort?.on("message", ([password, other]: BcryptTask) => {
   parentPort!.postMessage(
-    typeof other === "number" ? hashSync(password, other) : compareSync(password, other),
+    typeof other === "number" ? hashSync(password, other) : other.find((hash) => compareSync(password, hash)),
   );
 });

@@ -1,14 +1,16 @@
 // Finds out who makes a call, from its token or else its certificate, and whether the method's rule lets them in.
+import { bytesEqual } from "../../../base/bytes.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { GrpcError } from "../../../transport/grpc/codes.js";
-import type { Access } from "../../kv/requests/authorize.js";
+import { type Access, ANY_USER, type Need } from "../../kv/requests/authorize.js";
 import type { Caller } from "../../kv/state/accounts.js";
-import type { Doorkeeper, Origin } from "../calls/dispatch.js";
-import { refused } from "../calls/errors.js";
+import type { Doorkeeper, Login, Origin } from "../calls/doorkeeper.js";
+import { notCaughtUp, refused } from "../calls/errors.js";
 import type { KvReplica } from "../calls/kv-replica.js";
-import { type MethodPath, OPEN, type Rule, STATUS } from "../calls/rules.js";
+import { EACH_WATCH, type MethodPath, OPEN, type Rule, WHOLE_STATE } from "../calls/rules.js";
 import type { Call } from "../calls/service.js";
 import { type AuditEntry, auditEntryOf } from "./audit.js";
+import type { FirstCatchUp } from "./first-catch-up.js";
 import type { Tokens } from "./tokens.js";
 
 /** Has an invalid token. No user has this name. */
@@ -16,7 +18,8 @@ const STRANGER: Caller = { by: "token", name: "", revision: 0 };
 const BEARER = "Bearer ";
 
 export interface GateOptions {
-  readonly replica: Pick<KvReplica, "read" | "status" | "isLearner">;
+  readonly replica: Pick<KvReplica, "status">;
+  readonly catchUp: FirstCatchUp;
   readonly access: Access;
   readonly tokens: Tokens;
   /** Whether the common name of a client's certificate names a user. */
@@ -27,7 +30,6 @@ export interface GateOptions {
 export class Gate implements Doorkeeper {
   readonly #options: GateOptions;
   readonly #ofClient = new WeakMap<Origin["client"], Caller>();
-  #hasCaughtUp = false;
 
   constructor(options: GateOptions) {
     this.#options = options;
@@ -35,30 +37,53 @@ export class Gate implements Doorkeeper {
 
   admitAtOnce(rule: Rule, origin: Origin): Caller | undefined | null {
     if (rule === OPEN) return undefined;
-    if (rule.catchesUp) return null;
+    if (rule.catchesUp || this.#isTooEarly(rule)) return null;
     const { access, tokens } = this.#options;
     const token = tokenOf(origin);
-    if (!access.accounts.isEnabled) return this.#isFromLater(token) || this.#isNew(rule) ? null : undefined;
+    if (!access.accounts.isEnabled) {
+      if (token === undefined) return this.#certified(origin);
+      return this.#isFromLater(token) ? null : undefined;
+    }
     const caller = token === undefined ? this.#certified(origin) : tokens.known(token);
     return caller !== null && access.judge(caller, rule.needs) === null ? caller : null;
   }
 
   /** Before a denial, a member with a leader catches up: the user or the right may be new. */
   async identify(rule: Rule, origin: Origin, signal: CancelSignal): Promise<Caller | undefined> {
-    const { access, replica } = this.#options;
+    const { access, replica, catchUp } = this.#options;
     if (!rule.catchesUp) {
       const caller = await this.#callerOf(origin);
-      const isFine = access.accounts.isEnabled && caller !== STRANGER && this.denial(rule, caller) === null;
+      const isFine =
+        access.accounts.isEnabled && caller !== STRANGER && this.denial(rule.needs, caller) === null;
       const { leader, isServing } = replica.status();
-      if (isFine || leader === 0 || !isServing) return caller;
+      const isStuck = leader === 0 || !isServing;
+      // Its watches will wait anyway, and an old state may not know the token.
+      const mustWait = rule === EACH_WATCH ? !isFine && catchUp.holdsWatches : this.#isTooEarly(rule);
+      if (!mustWait && (isFine || isStuck)) return caller;
+      if (isStuck && rule === WHOLE_STATE) throw notCaughtUp();
     }
-    await replica.read({ kind: "revision" }, { signal });
-    this.#hasCaughtUp = true;
+    await catchUp.run(signal);
     return this.#callerOf(origin);
   }
 
-  denial(rule: Rule, caller: Caller | undefined): GrpcError | null {
-    const denial = this.#options.access.judge(caller, rule.needs);
+  follow(rule: Rule, origin: Origin, caller: Caller = STRANGER): Login {
+    const { access, tokens } = this.#options;
+    const token = tokenOf(origin);
+    if (rule === OPEN) return { caller: () => undefined, useToken: () => true };
+    if (token === undefined) return { caller: () => this.#certified(origin), useToken: () => true };
+    const { secret } = access.accounts.settings;
+    const isValid = (): boolean =>
+      bytesEqual(secret, access.accounts.settings.secret) && access.judge(caller, ANY_USER) === null;
+    const ended = { ...caller, revision: 0 };
+    const use = tokens.follow(token);
+    return {
+      caller: () => (access.accounts.isEnabled ? (isValid() ? caller : ended) : undefined),
+      useToken: () => !access.accounts.isEnabled || use(),
+    };
+  }
+
+  denial(needs: readonly Need[], caller: Caller | undefined): GrpcError | null {
+    const denial = this.#options.access.judge(caller, needs);
     return denial && refused(denial);
   }
 
@@ -81,9 +106,9 @@ export class Gate implements Doorkeeper {
 
   async #callerOf(origin: Origin): Promise<Caller | undefined> {
     const { access, tokens } = this.#options;
-    if (!access.accounts.isEnabled) return undefined;
     const token = tokenOf(origin);
-    return token === undefined ? this.#certified(origin) : ((await tokens.check(token)) ?? STRANGER);
+    if (token === undefined) return this.#certified(origin);
+    return access.accounts.isEnabled ? ((await tokens.check(token)) ?? STRANGER) : undefined;
   }
 
   /** Whether the token suggests that authentication is on, although this member has not heard of that yet. */
@@ -92,13 +117,14 @@ export class Gate implements Doorkeeper {
     return token !== undefined && tokens.format.revisionOf(token) >= access.accounts.settings.revision;
   }
 
-  /** A new member goes through old states, in which authentication may have been off. */
-  #isNew(rule: Rule): boolean {
-    return !this.#hasCaughtUp && rule !== STATUS && this.#options.replica.isLearner;
+  #isTooEarly({ isEarly }: Rule): boolean {
+    return !isEarly && this.#options.catchUp.isNeeded;
   }
 
+  /** Also while authentication is off, because it may be on when the request is executed. */
   #certified({ client }: Origin): Caller | undefined {
-    if (!this.#options.hasCertificateUsers || client.commonName === "") return undefined;
+    const { hasCertificateUsers, access } = this.#options;
+    if (!hasCertificateUsers || client.commonName === "" || !access.accounts.areUsed) return undefined;
     const caller = this.#ofClient.get(client) ?? { by: "certificate", name: client.commonName, revision: 0 };
     this.#ofClient.set(client, caller);
     return caller;

@@ -9,6 +9,24 @@ import type { BcryptTask } from "./bcrypt-thread.js";
 export const MAX_PASSWORD_BYTES = 72;
 
 const IDLE_MS = 60_000;
+/** Otherwise one imported hash could make every wrong password take hours. */
+const MAX_PADDED_COST = 14;
+
+/** 0 for an empty hash. */
+export function costOf(hash: string): number {
+  return Number(hash.slice(4, 6));
+}
+
+/** No password matches it. */
+function decoyOf(cost: number): string {
+  return `$2b$${String(cost).padStart(2, "0")}$${".".repeat(53)}`;
+}
+
+/** What a wrong password is compared with after `hash`, so that all together take as long as one hash of this cost. */
+export function paddingOf(hash: string, cost: number): string[] {
+  if (hash === "") return [decoyOf(cost)];
+  return Array.from({ length: cost - costOf(hash) }, (_, i) => decoyOf(costOf(hash) + i));
+}
 
 export type PasswordHasher = Pick<Passwords, "atOnce" | "hash" | "matches">;
 
@@ -27,12 +45,14 @@ export class Passwords {
     return this.#run([password, this.#cost]) as Promise<string>;
   }
 
-  /** Takes as long for an empty hash, which nothing matches, so that the time does not tell which users exist. */
-  async matches(password: string, hash: string): Promise<boolean> {
-    const decoy = `$2b$${String(this.#cost).padStart(2, "0")}$${".".repeat(53)}`;
-    return (
-      (await this.#run([password.slice(0, MAX_PASSWORD_BYTES + 1), hash || decoy])) === true && hash !== ""
-    );
+  /**
+   * A wrong password takes as long as for a hash of `highestCost`, so that the time does not tell which users exist.
+   * Nothing matches an empty hash.
+   */
+  async matches(password: string, hash: string, highestCost: number): Promise<boolean> {
+    const cost = Math.min(highestCost || this.#cost, Math.max(this.#cost, MAX_PADDED_COST));
+    const hashes = [...(hash === "" ? [] : [hash]), ...paddingOf(hash, cost)];
+    return (await this.#run([password.slice(0, MAX_PASSWORD_BYTES + 1), hashes])) === hash;
   }
 
   async #run(task: BcryptTask): Promise<unknown> {

@@ -6,6 +6,7 @@ import { bytesEqual } from "../../../base/bytes.js";
 import type { Clock } from "../../../base/clock.js";
 import type { Access } from "../../kv/requests/authorize.js";
 import type { Caller, User } from "../../kv/state/accounts.js";
+import { Recent } from "./recent.js";
 
 export interface Claims {
   readonly name: string;
@@ -26,19 +27,22 @@ export interface TokenFormat {
 }
 
 const MAX_REMEMBERED = 50_000;
+/** A token moves to the end of the order at most this often, because that takes longer than finding it. */
+const REORDER_MS = 1000;
 
 interface Remembered {
   readonly caller: Caller;
   /** What it was when the token was checked. */
   readonly secret: Uint8Array;
   expiresAt: number;
+  orderedAt: number;
 }
 
 export class Tokens {
   readonly format: TokenFormat;
   readonly #access: Access;
   readonly #clock: Pick<Clock, "wallNow">;
-  readonly #remembered = new Map<string, Remembered>();
+  readonly #remembered = new Recent<Remembered>(MAX_REMEMBERED);
 
   constructor(format: TokenFormat, access: Access, clock: Pick<Clock, "wallNow">) {
     this.#clock = clock;
@@ -56,7 +60,21 @@ export class Tokens {
       return null;
     }
     entry.expiresAt = Math.max(entry.expiresAt, now + this.format.extensionMs);
+    if (Math.abs(now - entry.orderedAt) >= REORDER_MS) {
+      entry.orderedAt = now;
+      this.#remembered.set(token, entry);
+    }
     return entry.caller;
+  }
+
+  /**
+   * For a stream that has just been opened with the token. Returns the function that uses it for a further request, and
+   * says whether its time allows that. One that can be extended always does: its client has only been quiet.
+   */
+  follow(token: string): () => boolean {
+    const expiresAt = this.#remembered.get(token)?.expiresAt ?? 0;
+    return () =>
+      this.known(token) !== null || this.format.extensionMs > 0 || this.#clock.wallNow() < expiresAt;
   }
 
   /** Null if it is invalid. */
@@ -67,9 +85,7 @@ export class Tokens {
     const claims = await this.format.verify(token);
     if (claims === null) return null;
     const { name, revision, expiresAt } = claims;
-    if (this.#remembered.size >= MAX_REMEMBERED)
-      this.#remembered.delete(this.#remembered.keys().next().value!);
-    this.#remembered.set(token, { caller: { by: "token", name, revision }, secret, expiresAt });
+    this.#remembered.set(token, { caller: { by: "token", name, revision }, secret, expiresAt, orderedAt: 0 });
     return this.known(token);
   }
 }

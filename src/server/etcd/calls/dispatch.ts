@@ -2,25 +2,19 @@
 
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
+import { Groups } from "../../../base/groups.js";
 import { doublingBounds, Histogram } from "../../../base/histogram.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
-import type { Client } from "../../../transport/grpc/server-call.js";
-import type { Caller } from "../../kv/state/accounts.js";
+import type { Caller, Concerned } from "../../kv/state/accounts.js";
 import { CallSignal } from "./call-signal.js";
+import type { Origin } from "./doorkeeper.js";
 import { failureOf, isDenial, notForLearners, refused, stopped, tooManyRequests } from "./errors.js";
 import { BadMessage } from "./messages.js";
-import { type MethodPath, OPEN, type Rule, ruleOf } from "./rules.js";
-import type {
-  Call,
-  CallContext,
-  ExchangeMethod,
-  Method,
-  RawExchange,
-  StreamMethod,
-  UnaryCall,
-  UnaryMethod,
-} from "./service.js";
-import type { UserCounts } from "./user-counts.js";
+import { OpenStream, type StreamGuards } from "./open-stream.js";
+import { EACH_WATCH, type MethodPath, type Rule, ruleOf } from "./rules.js";
+import type { ExchangeMethod, Method, RawExchange, StreamMethod, UnaryCall, UnaryMethod } from "./service.js";
+
+export type { Origin };
 
 /** How the calls of a method ended, by status code. */
 export interface MethodCounts {
@@ -50,46 +44,14 @@ const REQUEST_BOUNDS = doublingBounds(0.001, 14);
 
 const NO_REQUEST = new Uint8Array(0);
 
-/** Applies the rules of methods. */
-export interface Doorkeeper {
-  /** The caller, if it meets the rule and that is known without waiting; otherwise null. */
-  admitAtOnce(rule: Rule, origin: Origin): Caller | undefined | null;
-  /** The caller, who may not meet the rule. */
-  identify(rule: Rule, origin: Origin, signal: CancelSignal): Promise<Caller | undefined>;
-  denial(rule: Rule, caller: Caller | undefined): GrpcError | null;
-  /** For the audit log. */
-  ended(
-    path: MethodPath,
-    call: Pick<Call, "request" | "caller" | "address">,
-    failure: GrpcError | null,
-  ): void;
-}
-
-export interface DispatchOptions {
+export interface DispatchOptions extends StreamGuards {
   readonly clock: Pick<Clock, "now">;
-  readonly gate: Doorkeeper;
-  /** Limits the calls of each user. */
-  readonly ofUsers?: UserCounts;
   /** Why a call whose client needs a leader is refused; null: it is not. */
   refusalWithoutLeader(isStream: boolean): GrpcError | null;
   /** Whether this member has no vote. */
   isLearner(): boolean;
   /** Called with errors that a replica never returns, which are bugs. The call ends with `Unknown`. */
   onBug(error: unknown, path: string): void;
-}
-
-/** What a transport knows about a call besides its request. */
-export interface Origin {
-  /** When the client or the server cancels the call, on the member's clock. */
-  readonly dueAt: number;
-  readonly client: Client;
-  metadata(key: string): string | undefined;
-  /** Like `metadata`, for credentials: the value is not decoded. */
-  field(key: string): string | undefined;
-  /** Registers `cancel`, which is called when the client cancels the call (`isGone`) or its time is over. */
-  onCancel(cancel: (isGone: boolean) => void): void;
-  /** See `UnaryCall`. */
-  liftTimeLimit(): void;
 }
 
 /** Where the outcome of a unary call goes. In the end either `reply` or `fail` is called. */
@@ -99,24 +61,6 @@ export interface Responder {
   /** With the response, or with what is left of it. */
   reply(response: Uint8Array): void;
   fail(code: number, message: string): void;
-}
-
-/** A call without an end of its own: the server may end it. */
-interface OpenStream {
-  readonly counts: MethodCounts;
-  readonly since: number;
-  readonly signal: CallSignal;
-  readonly needsLeader: boolean;
-  readonly request: Uint8Array;
-  readonly address: string;
-  /** Both are set once it has been admitted. */
-  rule: Rule;
-  caller: Caller | undefined;
-  /** It counts against the limit of its caller. */
-  isCounted: boolean;
-  isCanceled: boolean;
-  /** Why the server has ended it. */
-  failure: GrpcError | null;
 }
 
 /** A client's timer started earlier than ours, because the request took time to arrive. */
@@ -168,6 +112,7 @@ export class Dispatch {
   readonly methods: ReadonlyMap<string, Method>;
   readonly counts: ReadonlyMap<string, MethodCounts>;
   readonly #options: DispatchOptions;
+  readonly #streamsOfUsers = new Groups<OpenStream>();
   readonly #streams = new Set<OpenStream>();
   #isClosing = false;
 
@@ -185,25 +130,25 @@ export class Dispatch {
 
   /** Ends the streams whose clients asked for a leader (`hasleader`). */
   leaderLost(failure: GrpcError): void {
-    this.#endStreams(failure, ({ needsLeader }) => needsLeader);
+    this.#endStreams(failure, ({ origin }) => needsLeader(origin));
   }
 
-  /** Ends the streams whose callers no longer meet their rules. */
-  rightsChanged(): void {
-    for (const stream of this.#streams) {
-      const denial = this.#options.gate.denial(stream.rule, stream.caller);
-      if (denial === null) continue;
-      stream.failure ??= denial;
-      stream.signal.abort();
+  /** Ends the streams and watches whose callers may no longer have them. */
+  rightsChanged(concerned: Concerned): void {
+    const ofUsers = this.#streamsOfUsers;
+    const streams =
+      concerned === "everyone" ? this.#streams : [...concerned].flatMap((name) => [...ofUsers.get(name)]);
+    for (const stream of streams) {
+      const before = userOf(stream);
+      stream.judgeAgain();
+      if (userOf(stream) === before) continue;
+      ofUsers.delete(before, stream);
+      ofUsers.add(userOf(stream), stream);
     }
   }
 
   #endStreams(failure: GrpcError, isMeant: (stream: OpenStream) => boolean): void {
-    for (const stream of this.#streams) {
-      if (!isMeant(stream)) continue;
-      stream.failure ??= failure;
-      stream.signal.abort();
-    }
+    for (const stream of this.#streams) if (isMeant(stream)) stream.end(failure);
   }
 
   unary(method: UnaryMethod, request: Uint8Array, origin: Origin, responder: Responder): void {
@@ -246,52 +191,50 @@ export class Dispatch {
   async #invokeLater(method: UnaryMethod, rule: Rule, call: OneCall, origin: Origin): Promise<Uint8Array> {
     const { gate } = this.#options;
     call.caller = await gate.identify(rule, origin, call.signal);
-    const denial = gate.denial(rule, call.caller);
+    const denial = gate.denial(rule.needs, call.caller);
     if (denial !== null) throw denial;
     this.#countIn(call);
     return method.invoke(call.request, call);
   }
 
-  async #admitStream(method: Method, stream: OpenStream, origin: Origin): Promise<CallContext> {
+  async #admitStream(method: Method, stream: OpenStream): Promise<void> {
     const { gate } = this.#options;
-    const { signal, address } = stream;
+    const { signal, origin } = stream;
     this.#admit(method, origin);
     const rule = ruleOf(method.path, stream.request);
     const known = gate.admitAtOnce(rule, origin);
     const caller = known === null ? await gate.identify(rule, origin, signal) : known;
-    stream.rule = rule;
-    stream.caller = caller;
-    const denial = gate.denial(rule, caller);
-    if (denial !== null) throw denial;
-    this.#countIn(stream);
-    return { signal, caller, address, metadata: (key) => origin.metadata(key) };
+    if (signal.aborted) throw signal.reason;
+    stream.admit(gate.follow(rule, origin, caller), rule.needs);
+    this.#streamsOfUsers.add(userOf(stream), stream);
   }
 
   /** Throws `GrpcError` only. */
   async *stream(method: StreamMethod, request: Uint8Array, origin: Origin): AsyncGenerator<Uint8Array> {
+    const [since, counts] = [this.#options.clock.now(), this.#begin(method, request)];
     const stream = this.#open(method, origin, request);
-    stream.counts.receivedBytes += request.length;
     try {
-      const context = await this.#admitStream(method, stream, origin);
+      await stream.admitted;
       if (stream.signal.aborted) throw stream.signal.reason;
-      for await (const response of method.invoke(request, { request, ...context })) {
+      for await (const response of method.invoke(request, stream)) {
         // What a handler has read after a right was revoked must not be sent.
-        if (stream.failure !== null && isDenial(stream.failure)) break;
-        stream.counts.sentBytes += response.length;
+        if (stream.failure !== null && isDenial(stream.failure)) throw stream.failure;
+        counts.sentBytes += response.length;
         yield response;
       }
-      this.#complete(stream);
+      this.#complete(stream, counts);
     } catch (error) {
-      throw this.#fail(stream.counts, stream.failure ?? error, stream);
+      throw this.#fail(counts, stream.failure ?? error, stream);
     } finally {
-      this.#forget(stream);
+      this.#forget(stream, counts, since);
     }
   }
 
   /** Resolves when the handler has ended the call well. Rejects with `GrpcError` only. */
   async exchange(method: ExchangeMethod, raw: RawExchange, origin: Origin): Promise<void> {
+    const [since, counts] = [this.#options.clock.now(), this.#begin(method, NO_REQUEST)];
     const stream = this.#open(method, origin, NO_REQUEST);
-    const { counts, signal } = stream;
+    const { signal, admitted } = stream;
     const next = async (): Promise<Uint8Array | null> => {
       const message = await unlessAborted(raw.next(), signal);
       counts.receivedBytes += message?.length ?? 0;
@@ -302,59 +245,50 @@ export class Dispatch {
       await unlessAborted(raw.sendAll(messages), signal);
     };
     try {
-      const context = await this.#admitStream(method, stream, origin);
-      if (!signal.aborted) await method.invoke({ next, sendAll }, context);
-      this.#complete(stream);
+      // A watch must know when it has arrived, because other calls may overtake it while its token is checked.
+      if (ruleOf(method.path, NO_REQUEST) !== EACH_WATCH) await admitted;
+      await Promise.all([admitted, signal.aborted || method.invoke({ next, sendAll }, stream)]);
+      this.#complete(stream, counts);
     } catch (error) {
+      // It ends the other of the two.
+      signal.abort();
       throw this.#fail(counts, stream.failure ?? error, stream);
     } finally {
-      this.#forget(stream);
+      this.#forget(stream, counts, since);
     }
   }
 
   #open(method: Method, origin: Origin, request: Uint8Array): OpenStream {
-    const counts = this.counts.get(method.path)!;
-    counts.started += 1;
-    const stream: OpenStream = {
-      counts,
-      since: this.#options.clock.now(),
-      signal: new CallSignal(),
-      needsLeader: needsLeader(origin),
-      request,
-      address: origin.client.address,
-      rule: OPEN,
-      caller: undefined,
-      isCounted: false,
-      isCanceled: false,
-      failure: null,
-    };
+    const stream = new OpenStream(method.path, request, origin, this.#options);
     origin.onCancel((isGone) => {
       stream.isCanceled = isGone && !isPast(origin.dueAt, this.#options.clock.now());
       stream.signal.abort();
     });
     this.#streams.add(stream);
+    stream.admitted = this.#admitStream(method, stream);
     return stream;
   }
 
   /** A handler that ended because of the signal has not said everything. */
-  #complete({ counts, signal, failure }: OpenStream): void {
+  #complete({ signal, failure }: OpenStream, counts: MethodCounts): void {
     if (signal.aborted) throw failure ?? signal.reason;
     count(counts, GrpcCode.ok);
   }
 
-  #forget(stream: OpenStream): void {
+  #forget(stream: OpenStream, counts: MethodCounts, since: number): void {
+    this.#streamsOfUsers.delete(userOf(stream), stream);
     this.#streams.delete(stream);
     this.#countOut(stream);
-    countDuration(stream.counts, this.#options.clock.now() - stream.since);
+    countDuration(counts, this.#options.clock.now() - since);
   }
 
-  #countIn(call: OneCall | OpenStream): void {
-    if (this.#options.ofUsers?.take(call.caller) === false) throw tooManyRequests();
+  #countIn(call: OneCall): void {
+    if (!this.#options.ofUsers.take(call.caller)) throw tooManyRequests();
     call.isCounted = true;
   }
 
   #countOut({ isCounted, caller }: OneCall | OpenStream): void {
-    if (isCounted) this.#options.ofUsers?.release(caller);
+    if (isCounted) this.#options.ofUsers.release(caller);
   }
 
   #begin(method: Method, request: Uint8Array): MethodCounts {
@@ -397,6 +331,10 @@ export class Dispatch {
 /** Such a client has waited in vain, which counts as a timeout of the server, as in etcd. */
 function isPast(deadline: number, now: number): boolean {
   return now >= deadline - DEADLINE_TOLERANCE_MS;
+}
+
+function userOf({ caller }: OpenStream): string {
+  return caller?.name ?? "";
 }
 
 function needsLeader(origin: Origin): boolean {

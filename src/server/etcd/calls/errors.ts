@@ -128,6 +128,11 @@ export const noLeader = (): GrpcError => new GrpcError(GrpcCode.unavailable, "et
 export const stopped = (): GrpcError => new GrpcError(GrpcCode.unavailable, "etcdserver: server stopped");
 export const notServing = (): GrpcError =>
   new GrpcError(GrpcCode.unavailable, "etcdserver: this member cannot serve its state now");
+export const notCaughtUp = (): GrpcError =>
+  new GrpcError(
+    GrpcCode.unavailable,
+    "etcdserver: this member shows nothing until it has caught up with a majority; ask another one, or stop it and use snapshot save --data-dir",
+  );
 export const nestedTooDeeply = (levels: number): GrpcError =>
   new GrpcError(
     GrpcCode.invalidArgument,

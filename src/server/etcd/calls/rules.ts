@@ -14,16 +14,20 @@ export interface Rule {
   readonly needs: readonly Need[];
   /** The member catches up first, because nothing judges the call later. Others work without a quorum. */
   readonly catchesUp: boolean;
+  /** It is admitted even before the member's first catch-up. */
+  readonly isEarly?: true;
 }
 
 /** Credentials are not even looked at. */
-export const OPEN: Rule = { needs: NOTHING, catchesUp: false };
-/** As in etcd, anyone may open the stream. Each watch in it is judged. */
-const EACH_WATCH: Rule = { needs: NOTHING, catchesUp: false };
+export const OPEN: Rule = { needs: NOTHING, catchesUp: false, isEarly: true };
+/** As in etcd, anyone may open the stream. Each watch in it is judged, and waits for the first catch-up. */
+export const EACH_WATCH: Rule = { ...OPEN };
 const USER: Rule = { needs: ANY_USER, catchesUp: false };
-/** Shows how far a new member has got, so it never waits for that. */
-export const STATUS: Rule = { ...USER };
+/** Shows how far a member has got, and what holds it up. Its metrics tell that to anyone. */
+const STATUS: Rule = { ...USER, isEarly: true };
 const ROOT_HERE: Rule = { needs: ROOT_ROLE, catchesUp: false };
+/** Copies or sums up this member's state. Its client would rather be told than wait for a first catch-up. */
+export const WHOLE_STATE: Rule = { ...ROOT_HERE };
 const ROOT: Rule = { needs: ROOT_ROLE, catchesUp: true };
 
 function by<T>(codec: MessageCodec<T>, ruleOf: (request: T) => Rule): (request: Uint8Array) => Rule {
@@ -36,7 +40,7 @@ export function rangeOf(name: Uint8Array): [Uint8Array, Uint8Array] {
 }
 
 /** These calls watch the keys of a queue. */
-function readsQueue({ name }: { readonly name: Uint8Array }): Rule {
+export function readsQueue({ name }: { readonly name: Uint8Array }): Rule {
   const [key, rangeEnd] = rangeOf(name);
   return { needs: [toRead({ key, rangeEnd })], catchesUp: false };
 }
@@ -70,12 +74,13 @@ const RULES = {
   "/etcdserverpb.Cluster/MemberPromote": ROOT,
   "/etcdserverpb.Maintenance/Status": STATUS,
   "/etcdserverpb.Maintenance/Alarm": by(AlarmRequest, ({ action }) =>
-    action === AlarmAction.GET ? USER : ROOT,
+    action === AlarmAction.GET ? STATUS : ROOT,
   ),
-  "/etcdserverpb.Maintenance/Defragment": ROOT_HERE,
-  "/etcdserverpb.Maintenance/Hash": ROOT_HERE,
-  "/etcdserverpb.Maintenance/HashKV": ROOT_HERE,
-  "/etcdserverpb.Maintenance/Snapshot": ROOT_HERE,
+  // It shows nothing, and a member may need the space to catch up.
+  "/etcdserverpb.Maintenance/Defragment": { ...ROOT_HERE, isEarly: true },
+  "/etcdserverpb.Maintenance/Hash": WHOLE_STATE,
+  "/etcdserverpb.Maintenance/HashKV": WHOLE_STATE,
+  "/etcdserverpb.Maintenance/Snapshot": WHOLE_STATE,
   "/etcdserverpb.Maintenance/MoveLeader": ROOT,
   "/etcdserverpb.Maintenance/Downgrade": ROOT,
   "/etcdserverpb.Auth/AuthStatus": OPEN,

@@ -3,6 +3,7 @@
 
 import type { CancelSignal } from "../../../base/cancel.js";
 import { encodeMessage } from "../../../transport/proto/encode.js";
+import type { Need } from "../../kv/requests/authorize.js";
 import type { Caller } from "../../kv/state/accounts.js";
 import { decode, type MessageCodec } from "./messages.js";
 import type { MethodPath } from "./rules.js";
@@ -13,7 +14,7 @@ export type { MessageCodec };
 export interface CallContext {
   /** Aborted when the client cancels, the deadline or the server's timeout passes, or the server closes. */
   readonly signal: CancelSignal;
-  /** Undefined while authentication is off, and for methods that anyone may call. */
+  /** Undefined without credentials, and where they do not matter. That of a stream can change. */
   readonly caller: Caller | undefined;
   /** Of the client. */
   readonly address: string;
@@ -28,6 +29,18 @@ export type Asker = Pick<CallContext, "signal" | "caller">;
 export interface Call extends CallContext {
   /** The encoded request. */
   readonly request: Uint8Array;
+}
+
+/** A call without a time limit, during which users and rights may change. */
+export interface StreamCall extends Call {
+  /** Only the handler of watches starts before this has resolved. */
+  readonly admitted: Promise<void>;
+  /** Is called when the caller or its rights may have changed, before the next command. It must not call the replica. */
+  onRightsChanged: ((before: Caller | undefined) => void) | null;
+  /** From now on the call needs this, in place of its rule. Throws if it is denied, or the server has ended it. */
+  require(needs: readonly Need[]): void;
+  /** For each further request. Extends a simple token, and returns false if the token's time is over. */
+  useToken(): boolean;
 }
 
 /** A call with one response. */
@@ -77,13 +90,13 @@ export interface StreamMethod extends NamedMethod {
   /**
    * Ends with the handler, which must end soon after the signal. Each message is valid until the next one is requested.
    */
-  invoke(request: Uint8Array, call: Call): AsyncIterable<Uint8Array>;
+  invoke(request: Uint8Array, call: StreamCall): AsyncIterable<Uint8Array>;
 }
 
 export interface ExchangeMethod extends NamedMethod {
   readonly kind: "exchange";
   /** The call ends when the handler does, which it must soon after the signal. */
-  invoke(exchange: RawExchange, call: CallContext): Promise<void>;
+  invoke(exchange: RawExchange, call: StreamCall): Promise<void>;
 }
 
 export type Method = UnaryMethod | StreamMethod | ExchangeMethod;
@@ -115,7 +128,7 @@ export function unaryEncoded<Request>(
 export function streamEncoded<Request>(
   path: MethodPath,
   request: MessageCodec<Request>,
-  handle: (message: Request, call: Call) => AsyncIterable<Uint8Array>,
+  handle: (message: Request, call: StreamCall) => AsyncIterable<Uint8Array>,
 ): StreamMethod {
   return { kind: "serverStream", path, invoke: (bytes, call) => handle(decode(request, bytes), call) };
 }
@@ -124,7 +137,7 @@ export function serverStream<Request, Response>(
   path: MethodPath,
   request: MessageCodec<Request>,
   response: MessageCodec<Response>,
-  handle: (message: Request, call: Call) => AsyncIterable<Response>,
+  handle: (message: Request, call: StreamCall) => AsyncIterable<Response>,
 ): StreamMethod {
   return {
     kind: "serverStream",
@@ -141,7 +154,7 @@ export function exchange<Request, Response>(
   path: MethodPath,
   request: MessageCodec<Request>,
   response: MessageCodec<Response>,
-  handle: (exchange: Exchange<Request, Response>, call: CallContext) => Promise<void>,
+  handle: (exchange: Exchange<Request, Response>, call: StreamCall) => Promise<void>,
 ): ExchangeMethod {
   return {
     kind: "exchange",

@@ -16,18 +16,32 @@ export class UserCounts {
 
   /** Returns whether the caller may have one more. If so, `release` must follow. */
   take(caller: Caller | undefined): boolean {
-    if (caller === undefined) return true;
-    const count = this.#counts.get(caller.name) ?? 0;
     const limit = this.#limit();
-    if (limit > 0 && count >= limit && this.#access.accounts.isLimited(caller.name)) return false;
-    this.#counts.set(caller.name, count + 1);
+    const isFull = limit > 0 && isUser(caller) && (this.#counts.get(caller.name) ?? 0) >= limit;
+    if (isFull && this.#access.accounts.isLimited(caller.name)) return false;
+    this.#add(caller, 1);
     return true;
   }
 
   release(caller: Caller | undefined, count = 1): void {
-    if (caller === undefined || count === 0) return;
-    const left = this.#counts.get(caller.name)! - count;
-    if (left === 0) this.#counts.delete(caller.name);
-    else this.#counts.set(caller.name, left);
+    this.#add(caller, -count);
   }
+
+  /** What is open stays so, even if that is more than the new caller's limit. */
+  move(from: Caller | undefined, to: Caller | undefined, count: number): void {
+    this.#add(to, count);
+    this.#add(from, -count);
+  }
+
+  #add(caller: Caller | undefined, more: number): void {
+    if (!isUser(caller)) return;
+    const count = (this.#counts.get(caller.name) ?? 0) + more;
+    if (count === 0) this.#counts.delete(caller.name);
+    else this.#counts.set(caller.name, count);
+  }
+}
+
+/** A token that has ended must not use up the limits of its user. */
+function isUser(caller: Caller | undefined): caller is Caller {
+  return caller !== undefined && (caller.by !== "token" || caller.revision > 0);
 }

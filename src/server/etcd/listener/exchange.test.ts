@@ -9,10 +9,12 @@ import type { ClientCall } from "../../../transport/grpc/client-call.js";
 import type { GrpcError } from "../../../transport/grpc/codes.js";
 import { SnapshotResponse } from "../../../transport/proto/gen/rpc.js";
 import { connectGrpc } from "../../../transport/sockets/grpc-channel.js";
+import { Accounts } from "../../kv/state/accounts.js";
 import { Dispatch } from "../calls/dispatch.js";
 import { DEFAULT_LIMITS } from "../calls/limits.js";
 import { type CallContext, type Exchange, exchange } from "../calls/service.js";
 import { SharedBudget } from "../calls/shared-budget.js";
+import { UserCounts } from "../calls/user-counts.js";
 import { GrpcTransport } from "./grpc-transport.js";
 import { NO_ROUTES } from "./routes.js";
 
@@ -32,7 +34,14 @@ async function serve(
   handle: (messages: Messages, call: CallContext) => Promise<void> = echo,
 ) {
   const dispatch = new Dispatch([exchange(PATH, SnapshotResponse, SnapshotResponse, handle)], {
-    gate: { admitAtOnce: () => undefined, identify: async () => undefined, denial: () => null, ended() {} },
+    gate: {
+      admitAtOnce: () => undefined,
+      identify: async () => undefined,
+      denial: () => null,
+      ended() {},
+      follow: () => ({ caller: () => undefined, useToken: () => true }),
+    },
+    ofUsers: new UserCounts({ accounts: new Accounts() }, () => 0),
     clock: new NodeClock(),
     isLearner: () => false,
     refusalWithoutLeader: () => null,

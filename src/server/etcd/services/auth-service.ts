@@ -15,8 +15,8 @@ import type { ResponseHeader } from "../../../transport/proto/gen/rpc.js";
 import { accountCommand } from "../../kv/requests/account-orders.js";
 import type { Access } from "../../kv/requests/authorize.js";
 import { BCRYPT_HASH, ROOT } from "../../kv/state/accounts.js";
-import { LoginQueue } from "../auth/login-queue.js";
-import { MAX_PASSWORD_BYTES, type PasswordHasher } from "../auth/passwords.js";
+import { Logins } from "../auth/logins.js";
+import { costOf, MAX_PASSWORD_BYTES, type PasswordHasher } from "../auth/passwords.js";
 import type { TokenFormat } from "../auth/tokens.js";
 import { authFailed, authNotEnabled, notAllUpgraded, permissionNotGiven, refused } from "../calls/errors.js";
 import type { KvReplica } from "../calls/kv-replica.js";
@@ -25,6 +25,8 @@ import { type MessageCodec, type Method, type UnaryCall, unary } from "../calls/
 import type { StoreCalls } from "./store-calls.js";
 
 const SECRET_BYTES = 32;
+/** Tokens contain the name, and must fit into the headers of a request. */
+const MAX_NAME_BYTES = 8192;
 /** What etcd shows for the role `root`. */
 const EVERYTHING = {
   permType: Permission_Type.READWRITE,
@@ -58,11 +60,18 @@ export interface AuthServiceOptions {
 
 export class AuthService {
   readonly #options: AuthServiceOptions;
-  readonly #queue: LoginQueue;
+  readonly #logins: Logins;
 
   constructor(options: AuthServiceOptions) {
     this.#options = options;
-    this.#queue = new LoginQueue(options.passwords.atOnce, options.store.clock);
+    const { passwords, store, access, randomHex } = options;
+    const highestCost = (): number =>
+      [...access.accounts.users.values()].reduce((most, { hash }) => Math.max(most, costOf(hash)), 0);
+    this.#logins = new Logins({ passwords, clock: store.clock, key: randomHex(SECRET_BYTES), highestCost });
+  }
+
+  stop(): void {
+    this.#logins.stop();
   }
 
   methods(): Method[] {
@@ -115,6 +124,11 @@ export class AuthService {
       ),
       method(methods.authDisable, (_, call) => this.#change({ action: "disable" }, call)),
       method(methods.userAdd, async (request, call) => {
+        if (Buffer.byteLength(JSON.stringify(request.name).slice(1, -1)) > MAX_NAME_BYTES)
+          throw new GrpcError(
+            GrpcCode.invalidArgument,
+            `synod: user name is too long; use at most ${MAX_NAME_BYTES} bytes`,
+          );
         const noPassword = request.options?.noPassword === true;
         const hash = noPassword ? "" : await this.#hashOf(request, call);
         return this.#change({ action: "userAdd", user: request.name, hash, noPassword }, call);
@@ -173,10 +187,7 @@ export class AuthService {
     if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
       throw new GrpcError(GrpcCode.unknown, `bcrypt: password length exceeds ${MAX_PASSWORD_BYTES} bytes`);
     }
-    return this.#queue.run("new passwords", call.signal, () => {
-      call.liftTimeLimit();
-      return this.#options.passwords.hash(password);
-    });
+    return this.#logins.hash(password, call);
   }
 
   async #logIn({ name, password }: AuthenticateRequest, call: UnaryCall): Promise<AuthenticateResponse> {
@@ -186,12 +197,7 @@ export class AuthService {
     // Taken together, so that the token is invalid if the password changes while it is being checked.
     const user = access.accounts.users.get(name);
     const { revision } = access.accounts.settings;
-    const check = (): Promise<boolean> => {
-      // The limit is for waiting. bcrypt itself may take longer, with a high cost or on a busy machine.
-      call.liftTimeLimit();
-      return this.#options.passwords.matches(password, user?.hash ?? "");
-    };
-    if (!(await this.#queue.logIn(call.address, name, call.signal, check))) throw authFailed();
+    if (!(await this.#logins.check({ name, password, hash: user?.hash ?? "" }, call))) throw authFailed();
     return { header, token: await tokens.sign(user!, revision) };
   }
 }

@@ -16,7 +16,7 @@ import { Event_EventType as EventType } from "../../../transport/proto/gen/kv.js
 import { boundsOf } from "../../kv/state/bounds.js";
 import type { Watches } from "../../kv/watch/watches.js";
 import { rangeOf } from "../calls/rules.js";
-import { type Call, type Method, serverStream, unary } from "../calls/service.js";
+import { type Call, type Method, type StreamCall, serverStream, unary } from "../calls/service.js";
 import { eventsOf } from "./key-events.js";
 import type { KeyQueue, Place } from "./key-queue.js";
 import type { StoreCalls } from "./store-calls.js";
@@ -34,7 +34,7 @@ export class ElectionService {
 
   methods(): Method[] {
     const path = <Name extends string>(name: Name) => `/v3electionpb.Election/${name}` as const;
-    const campaign = (request: CampaignRequest, call: Call) => this.#campaign(request, call);
+    const campaign = (request: CampaignRequest, call: StreamCall) => this.#campaign(request, call);
     return [
       serverStream(path("Campaign"), CampaignRequest, CampaignResponse, async function* (request, call) {
         yield await campaign(request, call);
@@ -58,18 +58,11 @@ export class ElectionService {
     ];
   }
 
-  async #campaign({ name, lease, value }: CampaignRequest, call: Call): Promise<CampaignResponse> {
-    const { place, value: before } = await this.#queue.enter(name, lease, value, call);
-    try {
-      if (Buffer.compare(before, value) !== 0) await this.#queue.update(place, value, call);
-      const header = await this.#queue.reachFront(place, call);
-      if (header === null) throw notLeader();
-      const { key, revision, lease: held } = place;
-      return { header, leader: { name, key, rev: revision, lease: held } };
-    } catch (error) {
-      await this.#queue.abandon(place, call);
-      throw error;
-    }
+  async #campaign(request: CampaignRequest, call: StreamCall): Promise<CampaignResponse> {
+    const turn = await this.#queue.waitForTurn(request, call);
+    if (turn === null) throw notLeader();
+    const { name, key, revision, lease } = turn.place;
+    return { header: turn.header, leader: { name, key, rev: revision, lease } };
   }
 
   /** The present leader, and whatever changes: its value, or who leads. */

@@ -1,7 +1,7 @@
 // The queue behind a lock or an election, with etcd's keys: everyone who waits has a key under the name, which exists
 // no longer than a lease, and the oldest key is at the front. Source: etcd's client/v3/concurrency.
 
-import { concatBytes } from "../../../base/bytes.js";
+import { bytesEqual, concatBytes } from "../../../base/bytes.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import { bytesOfLatin1 } from "../../../base/latin1.js";
 import { sleep } from "../../../base/wait.js";
@@ -20,12 +20,13 @@ import {
   type TxnResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
+import { type Access, NOTHING, toWrite } from "../../kv/requests/authorize.js";
 import { boundsOf } from "../../kv/state/bounds.js";
 import type { Watches } from "../../kv/watch/watches.js";
 import { CallSignal } from "../calls/call-signal.js";
 import { isDenial } from "../calls/errors.js";
-import { rangeOf } from "../calls/rules.js";
-import type { Asker } from "../calls/service.js";
+import { rangeOf, readsQueue } from "../calls/rules.js";
+import type { Asker, StreamCall } from "../calls/service.js";
 import { eventsOf } from "./key-events.js";
 import type { LeaseService } from "./lease-service.js";
 import type { StoreCalls } from "./store-calls.js";
@@ -47,6 +48,7 @@ export interface Place {
 export interface KeyQueueOptions {
   readonly store: StoreCalls;
   readonly watches: Watches;
+  readonly access: Pick<Access, "member">;
   readonly leases: LeaseService;
   readonly times: LeaseTimes;
 }
@@ -58,8 +60,38 @@ export class KeyQueue {
     this.#options = options;
   }
 
+  /**
+   * Resolves when the caller is at the front; with null if its place has been lost. A call that fails leaves the queue.
+   * Without a `value`, a place that exists keeps its own.
+   */
+  async waitForTurn(
+    {
+      name,
+      lease,
+      value,
+    }: { readonly name: Uint8Array; readonly lease: bigint; readonly value?: Uint8Array },
+    call: StreamCall,
+  ): Promise<{ readonly place: Place; readonly header: ResponseHeader } | null> {
+    // The store judges the first step and the last. A denial right after either would leave a key behind.
+    call.require(NOTHING);
+    const { place, value: before } = await this.#enter(name, lease, value ?? new Uint8Array(0), call);
+    try {
+      call.require([...readsQueue(place).needs, toWrite(place.key)]);
+      if (value !== undefined && !bytesEqual(before, value)) await this.update(place, value, call);
+      const header = await this.#reachFront(place, call);
+      call.require(NOTHING);
+      return header && { place, header };
+    } catch (error) {
+      // The caller may have lost the right to do this. If it fails too, the place ends with its lease.
+      await this.leave(place, { signal: new CallSignal(), caller: this.#options.access.member }).catch(
+        () => {},
+      );
+      throw error;
+    }
+  }
+
   /** Takes a place at the end, or finds the one that the lease has already. Lease 0: a new one is granted. */
-  async enter(
+  async #enter(
     name: Uint8Array,
     lease: bigint,
     value: Uint8Array,
@@ -82,14 +114,19 @@ export class KeyQueue {
    * Resolves when the place is at the front. Returns null if the place has been lost. A client's lease is not renewed
    * meanwhile: a client that hangs must lose what it holds, also while its call is waiting.
    */
-  async reachFront(place: Place, call: Asker): Promise<ResponseHeader | null> {
+  async #reachFront(place: Place, call: Asker): Promise<ResponseHeader | null> {
     const signal = new CallSignal();
     const onAbort = () => signal.abort();
     call.signal.addEventListener("abort", onAbort);
     if (call.signal.aborted) signal.abort();
     if (place.ownsLease) void this.#renew(place.lease, signal);
     try {
-      await this.#waitForOlder(place, { signal, caller: call.caller });
+      await this.#waitForOlder(place, {
+        signal,
+        get caller() {
+          return call.caller;
+        },
+      });
     } finally {
       signal.abort();
       call.signal.removeEventListener("abort", onAbort);
@@ -179,11 +216,6 @@ export class KeyQueue {
   async leave({ key, revision }: Pick<Place, "key" | "revision">, call: Asker): Promise<ResponseHeader> {
     const remove = { requestDeleteRange: DeleteRangeRequest.fromPartial({ key }) };
     return (await this.#ifCreated(key, revision, [remove], [], call)).header!;
-  }
-
-  /** For a call that has failed, and may have been cancelled. If this fails too, the place ends with its lease. */
-  async abandon(place: Place, { caller }: Asker): Promise<void> {
-    await this.leave(place, { signal: new CallSignal(), caller }).catch(() => {});
   }
 
   /** Does `success` if the key's create revision is this one; 0: if there is no such key. */

@@ -12,14 +12,15 @@ import {
 } from "../../../transport/proto/gen/rpc.js";
 import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
 import { encodeLeases, encodeTimeToLive } from "../../kv/requests/response-steps.js";
+import { refused } from "../calls/errors.js";
 import { encodeLong } from "../calls/long-response.js";
 import {
   type Asker,
   type Call,
-  type CallContext,
   type Exchange,
   exchange,
   type Method,
+  type StreamCall,
   unary,
   unaryEncoded,
 } from "../calls/service.js";
@@ -90,7 +91,7 @@ export class LeaseService {
   /** Answers in the order of the requests. */
   async #keepAlive(
     { next, send }: Exchange<LeaseKeepAliveRequest, LeaseKeepAliveResponse>,
-    call: CallContext,
+    call: StreamCall,
   ): Promise<void> {
     let sent: Promise<void> = Promise.resolve();
     let inFlight = 0;
@@ -115,7 +116,8 @@ export class LeaseService {
     await sent;
   }
 
-  async #renew(ID: bigint, call: CallContext): Promise<LeaseKeepAliveResponse> {
+  async #renew(ID: bigint, call: StreamCall): Promise<LeaseKeepAliveResponse> {
+    if (!call.useToken()) throw refused("invalidToken");
     // As in etcd, the revision is one from before the renewal. A member that lags must not renew by old rights.
     const query = { kind: "lease", id: ID, keys: false, toRenew: true } as const;
     const { revision } = await this.#store.read(query, call, call.caller === undefined);

@@ -20,6 +20,7 @@ import type { KvReplica } from "../calls/kv-replica.js";
 import type { MemberMemory } from "../calls/member-memory.js";
 import type { Asker, Call, UnaryCall } from "../calls/service.js";
 import { sessionWriteOf } from "./session-service.js";
+import type { WatchStarts } from "./watch-starts.js";
 
 const LEVELS_BEFORE = 49;
 
@@ -40,6 +41,7 @@ export class StoreCalls {
   readonly #headers: Headers;
   readonly #maxRequestBytes: number;
   readonly #memory: MemberMemory;
+  readonly #starts: WatchStarts;
   readonly proposals: ProposalCounts;
   readonly clock: Clock;
   readonly sizes: StoreSizes;
@@ -49,6 +51,7 @@ export class StoreCalls {
     headers: Headers,
     maxRequestBytes: number,
     memory: MemberMemory,
+    starts: WatchStarts,
     { clock, sizes }: Pick<StoreCalls, "clock" | "sizes">,
   ) {
     this.clock = clock;
@@ -57,6 +60,7 @@ export class StoreCalls {
     this.#headers = headers;
     this.#maxRequestBytes = maxRequestBytes;
     this.#memory = memory;
+    this.#starts = starts;
     this.proposals = { pending: 0, failed: 0 };
   }
 
@@ -103,7 +107,7 @@ export class StoreCalls {
 
   /**
    * Reads a single key, and returns the encoded response. Like `put`, it may throw instead of rejecting, and needs no
-   * closure or async function for each call: with many calls in progress, those keep the garbage collector busy.
+   * async function for each call: with many calls in progress, those keep the garbage collector busy.
    */
   get(request: RangeRequest, call: Call): Promise<Uint8Array> {
     return this.#ask({ kind: "range", request, caller: call.caller }, call, request.serializable).then(
@@ -209,7 +213,13 @@ export class StoreCalls {
   #propose<T>(command: KvCommand, signal: CancelSignal, respond: (result: KvResult) => T): Promise<T> {
     const result = this.#replica.propose(command, { signal });
     this.proposals.pending += 1;
-    return result.then(respond, this.#fail);
+    return result.then(
+      (outcome) => {
+        if (outcome.kind !== "refused") this.#starts.written(command, outcome.revision);
+        return respond(outcome);
+      },
+      (error: unknown) => this.#fail(command, error),
+    );
   }
 
   #settle<Kind extends ClientCommand["kind"]>(kind: Kind, result: KvResult): ResultOf<Kind> {
@@ -219,11 +229,12 @@ export class StoreCalls {
     return result as ResultOf<Kind>;
   }
 
-  readonly #fail = (error: unknown): never => {
+  #fail(command: KvCommand, error: unknown): never {
     this.proposals.pending -= 1;
     if (hasNoOutcome(error)) this.proposals.failed += 1;
+    if (error instanceof OutcomeUnknown) this.#starts.written(command, 0);
     throw error;
-  };
+  }
 
   #responseTo<Kind extends ClientCommand["kind"]>(kind: Kind, result: KvResult): ResponseTo<Kind> {
     const { response, revision }: ClientResult = this.#settle(kind, result);

@@ -12,9 +12,6 @@ export class WatchService {
 
   constructor(host: WatchHost) {
     this.#host = host;
-    host.access.onChange(() => {
-      for (const stream of this.#streams) stream.rightsChanged();
-    });
     host.replica.on("fault", () => {
       if (host.replica.status().isServing) return;
       for (const stream of this.#streams) stream.fail(notServing());

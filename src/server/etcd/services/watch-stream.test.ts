@@ -6,42 +6,29 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { PATIENT_THREE, run as runMember } from "../../../../test/support/member-cluster.js";
 import { countCalls } from "../../../../test/support/replica-mocks.js";
 import { until } from "../../../../test/support/until.js";
-import { NodeClock } from "../../../library/node/node-clock.js";
-import { WatchRequest, type WatchResponse } from "../../../transport/proto/gen/rpc.js";
-import { CallSignal } from "../calls/call-signal.js";
-import { Headers } from "../calls/header.js";
-import type { Exchange } from "../calls/service.js";
-import { UserCounts } from "../calls/user-counts.js";
-import { WatchStream } from "./watch-stream.js";
+import { WatchRequest } from "../../../transport/proto/gen/rpc.js";
+import type { Origin } from "../calls/dispatch.js";
+import type { ExchangeMethod, RawExchange } from "../calls/service.js";
 
-async function run(t: TestContext, exchange: Omit<Exchange<WatchRequest, WatchResponse>, "send">) {
-  const { replica, store, cluster } = await runMember(t, PATIENT_THREE);
-  const signal = new CallSignal();
-  t.after(() => signal.abort());
-  const { watches, access } = store;
-  const host = {
-    ...{ clock: new NodeClock(), randomHex: () => "0" },
-    ...{
-      replica,
-      watches,
-      access,
-      gate: { ended: () => {} },
-      headers: new Headers(replica, cluster.clusterId),
-    },
-    ...{ maxResponseBytes: 1000, progressIntervalMs: 1000, ofUsers: new UserCounts(access, () => 0) },
-  };
-  const call = { signal, caller: undefined, address: "", metadata: () => undefined };
+const ORIGIN: Origin = {
+  dueAt: Number.POSITIVE_INFINITY,
+  client: { address: "", commonName: "" },
+  ...{ metadata: () => undefined, field: () => undefined, onCancel: () => {}, liftTimeLimit: () => {} },
+};
+
+const creation = (startRevision: number) =>
+  WatchRequest.encode(WatchRequest.fromPartial({ createRequest: { startRevision } })).finish();
+
+async function run(t: TestContext, exchange: RawExchange) {
+  const { replica, store, cluster, api } = await runMember(t, PATIENT_THREE);
   const [calls, resume] = [countCalls(t, replica), cluster.pauseOthers()];
-  return {
-    watches,
-    calls,
-    resume,
-    ended: new WatchStream(host, { ...exchange, send: async () => {} }, call).run(),
-  };
+  const method = api.dispatch.methods.get("/etcdserverpb.Watch/Watch") as ExchangeMethod;
+  const failure = api.dispatch.exchange(method, exchange, ORIGIN).catch(String);
+  return { watches: store.watches, calls, resume, failure };
 }
 
 test("requests are not read while their client does not take the answers", async (t) => {
-  const refused = WatchRequest.fromPartial({ createRequest: { startRevision: -1 } });
+  const refused = creation(-1);
   let read = 0;
   let take = (): void => {};
   const taken = new Promise<void>((resolve) => {
@@ -56,10 +43,10 @@ test("requests are not read while their client does not take the answers", async
 });
 
 test("no watch is opened after a malformed request has ended the stream", async (t) => {
-  const requests = [WatchRequest.fromPartial({ createRequest: {} })];
-  const next = async () => requests.pop() ?? Promise.reject(new Error("malformed"));
-  const { watches, calls, resume, ended } = await run(t, { next, sendAll: async () => {} });
-  await assert.rejects(ended, /malformed/);
+  const requests = [creation(0)];
+  const next = async () => requests.pop() ?? Uint8Array.of(0xff);
+  const { watches, calls, resume, failure } = await run(t, { next, sendAll: async () => {} });
+  assert.match(`${await failure}`, /failed to unmarshal/);
   resume();
   await until(() => calls.waiting === 0);
   await nextTurn();

@@ -14,18 +14,21 @@ import {
   WatchResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import type { Access, Need } from "../../kv/requests/authorize.js";
+import type { Caller } from "../../kv/state/accounts.js";
 import { type Bounds, boundsOf } from "../../kv/state/bounds.js";
 import type { Denial } from "../../kv/state/commands.js";
 import { type EventBatch, partsOf } from "../../kv/watch/event-batch.js";
 import type { Watch, Watcher } from "../../kv/watch/watch.js";
 import type { Watches } from "../../kv/watch/watches.js";
-import type { Doorkeeper } from "../calls/dispatch.js";
+import type { FirstCatchUp } from "../auth/first-catch-up.js";
+import type { Doorkeeper } from "../calls/doorkeeper.js";
 import { notServing, REFUSALS, refused } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
 import type { KvReplica } from "../calls/kv-replica.js";
-import type { CallContext, Exchange } from "../calls/service.js";
+import type { Exchange, StreamCall } from "../calls/service.js";
 import type { UserCounts } from "../calls/user-counts.js";
 import { WatchOutbox } from "./watch-outbox.js";
+import type { WatchStarts } from "./watch-starts.js";
 
 /** What the streams of a server share. */
 export interface WatchHost {
@@ -34,6 +37,8 @@ export interface WatchHost {
   readonly randomHex: RandomHex;
   readonly watches: Watches;
   readonly access: Access;
+  readonly catchUp: Pick<FirstCatchUp, "holdsWatches">;
+  readonly starts: WatchStarts;
   readonly gate: Pick<Doorkeeper, "ended">;
   readonly ofUsers: UserCounts;
   readonly headers: Headers;
@@ -110,7 +115,7 @@ class OpenWatch implements Watcher {
 export class WatchStream {
   readonly #host: WatchHost;
   readonly #exchange: Exchange<WatchRequest, WatchResponse>;
-  readonly #call: CallContext;
+  readonly #call: StreamCall;
   readonly #watches = new Map<bigint, OpenWatch>();
   /** Watches that a compaction has ended. As in etcd, their ids are taken until the client cancels them. */
   readonly #compacted = new Set<bigint>();
@@ -127,12 +132,13 @@ export class WatchStream {
   /** Ends the call with an error. */
   fail: (error: Error) => void = () => {};
 
-  constructor(host: WatchHost, exchange: Exchange<WatchRequest, WatchResponse>, call: CallContext) {
+  constructor(host: WatchHost, exchange: Exchange<WatchRequest, WatchResponse>, call: StreamCall) {
     this.#host = host;
     this.#exchange = exchange;
     this.#call = call;
     this.#outbox = new WatchOutbox(exchange, () => this.#resume());
     this.#nextId = 0n;
+    call.onRightsChanged = (before) => this.#rightsChanged(before);
   }
 
   get pendingEvents(): number {
@@ -159,36 +165,44 @@ export class WatchStream {
 
   /** Requests are answered in their order, although some have to wait for the state. */
   async #receive(): Promise<void> {
-    let answered: Promise<unknown> = Promise.resolve();
-    for (let unanswered = 1; ; unanswered += 1) {
+    let answered = this.#call.admitted;
+    let unanswered = 0;
+    for (let received = 1; ; received += 1) {
       const request = await this.#exchange.next();
       if (request === null) return;
       const { createRequest } = request;
-      const ready = createRequest && this.#isReady(createRequest);
-      answered = Promise.all([answered, ready]).then(() => this.#answer(request));
+      const start = createRequest ? this.#startOf(createRequest) : null;
+      unanswered += 1;
+      answered = Promise.all([start, answered]).then(([after]) => {
+        unanswered -= 1;
+        this.#answer(request, after);
+      });
       answered.catch((error) => this.fail(error));
-      if (unanswered % MAX_UNANSWERED !== 0) continue;
-      await answered;
+      if (unanswered >= MAX_UNANSWERED) await answered;
       // The answers to a client that does not read would pile up.
-      if (!this.#outbox.hasRoom(this.#watches.size)) await this.#sent.wait();
+      if (received % MAX_UNANSWERED === 0 && !this.#outbox.hasRoom(this.#watches.size))
+        await this.#sent.wait();
     }
   }
 
-  /**
-   * A watch from now on must not repeat what happened before the call, so the state has to be up to date. It must
-   * also be before a denial, because the right may be new.
-   */
-  #isReady(request: WatchCreateRequest): Promise<unknown> {
-    const { signal, caller } = this.#call;
-    const { access, replica } = this.#host;
-    const local =
-      request.startRevision !== 0 && access.judge(caller, toWatch(boundsOfWatch(request))) === null;
-    return replica.read({ kind: "revision" }, { signal, local });
+  /** Resolves when the watch can be judged, with the revision after which it begins; null if it names its own start. */
+  async #startOf(request: WatchCreateRequest): Promise<number | null> {
+    const { signal, admitted } = this.#call;
+    const { access, replica, catchUp, starts } = this.#host;
+    const bounds = boundsOfWatch(request);
+    if (request.startRevision === 0) return starts.find(bounds, signal);
+    await admitted;
+    // Also before a denial, because the right may be new.
+    if (catchUp.holdsWatches || access.judge(this.#call.caller, toWatch(bounds)) !== null)
+      await starts.catchUp(signal);
+    else await replica.read({ kind: "revision" }, { signal, local: true });
+    return null;
   }
 
   /** Ends the watches that the caller may no longer have, before any later change is delivered. */
-  rightsChanged(): void {
-    const { watches } = this.#host;
+  #rightsChanged(before: Caller | undefined): void {
+    const { watches, ofUsers } = this.#host;
+    ofUsers.move(before, this.#call.caller, this.#watches.size);
     for (const { id, watch } of this.#watches.values()) {
       const cancelReason = this.#denialOf(watch.interest.bounds);
       if (cancelReason === null) continue;
@@ -198,9 +212,9 @@ export class WatchStream {
     }
   }
 
-  #denialOf(bounds: Bounds): string | null {
+  #denialOf(bounds: Bounds, isInTime = true): string | null {
     const { caller, address } = this.#call;
-    const denial = this.#host.access.judge(caller, toWatch(bounds));
+    const denial = isInTime ? this.#host.access.judge(caller, toWatch(bounds)) : "invalidToken";
     if (denial === null) return null;
     const key = bytesOfLatin1(bounds.start);
     const rangeEnd = bytesOfLatin1(bounds.isSingle ? "" : (bounds.end ?? "\0"));
@@ -209,18 +223,18 @@ export class WatchStream {
     return `rpc error: code = ${CODE_NAMES[denial]} desc = ${REFUSALS[denial].text}`;
   }
 
-  #answer({ createRequest, cancelRequest, progressRequest }: WatchRequest): void {
+  #answer({ createRequest, cancelRequest, progressRequest }: WatchRequest, after: number | null): void {
     if (this.#isOver || this.#call.signal.aborted) return;
-    if (createRequest !== undefined) this.#create(createRequest);
+    if (createRequest !== undefined) this.#create(createRequest, after);
     else if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
     else if (progressRequest !== undefined) this.#reportProgress();
   }
 
-  #create(request: WatchCreateRequest): void {
+  #create(request: WatchCreateRequest, after: number | null): void {
     const { watches, ofUsers } = this.#host;
     const bounds = boundsOfWatch(request);
     const refusal =
-      this.#denialOf(bounds) ??
+      this.#denialOf(bounds, this.#call.useToken()) ??
       this.#refusalOf(request, bounds) ??
       (ofUsers.take(this.#call.caller) ? null : TOO_MANY);
     if (refusal !== null) {
@@ -229,8 +243,11 @@ export class WatchStream {
       return;
     }
     const id = this.#idFor(request.watchId);
-    this.#send({ watchId: id, created: true }, watches.revision);
-    this.#watches.set(id, new OpenWatch(this, watches, id, bounds, request));
+    const isPast = after !== null && after < watches.revision;
+    // Clients resume a watch that has had no event at the revision of this response.
+    this.#send({ watchId: id, created: true }, isPast ? after : watches.revision);
+    const startRevision = isPast ? after + 1 : request.startRevision;
+    this.#watches.set(id, new OpenWatch(this, watches, id, bounds, { ...request, startRevision }));
     if (request.progressNotify) this.#startTimer();
   }
 

@@ -90,7 +90,7 @@ export class RunningDigest {
   /** An encoded change of users or roles. */
   account(change: Uint8Array): void {
     this.#mix(TAG_ACCOUNT);
-    for (const byte of change) this.#mix(byte);
+    for (let i = 0; i < change.length; i += 1) this.#mix(change[i]!);
   }
 
   refusal(name: string): void {

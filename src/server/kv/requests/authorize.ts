@@ -7,14 +7,12 @@ import type {
   RangeRequest,
   TxnRequest,
 } from "../../../transport/proto/gen/rpc.js";
-import { type Caller, MEMBER, type Rights } from "../state/accounts.js";
+import { type Caller, type Concerned, MEMBER, type Rights } from "../state/accounts.js";
 import { type Bounds, boundsOf } from "../state/bounds.js";
 import type { Denial, KvCommand, KvQuery } from "../state/commands.js";
-import type { KeyRanges } from "../state/key-ranges.js";
 import type { Lease } from "../state/lease.js";
 import type { MvccStore } from "../state/mvcc-store.js";
-
-type Right = "read" | "write";
+import type { KeyRights, Right } from "../state/rights.js";
 
 /** Every need includes that the caller is a user. The role `root` meets them all. */
 export type Need =
@@ -35,7 +33,11 @@ export function toRead({ key, rangeEnd }: Pick<RangeRequest, "key" | "rangeEnd">
   return { kind: "keys", right: "read", bounds: boundsOf(key, rangeEnd) };
 }
 
-function needsOf(request: KvCommand | KvQuery): readonly Need[] {
+export function toWrite(key: Uint8Array): Need {
+  return { kind: "keys", right: "write", bounds: boundsOf(key, NO_END) };
+}
+
+export function needsOf(request: KvCommand | KvQuery): readonly Need[] {
   switch (request.kind) {
     case "range":
     case "encodedRange":
@@ -141,13 +143,12 @@ function meets({ leases }: MvccStore, rights: Rights, need: Need): boolean {
       return true;
     case "root":
       return false;
-    case "keys": {
-      const { start, end, isSingle } = need.bounds;
-      return isSingle ? rights[need.right].has(start) : rights[need.right].covers(start, end);
-    }
+    case "keys":
+      return rights.keys.allows(need.right, need.bounds);
     case "leasedKeys": {
       const meant = need.lease === null ? leases.values() : [leases.get(need.lease)];
-      for (const lease of meant) if (lease !== undefined && !hasAll(rights[need.right], lease)) return false;
+      for (const lease of meant)
+        if (lease !== undefined && !hasAll(rights.keys, need.right, lease)) return false;
       return true;
     }
     case "self":
@@ -160,8 +161,9 @@ function meets({ leases }: MvccStore, rights: Rights, need: Need): boolean {
 }
 
 /** Usually one range has all keys of a lease. Otherwise every put would take longer the more keys its lease has. */
-function hasAll(ranges: KeyRanges, lease: Lease): boolean {
-  return ranges.covers(lease.lowest, `${lease.highest}\0`) || lease.keys().every((key) => ranges.has(key));
+function hasAll(keys: KeyRights, right: Right, lease: Lease): boolean {
+  if (keys.allows(right, { start: lease.lowest, end: `${lease.highest}\0`, isSingle: false })) return true;
+  return lease.keys().every((start) => keys.allows(right, { start, end: null, isSingle: true }));
 }
 
 /** The owner of the sessions and leases that the caller gets; 0 while authentication is off. */
@@ -172,7 +174,7 @@ export function ownerOf({ accounts }: MvccStore, caller: Caller | undefined): nu
 /** The rights in the present state, for what is neither a command nor a query, such as a watch. */
 export class Access {
   readonly #store: () => MvccStore;
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Set<(concerned: Concerned) => void>();
 
   constructor(store: () => MvccStore) {
     this.#store = store;
@@ -182,9 +184,9 @@ export class Access {
     return this.#store().accounts;
   }
 
-  /** The caller for commands that this member proposes on its own. */
+  /** The caller for commands that this member proposes on its own. Authentication may be on when they are executed. */
   get member(): Caller | undefined {
-    return this.accounts.isEnabled ? MEMBER : undefined;
+    return this.accounts.areUsed ? MEMBER : undefined;
   }
 
   judge(caller: Caller | undefined, needs: readonly Need[]): Denial | null {
@@ -192,11 +194,12 @@ export class Access {
   }
 
   /** The listener is called when rights may have changed, before the next command. It must not call the replica. */
-  onChange(listener: () => void): void {
+  onChange(listener: (concerned: Concerned) => void): void {
     this.#listeners.add(listener);
   }
 
   changed(): void {
-    for (const listener of this.#listeners) listener();
+    const concerned = this.accounts.takeConcerned();
+    for (const listener of this.#listeners) listener(concerned);
   }
 }

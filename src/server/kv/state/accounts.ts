@@ -1,9 +1,9 @@
 // The users and roles, and whether authentication is on. Entries are never changed, only replaced, so that commits and
 // snapshots can refer to them while the state goes on.
-import { type Permission, Permission_Type as Type } from "../../../transport/proto/gen/permission.js";
+import { Groups } from "../../../base/groups.js";
+import type { Permission } from "../../../transport/proto/gen/permission.js";
 import type { Journaled } from "../records/journal.js";
-import { boundsOf } from "./bounds.js";
-import { KeyRanges } from "./key-ranges.js";
+import { KeyRights } from "./rights.js";
 
 /** The user that must exist while authentication is on, and the role that may do everything. */
 export const ROOT = "root";
@@ -15,7 +15,7 @@ export interface Caller {
   /** A member acts on its own, and may do everything. */
   readonly by: "token" | "certificate" | "member";
   readonly name: string;
-  /** For a token: the revision of the accounts when its user logged in. */
+  /** For a token: the revision of the accounts when its user logged in; 0 if it is known to be invalid. */
   readonly revision: number;
 }
 
@@ -61,9 +61,11 @@ export type AccountChange =
 export interface Rights {
   readonly user: User;
   readonly isRoot: boolean;
-  readonly read: KeyRanges;
-  readonly write: KeyRanges;
+  readonly keys: KeyRights;
 }
+
+/** The users whose rights may have changed. `everyone` includes callers who are no users. */
+export type Concerned = ReadonlySet<string> | "everyone";
 
 const FRESH: AuthSettings = { kind: "settings", revision: 1, secret: new Uint8Array(0) };
 
@@ -71,7 +73,10 @@ export class Accounts implements Journaled<AccountChange> {
   #settings = FRESH;
   readonly #users = new Map<string, User>();
   readonly #roles = new Map<string, Role>();
-  /** Worked out when they are needed, and forgotten with every change. */
+  /** The names of the users, by their roles. */
+  readonly #holders = new Groups<string>();
+  #concerned: Set<string> | "everyone" = "everyone";
+  /** Worked out when they are needed, and forgotten with a change that concerns their user. */
   readonly #rights = new Map<string, Rights>();
   #uncommitted: AccountChange[] = [];
   journalBytes = 0;
@@ -102,6 +107,13 @@ export class Accounts implements Journaled<AccountChange> {
     return this.#rights.get(name) ?? this.#mergeRoles(name);
   }
 
+  /** Since the last call. */
+  takeConcerned(): Concerned {
+    const concerned = this.#concerned;
+    this.#concerned = new Set();
+    return concerned;
+  }
+
   /** Whether the limits for each user apply to this one. */
   isLimited(name: string): boolean {
     return this.isEnabled && this.rightsOf(name)?.isRoot === false;
@@ -110,22 +122,18 @@ export class Accounts implements Journaled<AccountChange> {
   #mergeRoles(name: string): Rights | undefined {
     const user = this.#users.get(name);
     if (user === undefined) return undefined;
-    const rights = { user, isRoot: user.roles.includes(ROOT), read: new KeyRanges(), write: new KeyRanges() };
-    for (const role of user.roles) {
-      for (const { permType, key, rangeEnd } of this.#roles.get(role)?.permissions ?? []) {
-        const { start, end, isSingle } = boundsOf(key, rangeEnd);
-        const after = isSingle ? `${start}\0` : end;
-        if (permType === Type.READ || permType === Type.READWRITE) rights.read.add(start, after);
-        if (permType === Type.WRITE || permType === Type.READWRITE) rights.write.add(start, after);
-      }
-    }
+    const keys = new KeyRights(user.roles.map((role) => this.#roles.get(role)?.permissions ?? []));
+    const rights = { user, isRoot: user.roles.includes(ROOT), keys };
     this.#rights.set(name, rights);
     return rights;
   }
 
   change(change: AccountChange): void {
+    // A change has the whole role, so it takes the place of an earlier one that is not committed yet.
+    const earlier = change.kind === "role" ? this.#roles.get(change.name) : undefined;
+    const at = earlier === undefined ? -1 : this.#uncommitted.lastIndexOf(earlier);
+    this.#uncommitted[at < 0 ? this.#uncommitted.length : at] = change;
     this.restore(change);
-    this.#uncommitted.push(change);
   }
 
   // ---- For the journal and for snapshots
@@ -147,12 +155,20 @@ export class Accounts implements Journaled<AccountChange> {
   }
 
   restore(change: AccountChange): void {
-    this.#rights.clear();
     if (change.kind === "settings") {
+      if (change.secret !== this.#settings.secret || !this.areUsed) this.#concerned = "everyone";
       this.#settings = change;
       return;
     }
-    const entries = change.kind === "user" || change.kind === "noUser" ? this.#users : this.#roles;
+    const isUser = change.kind === "user" || change.kind === "noUser";
+    for (const name of isUser ? [change.name] : this.#holders.get(change.name)) {
+      this.#rights.delete(name);
+      if (this.#concerned !== "everyone") this.#concerned.add(name);
+    }
+    if (isUser)
+      for (const role of this.#users.get(change.name)?.roles ?? []) this.#holders.delete(role, change.name);
+    if (change.kind === "user") for (const role of change.roles) this.#holders.add(role, change.name);
+    const entries = isUser ? this.#users : this.#roles;
     this.journalBytes += storedBytes(change) - storedBytes(entries.get(change.name));
     if (change.kind === "user") this.#users.set(change.name, change);
     else if (change.kind === "role") this.#roles.set(change.name, change);

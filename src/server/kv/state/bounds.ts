@@ -15,3 +15,8 @@ export function boundsOf(key: Uint8Array, rangeEnd: Uint8Array): Bounds {
   if (rangeEnd.length === 1 && rangeEnd[0] === 0) return { start, end: null, isSingle: false };
   return { start, end: latin1OfBytes(rangeEnd), isSingle: false };
 }
+
+export function overlap(a: Bounds, b: Bounds): boolean {
+  const [first, { start }] = a.start <= b.start ? [a, b] : [b, a];
+  return first.isSingle ? first.start === start : first.end === null || start < first.end;
+}

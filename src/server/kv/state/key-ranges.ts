@@ -32,16 +32,15 @@ export class KeyRanges {
   }
 
   has(key: string): boolean {
-    const i = this.#countStartsUpTo(key) - 1;
-    if (i < 0) return false;
-    const end = this.#ends[i]!;
-    return end === null || key < end;
+    return this.firstMissing(key) !== key;
   }
 
-  /** Whether it has `start`, and all keys from there up to `end`. */
-  covers(start: string, end: string | null): boolean {
-    const last = this.#ends[this.#countStartsUpTo(start) - 1];
-    return last === null || (last !== undefined && start < last && end !== null && end <= last);
+  /** The first key from this one on that it lacks; null if it has them all. */
+  firstMissing(key: string): string | null {
+    const i = this.#countStartsUpTo(key) - 1;
+    if (i < 0) return key;
+    const end = this.#ends[i]!;
+    return end === null || key < end ? end : key;
   }
 
   #countStartsUpTo(key: string): number {
