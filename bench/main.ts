@@ -7,6 +7,7 @@ import { parseArgs } from "node:util";
 import { helpIfAsked } from "../test/support/help.js";
 import { RealCluster } from "../test/support/real-cluster.js";
 import { connect, put } from "../test/system/cluster/unary.js";
+import { benchAccounts } from "./accounts.js";
 import { benchAgainst } from "./against/against.js";
 import { isComparison } from "./against/plan.js";
 import { benchAuth } from "./auth.js";
@@ -59,6 +60,10 @@ npm run bench -- auth [options]
   --rounds N      default 5
   --seconds N     length of each measurement; default 3
   --etcd          measure etcd too
+
+npm run bench -- accounts [options]
+  how long changes of users and roles take, and 500 logins at once
+  --count N       how many users, permissions and watches; default 10000
 
 npm run bench -- replace [options]
   how long it takes to replace three members one after the other, and what that costs puts
@@ -117,6 +122,7 @@ if (args[0] === "store") process.exit(await benchStore(args.slice(1)));
 if (args[0] === "watches") process.exit(await benchWatches(args.slice(1)));
 if (args[0] === "leases") process.exit(await benchLeases(args.slice(1)));
 if (args[0] === "leader-lease") process.exit(await benchLeaderLease(args.slice(1)));
+if (args[0] === "accounts") process.exit(await benchAccounts(args.slice(1)));
 if (args[0] === "auth") process.exit(await benchAuth(args.slice(1)));
 if (args[0] === "replace") process.exit(await benchReplace(args.slice(1)));
 // Imported only here, because not every Node.js has SQLite.
