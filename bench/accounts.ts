@@ -1,4 +1,4 @@
-// `npm run bench -- accounts`: how long changes of users and roles take when there are many users, who share a role with
+// `npm run bench -- accounts`: how long changes of users and roles take with many users, who share a role with
 // as many permissions, and have a watch each. Also many logins of one user at once.
 import { parseArgs } from "node:util";
 import { hashSync } from "bcryptjs";

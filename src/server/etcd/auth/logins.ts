@@ -1,5 +1,5 @@
 // Checks passwords, quickly if they are right and slowly if they are guessed. Each source may have a few attempts in
-// progress, and a wrong one stays in progress for a pause, even if its client leaves. A source is an address; a user who
+// progress, and a wrong one keeps its place for a pause, even if its client leaves. A source is an address; a user who
 // has logged in from there is a source of its own. Outcomes are remembered as keyed hashes, so repeats need no bcrypt.
 import { createHmac } from "node:crypto";
 import { untilCanceled } from "../../../base/cancel.js";

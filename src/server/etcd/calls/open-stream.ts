@@ -1,5 +1,5 @@
-// A call that may stay open for long, and that the server may end. Its caller, its rights and what it counts against are
-// those of now, not those of its start.
+// A call that may stay open for long, and that the server may end. Its caller, its rights and the limits that it counts
+// against are kept up to date.
 import type { GrpcError } from "../../../transport/grpc/codes.js";
 import { type Need, NOTHING } from "../../kv/requests/authorize.js";
 import type { Caller } from "../../kv/state/accounts.js";

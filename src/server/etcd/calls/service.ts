@@ -35,7 +35,7 @@ export interface Call extends CallContext {
 export interface StreamCall extends Call {
   /** Only the handler of watches starts before this has resolved. */
   readonly admitted: Promise<void>;
-  /** Is called when the caller or its rights may have changed, before the next command. It must not call the replica. */
+  /** Called when the caller or its rights may have changed, before the next command. It must not call the replica. */
   onRightsChanged: ((before: Caller | undefined) => void) | null;
   /** From now on the call needs this, in place of its rule. Throws if it is denied, or the server has ended it. */
   require(needs: readonly Need[]): void;

@@ -57,7 +57,7 @@ export class WatchStarts {
     }
   }
 
-  /** Resolves with the revision, or with 0 if there is no majority. Only a member's first catch-up cannot be skipped. */
+  /** Resolves with the revision, or with 0 if there is no majority. A member's first catch-up is never skipped. */
   async catchUp(signal: CancelSignal): Promise<number> {
     const { replica, catchUp, electionMs } = this.#options;
     for (;;) {
