@@ -56,6 +56,7 @@ const told = (...args: string[]): string => {
 before(async () => {
   directory = scratchFolder();
   port = await freePorts([0, 1, 2, 3, 4, 5]);
+  mkdirSync(join(directory, "first"), 0o755);
   const first = serve(0, "first", "--listen-peer-urls", url(3));
   await first.line("ready");
   for (const [key, value] of [
@@ -94,6 +95,12 @@ test("the status of a backup, in every format", () => {
     done("snapshot", "status", "one.snap", "-w", "fields"),
     new RegExp(`^"Hash" : ${hash}\n"Revision" : 6\n`),
   );
+});
+
+test("everything in a data directory is private, even if the directory is not", () => {
+  const names = readdirSync(join(directory, "first"));
+  assert.ok(names.includes("store"));
+  for (const name of names) assert.equal(statSync(join(directory, "first", name)).mode & 0o077, 0, name);
 });
 
 test("wrong usage gets an error and leaves nothing behind", () => {

@@ -80,6 +80,17 @@ test("wrong guesses take ever longer, until they are forgotten", async () => {
   assert.equal((await waitFor(logIn("guess", { name: "other" }))).ms, BCRYPT_MS);
 });
 
+test("the pauses tell only of users who have logged in from the same address", async () => {
+  const { logIn, waitFor } = setUp();
+  await waitFor(logIn("right", { name: "near" }));
+  await waitFor(logIn("right", { name: "far", address: "b" }));
+  for (let i = 0; i < 10; i += 1) await waitFor(logIn(`${i}`));
+  const pauses = [];
+  for (const user of [{ name: "nobody", hash: "" }, { name: "far" }, { name: "near" }])
+    pauses.push((await waitFor(logIn("guess", user))).ms - BCRYPT_MS);
+  assert.deepEqual(pauses, [2000, 2000, 0]);
+});
+
 test("a flood delays neither a user who is known at its address, nor another address", async () => {
   const { logIn, waitFor } = setUp();
   await waitFor(logIn("right"));

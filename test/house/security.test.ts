@@ -1,0 +1,156 @@
+// Every sentence of SECURITY.md, and every part of a cell of its table, has a test.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readText } from "../support/checkout.js";
+import { LAYOUT } from "./layers.js";
+
+/** A test is named by its file and the start of its title. */
+const inFile = (path: string) => (title: string) => ({ path: `${path}.test.ts`, title });
+const here = inFile("test/house/security");
+const model = inFile("test/server/auth/threat-model");
+const matrix = inFile("test/server/auth/matrix.search");
+const weaknesses = inFile("test/server/auth/weaknesses");
+const logins = inFile("test/server/auth/logins");
+const catchUp = inFile("test/server/auth/first-catch-up");
+const limits = inFile("test/server/auth/user-limits");
+const guesses = inFile("src/server/etcd/auth/logins");
+const peers = inFile("src/library/node/network/secure-links.system");
+const snapshot = inFile("test/system/cli/snapshot");
+const backup = inFile("test/format/backup.system");
+const packed = inFile("test/system/package");
+const discovery = inFile("test/system/cluster/discovery");
+const SECURING = inFile("test/system/securing")("Securing a cluster can be followed");
+const EVERY_METHOD = matrix("every method is for anyone, for users or for root");
+const CERTIFICATE = weaknesses("CVE-2018-16886");
+const REVOKED = peers("revoked");
+
+/** It claims nothing that Synod does. */
+const ADVICE = null;
+
+/** By their first words, in the order of the page. */
+const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
+  "By default, Synod trusts everyone": [model("by default, anyone may")],
+  "It listens only on localhost": [inFile("src/cli/serve/serve-plan")("without settings, a single member")],
+  "This page is about": [SECURING],
+  "Please report": ADVICE,
+  "Fixes go into": ADVICE,
+
+  "read or change traffic": [model("with TLS a relay sees no value"), peers("without TLS")],
+  "drop and delay it": [inFile("verify/sim/runs/run.search")("five seeds run without a violation")],
+  "read or change keys": [
+    EVERY_METHOD,
+    inFile("test/server/auth/open-calls")("what is open without a login"),
+  ],
+  "tell which users exist": [
+    logins("passwords: hashes from elsewhere"),
+    guesses("a wrong password costs the same"),
+    guesses("the pauses tell only"),
+  ],
+  "read /metrics": [model("without a login, one sees"), EVERY_METHOD],
+  "guess passwords": [guesses("wrong guesses take ever longer"), guesses("a client that does not wait")],
+  "use up the port's limits": [inFile("test/server/listener/port")("connections above the limit")],
+  "be accepted as a member": [peers("by another CA"), peers("self-signed"), peers("without TLS")],
+  "open connections": [inFile("src/library/node/network/tcp-network-faults")("the number of connections")],
+  "use keys outside its roles": [matrix("users may do exactly"), weaknesses("revoked watch")],
+  "see revisions, members, alarms and sizes": [EVERY_METHOD],
+  "revoke a lease": [model("a user can revoke the lease")],
+  "fill the store": [model("a user can use up the quota")],
+  "crowd out others": [limits("watches count"), limits("calls and open streams"), limits("the leases")],
+  "use it once its user has a new password": [weaknesses("old token"), logins("a token ends with its user")],
+  "act as that user until then.": [logins("a simple token works on every member")],
+  "Using a simple token extends it": [logins("a simple token ends unless it is used")],
+  "use it once it is in --client-crl-file": [REVOKED, CERTIFICATE],
+  "act as that user until then": [CERTIFICATE],
+  "read the files of the data directory or backups": [
+    snapshot("everything in a data directory is private"),
+    snapshot("the status of a backup"),
+    inFile("src/server/backup/backup-directory")("keeps the newest backups"),
+  ],
+  "see passwords on command lines": ADVICE,
+  "Passwords are stored only": [
+    model("a password of one letter"),
+    model("neither a member's messages"),
+    weaknesses("GHSA-528j-9r78-wffx"),
+    SECURING,
+  ],
+  "Synod has no rules": [model("a password of one letter")],
+  "Against a flood": ADVICE,
+
+  "Every member": [model("the leader believes"), discovery("a cluster forms, grows")],
+  "Paxos tolerates": [inFile("test/system/cluster/faults")("kill -9 of the"), model("the leader believes")],
+  "The same holds": [inFile("src/library/node/discovery-ports.system")("replicas whose certificate")],
+  "Whoever can write": [SECURING],
+  "Whoever can read": [snapshot("a stopped member can be saved")],
+  "They are not encrypted": [model("a backup shows keys")],
+  "auth disable and auth enable": [model("a backup shows keys"), logins("a token ends with its user")],
+  "The backup that you restore": [
+    inFile("test/format/released.system")("a backup of * keeps its keys, its users"),
+  ],
+  "Its checksums": [backup("any changed byte"), backup("a change is not detected")],
+  "The keys that vouch": [logins("JWT: only the configured method and key"), CERTIFICATE],
+  "A member that starts": [catchUp("a member that has missed"), catchUp("a member that joins")],
+  "Until then": [catchUp("a member that has missed")],
+  "One that is cut off": [catchUp("once it has caught up")],
+  "A voter that has never": [catchUp("a voter that has never")],
+
+  "All packages": [packed("adds no other package"), here("only native packages")],
+  "To check a release": ADVICE,
+  "Its lock file": [here("the bundled packages")],
+  "A finding matters": [packed("includes the licence of every bundled package")],
+  "The others are tools": [here("only native packages")],
+  "A fix needs": ADVICE,
+  "TLS comes from Node.js": ADVICE,
+};
+
+/** Headings, commands, and the table's first row and column claim nothing. */
+function claimsOf(page: string): string[] {
+  return page
+    .replace(/^```[\s\S]*?^```|^#.*|^\|.*\n\|-.*/gm, "")
+    .replace(/^\|[^|]*(.*)/gm, (_, cells: string) => cells.replaceAll(";", "|"))
+    .replace(/\]\(.*?\)|[[*`]/g, "")
+    .split(/\||\n\n|\n- |(?<=[.?!])\s/)
+    .map((claim) => claim.replace(/\s+/g, " ").trim().replace(/^- /, ""))
+    .filter((claim) => claim !== "");
+}
+
+test("every claim of SECURITY.md has an entry, and every entry a claim", () => {
+  const starts = Object.keys(CLAIMS);
+  const claims = claimsOf(readText("SECURITY.md"));
+  assert.deepEqual(
+    claims.map((claim) => starts.find((start) => claim.startsWith(start)) ?? claim),
+    starts,
+  );
+});
+
+test("the tests that the entries name exist", () => {
+  for (const { path, title } of Object.values(CLAIMS).flatMap((tests) => tests ?? [])) {
+    const source = readText(path)
+      .replace(/\$\{\w+\}/g, "*")
+      .replaceAll("`", '"');
+    assert.ok(source.includes(`test("${title}`), `${path} has no test "${title}"`);
+  }
+});
+
+/** Each as its name and version. */
+const BUNDLED = [...readText("dist/src/packages/LICENSES.txt").matchAll(/^(\S+ \d+\.\d+\.\d.*):$/gm)].flatMap(
+  ([, list]) => list!.split(", ").map((one) => one.split(" ")),
+);
+
+test("only native packages and those of the playground's page are not bundled", () => {
+  const others = Object.keys(LAYOUT.packages).filter((name) => !BUNDLED.some(([one]) => one === name));
+  assert.deepEqual(
+    others.filter((name) => LAYOUT.packages[name] !== "src/playground/page"),
+    ["@node-rs/crc32", "ffi-rs"],
+  );
+});
+
+test("the bundled packages are in the lock file, with their versions, as development dependencies", () => {
+  type Lock = { packages: Record<string, { version: string; dev?: true }> };
+  const locked = Object.entries((JSON.parse(readText("package-lock.json")) as Lock).packages)
+    .filter(([, { dev }]) => dev)
+    .map(([path, { version }]) => `${path.split("node_modules/").at(-1)} ${version}`);
+  assert.deepEqual(
+    BUNDLED.filter((one) => !locked.includes(one.join(" "))),
+    [],
+  );
+});
