@@ -7,13 +7,13 @@ import {
   readCopy,
   readPermission,
   readText,
-  writePermission,
   writeText,
 } from "../state/account-codec.js";
 import { type AccountChange, type Accounts, type Caller, ROOT, type User } from "../state/accounts.js";
 import { boundsOf } from "../state/bounds.js";
 import { ACCOUNT_ACTIONS, type AccountOrder, type KvCommand, type KvRefusal } from "../state/commands.js";
 import type { MvccStore } from "../state/mvcc-store.js";
+import { changedAt, writePermission } from "../state/permission-list.js";
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -117,14 +117,18 @@ function changesOf(accounts: Accounts, order: AccountOrder): AccountChange[] | K
     }
     case "roleGrantPermission": {
       if (role === undefined) return "roleNotFound";
-      const at = role.permissions.findIndex((other) => isSameRange(other, permission));
-      const permissions = [...role.permissions];
-      permissions[at < 0 ? permissions.length : at] = permission;
-      return [{ ...role, permissions: permissions.sort((a, b) => compareBytes(a.key, b.key)) }];
+      const permissions = changedAt(role.permissions, permission.key, (some) => {
+        const at = some.findIndex((other) => isSameRange(other, permission));
+        some[at < 0 ? some.length : at] = permission;
+        return some.sort((a, b) => compareBytes(a.key, b.key));
+      });
+      return [{ ...role, permissions }];
     }
     case "roleRevokePermission": {
       if (role === undefined) return "roleNotFound";
-      const permissions = role.permissions.filter((other) => !isSameRange(other, permission));
+      const permissions = changedAt(role.permissions, permission.key, (some) =>
+        some.filter((other) => !isSameRange(other, permission)),
+      );
       return permissions.length < role.permissions.length
         ? [{ ...role, permissions }]
         : "permissionNotGranted";

@@ -3,6 +3,7 @@ import { type ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
 import type { Permission } from "../../../transport/proto/gen/permission.js";
 import type { AccountChange } from "./accounts.js";
+import { bytesOfPermissions } from "./permission-list.js";
 
 const KINDS = ["settings", "user", "role", "noUser", "noRole"] as const;
 
@@ -23,7 +24,7 @@ export function writeAccountChange(writer: ByteWriter, change: AccountChange): v
     for (const role of change.roles) writeText(writer, role);
   } else if (change.kind === "role") {
     writer.varint(change.permissions.length);
-    for (const permission of change.permissions) writePermission(writer, permission);
+    writer.raw(bytesOfPermissions(change.permissions));
   }
 }
 
@@ -50,12 +51,6 @@ export function writeText(writer: ByteWriter, text: string): void {
 
 export function readText(reader: ByteReader): string {
   return decodeUtf8(reader.bytes()) ?? fail(reader, "");
-}
-
-export function writePermission(writer: ByteWriter, { permType, key, rangeEnd }: Permission): void {
-  writer.u8(permType);
-  writer.bytes(key);
-  writer.bytes(rangeEnd);
 }
 
 export function readPermission(reader: ByteReader): Permission {

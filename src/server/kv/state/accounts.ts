@@ -3,6 +3,7 @@
 import { Groups } from "../../../base/groups.js";
 import type { Permission } from "../../../transport/proto/gen/permission.js";
 import type { Journaled } from "../records/journal.js";
+import { bytesOfPermissions } from "./permission-list.js";
 import { KeyRights } from "./rights.js";
 
 /** The user that must exist while authentication is on, and the role that may do everything. */
@@ -184,7 +185,5 @@ function storedBytes(entry: AccountChange | undefined): number {
       entry.name.length + entry.hash.length + 8,
     );
   }
-  if (entry?.kind !== "role") return 0;
-  const add = (sum: number, { key, rangeEnd }: Permission): number => sum + key.length + rangeEnd.length + 3;
-  return entry.permissions.reduce(add, entry.name.length + 3);
+  return entry?.kind === "role" ? entry.name.length + 3 + bytesOfPermissions(entry.permissions).length : 0;
 }
