@@ -44,7 +44,7 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   "tell which users exist": [
     logins("passwords: hashes from elsewhere"),
     guesses("a wrong password costs the same"),
-    guesses("the pauses tell only"),
+    guesses("the pauses do not tell"),
   ],
   "read /metrics": [model("without a login, one sees"), EVERY_METHOD],
   "guess passwords": [guesses("wrong guesses take ever longer"), guesses("a client that does not wait")],

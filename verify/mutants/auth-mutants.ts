@@ -8,7 +8,7 @@ const BUGS: readonly Mutant[] = [
     name: "CVE-2026-33413",
     what: "anyone may list the members",
     file: "src/server/etcd/calls/rules.ts",
-    find: 'MemberList": USER',
+    find: 'MemberList": STATUS',
     replace: 'MemberList": OPEN',
   },
   {

@@ -31,19 +31,15 @@ test("a member that has missed the start of authentication shows only its status
   await root.call("authDisable");
   const { stranger, calls } = await restartAlone(t, cluster, () => admin.call("authEnable"));
   const app = stranger.with((await admin.logIn("app")).metadata);
-  for (const name of ["status", "alarm", "defragment"] as const)
+  for (const name of ["status", "memberList", "alarm", "defragment"] as const)
     assert.equal(await stranger.outcome(name), "ok");
   for (const name of ["snapshot", "hash", "hashKV"] as const)
     assert.match(await stranger.outcome(name), /until it has caught up/);
-  const reads = [
-    stranger.outcome("range", LOCAL),
-    stranger.outcome("memberList"),
-    app.outcome("range", LOCAL),
-  ];
+  const reads = [stranger.outcome("range", LOCAL), app.outcome("range", LOCAL)];
   const watches = [stranger, app].map((user) => user.call("watch", WATCH));
-  await until(() => calls.waiting === 5);
+  await until(() => calls.waiting === 4);
   await cluster.reconnect();
-  assert.deepEqual(await Promise.all(reads), [NO_USER, NO_USER, "ok"]);
+  assert.deepEqual(await Promise.all(reads), [NO_USER, "ok"]);
   assert.deepEqual(
     (await Promise.all(watches)).map(({ canceled }) => canceled),
     [true, false],

@@ -43,7 +43,8 @@ export class FirstCatchUp {
   /** Catches up, for the first time or again. Resolves with the revision, and rejects like a linearizable read. */
   async run(signal: CancelSignal): Promise<number> {
     const { revision } = await this.#replica.read({ kind: "revision" }, { signal });
-    this.#isDone = true;
+    // Its state may have been found wrong since the answer.
+    this.#isDone ||= this.#replica.isReadable;
     return revision;
   }
 

@@ -80,7 +80,7 @@ test("wrong guesses take ever longer, until they are forgotten", async () => {
   assert.equal((await waitFor(logIn("guess", { name: "other" }))).ms, BCRYPT_MS);
 });
 
-test("the pauses tell only of users who have logged in from the same address", async () => {
+test("the pauses do not tell which users exist", async () => {
   const { logIn, waitFor } = setUp();
   await waitFor(logIn("right", { name: "near" }));
   await waitFor(logIn("right", { name: "far", address: "b" }));
@@ -88,7 +88,7 @@ test("the pauses tell only of users who have logged in from the same address", a
   const pauses = [];
   for (const user of [{ name: "nobody", hash: "" }, { name: "far" }, { name: "near" }])
     pauses.push((await waitFor(logIn("guess", user))).ms - BCRYPT_MS);
-  assert.deepEqual(pauses, [2000, 2000, 0]);
+  assert.deepEqual(pauses, [2000, 2000, 2000]);
 });
 
 test("a flood delays neither a user who is known at its address, nor another address", async () => {
@@ -103,6 +103,13 @@ test("a flood delays neither a user who is known at its address, nor another add
     isRight: true,
     ms: 4 * BCRYPT_MS,
   });
+});
+
+test("floods from several addresses leave room for a first login from another", async () => {
+  const { logIn, waitFor } = setUp();
+  void times(8000, (i) => logIn(`${i}`, { address: `${i % 5}` }));
+  await assert.rejects(logIn("guess", { address: "0" }), /too many requests/);
+  assert.equal((await waitFor(logIn("right"))).isRight, true);
 });
 
 test("a client that does not wait for its answers cannot guess faster", async () => {

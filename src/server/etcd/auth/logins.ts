@@ -20,7 +20,10 @@ const MEMORY_MS = 60_000;
 /** Attempts in progress: of an address, and of a user who is known there. */
 const AT_ONCE = 16;
 const AT_ONCE_KNOWN = 64;
-/** Including those that wait: of a source, and of all. The second limit spares known users. */
+/**
+ * Including those that wait: of a source, and of all. The second limit spares known users, and is twice as high for an
+ * address that has a free place.
+ */
 const MAX_OPEN = 2_000;
 const MAX_OPEN_IN_ALL = 8_000;
 const MAX_REMEMBERED = 20_000;
@@ -74,7 +77,8 @@ export class Logins {
     const isKnown = this.#knownUsers.has(user);
     const source = isKnown ? user : call.address;
     const attempts = this.#attempts.get(source) ?? new FairQueue(isKnown ? AT_ONCE_KNOWN : AT_ONCE);
-    if (attempts.size >= MAX_OPEN || (!isKnown && this.#open >= MAX_OPEN_IN_ALL)) throw tooManyRequests();
+    const mostInAll = attempts.size < AT_ONCE ? 2 * MAX_OPEN_IN_ALL : MAX_OPEN_IN_ALL;
+    if (attempts.size >= MAX_OPEN || (!isKnown && this.#open >= mostInAll)) throw tooManyRequests();
     this.#attempts.set(source, attempts);
     this.#open += 1;
     const checked = attempts
@@ -112,18 +116,19 @@ export class Logins {
         return 0;
       }
       this.#wrong.set(mistake, true);
-      return this.#pauseAfterFailure(source);
+      return this.#pauseAfterFailure(call.address);
     };
     const pauseMs = isRemembered() ? 0 : await this.#bcrypt.run(source, compare);
     if (pauseMs > 0) await sleep(clock, pauseMs);
     return this.#right.has(digest);
   }
 
-  #pauseAfterFailure(source: string): number {
+  /** By address, so that the pause does not tell who is known there. */
+  #pauseAfterFailure(address: string): number {
     const now = this.#options.clock.now();
-    const last = this.#failures.get(source);
+    const last = this.#failures.get(address);
     const before = last !== undefined && now - last.at < MEMORY_MS ? last.count : 0;
-    this.#failures.set(source, { count: before + 1, at: now });
+    this.#failures.set(address, { count: before + 1, at: now });
     if (before < FREE_FAILURES) return 0;
     return Math.min(FIRST_PAUSE_MS * 2 ** (before - FREE_FAILURES), LONGEST_PAUSE_MS);
   }

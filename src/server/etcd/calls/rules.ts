@@ -23,7 +23,7 @@ export const OPEN: Rule = { needs: NOTHING, catchesUp: false, isEarly: true };
 /** As in etcd, anyone may open the stream. Each watch in it is judged, and waits for the first catch-up. */
 export const EACH_WATCH: Rule = { ...OPEN };
 const USER: Rule = { needs: ANY_USER, catchesUp: false };
-/** Shows how far a member has got, and what holds it up. Its metrics tell that to anyone. */
+/** Operators need these calls to find out what keeps a member from catching up. */
 const STATUS: Rule = { ...USER, isEarly: true };
 const ROOT_HERE: Rule = { needs: ROOT_ROLE, catchesUp: false };
 /** Copies or sums up this member's state. Its client would rather be told than wait for a first catch-up. */
@@ -67,7 +67,7 @@ const RULES = {
   "/v3electionpb.Election/Resign": USER,
   "/v3electionpb.Election/Leader": USER,
   "/v3electionpb.Election/Observe": by(LeaderRequest, readsQueue),
-  "/etcdserverpb.Cluster/MemberList": USER,
+  "/etcdserverpb.Cluster/MemberList": STATUS,
   "/etcdserverpb.Cluster/MemberAdd": ROOT,
   "/etcdserverpb.Cluster/MemberRemove": ROOT,
   "/etcdserverpb.Cluster/MemberUpdate": ROOT,
