@@ -84,7 +84,7 @@ npm run bench -- kubernetes [options]
 
 npm run bench -- --against etcd [options]
   the same work on Synod and on etcd, in turns
-  --rows A,B      rows, or the groups objects, small and catch-up; default: all
+  --rows A,B      rows, or the groups objects, small, quiet and catch-up; default: all
   --clients A,B   for the group objects: go (etcd's client), synod (synod/client); default: both
   --objects N     for the group objects; default 20000
   --keys N        how many a member misses in catch-up; default 1000000

@@ -27,7 +27,7 @@ test("arguments are read, and invalid ones are rejected with a message that says
     );
   assert.deepEqual(rowsOf("--rows", "txn,put,count"), ["count", "count", "put,txn"]);
   assert.deepEqual(rowsOf("--rows", "objects,catch-up", "--clients", "go"), [rowsOf()[0], "catch-up"]);
-  assert.equal(rowsOf().length, 4);
+  assert.equal(rowsOf().length, 5);
   const refused =
     (...args: string[]) =>
     () =>

@@ -73,7 +73,7 @@ async function runRound(
 ): Promise<void> {
   const clusters: RealCluster[] = [];
   const sessions: Session[] = [];
-  const minutes = SPARE_MINUTES + (rows.length * systems.length * plan.seconds) / 30;
+  const minutes = SPARE_MINUTES + (rows.length * systems.length * plan.seconds) / 6;
   const work = async (): Promise<void> => {
     for (const [i, { command }] of systems.entries()) {
       clusters.push(await RealCluster.start(3, { command, ...(await suite.options?.(i === 0)) }));

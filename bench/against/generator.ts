@@ -1,6 +1,7 @@
 // Generates load in this process, for requests that differ from each other. They are copied from templates and sent
 // with the client side of Synod's own transport, so that a call costs less here than on any server.
 import { connect } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Random } from "../../src/base/random.js";
 import { PutRequest, TxnRequest } from "../../src/transport/proto/gen/rpc.js";
 import { connectGrpc, type GrpcChannel } from "../../src/transport/sockets/grpc-channel.js";
@@ -24,6 +25,8 @@ export interface DifferingRequests {
   readonly streams: number;
   readonly seconds: number;
   readonly metadata?: Readonly<Record<string, string>>;
+  /** Each stream makes one call in this time. Default: as many as it can. */
+  readonly intervalMs?: number;
   /** Ends the work sooner when it returns true. */
   readonly isOver?: (() => boolean) | undefined;
   /** Each call has its own deadline, within this range of milliseconds. */
@@ -91,14 +94,25 @@ export async function runGenerator(requests: DifferingRequests): Promise<Load> {
 async function callUntil(
   end: number,
   { client }: GrpcChannel,
-  { path, next, metadata = {}, isOver = () => false, timeoutMs: [least, most] }: DifferingRequests,
+  {
+    path,
+    next,
+    metadata = {},
+    intervalMs,
+    isOver = () => false,
+    timeoutMs: [least, most],
+  }: DifferingRequests,
   times: number[],
 ): Promise<void> {
-  for (let since = performance.now(); since < end && !isOver(); ) {
+  for (let since = performance.now(), dueAt = since; since < end && !isOver(); ) {
     const timeoutMs = least + Math.random() * (most - least);
     await client.unary(path, next(), { timeoutMs, metadata });
     const now = performance.now();
     times.push(now - since);
     since = now;
+    if (intervalMs === undefined) continue;
+    dueAt += intervalMs;
+    await sleep(Math.max(0, dueAt - now));
+    since = performance.now();
   }
 }

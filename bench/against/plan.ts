@@ -3,6 +3,7 @@ import { parseArgs } from "node:util";
 import { wholeNumber } from "../arguments.js";
 import { CATCH_UP } from "./catch-up.js";
 import { OBJECTS_BY_CLIENT } from "./objects/objects.js";
+import { QUIET } from "./quiet.js";
 import { SMALL_VALUES } from "./small-values.js";
 import type { Sizes, Suite } from "./suite.js";
 
@@ -42,7 +43,7 @@ export function readComparisonPlan(args: string[]): ComparisonPlan {
   if (!(seconds >= 1 && seconds <= 600)) {
     throw new Error(`--seconds ${values.seconds} is not a number from 1 to 600`);
   }
-  const suites = [...values.clients.split(",").map(objectsThrough), SMALL_VALUES, CATCH_UP];
+  const suites = [...values.clients.split(",").map(objectsThrough), SMALL_VALUES, QUIET, CATCH_UP];
   return {
     suites: values.rows === undefined ? suites : select(suites, values.rows.split(",")),
     rounds: wholeNumber("rounds", values.rounds, 1),

@@ -17,10 +17,9 @@ const IN_FLIGHT = 100;
 
 export interface Phase extends PutFigures {
   /**
-   * Event loop delay in seconds, p99.9 and longest, on the member that sends the snapshot; NaN if it does not report
+   * The longest sampled event loop delay in seconds, on the member that sends the snapshot; NaN if it does not report
    * it.
    */
-  readonly delay: number;
   readonly longest: number;
   readonly seconds: number;
 }
@@ -149,10 +148,9 @@ export class StoreMeasurement {
     const figures = await this.#puts(how, task);
     const seconds = (performance.now() - startedAt) / 1000;
     const metrics = await this.#cluster.metrics(at);
-    const delay = metricOf(metrics, "nodejs_eventloop_lag_p999_seconds");
     const longest = metricOf(metrics, "nodejs_eventloop_lag_max_seconds");
     this.#say(`${name}: ${Math.round(figures.perSecond)} puts/s for ${seconds.toFixed(1)} s`);
-    return { ...figures, delay, longest, seconds };
+    return { ...figures, longest, seconds };
   }
 
   async #measurePuts() {

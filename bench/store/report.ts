@@ -17,8 +17,7 @@ function phaseRows(name: string, read: (figures: StoreFigures) => readonly Phase
   return [
     [`${name}: puts`, "puts/s", middle(({ perSecond }) => perSecond)],
     [`${name}: put, p99.9`, "ms", middle(({ p999 }) => p999)],
-    [`${name}: event loop late, p99.9`, "ms", middle(({ delay }) => delay * 1000)],
-    [`${name}: event loop late, most`, "ms", (figures) => most(read(figures).map(longest))],
+    [`${name}: event loop late, worst sample`, "ms", (figures) => most(read(figures).map(longest))],
     [`${name}: puts that failed`, "", (figures) => total(read(figures).map(({ failed }) => failed))],
   ];
 }

@@ -55,6 +55,20 @@ export async function inTime<T>(
   }
 }
 
+/** Runs `task` after `ms`, and then again after the time that it returns. Returns the function that ends this. */
+export function repeat(clock: Timers, ms: number, task: () => number): () => void {
+  let isStopped = false;
+  const tick = (): void => {
+    const pauseMs = task();
+    if (!isStopped) timer = clock.at(clock.now() + pauseMs, tick);
+  };
+  let timer = clock.at(clock.now() + ms, tick);
+  return () => {
+    isStopped = true;
+    clock.cancel(timer);
+  };
+}
+
 /** Runs `task` every `ms`, for the first time after `ms`. Returns the function that ends this. */
 export function every(clock: Timers, ms: number, task: () => void): () => void {
   const tick = (): void => {

@@ -6,11 +6,14 @@ import { test } from "node:test";
 /** Frees 96 MB between buffers that stay, and prints by how many MB the process shrinks afterwards. */
 const PROGRAM = `
   import { keepReturningFreedMemory } from ${JSON.stringify(new URL("./freed-memory.js", import.meta.url).href)};
+  await keepReturningFreedMemory();
   globalThis.kept = Array.from({ length: 3200 }, () => Buffer.alloc(32 << 10, 1)).filter((_, i) => i % 25 === 24);
+  const before = process.memoryUsage.rss();
   await new Promise(setImmediate);
   gc();
-  const before = process.memoryUsage.rss();
-  await keepReturningFreedMemory();
+  for (let i = 0; i < 600 && before - process.memoryUsage.rss() < 51 << 20; i += 1) {
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
   console.log((before - process.memoryUsage.rss()) >> 20);
 `;
 

@@ -1,5 +1,6 @@
 // Returns freed memory to the system. glibc does that by itself only at the end of each thread's heap, so a process
 // would keep the most that its buffers, lmdb's writers and V8's compilers have ever used.
+import { PerformanceObserver } from "node:perf_hooks";
 import { type CallC, openCLibrary } from "./c-library.js";
 
 const INTERVAL_MS = 500;
@@ -8,11 +9,23 @@ const PAUSE_FACTOR = 100;
 
 /** Continues until the process ends. Rejects without ffi-rs, or if the C library is not glibc. */
 export async function keepReturningFreedMemory(): Promise<void> {
-  trim(await openCLibrary());
+  const call = await openCLibrary();
+  let pauseMs = trim(call);
+  let isDue = false;
+  // Collections free the buffers, and they accompany all other work. An idle process has hardly any.
+  new PerformanceObserver(() => {
+    if (isDue) return;
+    isDue = true;
+    setTimeout(() => {
+      isDue = false;
+      pauseMs = trim(call);
+    }, pauseMs).unref();
+  }).observe({ entryTypes: ["gc"] });
 }
 
-function trim(call: CallC): void {
+/** Returns the least time until the next call. */
+function trim(call: CallC): number {
   const since = performance.now();
   call("malloc_trim", 0n);
-  setTimeout(trim, Math.max(INTERVAL_MS, PAUSE_FACTOR * (performance.now() - since)), call).unref();
+  return Math.max(INTERVAL_MS, PAUSE_FACTOR * (performance.now() - since));
 }

@@ -42,7 +42,7 @@ test("without settings, a single member runs on localhost, as with etcd", () => 
         hasGateway: true,
         hasLeaseCheckpoints: false,
         isExisting: false,
-        heartbeatMs: 50,
+        heartbeatMs: 100,
         electionMs: 500,
         leader: {},
         logLevel: "info",
@@ -154,6 +154,13 @@ test("lists and URLs may contain common variations", () => {
       ["m3", "http://c:1", 0],
     ],
   );
+});
+
+test("a short election timeout makes heartbeats faster, unless their interval is given", () => {
+  const intervals = ["250", "333", "5000"].map((ms) => plan({ "election-timeout": ms }).heartbeatMs);
+  assert.deepEqual(intervals, [50, 66, 100]);
+  assert.throws(() => plan({ "election-timeout": "249" }), /five times .*: 250 ms/);
+  assert.throws(() => plan({ "election-timeout": "250", "heartbeat-interval": "100" }), /: 500 ms/);
 });
 
 test("a single member can have any address; slower heartbeats raise the election timeout", () => {

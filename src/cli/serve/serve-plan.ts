@@ -320,11 +320,17 @@ function milliseconds(given: Given): number {
   );
 }
 
+/** An election timeout that needs faster heartbeats may be a mistake, such as seconds for milliseconds. */
+const LEAST_DERIVED_HEARTBEAT_MS = 50;
+
 function timesOf(settings: Settings): { heartbeatMs: number; electionMs: number } {
   const heartbeat = getFrom(settings, "heartbeat-interval");
   const election = getFrom(settings, "election-timeout");
-  const heartbeatMs = milliseconds(heartbeat);
   const electionMs = milliseconds(election);
+  // If only a short election timeout is given, the heartbeat interval follows from it.
+  const fittingMs = Math.max(LEAST_DERIVED_HEARTBEAT_MS, Math.floor(electionMs / 5));
+  const wantedMs = milliseconds(heartbeat);
+  const heartbeatMs = settings.has("heartbeat-interval") ? wantedMs : Math.min(wantedMs, fittingMs);
   const leastMs = 5 * heartbeatMs;
   if (electionMs >= leastMs) return { heartbeatMs, electionMs };
   // If only the heartbeat interval is given, the election timeout follows from it.

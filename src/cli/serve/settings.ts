@@ -121,7 +121,7 @@ export const SETTINGS = [
     name: "heartbeat-interval",
     placeholder: "ms",
     description: "milliseconds between heartbeats from the leader",
-    standard: "50",
+    standard: "100",
     isNumber: true,
   },
   {

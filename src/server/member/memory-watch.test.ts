@@ -65,6 +65,20 @@ test("garbage is collected at once, and is not worth a warning", () => {
   assert.deepEqual([watch.isShort, state.collections, state.log], [false, 1, []]);
 });
 
+test("memory is checked once a second while there is plenty, and ten times near the limit", (t) => {
+  const { watch, state, pass } = watched(4e9);
+  const { mock } = t.mock.method(watch, "used");
+  pass(100);
+  const checks = [0.1e9, 3.19e9].map((live) => {
+    state.live = live;
+    pass(1_000);
+    mock.resetCalls();
+    pass(1_000);
+    return mock.callCount();
+  });
+  assert.deepEqual(checks, [1, 10]);
+});
+
 test("slow collections take a small part of the time", () => {
   const { state, pass } = watched(100e6);
   Object.assign(state, { live: 90e6, collectMs: 500 });

@@ -3,7 +3,7 @@
 
 import { formatSize } from "../../base/byte-size.js";
 import type { Timers } from "../../base/clock.js";
-import { every } from "../../base/wait.js";
+import { repeat } from "../../base/wait.js";
 import type { Logger } from "../../library/replica/status.js";
 import { DEFAULT_LIMITS, MESSAGE_OVERHEAD_BYTES } from "../etcd/calls/limits.js";
 import type { MemberMemory } from "../etcd/calls/member-memory.js";
@@ -13,7 +13,10 @@ const SHORT_FROM = 0.8;
 const SHORT_UNTIL = 0.75;
 /** A write is copied several times on its way to the log, the other members and the store. */
 const SHARE_OF_CALLS = 1 / 16;
+/** Between these, the next check comes before memory that grows at this rate could be short. */
 const CHECK_MS = 100;
+const LATEST_CHECK_MS = 1_000;
+const GROWTH_BYTES_PER_MS = 500_000;
 /** A forced collection stops the member, so the next one waits for a second, and for 20 times its duration. */
 const LEAST_PAUSE_MS = 1_000;
 const PAUSE_FACTOR = 20;
@@ -45,7 +48,7 @@ export class MemoryWatch implements MemberMemory {
     this.used = ports.used;
     this.#ports = ports;
     this.#logger = logger;
-    this.stop = this.limit > 0 ? every(clock, CHECK_MS, () => this.#check()) : () => {};
+    this.stop = this.limit > 0 ? repeat(clock, CHECK_MS, () => this.#check()) : () => {};
   }
 
   /** The memory for the requests of all clients. Two of the largest always fit. */
@@ -55,7 +58,8 @@ export class MemoryWatch implements MemberMemory {
     return Math.min(DEFAULT_LIMITS.maxBytes, Math.max(least, Math.floor(this.limit * SHARE_OF_CALLS)));
   }
 
-  #check(): void {
+  /** Returns the time until the next check. */
+  #check(): number {
     const [all, heap] = [{ used: this.used(), limit: this.limit }, this.#ports.heap()];
     const tighter = heap.used / heap.limit > all.used / all.limit ? heap : all;
     const { used, limit } = tighter;
@@ -63,10 +67,11 @@ export class MemoryWatch implements MemberMemory {
     if (!this.isShort) {
       if (this.#collections > 1) this.#logger.info({}, "this member has enough memory again");
       this.#collections = 0;
-      return;
+      const room = Math.min(all.limit * SHORT_FROM - all.used, heap.limit * SHORT_FROM - heap.used);
+      return Math.min(LATEST_CHECK_MS, Math.max(CHECK_MS, room / GROWTH_BYTES_PER_MS));
     }
     const since = this.#clock.now();
-    if (since < this.#collectAt) return;
+    if (since < this.#collectAt) return CHECK_MS;
     this.#collections += 1;
     if (this.#collections === 2) {
       this.#logger.warn(
@@ -79,5 +84,6 @@ export class MemoryWatch implements MemberMemory {
     this.#ports.collect();
     const now = this.#clock.now();
     this.#collectAt = now + Math.max(LEAST_PAUSE_MS, PAUSE_FACTOR * (now - since));
+    return CHECK_MS;
   }
 }

@@ -20,17 +20,16 @@ class Slot extends Timed {
 
 export class Deadlines {
   readonly #slots: readonly Slot[];
-  readonly #onFirst: () => void;
+  readonly #wakeAt: (at: number) => void;
   /** The last slot that was checked, counted from time 0. */
   #at: number;
+  /** The slot for which `advance` has been requested. */
+  #next = Number.POSITIVE_INFINITY;
   size = 0;
 
-  /**
-   * `onFirst` is called when an entry is added while there are no others. From then on `advance` must be called
-   * regularly, until `size` is 0.
-   */
-  constructor(now: number, onFirst: () => void) {
-    this.#onFirst = onFirst;
+  /** `wakeAt` asks for one call of `advance` at that time, in place of any that it has asked for before. */
+  constructor(now: number, wakeAt: (at: number) => void) {
+    this.#wakeAt = wakeAt;
     this.#slots = Array.from({ length: SLOTS }, () => new Slot());
     this.#at = Math.floor(now / SLOT_MS);
   }
@@ -46,7 +45,13 @@ export class Deadlines {
     if (slot.later !== null) slot.later.earlier = entry;
     slot.later = entry;
     this.size += 1;
-    if (this.size === 1) this.#onFirst();
+    this.#request(Math.min(due, this.#at + SLOTS));
+  }
+
+  #request(slot: number): void {
+    if (slot >= this.#next) return;
+    this.#next = slot;
+    this.#wakeAt(slot * SLOT_MS);
   }
 
   remove(entry: Timed): void {
@@ -74,5 +79,10 @@ export class Deadlines {
       this.remove(entry);
       entry.expire();
     }
+    this.#next = Number.POSITIVE_INFINITY;
+    if (this.size === 0) return;
+    let next = this.#at + 1;
+    while (this.#slots[next % SLOTS]!.later === null) next += 1;
+    this.#request(next);
   }
 }

@@ -1,18 +1,13 @@
-// Runs the deadlines of calls with a single timer, which stops while there are none.
+// Runs the deadlines of calls with a single timer, which sleeps until one may be due.
 import { Deadlines } from "../grpc/deadlines.js";
 
-const STEP_MS = 8;
-
 export function runDeadlines(): Deadlines {
-  let timer: NodeJS.Timeout | null = null;
-  const step = (): void => {
-    deadlines.advance(performance.now());
-    if (deadlines.size > 0 || timer === null) return;
-    clearInterval(timer);
-    timer = null;
-  };
-  const deadlines = new Deadlines(performance.now(), () => {
-    timer ??= setInterval(step, STEP_MS);
+  let timer: NodeJS.Timeout | undefined;
+  const advance = (): void => deadlines.advance(performance.now());
+  const deadlines = new Deadlines(performance.now(), (at) => {
+    clearTimeout(timer);
+    // It outlasts calls that end in time. While one is open, its socket keeps the process running.
+    timer = setTimeout(advance, Math.max(1, Math.ceil(at - performance.now()))).unref();
   });
   return deadlines;
 }

@@ -57,11 +57,11 @@ test("a tick on time counts as no delay, and every call starts a new measurement
 
 test("measures a blocked event loop", async () => {
   const delay = new EventLoopDelay();
-  const turn = () => new Promise((resolve) => setTimeout(resolve, 30));
+  const turn = () => new Promise((resolve) => setTimeout(resolve, 120));
   delay.take();
   // The first tick after `take` only starts the measurement.
   await turn();
-  const until = performance.now() + 60;
+  const until = performance.now() + 160;
   while (performance.now() < until);
   await turn();
   const { max } = delay.take();

@@ -2,8 +2,11 @@
 // once, however many calls it delays, so it shows in the maximum and hardly in the percentiles.
 import { type IntervalHistogram, monitorEventLoopDelay } from "node:perf_hooks";
 
-/** Time between two ticks. Node.js counts it as delay, so it is subtracted; a stall may appear shorter by this much. */
-const RESOLUTION_MS = 5;
+/**
+ * Time between two ticks, each of which wakes an idle member. Node.js counts it as delay, so it is subtracted; a stall
+ * may appear shorter by this much.
+ */
+const RESOLUTION_MS = 100;
 
 /** In seconds. */
 export interface Delays {

@@ -3,7 +3,7 @@
 
 import type { Timers } from "../../../base/clock.js";
 import { allKnow } from "../../../base/protocol-versions.js";
-import { every, sleep } from "../../../base/wait.js";
+import { repeat, sleep } from "../../../base/wait.js";
 import { LIMIT_NAMES, type LimitsChange, type LimitValues } from "../../kv/state/cluster-limits.js";
 import { quotaAlarms } from "../calls/alarms.js";
 import { failureOf, notAllUpgraded, refused } from "../calls/errors.js";
@@ -11,6 +11,8 @@ import type { KvReplica } from "../calls/kv-replica.js";
 import type { Asker, UnaryCall } from "../calls/service.js";
 
 const INTERVAL_MS = 200;
+/** In a cluster without limits, there is nothing to do but to notice the first. */
+const UNUSED_INTERVAL_MS = 1_000;
 /** While there is room, the leader rests this many times as long as its last count took. */
 const REST_FACTOR = 20;
 /** How long, and in which steps, a starting member waits for its flags to take effect. */
@@ -38,7 +40,11 @@ export class LimitsKeeper {
 
   constructor(ports: LimitsPorts) {
     this.#ports = ports;
-    this.stop = every(ports.clock, INTERVAL_MS, () => void this.look());
+    this.stop = repeat(ports.clock, INTERVAL_MS, () => {
+      if (!this.#hasLimits()) return UNUSED_INTERVAL_MS;
+      void this.look();
+      return INTERVAL_MS;
+    });
   }
 
   /** Resolves when this member's flags are in the state, or cannot be soon, as during an upgrade. */
@@ -95,7 +101,7 @@ export class LimitsKeeper {
 
   async #update(): Promise<void> {
     const { replica, flags } = this.#ports;
-    if (!replica.limits().areUsed && Object.keys(flags).length === 0) return;
+    if (!this.#hasLimits()) return;
     const { id, role, leader, isServing } = replica.status();
     if (!isServing || leader === 0 || !this.#isKnownToAll()) return;
     if (!this.#areFlagsEntered()) await this.change({ kind: "flags", member: id, values: flags });
@@ -130,6 +136,11 @@ export class LimitsKeeper {
       onNotice("info", "the store is well within its quota again");
     this.#warnings = warnings;
     this.#wasNearlyFull = limits.isNearlyFull;
+  }
+
+  #hasLimits(): boolean {
+    const { replica, flags } = this.#ports;
+    return replica.limits().areUsed || Object.keys(flags).length > 0;
   }
 
   #areFlagsEntered(): boolean {
