@@ -40,6 +40,7 @@ function readAll(
   const list = new RangeList(request, isStream);
   const pieces: Uint8Array[] = [];
   const budget = { left: 0 };
+  const buffers = new Set<ArrayBufferLike>();
   let spent = 0;
   while (!list.isDone) {
     const steps = list.read(() => ({ store, compactor }), budget);
@@ -48,14 +49,17 @@ function readAll(
       const { done, value } = steps.next();
       spent += units - budget.left;
       isDone = done === true;
-      if (value?.kind === "list") pieces.push(value.piece.slice());
+      if (value?.kind === "list") {
+        pieces.push(value.piece.slice());
+        buffers.add(value.piece.buffer);
+      }
       assert.equal(pins.length, 1);
     }
   }
   list.recycle();
   list.close();
   assert.deepEqual(pins, []);
-  return { list, pieces, spent };
+  return { list, pieces, buffers, spent };
 }
 
 const aChange = fc.oneof(
@@ -127,6 +131,18 @@ test("keys that go beyond the long first piece are measured, and sent in pieces 
   assert.equal(list.length, concatBytes(pieces).length);
   assert.equal(RangeResponse.decode(concatBytes(pieces)).kvs.length, 300);
   assert.ok(pieces.length > 3 && pieces.slice(1).every((piece) => piece.length <= 256 << 10));
+});
+
+test("a long list of keys uses the buffer of a finished one, but never that of one in progress", async () => {
+  const store = await storeWith(0, "");
+  for (let i = 0; i < 100; i += 1) applyCommand(store, put(keyOf(i).padEnd(10_000, "x"), "value"));
+  const read = (options = {}) => readAll(store, all({ keysOnly: true }), options);
+  const first = read();
+  const others: ArrayBufferLike[] = [];
+  const second = read({ meanwhile: () => others.push(...read().buffers) });
+  assert.deepEqual(second.pieces, first.pieces);
+  assert.equal(new Set([...first.buffers, ...second.buffers]).size, 1);
+  assert.equal(new Set([...second.buffers, ...others]).size, 2);
 });
 
 test("counting does not walk over the keys, nor over the rest of the range for each page of an older revision", async () => {

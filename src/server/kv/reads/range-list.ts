@@ -34,6 +34,9 @@ const NO_BYTES = new Uint8Array(0);
 /** The buffers of finished lists. A new one for every page would keep the garbage collector busy. */
 const spareBuffers: Uint8Array[] = [];
 const MAX_SPARE_BUFFERS = 4;
+/** One that has grown for the long first piece of keys. Growing one for each list would cause full collections. */
+let spareLongBuffer: Uint8Array | null = null;
+const MAX_LONG_BUFFER_BYTES = 3 << 20;
 
 /** The rest of a list cannot be read any more. Its client may start again. */
 export class ListInterrupted extends Error {
@@ -200,17 +203,26 @@ export class RangeList {
   #roomFor(at: number, bytes: number): Uint8Array {
     const buffer = this.#buffer!;
     if (at + bytes <= buffer.length) return buffer;
-    this.#buffer = new Uint8Array(Math.max(BUFFER_BYTES, 2 * at) + bytes);
+    if (this.request.keysOnly && spareLongBuffer !== null && at + bytes <= spareLongBuffer.length) {
+      this.#buffer = spareLongBuffer;
+      spareLongBuffer = null;
+    } else {
+      this.#buffer = new Uint8Array(Math.max(BUFFER_BYTES, 2 * at) + bytes);
+    }
     this.#buffer.set(buffer.subarray(0, at));
     return this.#buffer;
   }
 
   /** Lets another list use the buffer. Only for a list whose pieces have all been copied or sent. */
   recycle(): void {
-    if (this.#buffer?.length === BUFFER_BYTES && spareBuffers.length < MAX_SPARE_BUFFERS) {
-      spareBuffers.push(this.#buffer);
-    }
+    const buffer = this.#buffer;
     this.#buffer = null;
+    if (buffer === null) return;
+    if (buffer.length === BUFFER_BYTES) {
+      if (spareBuffers.length < MAX_SPARE_BUFFERS) spareBuffers.push(buffer);
+    } else if (this.request.keysOnly && buffer.length <= MAX_LONG_BUFFER_BYTES) {
+      spareLongBuffer = buffer;
+    }
   }
 
   /** Must be called in the end, however the list has fared. It may be called more than once. */
