@@ -80,7 +80,10 @@ function comparable(path: string, { status, text }: Answer): string {
       return ids.length === 0 ? undefined : ids.sort();
     }
     // For clients of etcd 3.4.
-    if (name === "grpc_code" || name === "http_code" || (name === "error" && typeof value === "string"))
+    if (
+      ["grpc_code", "http_code", "http_status"].includes(name) ||
+      (name === "error" && typeof value === "string")
+    )
       return;
     // Each parser has its own words for a malformed request, and for one above the limit of a message.
     if (name === "message" && [400, 429].includes(status) && !/^(etcdserver|election|mvcc):/.test(value))

@@ -154,8 +154,13 @@ test("a watch ends with a reason when the server closes", async (t) => {
   await server.close();
   const [created, last] = (await response.text()).trim().split("\n");
   assert.equal(JSON.parse(created!).result.created, true);
-  const { code, message } = JSON.parse(last!).error;
-  assert.deepEqual([code, message], [14, "etcdserver: server stopped"]);
+  assert.deepEqual(JSON.parse(last!).error, {
+    code: 14,
+    message: "etcdserver: server stopped",
+    grpc_code: 14,
+    http_code: 503,
+    http_status: "Service Unavailable",
+  });
 });
 
 /** One connection of HTTP/1.1, which sends exactly what it is given. */

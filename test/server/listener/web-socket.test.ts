@@ -4,13 +4,20 @@ import { on, once } from "node:events";
 import { type TestContext, test } from "node:test";
 import { WebSocket } from "ws";
 import { put } from "../../../src/server/kv/requests/requests-for-tests.js";
+import { enableAuth, logIn, ROOT } from "../../support/gateway-calls.js";
 import { type Running, run } from "../../support/member-cluster.js";
 import { until } from "../../support/until.js";
 
 const WATCH = '{"create_request":{"key":"YQ=="}}';
 
-async function open(t: TestContext, { address }: Running, path: string) {
-  const socket = new WebSocket(`ws://${address}${path}`);
+async function open(
+  t: TestContext,
+  { address }: Running,
+  path: string,
+  protocols: string[] = [],
+  headers = {},
+) {
+  const socket = new WebSocket(`ws://${address}${path}`, protocols, { headers });
   t.after(() => socket.terminate());
   const messages = on(socket, "message");
   const closed = new Promise<number>((resolve) => socket.once("close", resolve));
@@ -73,4 +80,32 @@ test("web pages are refused, and so is everyone where there is no gateway", asyn
   await assert.rejects(once(page, "open"), /403/);
   const { address } = await run(t, { hasGateway: false });
   await assert.rejects(once(new WebSocket(`ws://${address}/v3/watch`), "open"), /404/);
+});
+
+test("a token may be a subprotocol or a cookie, which web pages and plain requests cannot use", async (t) => {
+  const running = await run(t);
+  await enableAuth(running.address);
+  const token = await logIn(running.address, ROOT);
+  const [cookie, body] = [`token=${token}`, '{"key":"YQ=="}'];
+  const putWith = async (protocols: string[], headers = {}): Promise<string> => {
+    const { socket, next } = await open(t, running, "/v3/kv/put", protocols, headers);
+    assert.equal(socket.protocol, protocols[0] ?? "");
+    socket.send(body);
+    return (await next()).message ?? "done";
+  };
+  assert.equal(await putWith(["Bearer", token]), "done");
+  assert.equal(await putWith([], { cookie }), "done");
+  assert.equal(await putWith([], { cookie: `a=b; token="${token}"; c=d` }), "done");
+  assert.equal(await putWith(["Bearer", token], { cookie: "token=old" }), "done");
+  assert.equal(await putWith(["Bearer", "old"], { authorization: token }), "done");
+  assert.match(await putWith(["Bearer", "old"]), /invalid auth token/);
+  assert.match(await putWith(["chat", token], { cookie: `my${cookie}` }), /user name is empty/);
+  for (const origin of ["http://example.org", "null"])
+    await assert.rejects(putWith([], { cookie, origin }), /403/);
+  const plain = await fetch(`http://${running.address}/v3/kv/put`, {
+    method: "POST",
+    headers: { cookie },
+    body,
+  });
+  assert.match(await plain.text(), /user name is empty/);
 });

@@ -1,5 +1,5 @@
 // etcd's HTTP gateway: the calls of the gRPC services as POST requests with JSON, for languages without gRPC.
-import type { IncomingMessage } from "node:http";
+import { type IncomingMessage, STATUS_CODES } from "node:http";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { type Deadlines, Timed } from "../../../transport/grpc/deadlines.js";
 import { parseTimeout } from "../../../transport/grpc/header-text.js";
@@ -328,8 +328,10 @@ class Answer {
   /** Has the fields of etcd 3.6 and those of earlier versions. */
   fail({ code, message }: GrpcError): Promise<void> {
     const status = STATUSES[code] ?? 500;
+    // Only 499 has no standard name.
+    const name = STATUS_CODES[status] ?? "Client Closed Request";
     const error = this.isStream
-      ? { error: { grpc_code: code, http_code: status, code, message } }
+      ? { error: { grpc_code: code, http_code: status, http_status: name, code, message } }
       : { error: message, code, message };
     return this.#write(status, `${JSON.stringify(error)}${this.isStream ? "\n" : ""}`);
   }

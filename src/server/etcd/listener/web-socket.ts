@@ -79,7 +79,9 @@ class WebSocketExchange implements WebExchange {
   }
 
   field(name: string): string | undefined {
-    return this.#request.headersDistinct[name]?.[0];
+    const value = this.#request.headersDistinct[name]?.[0];
+    // The gateway looks at this field last, so any header with a token takes precedence.
+    return value ?? (name === "grpc-metadata-authorization" ? tokenOf(this.#request) : undefined);
   }
 
   async read(): Promise<Uint8Array | null> {
@@ -107,6 +109,15 @@ class WebSocketExchange implements WebExchange {
     this.#peer.resume();
     this.#peer.close(NORMAL_CLOSURE);
   }
+}
+
+/**
+ * For clients that cannot set headers. A browser would also send the cookie on behalf of another site, but with
+ * `Origin`, and such a request never becomes a WebSocket.
+ */
+function tokenOf({ headers }: IncomingMessage): string | undefined {
+  const { cookie = "", "sec-websocket-protocol": protocols = "" } = headers;
+  return (/^Bearer, *([^\s,]+)/.exec(protocols) ?? /(?:^|;) *token="?([^\s;"]+)/.exec(cookie))?.[1];
 }
 
 /** The library would queue pongs without a limit. */
