@@ -38,6 +38,10 @@ export class Credentials {
     return readMaterial(this.#options, usages, protocol, this.#readRevocations);
   }
 
+  get hasRevocationList(): boolean {
+    return this.#options.crl !== undefined;
+  }
+
   /** Stays the same object until a file changes. */
   get current(): Material {
     const version = versionsOf(this.#options);

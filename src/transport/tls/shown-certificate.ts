@@ -32,7 +32,8 @@ export function faultOfShown(
   if (!socket.authorized && certificate.issuer?.startsWith(`CN=${SECRET_CA_PREFIX}`))
     return "it has another secret: give all members the same one";
   if (!socket.authorized) return `${name} ${reasonOf(String(socket.authorizationError), certificate, usage)}`;
-  if (revoked.size > 0 && isRevoked(socket.getPeerCertificate(true), revoked)) return `${name} is revoked`;
+  if (revoked.size > 0 && serialsOf(socket).some((serial) => revoked.has(serial)))
+    return `${name} is revoked`;
   const misnamed = nameFaultOf(certificate, rules);
   return misnamed === null ? null : `${name} ${misnamed}`;
 }
@@ -64,14 +65,14 @@ function subjectOf({ subject }: X509Certificate): string {
   return (subject ?? "").replaceAll("\n", ", ").slice(0, 200) || "no subject";
 }
 
-function isRevoked(shown: DetailedPeerCertificate, revoked: ReadonlySet<string>): boolean {
-  const seen = new Set<DetailedPeerCertificate>();
+/** The serial numbers of the other side's certificate and of its CAs, in the format of `serialText`. */
+export function serialsOf(socket: TLSSocket): string[] {
+  const chain = new Set<DetailedPeerCertificate>();
+  const shown = socket.getPeerCertificate(true);
   // The last certificate in the chain is its own issuer, or has none.
-  for (let at = shown; at?.serialNumber !== undefined && !seen.has(at); at = at.issuerCertificate) {
-    if (revoked.has(serialText(at.serialNumber))) return true;
-    seen.add(at);
-  }
-  return false;
+  for (let at = shown; at?.serialNumber !== undefined && !chain.has(at); at = at.issuerCertificate)
+    chain.add(at);
+  return [...chain].map(({ serialNumber }) => serialText(serialNumber));
 }
 
 function reasonOf(
@@ -105,5 +106,9 @@ function reasonOf(
 
 /** A serial number without leading zeros, so that each number has only one form. */
 export function serialText(hex: string): string {
-  return BigInt(`0x${hex}`).toString(16);
+  const size = BigInt(`0x${hex.replace("-", "")}`);
+  if (!hex.startsWith("-")) return size.toString(16);
+  // Some CAs issue negative numbers. OpenSSL shows them with a sign, and a list has their two's complement.
+  const bytes = Math.floor((size - 1n).toString(2).length / 8) + 1;
+  return BigInt.asUintN(8 * bytes, -size).toString(16);
 }

@@ -7,10 +7,10 @@ import { connect } from "node:tls";
 import { CertificateFolder, daysFromNow, makeAuthority } from "./certificates-for-tests.js";
 import { Credentials } from "./credentials.js";
 import { protocolOptions } from "./protocol-options.js";
-import { faultOfShown } from "./shown-certificate.js";
+import { faultOfShown, serialText } from "./shown-certificate.js";
 import { TlsListener } from "./tls-listener.js";
 
-test("a damaged file is reported within a minute, even if no client connects", async (t) => {
+test("a damaged file is reported within ten seconds, even if no client connects", async (t) => {
   const folder = await CertificateFolder.make(t);
   const files = await folder.issueFiles("member");
   const news: string[] = [];
@@ -31,7 +31,7 @@ test("a damaged file is reported within a minute, even if no client connects", a
   t.after(() => listener.close());
   folder.write("member.key", "");
   assert.deepEqual(news, []);
-  t.mock.timers.tick(60_000);
+  t.mock.timers.tick(10_000);
   assert.match(
     news.join(),
     /member\.key is not a private key in PEM format: it is empty; the previous certificates stay in use/,
@@ -76,4 +76,8 @@ test("an intermediate CA is trusted without its root, also after a reload, but i
   folder.write("trusted.crt", `${second.cert}\n\n\n\n\n\n`);
   assert.equal(await verdict(second), "accepted");
   assert.match(await verdict(first), /untrusted CA/);
+});
+
+test("a serial number reads the same in a certificate and in a revocation list, even a negative one", () => {
+  assert.deepEqual(["80", "-01", "-80", "-81"].map(serialText), ["0080", "ff", "80", "ff7f"].map(serialText));
 });

@@ -1,16 +1,17 @@
-// The server side of TLS, for connections that were already accepted.
+// The server side of TLS, for connections that were already accepted. It also ends those whose certificate is revoked.
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
 import { plainAddress } from "../../base/host-port.js";
 import type { Credentials } from "./credentials.js";
 import { handshakeFault } from "./handshake-fault.js";
 import type { Material } from "./material.js";
+import { serialsOf } from "./shown-certificate.js";
 
 /**
- * Files are also checked at this interval, because connections last for months, and a broken file must be reported
- * earlier.
+ * Files are also checked at this interval, because connections last for months: a revocation must take effect
+ * earlier, and a broken file must be reported.
  */
-const LOOK_MS = 60_000;
+const LOOK_MS = 10_000;
 
 export interface TlsListenerOptions {
   readonly credentials: Credentials;
@@ -29,6 +30,7 @@ export class TlsListener {
   readonly #server: Server;
   /** Connections whose handshake is in progress, by their origin. */
   readonly #pending = new Map<string, Socket>();
+  readonly #revocable = new Map<TLSSocket, { readonly serials: string[]; readonly onRevoked: () => void }>();
   readonly #looks: NodeJS.Timeout;
   #material: Material;
 
@@ -68,6 +70,19 @@ export class TlsListener {
     this.#server.setSecureContext(material.options);
     this.#material = material;
     this.#shareContext();
+    for (const [socket, { serials, onRevoked }] of this.#revocable) {
+      if (!serials.some((serial) => material.revoked.has(serial))) continue;
+      onRevoked();
+      socket.destroy();
+    }
+  }
+
+  /** Ends an incoming or outgoing connection when a later revocation list names its certificate, or one of its CAs. */
+  endWhenRevoked(socket: TLSSocket, onRevoked = (): void => {}): void {
+    if (!this.#credentials.hasRevocationList) return;
+    // Read now, because with TLS 1.2 the other side can renegotiate, and show another certificate.
+    this.#revocable.set(socket, { serials: serialsOf(socket), onRevoked });
+    socket.once("close", () => this.#revocable.delete(socket));
   }
 
   /**

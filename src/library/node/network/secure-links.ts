@@ -54,7 +54,7 @@ export class SecureLinks {
       credentials: server,
       asksForCertificate: true,
       handshakeMs: options.handshakeMs,
-      onSecure: (socket, material) => options.onConnection(socket, this.#faultOf(socket, material, null)),
+      onSecure: (socket, material) => options.onConnection(socket, this.#admit(socket, material, null)),
       onFailed: (fault, address) => {
         if (fault !== null) options.tell(say`the ${REPLICA} at ${address} cannot connect: ${fault}`);
       },
@@ -118,10 +118,9 @@ export class SecureLinks {
     onReady: (fault: string | null) => void,
   ): TLSSocket {
     const { host } = options;
-    const material = this.#client.current;
     const socket = connect({
       ...options,
-      secureContext: material.context,
+      secureContext: this.#client.current.context,
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
       ...serverNameOf(host),
@@ -131,21 +130,26 @@ export class SecureLinks {
       socket.setNoDelay(options.noDelay ?? false);
       socket.setKeepAlive(options.keepAlive, options.keepAliveInitialDelay);
     });
-    socket.once("secureConnect", () => onReady(this.#faultOf(socket, material, host)));
+    // The revocation list may change during the handshake.
+    socket.once("secureConnect", () => onReady(this.#admit(socket, this.#client.current, host)));
     socket.once("error", ({ code = "" }: NodeJS.ErrnoException) => {
       if (this.allowsPlaintext && isOfTls(code)) this.#plain.add(peer);
     });
     return socket;
   }
 
-  #faultOf(socket: TLSSocket, material: Material, host: string | null): string | null {
+  /** Returns why the connection must not be used, or null. */
+  #admit(socket: TLSSocket, material: Material, host: string | null): string | null {
     const { ca, allowedHosts, allowedCommonNames } = this.#options.tls;
     if (ca === null) return null;
     const fault = faultOfShown(socket, host === null ? "client" : "server", material, {
       hosts: allowedHosts,
       commonNames: allowedCommonNames,
     });
-    return fault ?? (host === null ? null : this.#hostFault(socket, host));
+    if (fault !== null) return fault;
+    // The next attempt to connect reports the reason.
+    this.#listener.endWhenRevoked(socket);
+    return host === null ? null : this.#hostFault(socket, host);
   }
 
   /** For incoming connections whose other side claims to be the replica at one of `hosts`. Null if there are none. */

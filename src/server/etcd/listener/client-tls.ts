@@ -27,7 +27,7 @@ export function listenerFor(
   onRefused: (text: string | null) => void,
 ): TlsListener {
   const { credentials, asksForCertificate, allowedHosts } = tls;
-  return new TlsListener({
+  const listener: TlsListener = new TlsListener({
     credentials,
     asksForCertificate,
     protocols: PROTOCOLS,
@@ -37,6 +37,11 @@ export function listenerFor(
         ? faultOfShown(socket, "client", material, { hosts: allowedHosts })
         : null;
       if (fault === null) {
+        listener.endWhenRevoked(socket, () =>
+          onRefused(
+            `disconnected a client at ${plainAddress(socket.remoteAddress)}: its certificate is revoked`,
+          ),
+        );
         onSecure(socket);
         return;
       }
@@ -45,6 +50,7 @@ export function listenerFor(
     },
     onFailed: (fault, address) => onRefused(fault === null ? null : refusalText(address, fault)),
   });
+  return listener;
 }
 
 /** Answers a client that uses TLS on a plain port, or the reverse, with an error that its library can show. */
