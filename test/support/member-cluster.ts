@@ -97,7 +97,8 @@ export class MemberCluster {
       const { life } = machine.process!;
       life.wallAhead += Date.now() - life.wallNow();
       const listen: typeof host.listen = async (api) => {
-        const server = await startEtcdServer(api, { listenClientUrls: [LOOPBACK], ...options });
+        const limits = { lastCallMs: 0, ...options.limits };
+        const server = await startEtcdServer(api, { listenClientUrls: [LOOPBACK], ...options, limits });
         this.#onListening(machine, api, server);
         return server;
       };

@@ -87,6 +87,13 @@ const BUGS: readonly Mutant[] = [
     replace: "[alarms,",
   },
   {
+    name: "M85 drain",
+    what: "a member closes its replica while it still has calls to answer",
+    file: "src/server/member/member.ts",
+    find: "await this.#listener?.close();",
+    replace: "void this.#listener?.close();",
+  },
+  {
     name: "M86 age",
     what: "a read with maxAgeMs is answered from a state of any age",
     file: "src/library/replica/replica.ts",

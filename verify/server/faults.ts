@@ -52,7 +52,8 @@ export class Faults {
 
   /** Whether the site is whole, and the operator has nothing left to do. */
   get isWhole(): boolean {
-    return this.#operator.leaving === null && this.#site.isWhole;
+    const isOneStopping = this.#site.machines.some(({ process }) => process?.isStopping);
+    return !isOneStopping && this.#operator.leaving === null && this.#site.isWhole;
   }
 
   /** To be called often. Once the cluster is whole, it can lose disks again. */
@@ -177,7 +178,7 @@ export class Faults {
     const process = machine.process!;
     if (process.member!.replica.leadingBallot !== 0) this.#site.log.reach("a leader stops in order");
     machine.tell("* is asked to stop");
-    process.life.run(() => process.askToStop("SIGTERM"));
+    process.askToStop("SIGTERM");
     for (const ms of [500, 3000, 6000]) this.#later(ms, () => this.#start(machine));
   }
 

@@ -9,6 +9,7 @@ import { Workload } from "./clients/workload.js";
 import { FAULTS_MS, Faults } from "./faults.js";
 import { checkHealed } from "./healed.js";
 import { Operator } from "./operator.js";
+import { checkOrderlyStop } from "./orderly-stop.js";
 import type { Situation } from "./situations.js";
 import { Dice } from "./world/dice.js";
 import { RunLog } from "./world/run-log.js";
@@ -74,6 +75,7 @@ class Run {
         : "a cluster of listed members is whole in the end",
     );
     if (settings.witness !== undefined) log.reach("a cluster with a witness is whole in the end");
+    await checkOrderlyStop(this.#ground, this.#workload.root);
   }
 
   /** Lets time pass until `isDone`, or for `ms`. Resolves with whether it is done. */

@@ -26,8 +26,8 @@ variable (SYNOD_DATA_DIR for --data-dir) or in the YAML file named by --config-f
 override variables, and variables override the file. etcd's variables (ETCD_DATA_DIR) and its other settings
 are accepted too; docs/etcd.md describes how they are handled.
 
-SIGTERM and SIGINT shut the member down gracefully: it hands over leadership and finishes the requests in
-progress. A second SIGINT stops it immediately. Closing the terminal (SIGHUP) also shuts it down, unless its
+SIGTERM and SIGINT shut the member down gracefully: it finishes the requests in progress and hands over
+leadership. A second SIGINT stops it immediately. Closing the terminal (SIGHUP) also shuts it down, unless its
 output goes elsewhere, as with nohup. https:// URLs need certificates; see TLS in docs/configuration.md.`;
 
 /** The headings of the help. A setting is under the last one that matches its name. */

@@ -19,6 +19,7 @@ import type { KvReplica } from "./calls/kv-replica.js";
 import { LeaderLoss } from "./calls/leader-loss.js";
 import { MESSAGE_OVERHEAD_BYTES } from "./calls/limits.js";
 import { type MemberMemory, UNLIMITED_MEMORY } from "./calls/member-memory.js";
+import type { MethodPath } from "./calls/rules.js";
 import type { StoreDisk } from "./calls/store-status.js";
 import { UserCounts } from "./calls/user-counts.js";
 import { AlarmBoard } from "./services/alarm-board.js";
@@ -46,6 +47,20 @@ import { WatchStarts } from "./services/watch-starts.js";
 /** etcd's defaults. */
 const WATCH_PROGRESS_MS = 600_000;
 const TOKEN_TTL_MS = 300_000;
+
+/** These never end by themselves, and clients resume them at another member. */
+const ENDLESS: readonly MethodPath[] = [
+  "/etcdserverpb.Watch/Watch",
+  "/v3electionpb.Election/Observe",
+  "/grpc.health.v1.Health/Watch",
+];
+/** These end at once, like a single renewal or a free lock, or maybe never. A member that stops gives them a moment. */
+const OPEN_ENDED: readonly MethodPath[] = [
+  "/etcdserverpb.Lease/LeaseKeepAlive",
+  "/v3lockpb.Lock/Lock",
+  "/v3electionpb.Election/Campaign",
+];
+const OPEN_ENDED_MS = 1000;
 
 export interface AuthOptions {
   /** Of simple tokens. */
@@ -102,8 +117,8 @@ export interface EtcdApi {
   };
   /** Resolves when `limitFlags` have taken effect, or if that will take long. */
   limitsEntered(): Promise<void>;
-  /** Refuses new calls and ends streams. Other calls may finish. */
-  close(): void;
+  /** Ends the calls that would keep their connections open, and serves the others until all are `disconnected`. */
+  close(disconnected: Promise<unknown>): Promise<void>;
 }
 
 export function startEtcdApi(options: ApiOptions): EtcdApi {
@@ -182,7 +197,11 @@ export function startEtcdApi(options: ApiOptions): EtcdApi {
   return {
     ...{ options, dispatch, measured: { headers, proposals: store.proposals, watch, memory } },
     limitsEntered: () => keeper.started(),
-    close: () => {
+    close: async (disconnected) => {
+      dispatch.close(ENDLESS);
+      const timer = clock.at(clock.now() + OPEN_ENDED_MS, () => dispatch.close(OPEN_ENDED));
+      await disconnected;
+      clock.cancel(timer);
       for (const part of [sessions, alarms, keeper, leaderLoss, catchUp, users]) part.stop();
       dispatch.close();
     },

@@ -40,7 +40,7 @@ export interface EtcdServer {
   readonly addresses: readonly string[];
   /** Serves a connection as if it had come to a client URL without TLS. */
   accept(socket: Socket): void;
-  /** Refuses new calls, lets the others finish within the drain time, and closes every connection. */
+  /** Sends clients elsewhere, lets their calls finish within the drain time, and closes every connection. */
   close(): Promise<void>;
 }
 
@@ -91,10 +91,9 @@ export async function startEtcdServer(api: EtcdApi, options: ServerOptions): Pro
   });
   const close = async (): Promise<void> => {
     for (const one of ports) one.stopAccepting();
-    api.close();
     for (const one of [grpc, httpOnly, metricsOnly, clientHttp, http, metricsHttp]) one.close();
+    await api.close(Promise.all(ports.map((one) => one.closed(limits.drainMs))));
     metrics.close();
-    await Promise.all(ports.map((one) => one.closed(limits.drainMs)));
   };
   const addresses: string[] = [];
   try {

@@ -30,6 +30,6 @@ export interface MemberHost {
 export interface Listener {
   /** As `HOST:PORT`. */
   readonly addresses: readonly string[];
-  /** Closes the API, lets calls in flight finish for a while, and closes the connections. */
+  /** Lets calls in flight finish for a while, and closes the connections and the API. */
   close(): Promise<void>;
 }

@@ -16,7 +16,7 @@ import { serverWording } from "../wording.js";
 import { startAutoCompaction } from "./auto-compaction.js";
 import type { CompactionRule } from "./compaction-schedule.js";
 import { Defragmenter } from "./defragmenter.js";
-import type { MemberHost } from "./host.js";
+import type { Listener, MemberHost } from "./host.js";
 import { MemberNames, type ReplicaFields } from "./member-names.js";
 import { MemoryWatch } from "./memory-watch.js";
 
@@ -55,6 +55,7 @@ export class Member {
   /** Warnings that wait for the start to succeed. Null: it has. */
   #early: (() => void)[] | null = [];
   #api: EtcdApi | undefined;
+  #listener: Listener | undefined;
 
   /** Begins to open the data directory. Throws a `TypeError` if an option of the replica is invalid. */
   constructor(plan: MemberPlan, host: MemberHost, logger: Logger) {
@@ -121,8 +122,9 @@ export class Member {
     await this.#api?.limitsEntered();
   }
 
-  /** The replica hands over leadership while the client port closes, so that clients find another leader. */
+  /** The client port closes first, because its last calls need all the rest. */
   async close(): Promise<void> {
+    await this.#listener?.close();
     await Promise.all([...this.#parts.splice(0).map((part) => part.stop()), this.replica.close()]);
   }
 
@@ -170,7 +172,7 @@ export class Member {
       onBug: (error, path) => logger.error({ error }, `${path} failed`),
     });
     const listener = await host.listen(this.#api, memory.bytesForCalls(plan.maxRequestBytes));
-    this.keep({ stop: () => listener.close() });
+    this.#listener = listener;
     logger.info(
       ids,
       `listening for clients on ${listener.addresses.join(", ")} and for members on ${plan.peerPlaces}`,

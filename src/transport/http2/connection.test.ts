@@ -209,3 +209,24 @@ test("a connection without calls is closed gracefully after a while", () => {
   peer.pass(5);
   assert.deepEqual([peer.server.isOver, peer.faultCode], [true, null]);
 });
+
+test("a draining connection takes streams until the client has seen GOAWAY, or has had a second for that", () => {
+  for (const answers of [true, false]) {
+    const peer = new RawPeer();
+    peer.server.drain(peer.now);
+    const [first, ping] = peer.read();
+    assert.deepEqual([first!.kind, uint31At(first!.payload, 0)], [FrameKind.goaway, 2 ** 31 - 1]);
+    // The answer to an earlier ping.
+    peer.frame(FrameKind.ping, Flag.ack, 0, new Uint8Array(8));
+    assert.ok(!peer.server.isOver);
+    peer.request(1);
+    if (answers) peer.frame(FrameKind.ping, Flag.ack, 0, ping!.payload);
+    else peer.pass(1);
+    peer.request(3);
+    const [last] = peer.read();
+    assert.deepEqual([last!.kind, uint31At(last!.payload, 0), peer.served.length], [FrameKind.goaway, 1, 1]);
+    answer(peer.served[0]!, 1);
+    peer.read();
+    assert.ok(peer.server.isOver);
+  }
+});

@@ -1,7 +1,7 @@
 // One HTTP/2 connection (RFC 9113) of a server or a client. It is given bytes and the time, and it produces bytes and
 // calls its receivers. Rule: whatever the other end sends, `receive` does not throw; a fault ends the connection with
 // its error code.
-import { bytesOfLatin1 } from "../../base/latin1.js";
+import { bytesOfLatin1, latin1OfBytes } from "../../base/latin1.js";
 import {
   ConnectionFault,
   DEFAULT_WINDOW,
@@ -26,6 +26,9 @@ import { Streams } from "./streams.js";
 const SETTING_BYTES = 6;
 const PREFACE_BYTES = bytesOfLatin1(PREFACE);
 const PING_BYTES = new Uint8Array(8);
+/** Of the ping that follows a first GOAWAY, and how long its answer may take. */
+const LAST_PING = "draining";
+const LAST_PING_MS = 1000;
 /** Initial size of the header table at both ends. */
 const TABLE_BYTES = 4096;
 
@@ -61,6 +64,8 @@ export class Http2Connection<Meaning> {
   #idleSince: number;
   #now: number;
   #tickedAt: number;
+  /** When `drain` was called; -1 if it was not. */
+  #drainingSince = -1;
   /** One end has announced with GOAWAY that it is closing, so there will be no new streams. */
   isClosing = false;
   /** Why the connection has ended. What `output` still returns must be sent, but nothing else. */
@@ -208,6 +213,8 @@ export class Http2Connection<Meaning> {
         expectStream(frame, false);
         expectLength(frame, 8);
         if ((flags & Flag.ack) === 0) this.#answerPing(bytes.subarray(from, to));
+        else if (this.#drainingSince >= 0 && latin1OfBytes(bytes.subarray(from, to)) === LAST_PING)
+          this.close();
         return;
       case FrameKind.goaway:
         expectStream(frame, false);
@@ -368,6 +375,7 @@ export class Http2Connection<Meaning> {
     if (this.#streams.sender.waitingBytes === 0) this.#streams.sender.out.rest();
     if (this.#streams.size > 0) this.#idleSince = now;
     else if (now - this.#idleSince >= idleTimeoutMs) this.close();
+    if (this.#drainingSince >= 0 && now - this.#drainingSince >= LAST_PING_MS) this.close();
     // As in gRPC, a client without calls sends no pings: servers would take them for an attack.
     if (!this.#isServer && this.#streams.size === 0) return;
     const step = this.#keepAlive.next(now);
@@ -375,6 +383,19 @@ export class Http2Connection<Meaning> {
     else if (step === "give up") {
       this.#fail(new ConnectionFault(ErrorCode.noError, "the other end does not answer a ping"));
     }
+  }
+
+  /**
+   * Closes after a round trip, so that streams that are on their way are still taken (RFC 9113, 6.8): not every client
+   * repeats a refused one.
+   */
+  drain(now: number): void {
+    if (this.isClosing || this.fault !== null) return;
+    this.#drainingSince = now;
+    const { out } = this.#streams.sender;
+    out.goaway(MAX_WINDOW, ErrorCode.noError, "");
+    out.frame(FrameKind.ping, 0, 0, bytesOfLatin1(LAST_PING));
+    this.#onOutput();
   }
 
   /** Takes no more streams. Those that are open continue. */

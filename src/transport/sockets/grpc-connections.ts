@@ -52,9 +52,9 @@ export class GrpcConnections {
     socket.once("close", () => this.#open.delete(connection));
   }
 
-  /** Accepts no more calls. Each connection closes when its last call has ended. */
+  /** Tells clients to begin no more calls. Each connection closes when its last call has ended. */
   close(): void {
-    for (const connection of this.#open) connection.close();
+    for (const connection of this.#open) connection.drain(performance.now());
   }
 }
 

@@ -45,7 +45,7 @@ export async function runGoClient(
   }
 }
 
-/** Lets the tests ask for the leader's index (`leader`), and end and start members (`kill 1`, `start 1`). */
+/** Lets the tests ask for the leader (`leader`), kill a member (`kill 1`), and start or restart it (`start 1`). */
 function takeOrders(cluster: RealCluster): Server {
   const obey = async (order: string): Promise<string> => {
     const [verb, member] = order.split(" ");

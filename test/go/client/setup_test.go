@@ -87,7 +87,8 @@ func closed[T any](t *testing.T, what string, channel <-chan T) {
 	}
 }
 
-// order asks the program that started the cluster to do something: `leader`, `kill N` or `start N`.
+// order asks the program that started the cluster to do something: `leader`, `kill N` or `start N`, which
+// first stops the member in order if it runs.
 func order(t *testing.T, format string, args ...any) string {
 	t.Helper()
 	response, err := http.Post(os.Getenv("ORDERS"), "text/plain", strings.NewReader(fmt.Sprintf(format, args...)))

@@ -61,12 +61,13 @@ export class Call {
     this.#options = options;
     this.#deadline = log.time.after(options.timeoutMs, () => this.cancel(GrpcCode.deadlineExceeded));
     process?.calls.add(this.#disconnect);
+    // A port that closes still takes the calls that are on their way.
+    const dispatch = process?.api?.dispatch;
     log.time.after(LATENCY_MS, () => {
       if (!process?.life.isAlive) return this.#disconnect();
       process.life.run(() => {
-        if (process.api === null) this.#disconnect();
-        else if (!this.#isOver)
-          this.#serve(process.api.dispatch, process.api.dispatch.methods.get(path)!, request);
+        if (dispatch === undefined) this.#disconnect();
+        else if (!this.#isOver) this.#serve(dispatch, dispatch.methods.get(path)!, request);
       });
     });
   }

@@ -9,6 +9,7 @@ import { WitnessMachine } from "../../../src/library/replica/state/witness-machi
 import type { Inquiry, Reply } from "../../../src/library/wire/newcomer.js";
 import type { Directory } from "../../../src/server/backup/scheduled-backups.js";
 import type { EtcdApi } from "../../../src/server/etcd/api.js";
+import { DEFAULT_LIMITS } from "../../../src/server/etcd/calls/limits.js";
 import { KvMachine } from "../../../src/server/kv/machine.js";
 import { MemoryMedium, MemoryRecordStore } from "../../../src/server/kv/records/memory-record-store.js";
 import type { MemberHost } from "../../../src/server/member/host.js";
@@ -25,8 +26,6 @@ import type { Settings } from "./settings.js";
 /** Clocks run faster or slower by up to this much, and show times of day that are up to `SKEW_MS` apart. */
 export const DRIFT = 0.02;
 const SKEW_MS = 500;
-/** How long calls in flight may take after the client port has closed. */
-const DRAIN_MS = 1000;
 const MEMORY_LIMIT = 1 << 30;
 
 /** What judges the members from inside. */
@@ -82,6 +81,7 @@ export class Process {
   readonly stopAsked: Promise<string>;
   /** Like SIGTERM. */
   askToStop!: (why: string) => void;
+  isStopping = false;
   member: Member | undefined;
   /** Null while nothing listens at its client port. */
   api: EtcdApi | null = null;
@@ -108,7 +108,10 @@ export class Process {
       log.now + dice.below(SKEW_MS),
     );
     this.stopAsked = new Promise((resolve) => {
-      this.askToStop = resolve;
+      this.askToStop = (why) => {
+        this.isStopping = true;
+        this.life.run(() => resolve(why));
+      };
     });
   }
 
@@ -149,15 +152,14 @@ export class Process {
       backupDirectory: () => observer.backupDirectory(life),
       listen: async (api) => {
         this.api = api;
-        return { addresses: [this.#machine.address], close: () => this.#closePort(api) };
+        return { addresses: [this.#machine.address], close: () => api.close(this.#closePort()) };
       },
     };
   }
 
-  async #closePort(api: EtcdApi): Promise<void> {
+  async #closePort(): Promise<void> {
     this.api = null;
-    api.close();
-    for (let ms = 0; ms < DRAIN_MS && this.calls.size > 0; ms += 10) await sleep(this.life, 10);
+    for (let ms = 0; ms < DEFAULT_LIMITS.drainMs && this.calls.size > 0; ms += 10) await sleep(this.life, 10);
     this.#disconnect();
   }
 

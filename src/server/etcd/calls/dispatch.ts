@@ -114,7 +114,7 @@ export class Dispatch {
   readonly #options: DispatchOptions;
   readonly #streamsOfUsers = new Groups<OpenStream>();
   readonly #streams = new Set<OpenStream>();
-  #isClosing = false;
+  readonly #closed = new Set<string>();
 
   constructor(methods: readonly Method[], options: DispatchOptions) {
     this.methods = new Map(methods.map((method) => [method.path, method]));
@@ -122,10 +122,10 @@ export class Dispatch {
     this.#options = options;
   }
 
-  /** Refuses new calls and ends streams. Other calls may finish. */
-  close(): void {
-    this.#isClosing = true;
-    this.#endStreams(stopped(), () => true);
+  /** Refuses new calls of these methods, and ends their streams. Other calls may finish. */
+  close(paths: Iterable<string> = this.methods.keys()): void {
+    for (const path of paths) this.#closed.add(path);
+    this.#endStreams(stopped(), ({ path }) => this.#closed.has(path));
   }
 
   /** Ends the streams whose clients asked for a leader (`hasleader`). */
@@ -299,7 +299,7 @@ export class Dispatch {
   }
 
   #admit({ path, kind }: Method, origin: Origin): void {
-    if (this.#isClosing) throw stopped();
+    if (this.#closed.has(path)) throw stopped();
     if (this.#options.isLearner() && !FOR_LEARNERS.has(path)) throw notForLearners();
     const refusal = needsLeader(origin) ? this.#options.refusalWithoutLeader(kind !== "unary") : null;
     if (refusal !== null) throw refusal;

@@ -17,6 +17,11 @@ export interface Limits {
   readonly headerTimeoutMs: number;
   /** Time for calls to finish when the server closes. */
   readonly drainMs: number;
+  /**
+   * How long a server that closes waits for one more call over HTTP/1.1, where only a response can announce the end.
+   * A busy client would otherwise lose a call without knowing whether it was executed.
+   */
+  readonly lastCallMs: number;
   /** For each HTTP/2 connection. */
   readonly http2: ConnectionLimits;
 }
@@ -30,6 +35,7 @@ export const DEFAULT_LIMITS: Limits = {
   maxConnections: 10_000,
   headerTimeoutMs: 10_000,
   drainMs: 5_000,
+  lastCallMs: 250,
   http2: DEFAULT_CONNECTION_LIMITS,
 };
 

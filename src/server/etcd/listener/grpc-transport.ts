@@ -65,7 +65,7 @@ export class GrpcTransport {
     this.#connections.accept(connection);
   }
 
-  /** Accepts no more calls. Each connection closes when its last call has ended. */
+  /** Tells clients to begin no more calls. Each connection closes when its last call has ended. */
   close(): void {
     this.#connections.close();
   }

@@ -40,14 +40,14 @@ export class HttpFace {
   readonly #routes: Pick<Routes, "reply">;
   readonly #gateway: Gateway | null;
   readonly #server: Server;
-  readonly #limits: Pick<Limits, "headerTimeoutMs" | "http2">;
+  readonly #limits: Pick<Limits, "headerTimeoutMs" | "lastCallMs" | "http2">;
   readonly #connections = new Map<Socket, Connection>();
   #isClosing = false;
 
   constructor(
     routes: Pick<Routes, "reply">,
     gateway: Gateway | null,
-    limits: Pick<Limits, "headerTimeoutMs" | "http2">,
+    limits: Pick<Limits, "headerTimeoutMs" | "lastCallMs" | "http2">,
   ) {
     this.#routes = routes;
     this.#gateway = gateway;
@@ -93,10 +93,20 @@ export class HttpFace {
     socket.resume();
   }
 
-  /** Closes idle connections now, and the others after their current response. */
+  /** Closes each connection when it is idle, or has been told so in a response. */
   close(): void {
     this.#isClosing = true;
-    for (const [socket, { inFlight }] of this.#connections) if (inFlight === 0) socket.destroy();
+    for (const [socket, connection] of this.#connections) this.#closeIfIdle(socket, connection);
+  }
+
+  #closeIfIdle(socket: Socket, connection: Connection): void {
+    if (connection.inFlight > 0 || socket.destroyed) return;
+    const lastCallMs = connection.hasCalls ? this.#limits.lastCallMs : 0;
+    clearTimeout(connection.timer);
+    connection.timer = setTimeout(
+      () => socket.destroy(),
+      this.#isClosing ? lastCallMs : this.#limits.http2.idleTimeoutMs,
+    );
   }
 
   /** Keeps the connection open until the returned function is called. */
@@ -106,9 +116,7 @@ export class HttpFace {
     connection.inFlight += 1;
     return () => {
       connection.inFlight -= 1;
-      if (connection.inFlight > 0 || socket.destroyed) return;
-      if (this.#isClosing) socket.end();
-      else connection.timer = setTimeout(() => socket.destroy(), this.#limits.http2.idleTimeoutMs);
+      this.#closeIfIdle(socket, connection);
     };
   }
 
