@@ -4,6 +4,7 @@ import { parseArgs } from "node:util";
 import { etcdProgram } from "../support/go-programs.js";
 import { helpIfAsked } from "../support/help.js";
 import { haproxy } from "./haproxy.js";
+import { jetcd } from "./jetcd/jetcd.js";
 import { kubernetes } from "./kubernetes/kubernetes.js";
 import { moveKubernetes } from "./moving/kubernetes.js";
 import { movePatroni } from "./moving/patroni.js";
@@ -11,6 +12,7 @@ import { patroni } from "./patroni/patroni.js";
 import { grpcio } from "./python/grpcio.js";
 import { openstack } from "./python/openstack.js";
 import { robustness } from "./robustness.js";
+import { seaweedfs } from "./seaweedfs.js";
 import { shells } from "./shells.js";
 import { type Program, Trial, type TrialOptions } from "./trial.js";
 
@@ -22,6 +24,8 @@ const PROGRAMS: readonly Program[] = [
   openstack,
   grpcio,
   haproxy,
+  jetcd,
+  seaweedfs,
   shells,
   moveKubernetes,
   movePatroni,
@@ -33,7 +37,7 @@ Runs these programs, or only the given ones:
 ${PROGRAMS.map(({ name, what }) => `  ${name.padEnd(17)}${what}`).join("\n")}
 
 Options:
-  --quick   run the short form of each
+  --quick   run the short form of each that has one
   --etcd    run them against etcd, as a control`;
 
 interface Choice {
@@ -52,7 +56,9 @@ function readArguments(): Choice {
     const names = PROGRAMS.map(({ name }) => name);
     const unknown = positionals.find((word) => !names.includes(word));
     if (unknown !== undefined) throw new Error(`${unknown} is not one of the programs ${names.join(", ")}`);
-    const programs = PROGRAMS.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
+    const programs = PROGRAMS.filter(({ name, hasNoShortForm }) =>
+      positionals.length === 0 ? !(values.quick && hasNoShortForm) : positionals.includes(name),
+    );
     return {
       programs: programs.filter(({ hasNoControl }) => !(values.etcd && hasNoControl)),
       isQuick: values.quick,

@@ -8,6 +8,8 @@ export interface Program {
   readonly what: string;
   /** It needs Synod, so `--etcd` leaves it out. */
   readonly hasNoControl?: true;
+  /** `--quick` leaves it out, unless it is named. */
+  readonly hasNoShortForm?: true;
   /** Rejects at the first step that fails, because each step builds on those before it. */
   readonly run: (trial: Trial) => Promise<void>;
 }
@@ -118,4 +120,26 @@ export async function makeLeader(cluster: RealCluster, i: number, token = ""): P
     return false;
   };
   await until(leads, () => answer, { everyMs: 100 });
+}
+
+/** Stops and starts every member in order, the leader last, and calls `work` again and again meanwhile. */
+export async function duringRollingRestart(
+  cluster: RealCluster,
+  work: () => Promise<unknown>,
+): Promise<void> {
+  const leader = await cluster.leader();
+  let isOver = false;
+  const restart = async (): Promise<void> => {
+    try {
+      for (const step of [1, 2, 3]) await cluster.restart((leader + step) % 3);
+    } finally {
+      isOver = true;
+    }
+  };
+  const repeat = async (): Promise<void> => {
+    while (!isOver) await work();
+  };
+  // Both must have ended, or a member would be started after the cluster was closed.
+  for (const result of await Promise.allSettled([restart(), repeat()]))
+    if (result.status === "rejected") throw result.reason;
 }
