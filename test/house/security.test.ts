@@ -22,7 +22,7 @@ const discovery = inFile("test/system/cluster/discovery");
 const SECURING = inFile("test/system/securing")("Securing a cluster can be followed");
 const EVERY_METHOD = matrix("every method is for anyone, for users or for root");
 const CERTIFICATE = weaknesses("CVE-2018-16886");
-const REVOKED = peers("revoked");
+const REVOKED = inFile("test/server/listener/revocation")("a revocation ends a watch");
 
 /** It claims nothing that Synod does. */
 const ADVICE = null;

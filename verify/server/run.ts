@@ -86,10 +86,22 @@ class Run {
       await log.sleep(STEP_MS);
       if (site.leaders.some(({ member }) => member!.replica.voters.length < site.settings.size))
         log.violate("keepsSize: the cluster has fewer voters than its size");
+      this.#checkSuccessors();
       this.#faults.look();
       if (isDone()) return true;
     }
     return false;
+  }
+
+  /** A machine keeps its name when it loses its disk, and nothing else makes one member replace another. */
+  #checkSuccessors(): void {
+    const { leaders, log } = this.#site;
+    const members = leaders[0]?.member?.replica.roster?.members ?? [];
+    for (const { name, replaces } of members) {
+      const old = members.find(({ id }) => id === replaces);
+      if (name && old?.name && old.name !== name)
+        log.violate(`staysMember: ${name} takes the place of ${old.name}`);
+    }
   }
 
   /** Resolves with whether the cluster is whole. */

@@ -48,6 +48,7 @@ const RECONNECT_MS = [5, 200] as const;
 const BLINK_MS = [1, 25] as const;
 /** If a message takes longer than this, both sides are told that it is still moving. */
 const CARRYING_MS = 50;
+const RETRANSMIT_MS = 200;
 /** All replica ids are below this. */
 const MOST_IDS = 64;
 const REPLAYED = 4096;
@@ -456,7 +457,11 @@ export class SimNetwork {
     return at;
   }
 
-  #arrived({ from, to, message, link, wire }: Delivery): void {
+  #arrived(delivery: Delivery): void {
+    const { from, to, message, link, wire } = delivery;
+    // As in `#send`: a connection that outlasts the block must not lose it.
+    if (wire.blocked && link.isUp && message.kind === "genesis")
+      this.#queue.after(RETRANSMIT_MS, () => this.#arrived(delivery));
     const target = this.#stations.get(to);
     if (!link.isUp || target === undefined || wire.blocked) return;
     if (target.life.isPaused) target.life.run(() => this.#deliver(target, from, to, message));

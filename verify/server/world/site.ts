@@ -3,6 +3,7 @@
 import type { Identity } from "../../../src/library/replica/ports.js";
 import { payloadIn } from "../../../src/library/wire/frame.js";
 import {
+  type Card,
   decodeAnswer,
   encodeAnswer,
   type Inquiry,
@@ -37,6 +38,8 @@ export class Site implements Surroundings {
   readonly listed: string[] = [];
   /** The disk of each replica id that has started. */
   readonly #disks = new Map<number, string>();
+  /** The disks that have shown a pledge. */
+  readonly #pledged = new Set<string>();
   /** Machines on this side of a partition, or of a split DNS. */
   side: ReadonlySet<Hardware> = new Set();
   isPartitioned = false;
@@ -125,7 +128,7 @@ export class Site implements Surroundings {
             this.log.violate("progress: members are replaced again and again");
             return;
           }
-          if (answer !== undefined && "card" in answer && answer.card.pledge !== undefined) this.onPledge();
+          if (answer !== undefined && "card" in answer) this.#onCard(answer.card);
           reply(
             answer
               ? decodeAnswer(payloadIn(encodeAnswer(answer), MAX_ANSWER_BYTES)!)!
@@ -134,6 +137,14 @@ export class Site implements Surroundings {
         });
       });
     });
+  }
+
+  #onCard({ name, diskId, pledge, clusterId }: Card): void {
+    if (pledge !== undefined) {
+      this.#pledged.add(diskId);
+      this.onPledge();
+    } else if (clusterId === undefined && this.#pledged.has(diskId))
+      this.log.violate(`keepsPledge: ${name} offers a disk that it has pledged before`);
   }
 
   /** Call this when addresses, or what members know of them, or the partition have changed. */
