@@ -103,7 +103,7 @@ export class Faults {
     const site = this.#site;
     this.#healings += 1;
     site.onPledge = () => {};
-    Object.assign(site, { dns: "true", isPartitioned: false, noise: { loss: 0, delayMs: 1 } });
+    Object.assign(site, { dns: "true", isPartitioned: false, lagging: null, noise: { loss: 0, delayMs: 1 } });
     for (const machine of site.machines) this.#relieve(machine);
     site.rewire();
   }
@@ -161,6 +161,8 @@ export class Faults {
       () => this.#isolate(machine),
       () => this.#isolate(machine),
       () => this.#pause(machine),
+      () => this.#lag(machine),
+      () => this.#lag(machine),
       () => this.#fillDisk(machine),
       () => this.#fillMemory(machine),
       () => this.#damageStore(machine),
@@ -210,6 +212,13 @@ export class Faults {
     machine.tell("* is cut off");
     this.#site.side = new Set([machine]);
     this.#site.rewire();
+  }
+
+  #lag(machine: Machine): void {
+    const site = this.#site;
+    machine.tell("* cannot fill the gaps in its log");
+    Object.assign(site, { lagging: machine }).rewire();
+    this.#later(8000, () => Object.assign(site, { lagging: null }).rewire());
   }
 
   #pause(machine: Machine): void {

@@ -43,6 +43,8 @@ export class Site implements Surroundings {
   /** Machines on this side of a partition, or of a split DNS. */
   side: ReadonlySet<Hardware> = new Set();
   isPartitioned = false;
+  /** It hears the others, but loses some of their messages, and all that would let it catch up. */
+  lagging: Hardware | null = null;
   dns: Dns = "true";
   /** Chance that an inquiry or its answer is lost, and by how much each is delayed at most. */
   noise = { loss: 0, delayMs: 1 };
@@ -160,6 +162,8 @@ export class Site implements Surroundings {
         const blocked = !canMeet || this.#isCut(a, b);
         hasChanged ||= wire.blocked !== blocked;
         wire.blocked = blocked;
+        if (b === this.lagging) Object.assign(wire, { loss: 0.05, dropKind: "learned" });
+        else if (wire.dropKind === "learned") Object.assign(wire, { loss: 0, dropKind: "" });
       }
     }
     if (hasChanged) this.network.changed();
