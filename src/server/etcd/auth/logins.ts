@@ -103,7 +103,7 @@ export class Logins {
     const digest = createHmac("sha256", key)
       .update(JSON.stringify([name, hash, password]))
       .digest("base64");
-    // What was tried at one address is no business of another.
+    // By address, so that a quick answer does not reveal what others have tried.
     const mistake = `${call.address} ${digest}`;
     const isRemembered = (): boolean => this.#right.has(digest) || this.#wrong.has(mistake);
     const compare = async (): Promise<number> => {
