@@ -14,7 +14,9 @@ async function runOf(seed: number, replicas: number) {
   const schedule = { ...drawn, replicas, witness: 0, damageable: [], end: END_MS, goesOn: 0, faults };
   const lines: string[] = [];
   const trace = (_at: number, _id: number, text: string) => lines.push(text);
-  const { violation, reached } = await simulate({ schedule, drain, trace });
+  assert.equal((await simulate({ schedule, drain })).violation, null, `seed ${seed}, with the later trials`);
+  // Those trials add members, which execute the log correctly. A corrupted majority fences them too, so count before.
+  const { violation, reached } = await simulate({ schedule: { ...schedule, healing: null }, drain, trace });
   assert.equal(violation, null, `seed ${seed}`);
   const [, who, alike] = /^the states of ([\d, ]+) rot( alike)?$/m.exec(lines.join("\n"))!;
   return { rotten: who!.split(", ").length, areAlike: alike !== undefined, reached };
