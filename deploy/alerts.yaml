@@ -3,6 +3,56 @@
 groups:
   - name: synod
     rules:
+      - alert: SynodClusterDown
+        expr: max by (job) (up{job=~".*synod.*"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has no member that answers. Start them, or read in their logs what they wait for."
+
+      - alert: SynodClusterGone
+        # As when no pod can be scheduled. After a day, only SynodNoTargets is left, and only if there is no other cluster.
+        expr: >-
+          group by (job) (last_over_time(up{job=~".*synod.*"}[1d]))
+          unless group by (job) (up{job=~".*synod.*"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has no targets any more. Check that its machines or pods exist."
+
+      - alert: SynodNoTargets
+        expr: absent(up{job=~".*synod.*"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus finds no member of any cluster."
+
+      - alert: SynodWritesStall
+        # As with a leader that cannot reach its write quorum, or whose disk hangs.
+        expr: >-
+          sum by (job) (increase(etcd_server_proposals_failed_total{job=~".*synod.*"}[3m])) > 0
+          and max by (job) (changes(etcd_server_proposals_applied_total{job=~".*synod.*"}[3m])) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Writes to {{ $labels.job }} fail, and none succeeds. Check the disks and the network."
+
+      - alert: SynodQuotaFull
+        expr: >-
+          group by (job) ((synod_quota_used_bytes{job=~".*synod.*"} > 0)
+          >= etcd_server_quota_backend_bytes{job=~".*synod.*"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has used up its quota, and refuses new data. Its log says how to make room."
+
+      - alert: SynodWritesSuspended
+        expr: max by (job) (synod_writes_suspended{job=~".*synod.*"}) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} takes no writes until `synod alarm disarm`, or the cutover of its migration."
+
       - alert: SynodMemberDown
         expr: up{job=~".*synod.*"} == 0
         for: 5m

@@ -12,6 +12,7 @@ x-member: &member
     SYNOD_DISCOVER: synod-1,synod-2,synod-3
     SYNOD_CLUSTER_SIZE: "3"
     SYNOD_PEER_SECRET: ${SYNOD_PEER_SECRET:?set it to a secret of at least 16 characters}
+    SYNOD_AUTO_COMPACTION_RETENTION: 1h
     SYNOD_BACKUP_DIR: /var/backups/synod
   read_only: true
   cap_drop: [ALL]

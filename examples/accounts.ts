@@ -23,7 +23,7 @@ const [id, from, to, amount] = process.argv.slice(2);
 const members = { 1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003" };
 const bank = createReplica({ id: Number(id), members, dataDir: `data/accounts-${id}`, machine: accounts });
 process.once("SIGINT", () => bank.close());
-await bank.ready();
+await bank.ready({ signal: AbortSignal.timeout(60_000) });
 
 if (from !== undefined && to !== undefined) {
   await bank.commands.transfer({ from, to, amount: Number(amount) }).catch((error) => {

@@ -27,7 +27,7 @@ const [id, ...texts] = process.argv.slice(2);
 const members = { 1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003" };
 const queue = createReplica({ id: Number(id), members, dataDir: `data/jobs-${id}`, machine: jobs });
 process.once("SIGINT", () => queue.close());
-await queue.ready();
+await queue.ready({ signal: AbortSignal.timeout(60_000) });
 for (const text of texts) await queue.commands.add(text);
 // Every second as well, because a claim that expires changes no state.
 for await (const waiting of queue.watch("waiting", { everyMs: 1000 })) {

@@ -20,7 +20,7 @@ const id = process.argv[2];
 const members = { 1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003" };
 const replica = createReplica({ id: Number(id), members, dataDir: `data/stock-${id}`, machine: stock });
 process.once("SIGINT", () => replica.close());
-await replica.ready();
+await replica.ready({ signal: AbortSignal.timeout(60_000) });
 
 // A hundred commands with a thousand records each: one for each record would work, but take longer.
 const pages = Array.from({ length: 100 }, (_, page) => ({

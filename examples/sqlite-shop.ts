@@ -23,7 +23,7 @@ const id = Number(process.argv[2]);
 const members = { 1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003" };
 const replica = createReplica({ id, members, dataDir: `data/shop-${id}`, machine: shop });
 replica.lead(async () => console.log("leading"));
-await replica.ready();
+await replica.ready({ signal: AbortSignal.timeout(60_000) });
 
 createServer(async (request, response) => {
   try {

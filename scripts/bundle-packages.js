@@ -1,7 +1,7 @@
 // Bundles the packages that the server uses into `FOLDER/src/packages`, so that users of Synod need not install them.
 // These are the packages that `src` imports and package.json lists under devDependencies. A package that must be
-// installed (such as ffi-rs) is not a devDependency, and its import is left alone. The bundles keep the names of the
-// packages' functions, and LICENSES.txt has their licences.
+// installed (such as ffi-rs) is not a devDependency, and its import is left alone, as is that of a peer dependency.
+// The bundles keep the names of the packages' functions, and LICENSES.txt has their licences.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { build } from "esbuild";
@@ -11,7 +11,7 @@ const folder = process.argv[2];
 const source = join(folder, "src");
 const target = join(source, "packages");
 const entries = join(folder, "entries");
-const { devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
+const { devDependencies, peerDependencies = {} } = JSON.parse(readFileSync("package.json", "utf8"));
 
 /**
  * Packages in the older module format (CommonJS) call `require` for the modules of Node.js. Those of the library must
@@ -32,7 +32,9 @@ const withoutCache = {
 };
 
 const packageOf = (specifier) => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)[0];
-const isBundled = (specifier) => Object.hasOwn(devDependencies, packageOf(specifier));
+const isBundled = (specifier) =>
+  Object.hasOwn(devDependencies, packageOf(specifier)) &&
+  !Object.hasOwn(peerDependencies, packageOf(specifier));
 const bundleOf = (specifier) => `${specifier.replace(/^@|\.js$/g, "").replaceAll("/", "-")}.js`;
 
 /** For example, `a, { b as c }` imports the names `default` and `b`. */

@@ -40,11 +40,11 @@ const suiteOf = (file) =>
   SUITES.find((suite) => file.includes(`/${suite}/`) || file.includes(`.${suite}.`)) ?? "quick";
 const rankOf = (file) => [...LONGEST, ""].findIndex((part) => file.includes(part));
 
-/** Tests with `sqlite` in their path need `node:sqlite`. For those of the machine, another driver will do. */
+/** Tests with `sqlite` or `drizzle` in their path need `node:sqlite`. For those in src/, another driver will do. */
 const canRun = (file) =>
-  !file.includes("sqlite") ||
+  !/sqlite|drizzle/.test(file) ||
   process.getBuiltinModule("node:sqlite") !== undefined ||
-  (process.env.TEST_SQLITE_DRIVER !== undefined && file.includes("src/sqlite/"));
+  (process.env.TEST_SQLITE_DRIVER !== undefined && /src\/(sqlite|drizzle)\//.test(file));
 
 /** A hook outside any `describe` would also run for the tests of other files. */
 const mayShare = (file) =>

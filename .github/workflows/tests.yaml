@@ -18,7 +18,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [quick, system, etcd, programs, release, playground, chaos, simulators, searches, mutants]
+        part:
+          [quick, sqlite, system, etcd, programs, release, playground, chaos, simulators, searches, mutants]
     runs-on: ubuntu-latest
     timeout-minutes: 30
     # .ci/run expects Debian and root. The tests of deploy/ create namespaces.

@@ -3,7 +3,7 @@
 // that all members know it (V7).
 
 /** The newest version that this program knows. */
-export const PROTOCOL_VERSION = 5;
+export const PROTOCOL_VERSION = 6;
 
 /** The version that brought each feature. */
 export const SINCE = {
@@ -24,6 +24,10 @@ export const SINCE = {
   /** With it, every member serves the API of etcd 3.7. */
   rangeStream: 5,
   snapshotIndex: 5,
+  /** `synod/sqlite` gives SQLite's own results where 0.3.0 gave others, and its digests cover virtual tables. */
+  plainSqlite: 6,
+  /** A step of a migration that only compacts, and is taken by a full store too. */
+  compactionSteps: 6,
 } as const;
 
 /** The first release with each version. */
@@ -31,6 +35,7 @@ export const RELEASES: ReadonlyMap<number, string> = new Map([
   [3, "Synod 0.1.0"],
   [4, "Synod 0.2.0"],
   [5, "Synod 0.3.0"],
+  [6, "Synod 0.4.0"],
 ]);
 
 /** Whether all members know `feature`. A replica that has no roster yet cannot tell. */

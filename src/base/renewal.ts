@@ -6,6 +6,8 @@
 const LEAST_ADDITIONS = 64;
 /** Keeps the cost of copying a large map small. */
 const ADDITIONS_PER_ENTRY = 4;
+/** As many as a replica can have commands in flight, so that each is copied at most once. */
+const NUMBERS_PER_RENEWAL = 16_384;
 
 export class Renewal {
   #additions = 0;
@@ -17,4 +19,9 @@ export class Renewal {
     this.#additions = 0;
     return true;
   }
+}
+
+/** For a collection of consecutive numbers. It needs no state, so it suits holders that are copied and compared. */
+export function isRenewalDue(addedNumber: number): boolean {
+  return addedNumber % NUMBERS_PER_RENEWAL === 0;
 }

@@ -1,5 +1,6 @@
 // UTF-8: what stays the same, what is replaced, and what is rejected.
 import assert from "node:assert/strict";
+import { isUtf8 } from "node:buffer";
 import { test } from "node:test";
 import { fc } from "../../test/support/seeded.js";
 import { decodeUtf8, encodeUtf8 } from "./utf8.js";
@@ -40,4 +41,16 @@ test("bytes that are not valid UTF-8 give null", () => {
     // A rejected text must leave nothing in the decoder for the next one.
     assert.equal(decodeUtf8(Uint8Array.of(0x61)), "a");
   }
+});
+
+test("short and long bytes, from any place on, give what the platform's decoder gives", () => {
+  const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+  const text = fc.string({ unit: "binary", maxLength: 30, size: "max" }).map(encodeUtf8);
+  fc.assert(
+    fc.property(fc.oneof(text, fc.uint8Array()), fc.nat(20), (bytes, from) => {
+      const rest = bytes.subarray(from);
+      assert.equal(decodeUtf8(bytes, from), isUtf8(rest) ? decoder.decode(rest) : null);
+    }),
+    { numRuns: 1000 },
+  );
 });

@@ -29,10 +29,25 @@ function shortAscii(text: string): Uint8Array | null {
   return bytes;
 }
 
-/** Returns the text, including a byte order mark, or null if the bytes are not valid UTF-8. */
-export function decodeUtf8(bytes: Uint8Array): string | null {
+/**
+ * V8 keeps arrays up to this length inside its heap. Decoding one, or making a view of it, first moves it out, which
+ * takes ten times as long as copying it to `scratch`.
+ */
+const SHORT_BYTES = 64;
+const scratch = new Uint8Array(SHORT_BYTES);
+const scratchViews = Array.from({ length: SHORT_BYTES + 1 }, (_, length) => scratch.subarray(0, length));
+
+function toDecode(bytes: Uint8Array, from: number): Uint8Array {
+  if (bytes.length > SHORT_BYTES) return from === 0 ? bytes : bytes.subarray(from);
+  let length = 0;
+  for (let i = from; i < bytes.length; i += 1, length += 1) scratch[length] = bytes[i]!;
+  return scratchViews[length]!;
+}
+
+/** Returns the text after `from` bytes, including a byte order mark, or null if it is not valid UTF-8. */
+export function decodeUtf8(bytes: Uint8Array, from = 0): string | null {
   try {
-    return decoder.decode(bytes);
+    return decoder.decode(toDecode(bytes, from));
   } catch (error) {
     // Compare by name, not by class, because a test runner may give modules their own TypeError. Other errors, such as
     // a text that exceeds the longest possible string, say nothing about the bytes.

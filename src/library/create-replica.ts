@@ -89,8 +89,11 @@ export interface ReplicaOptions<Machine> {
    * The path of a backup, which is a file with the `pieces` of `snapshot()`. Starts a new cluster with its state: give
    * the same file and an empty `dataDir` to every replica. Has no effect on a directory that was restored from the same
    * file.
+   *
+   * With `sqliteMachine` it can also be an SQLite file, which is not changed. `migrations` says how many of the
+   * program's it has already, unless Drizzle, Prisma or Synod has noted that in the file.
    */
-  readonly restore?: string | undefined;
+  readonly restore?: string | { readonly path: string; readonly migrations?: number | undefined } | undefined;
   /** A name for the cluster: replicas with different tokens refuse each other. Default: `synod`. */
   readonly token?: string | undefined;
   /**

@@ -1,33 +1,92 @@
 // A connection to a database, which keeps the statements that it has prepared.
+import { messageOf } from "../base/thrown.js";
 import type { DriverConnection, DriverStatement, SqliteDriver } from "./driver.js";
 import { Recent } from "./recent.js";
 
 /** What SQLite passes to a function. Integers are bigints. */
 export type StoredValue = null | number | bigint | string | Uint8Array;
 
-export class Connection {
-  readonly #db: DriverConnection;
-  readonly #statements = new Recent((sql) => this.#db.prepare(sql));
-  readonly #withBigints = new Recent((sql) => {
-    const statement = this.#db.prepare(sql);
-    statement.setReadBigInts?.(true);
-    statement.safeIntegers?.(true);
-    return statement;
-  });
+/** How a statement gives its rows. */
+export interface RowForm {
+  /** Integers are bigints, which those beyond 2^53 need. */
+  readonly bigints?: boolean | undefined;
+  /** A row is an array of values, so columns may have the same name. */
+  readonly arrays?: boolean | undefined;
+}
 
-  constructor(driver: SqliteDriver, path: string) {
-    this.#db = new driver(path) as DriverConnection;
+/** One for each form of rows. */
+export class ByForm<Value> {
+  readonly #all: readonly Recent<Value>[];
+
+  constructor(make: (sql: string, form: RowForm) => Value) {
+    this.#all = [0, 1, 2, 3].map(
+      (i) => new Recent((sql) => make(sql, { bigints: i % 2 === 1, arrays: i >= 2 })),
+    );
   }
 
-  /** `bigints`: it reads integers as bigints. */
-  statement(sql: string, bigints = false): DriverStatement {
-    return (bigints ? this.#withBigints : this.#statements).get(sql);
+  get(sql: string, form?: RowForm): Value {
+    return this.#all[(form?.bigints === true ? 1 : 0) + (form?.arrays === true ? 2 : 0)]!.get(sql);
+  }
+
+  clear(): void {
+    for (const each of this.#all) each.clear();
+  }
+}
+
+export class Connection {
+  readonly #db: DriverConnection;
+  readonly #statements = new ByForm((sql, { bigints, arrays }) => {
+    const statement = this.#db.prepare(sql);
+    if (statement.reader === false) return statement;
+    if (bigints === true) (statement.setReadBigInts ?? statement.safeIntegers)!.call(statement, true);
+    if (arrays === true) (statement.setReturnArrays ?? statement.raw)!.call(statement, true);
+    return statement;
+  });
+  readonly isBetterSqlite: boolean;
+  #takesNumbersForNames: boolean | undefined;
+
+  /** `extensions`: paths of libraries. */
+  constructor(driver: SqliteDriver, path: string, extensions: readonly string[] = []) {
+    this.#db = new driver(path, { allowExtension: extensions.length > 0 } as never) as DriverConnection;
+    this.isBetterSqlite = this.#db.unsafeMode !== undefined;
+    try {
+      for (const extension of extensions) this.#db.loadExtension(extension);
+    } catch (cause) {
+      this.#db.close();
+      throw new Error(`an extension cannot be loaded (${messageOf(cause)}): check the option extensions`, {
+        cause,
+      });
+    }
+  }
+
+  /** The version of SQLite, and the driver. */
+  get engine(): string {
+    const [{ version }] = this.rows("SELECT sqlite_version() AS version") as [{ version: string }];
+    return `SQLite ${version} (${this.isBetterSqlite ? "better-sqlite3" : "node:sqlite"})`;
+  }
+
+  /** Whether `?1` gets its value as a name does, as in better-sqlite3 and Node.js 22.16. */
+  get takesNumbersForNames(): boolean {
+    // In such a driver, the one value without a name goes to the second parameter.
+    this.#takesNumbersForNames ??=
+      (this.prepare("SELECT ?1 AS first, ?").get({ 1: "named" }, "other") as { first: string }).first ===
+      "named";
+    return this.#takesNumbersForNames;
+  }
+
+  /** Allows triggers on the tables in which a virtual table stores its rows. */
+  openShadowTables(): void {
+    this.#db.unsafeMode?.(true);
+    this.#db.enableDefensive?.(false);
+  }
+
+  statement(sql: string, form?: RowForm): DriverStatement {
+    return this.#statements.get(sql, form);
   }
 
   /** Call this when the schema has changed. */
   forgetStatements(): void {
     this.#statements.clear();
-    this.#withBigints.clear();
   }
 
   exec(sql: string): void {

@@ -1,8 +1,9 @@
 // The folder `sqlite` of a data directory. Rule: the database is the file with the highest number. Another one takes
 // its place by getting the next number, so no open file is renamed, and none meets the write-ahead log of another.
+import { closeSync, existsSync, fdatasyncSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { mkdir, open, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { renameFile, syncDirectory } from "../library/node/directory/file-names.js";
+import { renameFile, syncDirectory, syncDirectoryNow } from "../library/node/directory/file-names.js";
 
 const FOLDER = "sqlite";
 const NUMBERED = /^state-(\d+)\.db$/;
@@ -26,6 +27,10 @@ export class DatabaseFolder {
     await mkdir(folder.#path, { recursive: true, mode: 0o700 });
     if (mustSync) await syncDirectory(dataDir);
     await folder.tidy();
+    if (existsSync(folder.#fallback)) {
+      await folder.adopt(folder.#fallback);
+      await folder.tidy();
+    }
     return folder;
   }
 
@@ -42,6 +47,11 @@ export class DatabaseFolder {
   /** The last database that was given up. */
   get damaged(): string {
     return join(this.#path, DAMAGED);
+  }
+
+  /** While it exists, the next start uses it instead of the database. */
+  get #fallback(): string {
+    return `${this.current}-fallback`;
   }
 
   /** For pages that snapshot `number` still needs. */
@@ -90,9 +100,32 @@ export class DatabaseFolder {
     }
   }
 
+  /** Until `dropFallback`, a restart leads to the database in `chunks`. */
+  keepFallback(chunks: Iterable<Uint8Array>): void {
+    const unfinished = join(this.#path, "state-fallback.new");
+    const file = openSync(unfinished, "w");
+    try {
+      for (const chunk of chunks) writeFileSync(file, chunk);
+      if (this.#mustSync) fdatasyncSync(file);
+    } catch (error) {
+      closeSync(file);
+      rmSync(unfinished);
+      throw error;
+    }
+    closeSync(file);
+    renameSync(unfinished, this.#fallback);
+    if (this.#mustSync) syncDirectoryNow(this.#path);
+  }
+
+  async dropFallback(): Promise<void> {
+    // At once, because the next migration may make another one meanwhile.
+    rmSync(this.#fallback);
+    await this.sync();
+  }
+
   /** Makes what was received the database. */
-  async adopt(): Promise<void> {
-    await renameFile(this.incoming, this.#numbered(this.#number + 1));
+  async adopt(path = this.incoming): Promise<void> {
+    await renameFile(path, this.#numbered(this.#number + 1));
     this.#number += 1;
     await this.sync();
   }

@@ -1,13 +1,21 @@
 // What `node:sqlite` and better-sqlite3 have in common, and how each reports an error.
 
 /** A class whose instances are connections: `DatabaseSync` of `node:sqlite`, or what better-sqlite3 exports. */
-export type SqliteDriver = new (path: string) => { prepare(sql: string): unknown; close(): unknown };
+export type SqliteDriver = new (
+  path: string,
+  options?: never,
+) => { prepare(sql: string): unknown; close(): unknown };
 
 export interface DriverConnection {
   exec(sql: string): void;
   prepare(sql: string): DriverStatement;
   function(name: string, options: object, body: (...values: never[]) => unknown): void;
+  loadExtension(path: string): void;
   close(): void;
+  /** Only better-sqlite3 has this. It does the opposite of `enableDefensive`. */
+  unsafeMode?(isOn: boolean): void;
+  /** The versions of `node:sqlite` without it are never defensive. */
+  enableDefensive?(isOn: boolean): void;
 }
 
 export interface DriverStatement {
@@ -19,6 +27,12 @@ export interface DriverStatement {
   setReadBigInts?(isOn: boolean): void;
   /** The same, of better-sqlite3. */
   safeIntegers?(isOn: boolean): void;
+  /** Of `node:sqlite`. */
+  setReturnArrays?(isOn: boolean): void;
+  /** The same, of better-sqlite3. */
+  raw?(isOn: boolean): void;
+  /** Of better-sqlite3, which refuses to look for rows unless it is true. */
+  readonly reader?: boolean;
 }
 
 /** Throws a `TypeError` if this Node.js has none. */

@@ -27,6 +27,7 @@ function faulty(): { readonly driver: SqliteDriver; readonly fault: { at: string
   function open(path: string): DriverConnection {
     const db = plainDatabase(path);
     return {
+      ...(db.unsafeMode && { unsafeMode: (isOn: boolean) => db.unsafeMode!(isOn) }),
       exec(sql) {
         check(sql);
         db.exec(sql);
@@ -41,6 +42,7 @@ function faulty(): { readonly driver: SqliteDriver; readonly fault: { at: string
             }),
         }),
       function: (...given) => db.function(...given),
+      loadExtension: (extension) => db.loadExtension(extension),
       close: () => db.close(),
     };
   }

@@ -2,6 +2,7 @@
 // Rule: after a commit the database's file alone has the state, so a snapshot is that file.
 import { type FileHandle, open } from "node:fs/promises";
 import { isNoSpace, noSpace } from "../base/no-space.js";
+import { SINCE } from "../base/protocol-versions.js";
 import { messageOf } from "../base/thrown.js";
 import {
   type DurableState,
@@ -12,11 +13,12 @@ import {
 } from "../library/machine/machine.js";
 import { DataDirectoryError } from "../library/wal/data-directory-error.js";
 import { DatabaseFolder } from "./database-folder.js";
-import { localErrorOf, type SqliteDriver } from "./driver.js";
-import { FrozenFile, loggedPagesOf } from "./frozen-file.js";
-import { SqlState } from "./sql-state.js";
+import { localErrorOf } from "./driver.js";
+import { chunksOf, FrozenFile, loggedPagesOf } from "./frozen-file.js";
+import { importDatabase } from "./import-database.js";
+import { type Sqlite, SqlState } from "./sql-state.js";
 
-/** SQLite spills anything beyond this to disk, so it need not slow down callers. */
+/** The estimate of what was written may be far too high, and more would slow down callers. */
 const MOST_WRITTEN_BYTES = 32 << 20;
 const NOTHING = new Uint8Array(0);
 
@@ -40,14 +42,15 @@ export class DurableDatabase implements DurableState {
   /** A commit blocks the process, so it is small. */
   readonly commitAfter = { bytes: 4 << 20, ms: 250 };
   readonly snapshotsLastCommit = true;
-  readonly #driver: SqliteDriver;
+  readonly #sqlite: Sqlite;
   readonly #migrations: readonly string[];
   readonly #commands: Commands;
   /** In memory until `openIn`; null after `close`. */
   #state: SqlState | null;
   #disk: OnDisk | null = null;
-  /** A commit that finds the disk full loses its transaction, so these are executed again. */
-  #uncommitted: Uint8Array[] = [];
+  /** Commands and changes of `isUpgraded`, to repeat if a commit finds the disk full and loses its transaction. */
+  #uncommitted: (Uint8Array | boolean)[] = [];
+  #hasFallback = false;
   #commandBytes = 0;
   /** Set while a part of the last commit is only in the write-ahead log. */
   #lackOfSpace: Error | null = null;
@@ -55,12 +58,47 @@ export class DurableDatabase implements DurableState {
   #snapshotCount = 0;
 
   /** Throws if one of the `migrations` fails. */
-  constructor(driver: SqliteDriver, migrations: readonly string[], commands: Commands) {
-    this.#driver = driver;
+  constructor(sqlite: Sqlite, migrations: readonly string[], commands: Commands) {
+    this.#sqlite = sqlite;
     this.#migrations = migrations;
     this.#commands = commands;
-    this.#state = new SqlState({ driver, path: ":memory:", mustSync: false });
+    this.#state = this.#open(":memory:", false);
+    this.#state.isUpgraded = true;
     this.#state.start(migrations);
+  }
+
+  #open(path: string, mustSync: boolean): SqlState {
+    return new SqlState({
+      sqlite: this.#sqlite,
+      path,
+      mustSync,
+      beforeEarlyCommit: () => this.#keepFallback(),
+    });
+  }
+
+  /** The file still has the last commit, but closing or recovering the database would change that. */
+  #keepFallback(): void {
+    if (this.#disk === null || this.#hasFallback) return;
+    if (this.#lackOfSpace !== null) throw this.#lackOfSpace;
+    const { folder, file } = this.#disk;
+    try {
+      folder.keepFallback(chunksOf(file));
+    } catch (error) {
+      if (!isNoSpace(error)) throw error;
+      throw noSpace(
+        `a migration that drops a table needs a copy of ${folder.current}: free some space on its disk`,
+        error,
+      );
+    }
+    this.#hasFallback = true;
+  }
+
+  /** A new database is upgraded unless its cluster is older. One with a state never goes back. */
+  useProtocol(protocolVersion: number): void {
+    const isUpgraded = protocolVersion >= SINCE.plainSqlite;
+    if (isUpgraded === this.state.isUpgraded || (!isUpgraded && this.held().slot > 0)) return;
+    this.state.isUpgraded = isUpgraded;
+    this.#uncommitted.push(isUpgraded);
   }
 
   get state(): SqlState {
@@ -99,13 +137,16 @@ export class DurableDatabase implements DurableState {
     }
     this.#state.close();
     this.#state = state;
+    // The file of a new database does not say so.
+    if (this.held().slot === 0) this.#uncommitted = [true];
   }
 
   #openCurrent(folder: DatabaseFolder, mustSync: boolean): SqlState {
-    const state = new SqlState({ driver: this.#driver, path: folder.current, mustSync });
+    const state = this.#open(folder.current, mustSync);
     try {
       if (state.held !== null && state.held.slot > 0) this.#commands.resume(state.held.progress);
       else {
+        state.isUpgraded = true;
         state.start(this.#migrations);
         state.commit({ slot: 0, meta: NOTHING, progress: this.#commands.progress() }, () => {});
       }
@@ -148,13 +189,17 @@ export class DurableDatabase implements DurableState {
       else if (isNoSpace(error)) this.#executeAgain();
       throw error;
     }
+    if (!this.#hasFallback) return;
+    this.#hasFallback = false;
+    await folder.dropFallback();
   }
 
   #executeAgain(): void {
     this.#commands.resume(this.state.held!.progress);
     for (const command of this.#uncommitted) {
       try {
-        this.#commands.execute(command);
+        if (typeof command === "boolean") this.state.isUpgraded = command;
+        else this.#commands.execute(command);
       } catch (error) {
         // Any other error is a refusal, which the caller has got already.
         if (error instanceof StateCorrupt || error instanceof MachineMismatch) throw error;
@@ -171,13 +216,20 @@ export class DurableDatabase implements DurableState {
     return snapshot;
   }
 
+  importDatabase(chunks: AsyncIterable<Uint8Array>, given: number | undefined): Promise<void> {
+    const { mustSync } = this.#opened();
+    const options = { sqlite: this.#sqlite, migrations: this.#migrations, given, mustSync };
+    return this.restore(chunks, (path) => importDatabase(path, options));
+  }
+
   /** Queries are answered from the old database until the new one is open. */
-  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async restore(chunks: AsyncIterable<Uint8Array>, convert?: (path: string) => Promise<void>): Promise<void> {
     const disk = this.#opened();
     const { folder, mustSync } = disk;
     await this.#endSnapshots();
     try {
       await folder.receive(chunks);
+      await convert?.(folder.incoming);
       this.#checkIncoming(disk);
     } catch (error) {
       await folder.tidy();
@@ -188,11 +240,12 @@ export class DurableDatabase implements DurableState {
       const [old, oldFile] = [this.state, disk.file];
       const file = await open(folder.current, "r");
       disk.file = file;
-      this.#state = new SqlState({ driver: this.#driver, path: folder.current, mustSync });
+      this.#state = this.#open(folder.current, mustSync);
       this.#commands.resume(this.#state.held!.progress);
       this.#uncommitted = [];
       this.#commandBytes = 0;
       this.#lackOfSpace = null;
+      this.#hasFallback = false;
       old.close();
       await oldFile.close();
       await folder.tidy();
@@ -203,7 +256,7 @@ export class DurableDatabase implements DurableState {
   }
 
   #checkIncoming({ folder, mustSync }: OnDisk): void {
-    const state = new SqlState({ driver: this.#driver, path: folder.incoming, mustSync });
+    const state = this.#open(folder.incoming, mustSync);
     state.close();
     if (state.held === null) throw new Error("it is not a database of sqliteMachine");
     this.#commands.checkProgress(state.held.progress);

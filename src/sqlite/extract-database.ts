@@ -1,9 +1,9 @@
 // Turns a backup into an ordinary SQLite file.
 import { open, rm } from "node:fs/promises";
+import { SQLITE_MAGIC as MAGIC } from "../library/node/database-file.js";
 import { withBackup } from "../library/node/embedded-storage.js";
 import { BadBackup } from "../library/replica/snapshots/bad-backup.js";
 
-const MAGIC = "SQLite format 3\0";
 /** Two bytes of the header say whether a database uses a write-ahead log, which needs files beside it. */
 const MODE_AT = 18;
 const WITHOUT_LOG = Uint8Array.of(1, 1);

@@ -12,6 +12,25 @@ const LOCKED_AT = 2 ** 30;
 const LOG_HEAD = 32;
 const FRAME_HEAD = 24;
 
+/** The bytes of a database's file, read at once. The memory of a chunk is reused for the next one. */
+export function* chunksOf({ fd }: FileHandle): Generator<Uint8Array> {
+  const { size } = fstatSync(fd);
+  const memory = new Uint8Array(Math.min(CHUNK_BYTES, size));
+  for (let start = 0; start < size; start += CHUNK_BYTES) {
+    const chunk = memory.subarray(0, size - start);
+    const skipped = start === LOCKED_AT ? PAGE_BYTES : 0;
+    const bytesRead = readSync(
+      fd,
+      chunk.fill(0, 0, skipped),
+      skipped,
+      chunk.length - skipped,
+      start + skipped,
+    );
+    assert(skipped + bytesRead === chunk.length, "a database never shrinks");
+    yield chunk;
+  }
+}
+
 /** The positions of the pages that the next checkpoint of this database may write. */
 export function loggedPagesOf(path: string): Set<number> {
   const log = openSync(`${path}-wal`, "r");

@@ -11,7 +11,8 @@ import { until } from "../../test/support/until.js";
 import { createReplica, jsonMachine, type ReplicaOptions } from "../index.js";
 import { CertificateFolder } from "../transport/tls/certificates-for-tests.js";
 import { extractDatabase } from "./extract-database.js";
-import { type AnySql, anySql, column, plainDatabase } from "./machines-for-tests.js";
+import { type AnySql, anySql, column, driver, ORDERS, plainDatabase } from "./machines-for-tests.js";
+import { sqliteMachine } from "./sqlite-machine.js";
 
 const ITEMS = "SELECT item FROM orders";
 
@@ -126,4 +127,28 @@ test("a replica whose file was changed is noticed, and repaired from the others 
   await until(() => changed.status().counters.snapshotsInstalled === 1 && changed.status().isServing);
   assert.match(faults.join("\n"), /differs from the majority's/);
   assert.deepEqual(column(await changed.queries.all(ITEMS)), ["tea"]);
+});
+
+test("while their versions of SQLite differ, replicas say so and find a difference at its command", async (t) => {
+  const { faults, start } = await clusterOf(t, [1, 2, 3]);
+  const machine = (id: number) => () => ({
+    ...sqliteMachine({
+      driver,
+      migrations: [ORDERS],
+      functions: { computed: () => (id === 3 ? "new" : "old") },
+      commands: { exec: (db, sql: string) => db.exec(sql) },
+      queries: { all: (db, sql: string) => db.prepare(sql).all() },
+    }),
+    engine: id === 3 ? "SQLite 4" : "SQLite 3",
+  });
+  const [one, two, three] = [1, 2, 3].map((id) => start(id, { machine: machine(id) as never }));
+  const told = /^replica 1 has SQLite 3, replica 2 has SQLite 3, replica 3 has SQLite 4: .* run the same/;
+  await Promise.all([one!.ready(), two!.ready(), three!.ready()]);
+  assert.ok(faults.some((text) => told.test(text)));
+  await until(() => faults.filter((text) => told.test(text)).length === 3);
+  await one!.commands.exec("INSERT INTO orders (item) VALUES (computed())");
+  await until(() => three!.status().counters.snapshotsInstalled === 1 && three!.status().isServing);
+  assert.match(faults.join("\n"), /differs from the majority's after slot \d\d?:/);
+  assert.deepEqual(column(await three!.queries.all(ITEMS)), ["old"]);
+  assert.match(anySql().engine, /^SQLite 3\.\d+\.\d+ \((?:node:sqlite|better-sqlite3)\)$/);
 });

@@ -24,7 +24,7 @@ const READ_BYTES = 64 << 10;
 /** Some builds of SQLite allow only 127 arguments. */
 const MOST_ARGUMENTS = 100;
 /** After a row with this key, SQLite chooses keys at random, or reports a full disk. */
-const LAST_ROWID = "9223372036854775807";
+export const LAST_ROWID = "9223372036854775807";
 /** What a changed row adds to a commit, roughly: a page if rows are scattered, very little if they are neighbours. */
 const ROW_BYTES = 1024;
 
@@ -46,9 +46,16 @@ export class RowDigest {
 
   constructor(connection: Connection) {
     this.#connection = connection;
-    connection.define("_synod_hash", true, (...values) => hashOf(values, 0) + sizeOf(values) * 2 ** 32);
+    connection.define(
+      "_synod_hash",
+      true,
+      (...values) => hashOf(values, 0, values.length) + sizeOf(values) * 2 ** 32,
+    );
+    // A call costs more than its hashes, so an update passes both rows: that which is added ends at `end`.
     connection.define("_synod_note", false, (...values) => {
-      this.state.sum = (this.state.sum + (values[0] as number) * hashOf(values, 1)) >>> 0;
+      const end = values[0] as number;
+      const removed = end < values.length ? hashOf(values, end, values.length) : 0;
+      this.state.sum = (this.state.sum + (end > 1 ? hashOf(values, 1, end) : 0) - removed) >>> 0;
       this.writtenBytes += ROW_BYTES + sizeOf(values);
       return null;
     });
@@ -68,14 +75,20 @@ export class RowDigest {
   }
 
   /** Call this when the schema has changed. The triggers are temporary, so they are not in the file. */
-  watch(): void {
+  watch(withVirtual: boolean): void {
     this.unwatch();
-    this.#tables = tablesOf(this.#connection);
+    if (withVirtual) this.#connection.openShadowTables();
+    this.#tables = tablesOf(this.#connection, withVirtual);
     for (const [i, table] of this.#tables.entries()) this.#connection.exec(triggersOf(table, i));
     const names = this.#connection.rows<{ name: string }>(
       "SELECT name FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*' AND name <> '_synod' ORDER BY name",
     );
     this.#ofSchema = crc32(JSON.stringify([names, this.#tables]));
+  }
+
+  /** Call this when the tables have changed for good. */
+  readFromStart(): void {
+    Object.assign(this.state, { table: 0, after: null });
   }
 
   /** Call this after each command that was not refused. */
@@ -103,14 +116,21 @@ export class RowDigest {
   }
 }
 
-/** Without virtual tables: how those store their rows depends on when a replica has committed. */
-function tablesOf(connection: Connection): Table[] {
+/** How a full-text index is cut into segments depends on when a replica has committed. */
+const OF_SEGMENTS = /_(?:data|idx|segments|segdir|stat)$/;
+
+/** A virtual table cannot have triggers, but the shadow tables in which it stores its rows can. */
+function tablesOf(connection: Connection, withVirtual: boolean): Table[] {
   const namesIn = (pragma: string, table: string) =>
     connection.rows<{ name: string }>(`SELECT name FROM ${pragma}(?)`, table).map(({ name }) => quoted(name));
-  const tables = connection.rows<{ name: string; wr: number }>(
-    "SELECT name, wr FROM pragma_table_list WHERE schema = 'main' AND type = 'table' " +
-      "AND name NOT GLOB 'sqlite_*' AND name <> '_synod' ORDER BY name",
-  );
+  const tables = connection
+    .rows<{ name: string; type: string; wr: number }>(
+      "SELECT name, type, wr FROM pragma_table_list WHERE schema = 'main' " +
+        "AND name NOT GLOB 'sqlite_*' AND name <> '_synod' ORDER BY name",
+    )
+    .filter(
+      ({ name, type }) => type === "table" || (withVirtual && type === "shadow" && !OF_SEGMENTS.test(name)),
+    );
   return tables.map(({ name, wr }) => {
     const columns = namesIn("pragma_table_info", name);
     if (wr === 1) return { name, hasRowid: false, keys: namesIn("pragma_index_info", name), columns };
@@ -120,11 +140,19 @@ function tablesOf(connection: Connection): Table[] {
 
 function triggersOf({ name, hasRowid, columns }: Table, position: number): string {
   const valuesOf = (row: string) => [`${position}.0`, ...columns.map((column) => `${row}.${column}`)];
-  const note = (sign: string, row: string) => `SELECT _synod_note(${sign}, ${argumentsOf(valuesOf(row))});`;
-  const refusal = `SELECT RAISE(ABORT, 'the rowid ${LAST_ROWID} cannot be used') WHERE new._rowid_ = ${LAST_ROWID};`;
-  const added = `${hasRowid ? refusal : ""} ${note("1.0", "new")}`;
-  const removed = note("-1.0", "old");
-  return Object.entries({ INSERT: added, UPDATE: added + removed, DELETE: removed })
+  const [added, removed] = [argumentsOf(valuesOf("new")), argumentsOf(valuesOf("old"))];
+  const note = (adds: string[], removes: string[]) =>
+    `SELECT _synod_note(${[`${1 + adds.length}.0`, ...adds, ...removes]});`;
+  const refusal = hasRowid
+    ? `SELECT RAISE(ABORT, 'the rowid ${LAST_ROWID} cannot be used') WHERE new._rowid_ = ${LAST_ROWID};`
+    : "";
+  const both =
+    2 * added.length <= MOST_ARGUMENTS ? note(added, removed) : note(added, []) + note([], removed);
+  return Object.entries({
+    INSERT: refusal + note(added, []),
+    UPDATE: refusal + both,
+    DELETE: note([], removed),
+  })
     .map(
       ([event, body]) =>
         `CREATE TEMP TRIGGER _synod_${event}_${position} AFTER ${event} ON main.${quoted(name)} BEGIN ${body} END;`,
@@ -139,20 +167,20 @@ function readingOf({ name, keys, columns }: Table, position: number, after: stri
   return `SELECT ${hash} AS hash, ${key} AS key FROM ${quoted(name)} AS t ${rest} ORDER BY t.${keys.join(", t.")} LIMIT ${READ_ROWS}`;
 }
 
-function argumentsOf(values: readonly string[]): string {
-  if (values.length <= MOST_ARGUMENTS) return values.join();
-  return `${values.slice(0, MOST_ARGUMENTS).join()}, _synod_hash(${argumentsOf(values.slice(MOST_ARGUMENTS))})`;
+function argumentsOf(values: string[]): string[] {
+  if (values.length <= MOST_ARGUMENTS) return values;
+  return [...values.slice(0, MOST_ARGUMENTS), `_synod_hash(${argumentsOf(values.slice(MOST_ARGUMENTS))})`];
 }
 
 const float = new DataView(new ArrayBuffer(8));
 
 /** 32 bits. */
-function hashOf(values: readonly StoredValue[], from: number): number {
+function hashOf(values: readonly StoredValue[], from: number, to: number): number {
   let hash = EMPTY_DIGEST;
-  for (let i = from; i < values.length; i += 1) {
+  for (let i = from; i < to; i += 1) {
     const value = values[i]!;
     if (value === null) hash = mixNumber(hash, 0);
-    else if (typeof value === "string") hash = mixNumber(hash, 2 ** 32 + crc32(beforeNul(value)));
+    else if (typeof value === "string") hash = mixNumber(hash, 2 ** 32 + sumOf(value));
     else if (typeof value === "object") hash = mixNumber(hash, 2 * 2 ** 32 + crc32(value));
     else {
       if (typeof value === "bigint") float.setBigInt64(0, value);
@@ -163,6 +191,16 @@ function hashOf(values: readonly StoredValue[], from: number): number {
     }
   }
   return hash;
+}
+
+let last = { text: "", sum: 0 };
+
+/** An update usually leaves a text as it is. */
+function sumOf(text: string): number {
+  if (text === last.text) return last.sum;
+  const sum = crc32(beforeNul(text));
+  if (text.length < 1000) last = { text, sum };
+  return sum;
 }
 
 /** Some versions of `node:sqlite` show no more of a text. */

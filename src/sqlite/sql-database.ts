@@ -1,7 +1,8 @@
 // The database as commands and queries see it. It belongs to no connection, so a program may keep its statements.
 import { describeKind } from "../library/machine/plain.js";
-import { Recent } from "./recent.js";
-import { type Caller, examine } from "./sql-text.js";
+import { isPromise } from "../library/machine/synchronous.js";
+import { ByForm, type RowForm } from "./connection.js";
+import { type Examined, examine } from "./sql-text.js";
 
 /** Booleans are stored as 1 and 0. */
 export type SqlValue = null | number | bigint | boolean | string | Uint8Array;
@@ -26,67 +27,74 @@ export interface SqlStatement<Row = SqlRow> {
 export interface SqlDatabase {
   /**
    * One statement. Call this wherever you need it: statements are cached. With `bigints`, rows have integers as
-   * bigints, which those beyond 2^53 need.
+   * bigints, which those beyond 2^53 need. With `arrays`, a row is an array, so columns may have the same name.
    */
-  prepare<Row = SqlRow>(sql: string, options?: { readonly bigints?: boolean }): SqlStatement<Row>;
+  prepare<Row = SqlRow>(
+    sql: string,
+    options?: { readonly bigints?: boolean | undefined; readonly arrays?: boolean | undefined },
+  ): SqlStatement<Row>;
   /** Runs any number of statements without parameters. */
   exec(sql: string): void;
+  /** Calls `run` at once, and returns its result. If it throws, so does this, and only its changes are undone. */
+  transaction<Result>(run: () => Result): Result;
 }
 
-/** SQL that has been examined. */
-export interface Examined {
-  readonly sql: string;
-  readonly caller: Caller;
-  readonly bigints: boolean;
+export type Method = "run" | "get" | "all" | "exec";
+
+/** Whatever database is open now. */
+export interface SqlRunner {
+  execute(statement: Examined, method: Method, parameters: readonly unknown[], form?: RowForm): unknown;
+  savepoint(run: () => unknown): unknown;
 }
 
-export type Execute = (
-  statement: Examined,
-  method: "run" | "get" | "all" | "exec",
-  parameters: readonly unknown[],
-) => unknown;
-
-export function sqlDatabase(execute: Execute): SqlDatabase {
-  const plain = new Recent((sql) => statementOf(sql, false, execute));
-  const withBigints = new Recent((sql) => statementOf(sql, true, execute));
+export function sqlDatabase(current: () => SqlRunner): SqlDatabase {
+  const statements = new ByForm((sql, form) => statementOf(examine(sql), form, current));
   return {
-    prepare: <Row>(sql: string, options?: { readonly bigints?: boolean }) =>
-      (options?.bigints === true ? withBigints : plain).get(sql) as SqlStatement<Row>,
-    exec: (sql) => void execute({ sql, caller: examine(sql).caller, bigints: false }, "exec", []),
+    prepare: <Row>(sql: string, form?: RowForm) => statements.get(sql, form) as SqlStatement<Row>,
+    exec: (sql) => void current().execute(examine(sql), "exec", []),
+    transaction: <Result>(run: () => Result) =>
+      current().savepoint(() => {
+        const result = run();
+        if (!isPromise(result)) return result;
+        throw new TypeError("a transaction must be synchronous, like its command: remove async and await");
+      }) as Result,
   };
 }
 
-/** Rows are copied because those of `node:sqlite` have no prototype, and so are not equal to a literal in a test. */
-function statementOf(sql: string, bigints: boolean, execute: Execute): SqlStatement<object> {
-  const { count, caller } = examine(sql);
+function statementOf(statement: Examined, form: RowForm, current: () => SqlRunner): SqlStatement<object> {
+  const { count } = statement;
   if (count !== 1) throw new Error(`prepare takes one statement, not ${count}: use exec for several`);
-  const writing: Examined = { sql, caller, bigints: false };
-  const reading: Examined = { sql, caller, bigints };
+  // The rows of `node:sqlite` have no prototype, and so are not equal to a literal in a test.
+  const plain = form.arrays === true ? (row: object) => row : (row: object) => ({ ...row });
   return {
-    run: (...parameters) => execute(writing, "run", parameters.map(parameterOf)) as RunResult,
+    run: (...parameters) => current().execute(statement, "run", parameters.map(parameterOf)) as RunResult,
     get(...parameters) {
-      const row = execute(reading, "get", parameters.map(parameterOf)) as object | undefined;
-      return row && { ...row };
+      const row = current().execute(statement, "get", parameters.map(parameterOf), form) as
+        | object
+        | undefined;
+      return row && plain(row);
     },
     all: (...parameters) =>
-      (execute(reading, "all", parameters.map(parameterOf)) as object[]).map((row) => ({ ...row })),
+      (current().execute(statement, "all", parameters.map(parameterOf), form) as object[]).map(plain),
   };
 }
 
 function parameterOf(given: unknown, index: number): unknown {
   const isNamed =
     index === 0 && typeof given === "object" && Object.prototype.toString.call(given) === "[object Object]";
-  if (!isNamed) return boundOf(given, index + 1);
-  return Object.fromEntries(Object.entries(given!).map(([name, value]) => [name, boundOf(value, name)]));
+  if (!isNamed) return boundOf(given, "the parameter", index + 1);
+  return Object.fromEntries(
+    Object.entries(given!).map(([name, value]) => [name, boundOf(value, "the parameter", name)]),
+  );
 }
 
 /** Drivers and their versions differ in what they make of other values. */
-function boundOf(value: unknown, name: string | number): unknown {
+export function boundOf(value: unknown, what: string, name: string | number): unknown {
   if (typeof value === "number" || typeof value === "string" || typeof value === "bigint") return value;
   if (typeof value === "boolean") return value ? 1n : 0n;
   if (value === null || ArrayBuffer.isView(value)) return value;
   const kind = value === undefined ? "undefined" : describeKind(value);
   throw new TypeError(
-    `the parameter ${name} is ${kind}, which SQLite cannot store: pass null, a number, a bigint, a boolean, a string or bytes`,
+    `${what} ${name} is ${kind}, which SQLite cannot store: pass null, a number, a bigint, a boolean, a string or bytes`,
   );
 }

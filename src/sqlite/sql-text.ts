@@ -7,10 +7,11 @@ export const COMMAND = 1;
 export const MIGRATION = 2;
 export type Caller = typeof QUERY | typeof COMMAND | typeof MIGRATION;
 
+/** To SQLite, a byte-order mark before a word is a space. */
 const TOKEN =
-  /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)|'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|[:@$]?[\w\u0080-\uffff][\w$\u0080-\uffff]*|[;()]/g;
+  /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)|'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|\?\d*|[:@$]?(?!\ufeff)[\w\u0080-\uffff][\w$\u0080-\uffff]*|[;()]/g;
 
-/** Words in upper case, quoted texts, parentheses and semicolons. */
+/** Words in upper case, quoted texts, parameters, parentheses and semicolons. */
 function tokensOf(sql: string): string[] {
   const tokens = sql.match(TOKEN) ?? [];
   return tokens.filter((token) => !/^(?:--|\/\*)/.test(token)).map((token) => token.toUpperCase());
@@ -39,38 +40,77 @@ const OF_CONNECTION = ["PRAGMA", "ATTACH", "DETACH", "VACUUM"];
 /** No name can be one of these, and every statement that writes has one. */
 const WRITING = ["INTO", "UPDATE", "DELETE"];
 
+/** What tools write into migrations. Their effect ends with the migration. */
+const MIGRATION_PRAGMAS = ["FOREIGN_KEYS", "DEFER_FOREIGN_KEYS", "FOREIGN_KEY_CHECK", "LEGACY_ALTER_TABLE"];
+
+const unquoted = (word = ""): string => word.replace(/^["'`[]|["'`\]]$/g, "");
+
 function callerOf(words: readonly string[]): Caller {
   const verb = words.find((word) => !["EXPLAIN", "QUERY", "PLAN"].includes(word)) ?? "EXPLAIN";
   if (OF_TRANSACTIONS.includes(verb)) {
     throw new Error(
-      `${verb} cannot be used: a command or migration is a transaction, and throwing undoes it`,
+      `${verb} cannot be used: a command or migration is a transaction, and throwing undoes it. To undo a part of a command, use db.transaction`,
     );
   }
+  if (words[0] === "PRAGMA" && MIGRATION_PRAGMAS.includes(unquoted(words[1]))) return MIGRATION;
   if (OF_CONNECTION.includes(verb)) {
     throw new Error(`${verb} cannot be used: the replica manages the database and its settings`);
   }
   if (words.includes("ROLLBACK")) {
     throw new Error("ROLLBACK would undo other commands too: use ABORT, or put a name in quotes");
   }
-  if (words.some((word, i) => word === "INITIALLY" && words[i + 1] === "DEFERRED")) {
-    throw new Error(
-      "a foreign key cannot be INITIALLY DEFERRED, because many commands are committed together: remove these words",
-    );
-  }
   if (words.some((word) => /^["`[]?_SYNOD/.test(word))) {
     throw new Error("names that begin with _synod belong to the replica: choose another");
   }
   if (OF_SCHEMA.includes(verb)) return MIGRATION;
   if (!OF_DATA.includes(verb)) throw new Error(`no statement begins with ${verb}: correct the SQL`);
-  return words.some((word) => WRITING.includes(word)) ? COMMAND : QUERY;
+  // With this function of FTS3 and FTS4, a SELECT rewrites an index.
+  const optimizes = words.some((word, i) => unquoted(word) === "OPTIMIZE" && words[i + 1] === "(");
+  return optimizes || words.some((word) => WRITING.includes(word)) ? COMMAND : QUERY;
 }
 
-/** How many statements `sql` has, and the least caller that may run them. Throws if none may. */
-export function examine(sql: string): { readonly count: number; readonly caller: Caller } {
+export interface Examined {
+  readonly sql: string;
+  /** How many statements it has. */
+  readonly count: number;
+  /** The least caller that may run them. */
+  readonly caller: Caller;
+  /** It calls `pragma_optimize`, which analyzes the tables that this connection happens to have read. */
+  readonly analyzes: boolean;
+  /** Null unless it has a parameter such as `?1`. Otherwise, whether each parameter is written like that. */
+  readonly numbered: readonly boolean[] | null;
+}
+
+/** Throws if nobody may run `sql`. */
+export function examine(sql: string): Examined {
   if (typeof sql !== "string") throw new TypeError(`SQL must be a string, not ${typeof sql}`);
   const statements = statementsOf(sql);
   const caller = statements.reduce<number>((most, words) => Math.max(most, callerOf(words)), QUERY) as Caller;
-  return { count: statements.length, caller };
+  const words = statements.flat();
+  const analyzes = words.some((word) => unquoted(word) === "PRAGMA_OPTIMIZE");
+  return { sql, count: statements.length, caller, analyzes, numbered: numberedIn(words) };
+}
+
+/** A `?` has the number after the highest one so far. */
+function numberedIn(words: readonly string[]): boolean[] | null {
+  const isNumbered: boolean[] = [];
+  for (const word of words) {
+    if (word === "?") isNumbered.push(false);
+    // SQLite refuses larger numbers.
+    else if (/^\?\d{1,5}$/.test(word)) isNumbered[Number(word.slice(1)) - 1] = true;
+  }
+  return isNumbered.includes(true) ? Array.from(isNumbered, Boolean) : null;
+}
+
+/** What a migration has to do with foreign keys. */
+export function keysIn(sql: string): Record<"turnsOff" | "defers" | "dropsTable", boolean> {
+  const starts = statementsOf(sql).map((words) => words.slice(0, 4).map(unquoted).join(" "));
+  const has = (pattern: RegExp): boolean => starts.some((start) => pattern.test(start));
+  return {
+    turnsOff: has(/^PRAGMA FOREIGN_KEYS (?:\( )?(?:OFF|0|FALSE|NO)$/),
+    defers: has(/^PRAGMA DEFER_FOREIGN_KEYS /),
+    dropsTable: has(/^DROP TABLE /),
+  };
 }
 
 /** The functions, in lower case, whose results a `CREATE` statement stores in an index or a generated column. */

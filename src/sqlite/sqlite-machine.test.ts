@@ -250,6 +250,7 @@ describe("the digest", () => {
       after(`INSERT INTO a ("y z") VALUES (1)`),
       after("INSERT INTO a (rowid, x) VALUES (2, 1)"),
       ...[1, 2].map((n) => after(`INSERT INTO b VALUES ('k', 1, ${n})`)),
+      ...["tea", "jam"].map((word) => after(`INSERT INTO words VALUES ('${word}')`)),
       ...[1, 2].map((n) => after(`INSERT INTO wide (c249) VALUES (${n})`)),
     ];
     assert.equal(new Set(digests).size, digests.length);
@@ -302,7 +303,6 @@ test("bad options and migrations are refused at once, with the way out", (t) => 
     [{ migrations: [ORDERS, "ALTER TABLE order ADD x"] }, /migration 2 has failed .*syntax error/],
     [{ migrations: ["CREATE TEMP TABLE t (a)"] }, /t is temporary/],
     [{ migrations: ["CREATE TABLE t (a UNIQUE ON CONFLICT ROLLBACK)"] }, /use ABORT/],
-    [{ migrations: ["CREATE TABLE t (a REFERENCES t DEFERRABLE INITIALLY DEFERRED)"] }, /remove these words/],
     [
       { migrations: [`${ORDERS}; CREATE TRIGGER t AFTER INSERT ON orders BEGIN SELECT 1; END; END`] },
       /END cannot/,

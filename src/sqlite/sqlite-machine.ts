@@ -20,9 +20,12 @@ import type {
 } from "../library/machine/named-functions.js";
 import type { NamedState } from "../library/machine/named-state.js";
 import { makeSlot } from "../library/machine/slot.js";
+import type { StoredValue } from "./connection.js";
 import { builtInDriver, type SqliteDriver } from "./driver.js";
 import { DurableDatabase } from "./durable-database.js";
-import { type SqlDatabase, sqlDatabase } from "./sql-database.js";
+import { migrationsIn } from "./migration-folder.js";
+import { withAddress } from "./same-results.js";
+import { boundOf, type SqlDatabase, type SqlValue, sqlDatabase } from "./sql-database.js";
 
 export interface SqliteMachineOptions<
   Commands extends CommandFunctions<SqlDatabase>,
@@ -31,8 +34,9 @@ export interface SqliteMachineOptions<
   /**
    * SQL that makes the schema; an entry may have several statements. A new cluster runs all entries. To change a
    * running one, add an entry at the end: it runs once, when all replicas have it. `version` counts those that ran.
+   * Or the path or URL of a folder of migrations from drizzle-kit or Prisma.
    */
-  readonly migrations: readonly string[];
+  readonly migrations: readonly string[] | string | { readonly href: string };
   /**
    * Functions that execute commands, by name: `(db, argument, { now, random, version }) => result`. Each call is a
    * transaction: if it throws, its changes are undone. They must be deterministic and synchronous.
@@ -42,6 +46,13 @@ export interface SqliteMachineOptions<
   readonly queries: Queries;
   /** What better-sqlite3 exports. Default: `node:sqlite`, which needs Node.js 22.16 or later. */
   readonly driver?: SqliteDriver | undefined;
+  /**
+   * Your own SQL functions, by name. They must be deterministic. Integers are passed as numbers, or as bigints beyond
+   * 2^53; a number that you return is a real.
+   */
+  readonly functions?: Readonly<Record<string, (...values: never[]) => SqlValue>> | undefined;
+  /** Paths of SQLite extensions to load, such as sqlite-vec. All replicas need the same. */
+  readonly extensions?: readonly string[] | undefined;
   /**
    * Whether a command may make the state larger: such commands are rejected while the disk is full. Default: all may.
    */
@@ -54,6 +65,7 @@ export interface SqliteMachine<Commands extends AnyFunctions, Queries extends An
   readonly commands: Commands;
   readonly queries: Queries;
   readonly durable: DurableState;
+  readonly engine: string;
 }
 
 /** The bytes of decoded commands. */
@@ -73,11 +85,17 @@ export function sqliteMachine<
   },
 ): SqliteMachine<Commands, Queries> {
   checkOptions(options);
-  const migrations = [...options.migrations];
-  const { driver = builtInDriver(), grows } = options;
+  const given = options.migrations;
+  const migrations = isFolder(given)
+    ? migrationsIn(typeof given === "string" ? given : given.href)
+    : [...given];
+  const { driver = builtInDriver(), extensions = [], grows } = options;
+  const functions = new Map(
+    Object.entries(options.functions ?? {}).map(([name, body]) => [name, forSql(name, body)]),
+  );
   let durable: DurableDatabase;
   try {
-    durable = new DurableDatabase(driver, migrations, {
+    durable = new DurableDatabase({ driver, extensions: [...extensions], functions }, migrations, {
       progress: () => named.progress(),
       checkProgress: (progress) => named.checkProgress(progress),
       resume: (progress) => named.resume(progress),
@@ -107,20 +125,28 @@ export function sqliteMachine<
     restore: (chunks) => durable.restore(chunks),
     digest: () => durable.state.digest(named.progress()),
     durable,
+    engine: durable.state.engine,
   };
 }
 
+function forSql(name: string, body: (...values: never[]) => SqlValue): (...values: StoredValue[]) => unknown {
+  const narrowed = (value: StoredValue) =>
+    typeof value === "bigint" && Number.isSafeInteger(Number(value)) ? Number(value) : value;
+  return (...values) =>
+    withAddress(boundOf(body(...(values.map(narrowed) as never[])), "the result of", name));
+}
+
 function namedStateOf(durable: DurableDatabase, migrations: readonly string[]): NamedState<SqlDatabase> {
-  const db = sqlDatabase((statement, method, parameters) =>
-    durable.state.execute(statement, method, parameters),
-  );
-  const migrationsIn = (first: Uint8Array) => JSON.parse(decodeUtf8(first)!) as string[];
+  const db = sqlDatabase(() => durable.state);
+  const textsOf = (versions: readonly number[]) =>
+    versions.flatMap((version) => migrations[version - 1] ?? []);
+  const recordedIn = (first: Uint8Array) => JSON.parse(decodeUtf8(first)!) as string[];
   return {
     first: encodeUtf8(JSON.stringify(migrations)),
     isFirst: () => durable.state.isFirst,
     start(first) {
       try {
-        durable.state.start(migrationsIn(first));
+        durable.state.start(recordedIn(first));
       } catch (cause) {
         if (cause instanceof StateCorrupt) throw cause;
         throw new MachineMismatch(
@@ -131,7 +157,7 @@ function namedStateOf(durable: DurableDatabase, migrations: readonly string[]): 
     },
     complaint(recorded) {
       const words = (sql = "") => sql.trim().replace(/\s+/g, " ");
-      const at = migrationsIn(recorded).findIndex((sql, i) => words(sql) !== words(migrations[i]));
+      const at = recordedIn(recorded).findIndex((sql, i) => words(sql) !== words(migrations[i]));
       if (at < 0) return null;
       return (
         `migration ${at + 1} differs from the one that the cluster has run, which has no effect on a running cluster: ` +
@@ -139,19 +165,42 @@ function namedStateOf(durable: DurableDatabase, migrations: readonly string[]): 
       );
     },
     migrationText: (version) => migrations[version - 1]!,
-    change: (run, context) => durable.state.change(() => run(db), context),
-    rehearse: (run, context) => void durable.state.change(() => run(db), context, false),
+    change: (run, context, versions) =>
+      versions === undefined
+        ? durable.state.change(() => run(db), context)
+        : durable.state.changeSchema(() => run(db), context, textsOf(versions)),
+    rehearse: (run, context, versions = []) =>
+      durable.state.changeSchema(() => run(db), context, textsOf(versions), false),
     read: (run, context) => durable.state.read(() => run(db), context),
   };
 }
 
+function isFolder(migrations: unknown): migrations is string | { readonly href: string } {
+  return typeof migrations === "string" || migrations instanceof URL;
+}
+
 function checkOptions(options: object): void {
-  checkKnown("sqliteMachine", options, ["migrations", "commands", "queries", "driver", "grows"]);
-  const { migrations, commands, queries, driver } = options as Record<string, unknown>;
+  checkKnown("sqliteMachine", options, [
+    "migrations",
+    "commands",
+    "queries",
+    "driver",
+    "functions",
+    "extensions",
+    "grows",
+  ]);
+  const {
+    migrations,
+    commands,
+    queries,
+    driver,
+    functions = {},
+    extensions = [],
+  } = options as Record<string, unknown>;
   const isList = Array.isArray(migrations) && migrations.length > 0;
-  if (!isList || !Array.from(migrations).every((sql) => typeof sql === "string")) {
+  if (!isFolder(migrations) && !(isList && Array.from(migrations).every((sql) => typeof sql === "string"))) {
     throw new TypeError(
-      'migrations must be a list of SQL texts with at least one entry, such as ["CREATE TABLE orders (item TEXT)"]',
+      'migrations must be a list of SQL texts with at least one entry, such as ["CREATE TABLE orders (item TEXT)"], or a folder',
     );
   }
   for (const [name, functions] of Object.entries({ commands, queries })) {
@@ -160,6 +209,11 @@ function checkOptions(options: object): void {
         `${name} must be an object with functions by name: { name: (db, argument) => result }`,
       );
   }
+  const isFunction = (value: unknown) => typeof value === "function";
+  if (typeof functions !== "object" || functions === null || !Object.values(functions).every(isFunction))
+    throw new TypeError("functions must be an object with functions by name: { double: (n) => 2 * n }");
+  if (!Array.isArray(extensions) || !extensions.every((path) => typeof path === "string"))
+    throw new TypeError("extensions must be a list of paths of SQLite extensions");
   if (driver !== undefined && typeof driver !== "function") {
     throw new TypeError(
       'driver must be a class, not a module or an open database: import driver from "better-sqlite3"',

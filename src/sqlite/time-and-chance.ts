@@ -3,6 +3,7 @@
 import { Random } from "../base/random.js";
 import { Connection, type StoredValue } from "./connection.js";
 import type { SqliteDriver } from "./driver.js";
+import { quickTime } from "./quick-times.js";
 import { storedFunctionsOf } from "./sql-text.js";
 
 /** Who runs statements. */
@@ -51,7 +52,11 @@ export class TimeAndChance {
     connection.define("current_date", false, () => this.#present().slice(0, 10));
     connection.define("current_time", false, () => this.#present().slice(11, 19));
     for (const [name, at] of Object.entries(TIME_FUNCTIONS))
-      connection.define(name, true, (...values) => this.#time(name, at, values));
+      connection.define(
+        name,
+        true,
+        (...values) => quickTime(name, at, values) ?? this.#time(name, at, values),
+      );
     connection.define("random", false, () => (BigInt(this.#bits() | 0) << 32n) | BigInt(this.#bits()));
     connection.define("randomblob", false, (length) => this.#blob(Math.trunc(Number(length)) || 1));
     connection.define("total_changes", false, () => {
@@ -102,7 +107,7 @@ export class TimeAndChance {
     else if (matches(SUBSECOND, values[at])) values.splice(at, 0, this.#ask(name));
     this.#original ??= new Connection(this.#driver, ":memory:");
     const sql = `SELECT ${name}(${values.map(() => "?").join()}) AS value`;
-    return (this.#original.statement(sql, true).get(...values) as { value: unknown }).value;
+    return (this.#original.statement(sql, { bigints: true }).get(...values) as { value: unknown }).value;
   }
 
   #ask(name: string): string {

@@ -8,14 +8,14 @@ import { Unavailable } from "../../src/library/replica/calls/errors.js";
 import type { Roster } from "../../src/paxos/cluster/roster.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
-function cluster() {
+function cluster(more: { replicas?: number; names?: ReadonlyMap<number, string> } = {}) {
   const machine = () =>
     jsonMachine({
       initial: { total: 0 },
       apply: (state, add: number) => (state.total += add),
       query: (state, _query: null) => state.total,
     });
-  return new MemoryCluster({ replicas: 3, later: 1, machine, segmentBytes: 4096, tailBytes: 4096 });
+  return new MemoryCluster({ replicas: 3, later: 1, machine, segmentBytes: 4096, tailBytes: 4096, ...more });
 }
 
 type Cluster = ReturnType<typeof cluster>;
@@ -76,4 +76,25 @@ test("only the leader replaces it, one at a time", async () => {
   await c.clock.settle(first);
   assert.equal(leader.roster!.nextId, 5);
   await c.closeAll();
+});
+
+test("it ends with what a member says now, also if that goes back to what it said two starts ago", async () => {
+  for (const replicas of [1, 3]) {
+    const names = new Map([[1, "first"]]);
+    const c = cluster({ replicas, names });
+    const restart = async (name: string) => {
+      for (const id of c.ids) c.crash(id);
+      names.set(1, name);
+      for (const id of c.ids) await c.start(id);
+    };
+    await c.startAll();
+    await c.clock.pass(3000);
+    await restart("second");
+    // The logs have the new roster, but do not say yet that it is chosen.
+    await c.clock.until(() => c.ids.some((id) => c.replica(id).members()[0]!.name === "second"));
+    await restart("first");
+    await c.clock.pass(5000);
+    assert.equal(c.replica(1).members()[0]!.name, "first", `${replicas} replicas`);
+    await c.closeAll();
+  }
 });

@@ -174,10 +174,14 @@ async function restoresSnapshots(cluster: RealCluster): Promise<void> {
     output,
     /^Warning: .*member.snap.db has no checksum, and the log of its etcd may hold later writes/,
   );
-  await restored([file, `--revision=${last - 1}`], async (synod) => {
+  const warnings = await restored([file, `--revision=${last - 1}`], async (synod) => {
     assert.deepEqual(await synod.answer("kv/range", ALL), earlier);
     assert.equal(await synod.put("next"), last);
   });
+  assert.match(
+    warnings,
+    /^Warning: .*leases that ended after revision \d+, .* such as "brief". They expire a minute/m,
+  );
   await restored(
     [backup, `--revision=${last - 1}`, "--bump-revision=1000", "--mark-compacted"],
     async (synod) => {
@@ -363,6 +367,37 @@ async function opensNothing(from: RealCluster, to: RealCluster): Promise<void> {
   assert.match(String((await synod.answer("kv/put", { key: btoa("a") })).message), /takes no writes/);
 }
 
+async function outlastsQuota(from: RealCluster, to: RealCluster): Promise<void> {
+  const [etcd, synod] = [new Store(from.endpoint(0)), new Store(to.endpoint(0))];
+  const value = "x".repeat(600_000);
+  const advice = /reached its quota.*synod limits set quota-backend-bytes BYTES.*compact etcd/;
+  for (let i = 0; i < 6; i += 1) await etcd.put("k", value);
+  await assertFails(migrate(from, to), advice);
+  await to.members[0]!.running!.line(/reached its quota.*compact etcd and go on with synod migrate/);
+
+  // The copy is at revision 5, so it goes on with a watch, and fills up again.
+  await etcd.call("kv/compaction", { revision: 3, physical: true });
+  await assertFails(migrate(from, to), advice);
+  // Now it needs a snapshot.
+  await etcd.call("kv/compaction", { revision: 7, physical: true });
+  const follower = migrate(from, to);
+  await follower.line("Caught up with etcd at revision 7");
+
+  for (const key of ["a", "b", "c", "d"]) await etcd.put(key, value);
+  await follower.stop("SIGHUP");
+  await assertFails(migrate(from, to, "--cutover"), advice);
+  await startSynod([
+    "limits",
+    "set",
+    "quota-backend-bytes",
+    "9000000",
+    `--endpoints=${synod.endpoint}`,
+  ]).succeeded();
+  const contents = await etcd.contents(7);
+  assert.match(await migrate(from, to, "--cutover").succeeded(), /Moved 5 keys/);
+  assert.deepEqual(await synod.contents(7), contents);
+}
+
 export async function testMigration(): Promise<Tally> {
   const tally = new Tally();
   await tally.run("snapshots are restored, also to an earlier revision", () => withEtcd(restoresSnapshots));
@@ -371,6 +406,11 @@ export async function testMigration(): Promise<Tally> {
   );
   await tally.run("the cutover opens nothing while etcd is written to, or if the clusters differ", () =>
     withEtcd((from) => withCluster(1, {}, (to) => opensNothing(from, to))),
+  );
+  await tally.run("a migration that has reached the quota goes on after each thing that it advises", () =>
+    withEtcd((from) =>
+      withCluster(1, { flags: ["--quota-backend-bytes=2000000"] }, (to) => outlastsQuota(from, to)),
+    ),
   );
   return tally;
 }

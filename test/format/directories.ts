@@ -91,14 +91,20 @@ async function voided(): Promise<MemoryDisk> {
   const end = Math.ceil((log.findLastIndex((byte) => byte !== 0) + 1) / 512) * 512;
   log.fill(0xd7, end - 512, end);
   // The golden bytes have the lost value and the empty slots in one write, so a heartbeat must follow the value.
+  let hasValue = false;
   const port = cluster.network.port.bind(cluster.network);
   cluster.network.port = (replica, life) => {
     const made = port(replica, life);
     const start: typeof made.start = (identity, handlers) => {
       const deliver = handlers.onMessage.bind(handlers);
+      let held: (() => void)[] | null = null;
       handlers.onMessage = (from, message) => {
-        if (message.kind !== "heartbeat") deliver(from, message);
-        else life.soon(() => life.soon(() => deliver(from, message)));
+        if (message.kind === "heartbeat" && held !== null) held.push(() => deliver(from, message));
+        else deliver(from, message);
+        if (message.kind === "readIndexReply" && !hasValue) held = [];
+        if (message.kind !== "learned") return;
+        for (const release of held ?? []) release();
+        [held, hasValue] = [null, true];
       };
       return made.start(identity, handlers);
     };
@@ -120,7 +126,7 @@ async function restored(): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   const restored = { slot: 9, sum: "0123456789abcdef".repeat(4) };
   const whose = { clusterId: "00000000deadbeef", replica: 2, diskId: "fedcba9876543210".repeat(2) };
-  await makeRestored(disk, { ...whose, restored });
+  await makeRestored(disk, { ...whose, restored }, 5);
   return disk.copy();
 }
 

@@ -4,6 +4,7 @@ import { type Declaration, ENTRY_POINTS, surfaceOf } from "./declarations.js";
 const GUIDES: Readonly<Record<string, string>> = {
   synod: "[Using it in your program](../embedding.md)",
   "synod/client": "[The client](../client.md)",
+  "synod/drizzle": "[Drizzle](../drizzle.md)",
   "synod/paxos": "[Learning Paxos](../learning.md)",
   "synod/sqlite": "[Replicated SQLite](../sqlite.md)",
   "synod/testing": "[Using it in your program](../embedding.md)",

@@ -26,6 +26,7 @@ export const LAYOUT: Layout = {
   imports: {
     "src/cli": inSource("server sqlite client library playground transport base"),
     "src/server": inSource("library transport paxos base"),
+    "src/drizzle": inSource("sqlite library base"),
     "src/sqlite": inSource("library base"),
     "src/testing": inSource("library playground paxos base"),
     "src/client": inSource("transport base"),
@@ -42,7 +43,7 @@ export const LAYOUT: Layout = {
     "src/library/faults": inSource("paxos base"),
   },
   order: {
-    src: words("cli server sqlite testing client index.ts library playground transport paxos base"),
+    src: words("cli server drizzle sqlite testing client index.ts library playground transport paxos base"),
     "src/server": words("member etcd inspect backup lmdb kv wording.ts"),
     "src/server/etcd": words("metrics listener services auth calls"),
     "src/server/kv": words("machine.ts watch expiry requests persistence reads state records sizes.ts"),
@@ -66,6 +67,7 @@ export const LAYOUT: Layout = {
     "pino-pretty": "src/cli",
     yaml: "src/cli",
     "prom-client": "src/server/etcd",
+    "drizzle-orm": "src/drizzle",
     lmdb: "src/server",
     bcryptjs: "src/server/etcd/auth",
     jose: "src/server/etcd/auth",

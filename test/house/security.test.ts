@@ -136,11 +136,11 @@ const BUNDLED = [...readText("dist/src/packages/LICENSES.txt").matchAll(/^(\S+ \
   ([, list]) => list!.split(", ").map((one) => one.split(" ")),
 );
 
-test("only native packages and those of the playground's page are not bundled", () => {
+test("only native packages, Drizzle and those of the playground's page are not bundled", () => {
   const others = Object.keys(LAYOUT.packages).filter((name) => !BUNDLED.some(([one]) => one === name));
   assert.deepEqual(
     others.filter((name) => LAYOUT.packages[name] !== "src/playground/page"),
-    ["@node-rs/crc32", "ffi-rs"],
+    ["@node-rs/crc32", "ffi-rs", "drizzle-orm"],
   );
 });
 

@@ -4,6 +4,87 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - { series: 'up{job="synod", instance="a"}', values: 1x10 0x20 }
+      - { series: 'up{job="synod", instance="b"}', values: 1x10 0x20 }
+      - { series: 'up{job="synod-half", instance="c"}', values: 0x30 }
+      - { series: 'up{job="synod-half", instance="d"}', values: 1x30 }
+      - { series: 'up{job="etcd", instance="e"}', values: 0x30 }
+    alert_rule_test:
+      - alertname: SynodClusterDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: synod, severity: critical }
+            exp_annotations:
+              summary: "synod has no member that answers. Start them, or read in their logs what they wait for."
+
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="synod", instance="a"}', values: 1x10 stale }
+      - { series: 'up{job="synod-moved", instance="b"}', values: 1x10 stale }
+      - { series: 'up{job="synod-moved", instance="c"}', values: _x10 1x20 }
+    alert_rule_test:
+      - alertname: SynodClusterGone
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: synod, severity: critical }
+            exp_annotations:
+              summary: "synod has no targets any more. Check that its machines or pods exist."
+
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="etcd", instance="a"}', values: 1x30 }
+    alert_rule_test:
+      - alertname: SynodNoTargets
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "Prometheus finds no member of any cluster."
+
+  - interval: 1m
+    input_series:
+      - { series: 'etcd_server_proposals_failed_total{job="synod", instance="a"}', values: 0+5x30 }
+      - { series: 'etcd_server_proposals_applied_total{job="synod", instance="a"}', values: 7x30 }
+      - { series: 'etcd_server_proposals_failed_total{job="synod-busy", instance="b"}', values: 0+5x30 }
+      - { series: 'etcd_server_proposals_applied_total{job="synod-busy", instance="b"}', values: 0+9x30 }
+      - { series: 'etcd_server_proposals_failed_total{job="synod-idle", instance="c"}', values: 3x30 }
+      - { series: 'etcd_server_proposals_applied_total{job="synod-idle", instance="c"}', values: 7x30 }
+    alert_rule_test:
+      - alertname: SynodWritesStall
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: synod, severity: critical }
+            exp_annotations:
+              summary: "Writes to synod fail, and none succeeds. Check the disks and the network."
+
+  - interval: 1m
+    input_series:
+      - { series: 'synod_quota_used_bytes{job="synod", instance="a"}', values: 100x30 }
+      - { series: 'etcd_server_quota_backend_bytes{job="synod", instance="a"}', values: 100x30 }
+      - { series: 'synod_quota_used_bytes{job="synod-roomy", instance="b"}', values: 99x30 }
+      - { series: 'etcd_server_quota_backend_bytes{job="synod-roomy", instance="b"}', values: 100x30 }
+    alert_rule_test:
+      - alertname: SynodQuotaFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: synod, severity: critical }
+            exp_annotations:
+              summary: "synod has used up its quota, and refuses new data. Its log says how to make room."
+
+  - interval: 1m
+    input_series:
+      - { series: 'synod_writes_suspended{job="synod", instance="a"}', values: 1x30 }
+      - { series: 'synod_writes_suspended{job="synod-open", instance="b"}', values: 0x30 }
+    alert_rule_test:
+      - alertname: SynodWritesSuspended
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: synod, severity: critical }
+            exp_annotations:
+              summary: "synod takes no writes until `synod alarm disarm`, or the cutover of its migration."
+
+  - interval: 1m
+    input_series:
       - { series: 'up{job="synod", instance="a"}', values: 0x30 }
       - { series: 'up{job="synod", instance="b"}', values: 1x30 }
       - { series: 'up{job="etcd", instance="c"}', values: 0x30 }

@@ -32,7 +32,8 @@ test("three containers form a cluster, and it survives new containers with other
   const [image, network] = await Promise.all([buildImage(), Network.create()]);
   assert.doesNotMatch(image.user, /^(?:0|root)\b/);
   const volumes = new Map<string, string>();
-  for (const { build, volumes: mounted } of Object.values(services)) {
+  for (const { build, environment, volumes: mounted } of Object.values(services)) {
+    assert.equal(environment.SYNOD_AUTO_COMPACTION_RETENTION, "1h");
     assert.ok(build.context === UNPACKED && existsSync(join(build.context, build.dockerfile)));
     for (const { source, target } of mounted) volumes.set(source, newVolume(image, target));
   }

@@ -6,7 +6,7 @@ import { after, before, describe, test } from "node:test";
 import { parse, stringify } from "yaml";
 import { makeAuthority } from "../../src/transport/tls/certificates-for-tests.js";
 import { ROOT, readText } from "../support/checkout.js";
-import { run, start } from "../support/process.js";
+import { run, start, startSynod } from "../support/process.js";
 import { RealCluster } from "../support/real-cluster.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { outputOf, tool, UNPACKED } from "./support/release.js";
@@ -21,19 +21,22 @@ const dashboard = JSON.parse(readText("deploy/dashboard.json")) as {
 };
 const queries = dashboard.panels.flatMap(({ targets }) => targets.map(({ expr }) => expr));
 
-/** Waits until the program is ready, as systemd does, and stops it. Node.js has no such sockets. */
+/** Restores, waits for the member as systemd does, reads a key, and stops it. Node.js has no such sockets. */
 const SUPERVISOR = `
 import socket, subprocess, sys
 notices = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 notices.bind("\\0notify")
 notices.settimeout(120)
-member = subprocess.Popen(sys.argv[1:], env={"NOTIFY_SOCKET": "@notify"}, user=65534, group=65534)
+shell = dict(shell=True, check=True, cwd="/var/lib/synod", env={"PATH": "/opt/synod/bin:/usr/bin"}, user=65534)
+subprocess.run(sys.argv[1], **shell)
+member = subprocess.Popen(sys.argv[2:], env={"NOTIFY_SOCKET": "@notify"}, user=65534, group=65534)
 while notices.recv(100) != b"READY=1": pass
+subprocess.run("synod get --command-timeout=60s --print-value-only k", **shell)
 member.terminate()
 print(notices.recv(100).decode(), "status", member.wait())
 `;
 
-test("systemd accepts the unit, and its command says when it is ready and when it stops", async () => {
+test("systemd accepts the unit, and its command serves what the manual restores, and says when it is ready and when it stops", async (t) => {
   const unit = "deploy/synod.service";
   const command = /^ExecStart=(.*)$/m.exec(readText(unit))![1]!.split(" ");
   const [opt, state, settings] = [scratchFolder(), scratchFolder(), scratchFolder()];
@@ -41,7 +44,28 @@ test("systemd accepts the unit, and its command says when it is ready and when i
   for (const folder of [state, settings]) mkdirSync(join(folder, "synod"));
   for (const folder of [opt, join(opt, "synod"), state, settings]) chmodSync(folder, 0o755);
   chownSync(join(state, "synod"), 65_534, 65_534);
-  writeFileSync(join(settings, "synod/synod.yaml"), "name: only\n");
+  const lines = [
+    "name: synod-0",
+    "discover: 127.0.0.1",
+    "cluster-size: 1",
+    "peer-secret: a secret that is long enough",
+  ];
+  writeFileSync(join(settings, "synod/synod.yaml"), lines.join("\n"));
+  const [restore] = /synod snapshot restore .*/.exec(readText("docs/discovery.md"))!;
+  const backup = join(state, "synod/last.snap");
+  const old = await RealCluster.start(1);
+  t.after(() => old.close());
+  for (const words of [
+    ["put", "k", "kept"],
+    ["snapshot", "save", backup],
+  ])
+    await startSynod([
+      ...words,
+      `--endpoints=${old.endpoint(0)}`,
+      "--dial-timeout=60s",
+      "--command-timeout=60s",
+    ]).succeeded();
+  chownSync(backup, 65_534, 65_534);
   const mounts = [
     "--ro-bind",
     "/",
@@ -71,8 +95,10 @@ test("systemd accepts the unit, and its command says when it is ready and when i
     "/usr/bin/python3",
     "-c",
     SUPERVISOR,
+    restore,
     ...command,
   ]).succeeded();
+  assert.match(output, /^kept$/m);
   assert.match(output, /^STOPPING=1 status 0$/m);
 });
 

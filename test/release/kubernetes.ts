@@ -6,7 +6,7 @@ import { parse } from "yaml";
 import { daysFromNow, makeAuthority } from "../../src/transport/tls/certificates-for-tests.js";
 import { makeCertificate } from "../../src/transport/tls/make-certificate.js";
 import { Apiserver, findKubernetes } from "../programs/kubernetes/apiserver.js";
-import { readText } from "../support/checkout.js";
+import { ROOT, readText } from "../support/checkout.js";
 import { run, start } from "../support/process.js";
 import { RealCluster } from "../support/real-cluster.js";
 import { scratchFolder } from "../support/scratch-folder.js";
@@ -47,9 +47,22 @@ test("helm template refuses values that cannot work", async () => {
     [[IMAGE], /set either peers.tlsSecret or peers.sharedSecret/],
     [[...least, "replicas=0", "persistence.whenScaled=Delete"], /would delete all data/],
     [[...least, "restore.file=a.snap"], /needs backup.volume/],
+    [[...least, BACKUPS, "rescueClaim=data-synod-0"], /and replicas=0/],
   ] as const) {
     assert.match((await run(tool("helm"), ["template", CHART, ...set(values)], { env })).stderr, expected);
   }
+});
+
+test("each release has a token of its own, and compacts", async () => {
+  const render = (name: string, ...values: string[]) =>
+    helm("template", name, CHART, ...set([...WITH_TLS, ...values]));
+  assert.match(await render("synod"), /"--initial-cluster-token=synod\.store"/);
+  assert.match(await render("copy"), /"--initial-cluster-token=copy-synod\.store"/);
+  assert.match(
+    await render("synod", "clusterToken=synod-cluster"),
+    /"--initial-cluster-token=synod-cluster"/,
+  );
+  assert.match(await render("synod"), /ETCD_AUTO_COMPACTION_RETENTION, value: "1h"/);
 });
 
 describe("installed", () => {
@@ -149,8 +162,10 @@ describe("installed", () => {
     await store?.close();
   });
 
-  test("first start, with TLS, in a namespace that allows only restricted pods", async () => {
-    await helm("install", "synod", CHART, ...set(WITH_TLS));
+  test("first start with the chart of 0.3.0, with TLS, in a namespace that allows only restricted pods", async () => {
+    const old = scratchFolder();
+    await outputOf("sh", ["-c", 'git archive 2585bf1:deploy/helm/synod | tar -xC "$0"', old], { cwd: ROOT });
+    await helm("install", "synod", old, ...set(WITH_TLS));
     await ready(3);
     await check(3, "step1");
     await synod(0, `--endpoints=https://synod.${NAMESPACE}.svc.cluster.local:2379 get step1`);
@@ -174,7 +189,7 @@ describe("installed", () => {
     await check(3, "step2");
   });
 
-  test("scaling up, with a rolling restart in which every pod gets another address", async () => {
+  test("scaling up with today's chart, with a rolling restart in which every pod gets another address", async () => {
     const three = uids();
     await helm(
       "upgrade",
@@ -192,8 +207,7 @@ describe("installed", () => {
     const five = uids();
     await synod(0, "member shrink 3");
     await kubelet.runUntil(() => [3, 4].every((pod) => !kubelet.pods.get(`synod-${pod}`)!.isReady));
-    // The backups are for the next test.
-    await helm("upgrade", "synod", CHART, "--reuse-values", ...set(["replicas=3", "backup.interval=5s"]));
+    await helm("upgrade", "synod", CHART, "--reuse-values", ...set(["replicas=3"]));
     await ready(3, five);
     assert.deepEqual(kubelet.exits.sort(), [
       "synod-0: 0",
@@ -207,27 +221,39 @@ describe("installed", () => {
     await check(3, "step4");
   });
 
-  test("a new installation, with a shared secret, from a backup at an earlier revision", async () => {
+  test("a survivor's data is saved without a password, and restored twice beside the old volumes", async () => {
     const { header } = JSON.parse(await synod(0, "del --prefix step -w json"));
-    const since = `synod-${new Date(Date.now() + 1_000).toISOString().replace(/[-:]|\.\d+/g, "")}`;
-    let file: string | undefined;
-    await kubelet.runUntil(async () => {
-      const names = (await exec(0, "ls", "/var/backups/synod")).split("\n");
-      file = names.find((name) => name > since && name.endsWith(".snap"));
-      return file !== undefined;
-    });
+    for (const command of ["user add root:secret", "user grant-role root root", "auth enable"])
+      await synod(0, command);
+    const upgrade = (...values: string[]) =>
+      helm("upgrade", "synod", CHART, "--reuse-values", ...set(values));
+    await upgrade("persistence.whenScaled=Retain");
+    // The controller has to release the claims first.
+    await kubelet.runUntil(async () => !(await kubectl("get pvc -o json")).includes("ownerReferences"));
+    await upgrade("replicas=0");
+    await kubelet.runUntil(() => kubelet.pods.size === 0);
+    await upgrade("rescueClaim=data-synod-0");
+    await kubelet.runUntil(() => kubelet.pods.has("synod-rescue"));
+    await kubelet.pods.get("synod-rescue")!.container.running.succeeded();
     await helm("uninstall", "synod");
-    await kubectl("delete --wait=false pvc -l app.kubernetes.io/instance=synod");
-    await kubelet.runUntil(
-      async () => kubelet.pods.size === 0 && (await kubelet.list("persistentvolumeclaims")).length === 1,
-    );
+    await kubelet.runUntil(() => kubelet.pods.size === 0);
 
-    const restore = [`restore.file=${file}`, `restore.revision=${header.revision - 1}`];
+    const restore = [
+      "persistence.name=restored",
+      "restore.file=data-synod-0.snap",
+      `restore.revision=${header.revision - 1}`,
+    ];
     await helm("install", "synod", CHART, ...set([IMAGE, BACKUPS, "peers.sharedSecret=shared", ...restore]));
     await ready(3);
-    const restored = uids();
-    await helm("upgrade", "synod", CHART, "--reuse-values", "--set", "restore.file=");
-    await ready(3, restored);
+    await synod(0, "--user=root:secret auth disable");
     await check(3, "step5");
+    const { uid } = kubelet.pods.get("synod-0")!.object.metadata;
+    await kubectl("delete --wait=false pod/synod-0");
+    await ready(3, [uid]);
+    const restored = uids();
+    await upgrade("restore.file=");
+    await ready(3, restored);
+    await check(3, "step6");
+    assert.equal((await kubelet.list("persistentvolumeclaims")).length, 7);
   });
 });

@@ -61,6 +61,21 @@ export class Example {
     await this.#running.get(id)!.stop(signal);
   }
 
+  /** Sends an HTTP request to a process. Null if it is down, or the cluster is busy. */
+  async ask(id: number, method: string, path: string, body?: string) {
+    try {
+      const response = await fetch(`http://127.0.0.1:${this.port + 10 + id}${path}`, {
+        method,
+        body: body ?? null,
+      });
+      const text = await response.text();
+      return response.status === 503 ? null : { status: response.status, text };
+    } catch (error) {
+      if (error instanceof TypeError) return null;
+      throw error;
+    }
+  }
+
   /** Resolves with the id of the first process that prints a line with this beginning. */
   says(beginning: string | ((id: number) => string)): Promise<number> {
     const lineOf = typeof beginning === "string" ? () => beginning : beginning;

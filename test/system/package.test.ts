@@ -127,7 +127,8 @@ describe("npm pack", () => {
 
   test("the declarations of every export compile without those of Node.js", () => {
     const { exports } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { exports: object };
-    const paths = Object.keys(exports).filter((path) => !path.endsWith(".json"));
+    // Drizzle's own declarations need Node.js. `drizzle.test.ts` compiles a program with them.
+    const paths = Object.keys(exports).filter((path) => !path.endsWith(".json") && path !== "./drizzle");
     const imports = paths.map((path, i) => `export * as e${i} from "${path.replace(".", "synod")}";\n`);
     assert.equal(imports.length, 5);
     writeFileSync(join(project, "every-export.ts"), imports.join(""));

@@ -9,21 +9,6 @@ import { Example, IDS } from "../support/example.js";
 import { start } from "../support/process.js";
 import { until } from "../support/until.js";
 
-/** Null if the process is down, or the cluster is busy. */
-async function ask(shop: Example, id: number, method: string, path: string, body?: string) {
-  try {
-    const response = await fetch(`http://127.0.0.1:${shop.port + 10 + id}${path}`, {
-      method,
-      body: body ?? null,
-    });
-    const text = await response.text();
-    return response.status === 503 ? null : { status: response.status, text };
-  } catch (error) {
-    if (error instanceof TypeError) return null;
-    throw error;
-  }
-}
-
 test("examples/sqlite-shop: every order is there once, although the leader dies meanwhile", async (t) => {
   const shop = await Example.start(t, "sqlite-shop");
   await shop.allSay("listening");
@@ -32,17 +17,17 @@ test("examples/sqlite-shop: every order is there once, although the leader dies 
   const customer = async (number: number) => {
     let turn = number;
     for (let i = 0; i < 20; i += 1) {
-      const { text } = await until(() => ask(shop, IDS[turn++ % 3]!, "PUT", `/${number}-${i}`, "tea"));
+      const { text } = await until(() => shop.ask(IDS[turn++ % 3]!, "PUT", `/${number}-${i}`, "tea"));
       if (answers.push(text.trim()) === 80) await shop.kill(leader);
     }
   };
   await Promise.all(Array.from({ length: 10 }, (_, number) => customer(number)));
   shop.launch(leader);
   for (const id of IDS) {
-    const orders = JSON.parse((await until(() => ask(shop, id, "GET", "/"))).text) as object[];
+    const orders = JSON.parse((await until(() => shop.ask(id, "GET", "/"))).text) as object[];
     assert.deepEqual(orders.map((order) => JSON.stringify(order)).sort(), answers.sort());
   }
-  assert.equal((await until(() => ask(shop, leader, "PUT", "/empty", ""))).status, 400);
+  assert.equal((await until(() => shop.ask(leader, "PUT", "/empty", ""))).status, 400);
 });
 
 test("docs/sqlite.md can be followed to the end: the shop, its tests, an upgrade, a backup", async (t) => {
@@ -55,7 +40,7 @@ test("docs/sqlite.md can be followed to the end: the shop, its tests, an upgrade
   const commands = blocksOf(document, "sh").join("").split("\n");
   const curls = commands.flatMap((line) => {
     const [, body, id, path] = /^curl (?:-d (\S+) )?127\.0\.0\.1:701(\d)(\S+)$/.exec(line) ?? [];
-    return id === undefined ? [] : () => ask(shop, Number(id), body ? "POST" : "GET", path!, body);
+    return id === undefined ? [] : () => shop.ask(Number(id), body ? "POST" : "GET", path!, body);
   });
   const [order, list, ship, backUp] = curls.map((curl) => async () => (await until(curl)).text);
   const tested = node("--test", "--test-reporter=tap");
@@ -81,7 +66,7 @@ test("docs/sqlite.md can be followed to the end: the shop, its tests, an upgrade
     shop.launch(id);
     await shop.allSay("listening");
     assert.equal(await order!(), `${id + 1}\n`);
-    if (id < 3) assert.equal(await ask(shop, id, "POST", "/ship", "1"), null);
+    if (id < 3) assert.equal(await shop.ask(id, "POST", "/ship", "1"), null);
   }
   assert.equal(await ship!(), "true\n");
   assert.match(await list!(), /"id":2,[^}]*"shipped":null.*"id":1,[^}]*"shipped":"\d{4}-/);

@@ -30,13 +30,16 @@ export async function checkOrderlyStop(ground: Ground, client: Client): Promise<
     const [kind, call] = dice.pick(Object.entries(kinds));
     const { replica } = at.member!;
     const { leader } = replica;
+    const installed = () => replica.status().counters.snapshotsInstalled;
+    const before = installed();
     try {
       await call(at);
     } catch (error) {
       ifRefused(error);
-      // The quota and the limits of users still apply.
+      // The quota and the limits of users still apply. And logs are so short here that a member may need a snapshot
+      // after a handover, which has no results.
       demand(
-        isFinal(error),
+        isFinal(error) || installed() !== before,
         () => `finishesCalls: a ${kind} at ${at.name} fails while ${stopping.name} stops: ${error}`,
       );
       return;

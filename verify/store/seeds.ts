@@ -1,6 +1,11 @@
-// The command line of the store's searches, and how they report a seed that fails.
+// The command line of the searches that run one seed after the other, and how they report one that fails.
 import { parseArgs } from "node:util";
 import { helpIfAsked } from "../../test/support/help.js";
+
+/** With this many seeds, every situation must come up. */
+const FULL_CAMPAIGN = 100;
+/** A run takes a second or two. */
+const STUCK_MS = 300_000;
 
 export interface SeedPlan {
   readonly command: string;
@@ -40,4 +45,28 @@ export function report({ command, isJson }: SeedPlan, seed: number, failure: Err
   if (isJson) console.log(JSON.stringify({ by: `store seed ${seed}`, violation: failure.message }));
   else console.log(`seed ${seed}:`, failure, `\nto try it again: ${command} -- --seeds ${seed}`);
   process.exitCode = isJson ? 0 : 1;
+}
+
+/** Stops at the first seed that fails. */
+export async function campaign<Situation extends string>(
+  plan: SeedPlan,
+  situations: readonly Situation[],
+  run: (seed: number) => Promise<{ readonly failure: Error | null; readonly reached: Iterable<Situation> }>,
+): Promise<void> {
+  const giveUp = (seed: number): void => {
+    report(plan, seed, new Error("the run does not end"));
+    process.exit();
+  };
+  const counts = new Map(situations.map((situation) => [situation, 0]));
+  for (const seed of plan.seeds) {
+    const stuck = setTimeout(giveUp, STUCK_MS, seed);
+    const { failure, reached } = await run(seed).finally(() => clearTimeout(stuck));
+    if (failure !== null) return report(plan, seed, failure);
+    for (const situation of reached) counts.set(situation, counts.get(situation)! + 1);
+  }
+  for (const [situation, count] of counts) console.log(`${String(count).padStart(6)}  ${situation}`);
+  const isIncomplete = plan.seeds.length >= FULL_CAMPAIGN && [...counts.values()].includes(0);
+  const verdict = isIncomplete ? "a situation never came up" : `${plan.seeds.length} seeds pass`;
+  console.log(plan.isJson ? JSON.stringify({ by: null, violation: null }) : verdict);
+  process.exitCode = Number(isIncomplete && !plan.isJson);
 }

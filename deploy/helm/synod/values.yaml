@@ -11,6 +11,11 @@ image:
 # A change also restarts the pods, one at a time. Before you lower it, run `synod member shrink N`.
 replicas: 3
 clusterDomain: cluster.local
+# Members with different tokens refuse each other, and each other's volumes. The default is the token of the running
+# release, or else NAME.NAMESPACE. Volumes from the chart of 0.3.0 have synod-cluster.
+clusterToken: ""
+# Older revisions are compacted. With "0" none are, and the store grows until its disk is full.
+keepHistory: 1h
 
 # How members know each other. Exactly one of the two is required.
 peers:
@@ -28,6 +33,8 @@ clients:
   requireCertificate: false
 
 persistence:
+  # The claims are named data-NAME-0 and so on. Install with another word to get new volumes and keep the old ones.
+  name: data
   size: 8Gi
   storageClass: ""
   # A removed member cannot start again from its volume, so delete its claim after scaling down. Delete does that for
@@ -41,7 +48,11 @@ backup:
   interval: 1h
   keep: 24
 
-# Creates the cluster from a backup. Set it only to install, and clear it as soon as the pods are ready.
+# With replicas=0: the claim of a surviving member. A pod saves its data to backup.volume, as CLAIM.snap.
+rescueClaim: ""
+
+# Creates the cluster from a backup, on empty volumes. Volumes that were restored from it stay as they are, and those with
+# other data are refused. Clear it when the pods are ready: while it is set, no member can be added or replaced.
 restore:
   # The name of a file in backup.volume.
   file: ""
@@ -49,7 +60,7 @@ restore:
   revision: ""
   bumpRevision: "1000000000"
 
-# Further flags of `synod serve`, such as --auto-compaction-retention=1h.
+# Further flags of `synod serve`, such as --quota-backend-bytes=4000000000.
 extraArgs: []
 
 resources:

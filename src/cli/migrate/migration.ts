@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { EtcdSnapshot } from "../../server/backup/etcd-snapshot.js";
 import { stepWith } from "../../server/backup/history.js";
+import { ONLY_COMPACTS } from "../../server/kv/requests/migration.js";
 import { FIRST_REVISION } from "../../server/kv/state/mvcc-store.js";
 import { AuthDefinition } from "../../transport/proto/gen/auth.js";
 import type { KeyValue } from "../../transport/proto/gen/kv.js";
@@ -20,6 +21,9 @@ const LOOK_MS = 250;
 const RETRY_MS = 200;
 /** The watch is not read while so much of it waits to be sent. */
 const MAX_WAITING_BYTES = 16 << 20;
+const FULL =
+  "the new cluster has reached its quota, or its disks are full. Raise the quota (synod limits set quota-backend-bytes BYTES) " +
+  "or free disk space, or compact etcd if its history takes the room. Then run this command again";
 
 export interface MigrationPorts {
   readonly etcd: EtcdSide;
@@ -46,6 +50,8 @@ export class Migration {
   readonly ports: MigrationPorts;
   #compactRevision = 0;
   #hasWarned = false;
+  /** The last compaction with which this command has made room. */
+  #freedUpTo = 0;
 
   constructor(ports: MigrationPorts) {
     this.ports = ports;
@@ -89,11 +95,25 @@ export class Migration {
       try {
         return await work();
       } catch (error) {
+        if (error instanceof SideFailed && error.isFull) {
+          await this.#makeRoom(deadline);
+          continue;
+        }
         if (!(error instanceof SideFailed && error.isPassing) || performance.now() > deadline) throw error;
         show({ text: `waiting for ${error.message}` });
         await sleep(RETRY_MS);
       }
     }
+  }
+
+  /** A full cluster refuses changes, so this sends only etcd's latest compaction. Throws if it was sent before. */
+  async #makeRoom(deadline: number): Promise<void> {
+    const { etcd, synod } = this.ports;
+    const compacted = await this.persist(() => etcd.compactRevision(0), deadline);
+    const compactRevision = Math.min(compacted, synod.progress.revision);
+    if (compactRevision <= this.#freedUpTo) throw new CommandFailed(FULL);
+    this.#freedUpTo = compactRevision;
+    await this.persist(() => synod.send(stepWith({ after: ONLY_COMPACTS, compactRevision })), deadline);
   }
 
   /** Goes on until `isEnough` returns true, or another command has ended the migration. */

@@ -2,7 +2,7 @@
 import { Compacted } from "../../client/api/errors.js";
 import type { Calls, Handling, Method, Service } from "../../client/calls/calls.js";
 import { isLoggedOut, isPassing, isWorthRepeating } from "../../client/calls/server-errors.js";
-import { notAllUpgraded } from "../../server/etcd/calls/errors.js";
+import { notAllUpgraded, REFUSALS } from "../../server/etcd/calls/errors.js";
 import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
 import type { KeyValue } from "../../transport/proto/gen/kv.js";
 import { KVDefinition, RangeRequest } from "../../transport/proto/gen/rpc.js";
@@ -23,11 +23,14 @@ export class SideFailed extends CommandFailed {
   readonly isPassing: boolean;
   /** The gRPC code, if a server has answered. */
   readonly code: number | undefined;
+  /** It has no space. As in etcd's API, only the answer's text tells that from other exhausted resources. */
+  readonly isFull: boolean;
 
-  constructor(text: string, isPassing: boolean, code?: number) {
+  constructor(text: string, isPassing: boolean, answer?: GrpcError) {
     super(text);
     this.isPassing = isPassing;
-    this.code = code;
+    this.code = answer?.code;
+    this.isFull = answer?.message === REFUSALS.noSpace.text;
   }
 }
 
@@ -145,7 +148,7 @@ export class Side {
     const isDenial = !mayLogIn && /user name is empty|permission denied|authentication failed/.test(message);
     const advice = isDenial ? `; use ${this.#flagStart}user with a user that has the role root` : "";
     const text = `${this.name}: ${message.replace(/^(etcdserver|synod): /, "")}${advice}`;
-    return new SideFailed(text, mayPass, answer?.code);
+    return new SideFailed(text, mayPass, answer);
   }
 }
 

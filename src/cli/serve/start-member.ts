@@ -7,6 +7,7 @@ import { BackupDirectory } from "../../server/backup/backup-directory.js";
 import { Passwords } from "../../server/etcd/auth/passwords.js";
 import { type ListenAddress, type ServerOptions, startEtcdServer } from "../../server/etcd/server.js";
 import { parsePeerUrl } from "../../server/etcd/services/peer-url.js";
+import { startWitnessServer } from "../../server/etcd/witness-server.js";
 import { openKv } from "../../server/lmdb/kv-opening.js";
 import { storeBytesOnDisk, storeRoom } from "../../server/lmdb/store-disk.js";
 import type { MemberHost } from "../../server/member/host.js";
@@ -72,6 +73,11 @@ async function hostOf(
   const warn = (text: string): void => logger.warn({}, text);
   // A refused client usually tries again and again.
   const refusals = new FaultLog(NODE_PLATFORM.clock, ({ text }) => warn(String(text)));
+  const ofBoth = {
+    ...secured,
+    listenMetricsUrls: plan.listenMetricsUrls.map(placeOf),
+    onRefused: (text: string) => refusals.tell(0, text),
+  };
   return {
     platform: NODE_PLATFORM,
     passwords: new Passwords(plan.auth.bcryptCost),
@@ -82,12 +88,11 @@ async function hostOf(
     backupDirectory: ({ directory, keep }, owner) => new BackupDirectory(directory, keep, owner, warn),
     listen: (api, maxBytes) =>
       startEtcdServer(api, {
-        ...{ ...secured, hasGateway: plan.hasGateway, pings: plan.pings, limits: { maxBytes } },
+        ...{ ...ofBoth, hasGateway: plan.hasGateway, pings: plan.pings, limits: { maxBytes } },
         listenClientUrls: plan.listenClientUrls.map(placeOf),
         listenHttpUrls: plan.listenHttpUrls.map(placeOf),
-        listenMetricsUrls: plan.listenMetricsUrls.map(placeOf),
-        onRefused: (text) => refusals.tell(0, text),
       }),
+    listenAsWitness: (witness) => startWitnessServer(witness, ofBoth),
   };
 }
 

@@ -111,11 +111,16 @@ function orEtcdFile(path: string): string {
   return existsSync(file) ? file : path;
 }
 
-function warnOfFlaws({ path, etcd, strayKeys }: RestoreSource): void {
+function warnOfFlaws({ path, etcd, strayKeys, revision, lastRevision }: RestoreSource): void {
   if (strayKeys.length > 0) {
     const some = strayKeys.slice(0, 10).map((key) => JSON.stringify(Buffer.from(key, "latin1").toString()));
+    const keys = `${strayKeys.length} of its keys, such as ${some.join(", ")}`;
+    const cause =
+      revision === lastRevision
+        ? `${path} lacks the leases of ${keys}`
+        : `${path} no longer has the TTLs of leases that ended after revision ${revision}, which affects ${keys}`;
     console.error(
-      `Warning: ${path} lacks the leases of ${strayKeys.length} of its keys, such as ${some.join(", ")}. They expire a minute after the new cluster starts, unless they are put again`,
+      `Warning: ${cause}. They expire a minute after the new cluster starts, unless they are put again`,
     );
   }
   if (etcd?.hasHash !== false) return;
@@ -175,12 +180,21 @@ function restore(): Command {
       "restore the keys as they were at this revision (default: the last one of the backup)",
       integerFlag("--revision"),
     )
+    .option(
+      "--skip-if-restored",
+      "do nothing if --data-dir was restored with the same file, revision and bump",
+    )
     .option("--skip-hash-check", "accept a file whose SHA-256 checksum is missing or wrong");
   return command.action(async () => {
     const path = orEtcdFile(oneFile("snapshot restore", command.args));
-    const { revision, skipHashCheck: skipsHashCheck } = command.opts<{
+    const {
+      revision,
+      skipHashCheck: skipsHashCheck,
+      skipIfRestored: skipsIfRestored,
+    } = command.opts<{
       revision?: number;
       skipHashCheck?: true;
+      skipIfRestored?: true;
     }>();
     const bumpRevision = bumpOf(command.opts());
     const settings = givenSettings(command);
@@ -205,11 +219,13 @@ function restore(): Command {
         bumpRevision,
         revision,
         skipsHashCheck,
+        skipsIfRestored,
       });
     const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
-    const { backup, clusterId } = await mended(dataDir, () =>
+    const { backup, clusterId, isSkipped } = await mended(dataDir, () =>
       isDirectory ? withMemberBackup(path, restore) : restore(path),
     );
+    if (isSkipped) return console.log(`${dataDir} was restored from this backup before, and stays as it is`);
     warnOfFlaws(backup);
     if (bumpRevision === 0) console.error(repeatWarning(backup));
     const who = `member ${name}`;

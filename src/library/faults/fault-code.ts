@@ -12,6 +12,8 @@ export type FaultCode =
   | "MEMBERS_MISSING"
   /** The state of this replica differs from that of the replicas named. */
   | "DIVERGED"
+  /** The replicas execute commands with different software, such as two versions of SQLite. */
+  | "ENGINES_DIFFER"
   /** Log records or a snapshot from another replica are damaged. */
   | "DAMAGED"
   /** This replica has stopped by itself; `crashed` has the error. */

@@ -14,7 +14,7 @@ const TIED_COMMAND = 2;
 const BEGIN = 3;
 /** Followed by a version. */
 const RAISE = 4;
-/** Followed by a version, and the numbers of the migrations that lead to it, as JSON. */
+/** Followed by a version, and as JSON the numbers of the migrations that lead to it, or `{ migrations, now }`. */
 const MIGRATE = 5;
 /** Followed by a version and its first state, which becomes the state if no command has been executed. */
 const START = 6;
@@ -25,7 +25,8 @@ const SEED_AT = 9;
 const BALLOT_AT = 13;
 const LONGEST_HEAD = 21;
 
-const SHORT_BYTES = 64;
+/** Up to this length, a loop takes less time than the encoder needs to allocate its result. */
+const SHORT_BYTES = 256;
 
 /** Creating a `DataView` for every command would take longer than copying its few bytes. */
 const head = new Uint8Array(LONGEST_HEAD);
@@ -36,8 +37,16 @@ export type Encoded = { readonly kind: "command"; readonly stamp: Stamp; readonl
 /** A command of the library itself. `number` is a ballot for `begin`, otherwise a version. */
 export type Control =
   | { readonly kind: "begin"; readonly number: number }
-  | { readonly kind: "raise"; readonly number: number; readonly migrations: readonly number[] }
+  | Raise
   | { readonly kind: "start" | "record"; readonly number: number; readonly first: Uint8Array };
+
+export interface Raise {
+  readonly kind: "raise";
+  readonly number: number;
+  readonly migrations: readonly number[];
+  /** The time for the migrations. Synod 0.3.0 cannot read a command that has it. */
+  readonly now?: number | undefined;
+}
 
 export function encodeStamped(call: string | Uint8Array, { now, seed, ballot }: Stamp): Uint8Array {
   head[0] = ballot === undefined ? COMMAND : TIED_COMMAND;
@@ -56,7 +65,9 @@ export function encodeControl(control: Control): Uint8Array {
   }
   const migrates = control.kind === "raise" && control.migrations.length > 0;
   head[0] = control.kind === "begin" ? BEGIN : migrates ? MIGRATE : RAISE;
-  return withHead(SEED_AT, migrates ? JSON.stringify(control.migrations) : "");
+  if (!migrates) return withHead(SEED_AT, "");
+  const { migrations, now } = control;
+  return withHead(SEED_AT, JSON.stringify(now === undefined ? migrations : { migrations, now }));
 }
 
 function withHead(headBytes: number, json: string): Uint8Array {
@@ -105,15 +116,18 @@ export function decodeStamped(bytes: Uint8Array): Encoded {
   if (kind === RAISE) return { kind: "raise", number, migrations: [] };
   if (kind === START || kind === RECORD)
     return { kind: kind === START ? "start" : "record", number, first: bytes.slice(headBytes) };
-  const body = bytes.subarray(headBytes);
-  if (kind === MIGRATE) return { kind: "raise", number, migrations: jsonIn(body) as number[] };
+  if (kind === MIGRATE) {
+    const json = jsonIn(bytes, headBytes) as number[] | Pick<Raise, "migrations" | "now">;
+    return { kind: "raise", number, ...(Array.isArray(json) ? { migrations: json } : json) };
+  }
   const ballot = kind === TIED_COMMAND ? view.getFloat64(BALLOT_AT) : undefined;
   const stamp = { now: number, seed: view.getUint32(SEED_AT), ballot };
-  return { kind: "command", stamp, call: body[0] === FORMAT ? stateIn(body) : jsonIn(body) };
+  const call = bytes[headBytes] === FORMAT ? stateIn(bytes.subarray(headBytes)) : jsonIn(bytes, headBytes);
+  return { kind: "command", stamp, call };
 }
 
-function jsonIn(bytes: Uint8Array): unknown {
-  const json = decodeUtf8(bytes);
+function jsonIn(bytes: Uint8Array, from: number): unknown {
+  const json = decodeUtf8(bytes, from);
   if (json === null) throw new TypeError("not a command: it is not valid UTF-8");
   return JSON.parse(json);
 }

@@ -71,9 +71,9 @@ export interface MachineControl {
   inForce(): number;
   /**
    * An encoded command that puts `version` in force. Propose it when every replica's program has this version. Throws
-   * if the state cannot be brought to that version now.
+   * if the state cannot be brought to that version now. `now` is this replica's clock, as in a `Stamp`.
    */
-  raise(version: number): Uint8Array;
+  raise(version: number, now?: number): Uint8Array;
   /** A checksum of each migration, by its version. That comes into force only if all replicas have the same. */
   readonly migrationSums?: ReadonlyMap<number, number> | undefined;
   /** Without it, each replica starts from the first state of its own program. */
@@ -180,6 +180,11 @@ export interface StateMachine<Command, Result, Query, Answer> {
    * if `decode` returns something else.
    */
   proposed?(bytes: Uint8Array): Command | null;
+  /**
+   * Names other software on which the results of commands depend, such as "SQLite 3.49.1 (node:sqlite)". While the
+   * replicas have different ones, they report a `fault`, and compare digests at once.
+   */
+  readonly engine?: string | undefined;
   /** Present if the machine keeps its state on disk itself. */
   readonly durable?: DurableState;
 }
@@ -192,10 +197,20 @@ export interface DurableState {
   /** Called once, before the state is used. For a machine that is made without knowing the replica's directory. */
   openIn?(place: StatePlace): Promise<void>;
   /**
+   * Gets the version of Synod's protocol that the cluster has: before the first command, and whenever it may have
+   * changed. That happens at the same slot on every replica.
+   */
+  useProtocol?(protocolVersion: number): void;
+  /**
    * Set this to `true` if `snapshot` gives the state of the last `commit` instead of the current one, for example
    * because it copies a file. The replica commits first if it needs a later state.
    */
   readonly snapshotsLastCommit?: boolean | undefined;
+  /**
+   * Like `restore`, but the chunks are an SQLite file from the option `restore`, with that option's `migrations`. Every
+   * replica must get the same state from them. The message of an error follows the words "cannot be restored:".
+   */
+  importDatabase?(chunks: AsyncIterable<Uint8Array>, migrations: number | undefined): Promise<void>;
   /** The `slot` and `meta` of the last successful `commit`; slot 0 for an empty machine. */
   held(): { readonly slot: number; readonly meta: Uint8Array };
   /**

@@ -19,10 +19,13 @@ export interface NamedState<View> {
   complaint(recorded: Uint8Array, isMigrated: boolean): string | null;
   /** The text by which replicas compare the migration to `version`. Default: the source of its function. */
   migrationText?(version: number): string;
-  /** Runs a command or migrations, and returns the result. If `run` throws, so does this, and nothing has changed. */
-  change(run: (view: View) => unknown, context: CommandContext): unknown;
+  /**
+   * Runs a command, or the `migrations` to these versions, and returns the result. If `run` throws, so does this, and
+   * nothing has changed.
+   */
+  change(run: (view: View) => unknown, context: CommandContext, migrations?: readonly number[]): unknown;
   /** Throws if `change` would, but changes nothing. */
-  rehearse(run: (view: View) => unknown, context: CommandContext): void;
+  rehearse(run: (view: View) => unknown, context: CommandContext, migrations?: readonly number[]): void;
   /** Runs the query of this name, which must not change the state, and returns the answer. */
   read(run: (view: View) => unknown, context: QueryContext, name: string): unknown;
 }

@@ -18,6 +18,14 @@ export interface Progress {
 
 export const NO_PROGRESS: Progress = { now: 0, ballot: 0, version: 1, first: null };
 
+/** The time of a state that was made outside of any cluster, until its first command or migration. */
+export const IMPORTED_AT = 1;
+
+/** For such a state, which has the shape of `version`. No first state may replace it, but one is still recorded. */
+export function importedProgress(version: number): Progress {
+  return { now: IMPORTED_AT, ballot: 0, version, first: { version: 0, bytes: new Uint8Array(0) } };
+}
+
 /** Neither JSON text nor the state of a machine with `apply` starts with it. */
 const PROGRESS = 2;
 const PROGRESS_BYTES = 25;

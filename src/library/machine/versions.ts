@@ -6,7 +6,7 @@ import { crc32 } from "../../base/crc32.js";
 import { Random } from "../../base/random.js";
 import { messageOf } from "../../base/thrown.js";
 import { encodeUtf8 } from "../../base/utf8.js";
-import { type Control, encodeControl } from "./command-format.js";
+import { type Control, encodeControl, type Raise } from "./command-format.js";
 import {
   type FirstStateControl,
   type MachineControl,
@@ -16,7 +16,7 @@ import {
 } from "./machine.js";
 import type { CommandContext } from "./named-functions.js";
 import type { Migrations, NamedState } from "./named-state.js";
-import { decodeProgress, encodeProgress, NO_PROGRESS, type Progress } from "./progress.js";
+import { decodeProgress, encodeProgress, IMPORTED_AT, NO_PROGRESS, type Progress } from "./progress.js";
 import { checkSynchronous, isPromise } from "./synchronous.js";
 
 /** A larger first state would delay the start of the cluster, and each digest. */
@@ -83,7 +83,7 @@ export class Versions<View> {
       begin: (number) => encodeControl({ kind: "begin", number }),
       version,
       inForce: () => this.progress.version,
-      raise: (to) => this.#raiseCommand(to),
+      raise: (to, now) => this.#raiseCommand(to, now),
       first: this.#firstControl(),
     };
   }
@@ -122,27 +122,29 @@ export class Versions<View> {
 
   execute(control: Control): void {
     if (control.kind === "begin") this.progress.ballot = Math.max(this.progress.ballot, control.number);
-    else if (control.kind === "raise") this.#raise(control.number, control.migrations);
+    else if (control.kind === "raise") this.#raise(control);
     else this.#record(control.number, control.first, control.kind === "start");
   }
 
-  #raiseCommand(number: number): Uint8Array {
+  #raiseCommand(number: number, present?: number): Uint8Array {
+    // Migrations get the time of the last command. An imported state has rows to change before there was any.
+    const now = this.progress.now === IMPORTED_AT ? present : undefined;
     const migrations = this.#numbers.filter((each) => each > this.progress.version && each <= number);
     if (migrations.length > 0) {
       if (this.progress.first === null) throw new Error(TOO_LATE);
       // One that fails in the log would stop every replica.
-      const context = this.#contextOf(number);
-      this.#state.rehearse((view) => this.#migrate(view, migrations, context), context);
+      const context = this.#contextOf(number, now);
+      this.#state.rehearse((view) => this.#migrate(view, migrations, context), context, migrations);
     }
-    return encodeControl({ kind: "raise", number, migrations });
+    return encodeControl({ kind: "raise", number, migrations, now });
   }
 
-  #raise(version: number, migrations: readonly number[]): void {
+  #raise({ number: version, migrations, now }: Raise): void {
     this.#checkVersion(version);
     const due = migrations.filter((number) => number > this.progress.version);
-    const context = this.#contextOf(version);
+    const context = this.#contextOf(version, now);
     try {
-      if (due.length > 0) this.#state.change((view) => this.#migrate(view, due, context), context);
+      if (due.length > 0) this.#state.change((view) => this.#migrate(view, due, context), context, due);
     } catch (error) {
       if (error instanceof StateCorrupt) throw error;
       // Skipping it would make this replica differ from one that replays the log with a corrected program.
@@ -150,15 +152,17 @@ export class Versions<View> {
         cause: error,
       });
     }
+    this.progress.now = context.now;
     const { first } = this.progress;
     // It no longer says what the state should look like.
     if (first !== null && due.length > 0) this.progress.first = { ...first, bytes: new Uint8Array(0) };
     this.progress.version = Math.max(this.progress.version, version);
   }
 
-  #contextOf(version: number): CommandContext {
-    const generator = new Random(Math.floor(this.progress.now));
-    return { now: this.progress.now, random: () => generator.next(), version };
+  #contextOf(version: number, proposedAt = 0): CommandContext {
+    const now = Math.max(this.progress.now, proposedAt);
+    const generator = new Random(Math.floor(now));
+    return { now, random: () => generator.next(), version };
   }
 
   #migrate(view: View, numbers: readonly number[], context: CommandContext): void {

@@ -6,18 +6,19 @@ import { claimMachine } from "../machine/claim.js";
 import type { StateMachine } from "../machine/machine.js";
 import { diskOf, type ReplicaStorage } from "../replica/custom/storage.js";
 import type { OpenStorage, Storage } from "../replica/engine/open-directory.js";
-import { restore } from "../replica/engine/restoring.js";
+import { type RestoreSource, restore } from "../replica/engine/restoring.js";
 import { Backup } from "../replica/snapshots/backup.js";
 import { BadBackup } from "../replica/snapshots/bad-backup.js";
 import { WitnessMachine } from "../replica/state/witness-machine.js";
 import type { Disk, DiskFile } from "../wal/disk.js";
+import { databaseFile, isDatabase } from "./database-file.js";
 import type { LockWait } from "./directory/directory-lock.js";
 import { fileSentence } from "./directory/file-errors.js";
 import { NodeDisk } from "./directory/node-disk.js";
 import { openStorage } from "./directory/storage.js";
 import { assertUsable } from "./directory/usable-directory.js";
 import { randomHex } from "./random-hex.js";
-import { checkMachine } from "./replica-options.js";
+import { checkMachine, type RestoredFile } from "./replica-options.js";
 
 /** A state machine, or a function that opens one. */
 export type MachineSource<Machine> =
@@ -31,8 +32,8 @@ export interface EmbeddedStorageOptions<C, R, Q, A> {
   /** Takes the place of `dataDir`. */
   readonly storage: ReplicaStorage | null;
   readonly machine: MachineSource<StateMachine<C, R, Q, A>>;
-  /** The path of a backup; null: start without one. */
-  readonly restore: string | null;
+  /** Null: start without one. */
+  readonly restore: RestoredFile | null;
   /** Problems found before the start, for the operator. */
   readonly faults: readonly string[];
   /** Without it, a directory that another process has is refused at once. */
@@ -61,7 +62,7 @@ export function embeddedStorage<C, R, Q, A>(
     const prepareOrRestore = async (disk: Disk) => {
       if (options.storage === null) await assertUsable(resolve(dataDir));
       if (options.restore !== null) {
-        restored = await withBackup(options.restore, (backup) =>
+        restored = await withSource(options.restore, (backup) =>
           restore(disk, backup, { id, cluster, now: Date.now(), randomHex, openMachine }),
         );
       }
@@ -97,7 +98,23 @@ async function openOwn<C, R, Q, A>(
 }
 
 /** Opens the backup at `path` while `use` runs. Rejects with `BadBackup` if it is none. */
-export async function withBackup<T>(path: string, use: (backup: Backup) => Promise<T>): Promise<T> {
+export function withBackup<T>(path: string, use: (backup: Backup) => Promise<T>): Promise<T> {
+  return withFile(path, async (full, file) => use(await Backup.open(full, file)));
+}
+
+/** Like `withBackup`, but it may also be an SQLite file. */
+function withSource<T>(
+  { path, migrations }: RestoredFile,
+  use: (source: RestoreSource) => Promise<T>,
+): Promise<T> {
+  return withFile(path, async (full, file) => {
+    if (await isDatabase(file)) return use(await databaseFile(full, file, migrations));
+    if (migrations === undefined) return use(await Backup.open(full, file));
+    throw new BadBackup(`${full} is not an SQLite database: if it is a backup, leave out restore.migrations`);
+  });
+}
+
+async function withFile<T>(path: string, use: (full: string, file: DiskFile) => Promise<T>): Promise<T> {
   const full = resolve(path);
   let file: DiskFile;
   try {
@@ -109,7 +126,7 @@ export async function withBackup<T>(path: string, use: (backup: Backup) => Promi
     });
   }
   try {
-    return await use(await Backup.open(full, file));
+    return await use(full, file);
   } finally {
     await file.close();
   }

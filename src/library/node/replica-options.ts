@@ -1,10 +1,12 @@
 // Checks the options of `createReplica` before anything starts. Rule: each error message names the option, the value
 // given and the value expected; options that a released version accepted stay valid.
 import { type HostPort, hostPortText } from "../../base/host-port.js";
+import { checkKnown } from "../../base/known-options.js";
 import type { ClusterMember } from "../../paxos/cluster/genesis.js";
 import type { GivenQuorums, QuorumRule } from "../../paxos/terms/quorum-sizes.js";
 import { checkPeerTls } from "../../transport/tls/check-peer-tls.js";
 import { secretsRefusal } from "../../transport/tls/shared-secret.js";
+import { isPlain } from "../machine/plain.js";
 import { checkSynchronous } from "../machine/synchronous.js";
 import { checkNetwork, type ReplicaNetwork } from "../replica/custom/network.js";
 import { checkStorage, type ReplicaStorage } from "../replica/custom/storage.js";
@@ -80,8 +82,7 @@ export interface CheckedOptions {
   readonly witness: number | undefined;
   /** For the other members. */
   readonly about: About;
-  /** The path of a backup, or null. */
-  readonly restore: string | null;
+  readonly restore: RestoredFile | null;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly requestTimeoutMs: number;
@@ -120,10 +121,7 @@ export function checkOptions(options: unknown): CheckedOptions {
     );
   }
   if (typeof machine !== "function") checkMachine(machine, hint);
-  const restore = given.restore ?? null;
-  if (restore !== null && (typeof restore !== "string" || restore === "")) {
-    throw new TypeError(`restore must be the path of a backup, not ${shown(restore)}`);
-  }
+  const restore = restoredFileOf(given.restore ?? null);
   if (typeof token !== "string") throw new TypeError(`token must be a string, not ${shown(token)}`);
   if (logger !== undefined && logger !== null) checkLogger(logger);
   if (given.tls !== undefined && given.tls !== null) checkPeerTls(given.tls);
@@ -353,4 +351,26 @@ function timesOf(given: Given): Pick<CheckedOptions, "heartbeatMs" | "electionMs
     electionMs,
     requestTimeoutMs: millisecondsOf("requestTimeoutMs", 5000 + 2 * electionMs),
   };
+}
+
+/** A backup or an SQLite file. */
+export interface RestoredFile {
+  readonly path: string;
+  readonly migrations?: number | undefined;
+}
+
+function restoredFileOf(restore: unknown): RestoredFile | null {
+  if (restore === null) return null;
+  const isObject = typeof restore === "object" && !Array.isArray(restore) && isPlain(restore);
+  if (isObject) checkKnown("restore", restore, ["path", "migrations"]);
+  const { path, migrations } = (isObject ? restore : { path: restore }) as RestoredFile;
+  if (typeof path !== "string" || path === "") {
+    const name = isObject ? "restore.path" : "restore";
+    throw new TypeError(`${name} must be the path of a backup or an SQLite file, not ${shown(path)}`);
+  }
+  if (migrations === undefined || (Number.isSafeInteger(migrations) && migrations > 0))
+    return { path, migrations };
+  throw new TypeError(
+    `restore.migrations must be the number of migrations that the file has, at least 1, not ${shown(migrations)}`,
+  );
 }

@@ -586,6 +586,10 @@ export class Replica<C, R, Q, A> {
     return this.#phase.machine?.control;
   }
 
+  get engine(): string | undefined {
+    return this.#phase.machine?.engine;
+  }
+
   get hasMachine(): boolean {
     return this.#phase.machine !== null;
   }

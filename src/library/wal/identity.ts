@@ -250,10 +250,11 @@ export async function makeRestored(
   options: Pick<DirectoryIdentity, "clusterId" | "replica" | "diskId" | "cluster"> & {
     readonly restored: RestoredFrom;
   },
+  knownVersion: number = PROTOCOL_VERSION,
 ): Promise<void> {
   await createLog(disk, options.restored.slot);
   // The state may contain whatever this release knows.
-  const identity = { ...markOf(PROTOCOL_VERSION), ...options, incarnation: 0, genesisCrc: 0 };
+  const identity = { ...markOf(knownVersion), ...options, incarnation: 0, genesisCrc: 0 };
   await replaceFile(disk, IDENTITY_NAME, encodeIdentity(identity));
 }
 

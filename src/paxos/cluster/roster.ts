@@ -36,6 +36,8 @@ export interface Member {
   /** The same as a URL, and the URLs for clients, as the server advertises them. */
   readonly peerUrls?: readonly string[];
   readonly clientUrls?: readonly string[];
+  /** `StateMachine.engine` at its last start. */
+  readonly engine?: string;
   readonly goal: MemberGoal;
   /** The member whose vote it takes over when it becomes a voter. */
   readonly replaces?: ReplicaId;
@@ -80,6 +82,12 @@ export function firstRoster({ members, witness }: Genesis): Roster {
 /** The one of `voters` that is a witness. */
 export function witnessAmong({ members }: Roster, voters: readonly ReplicaId[]): ReplicaId | undefined {
   return members.find(({ id, isWitness }) => isWitness === true && voters.includes(id))?.id;
+}
+
+/** The members that have named their engine, if they have named different ones; otherwise none. */
+export function withMixedEngines({ members }: Roster): readonly Member[] {
+  const named = members.filter(({ engine, goal }) => engine !== undefined && goal !== "gone");
+  return named.some(({ engine }) => engine !== named[0]!.engine) ? named : [];
 }
 
 /** The protocol version that every member understands. */

@@ -4,6 +4,7 @@
 // each other.
 import { ByteReader, ByteWriter } from "../../base/bytes.js";
 import { EMPTY_DIGEST, mixBytes } from "../../base/digest.js";
+import { isRenewalDue } from "../../base/renewal.js";
 import type { ReplicaId } from "../terms/ballot.js";
 import type { Command } from "../terms/value.js";
 
@@ -40,6 +41,7 @@ export class Sessions {
     if (settled > session.settled) settle(session, settled);
     if (number <= session.settled || number > session.settled + SESSION_WINDOW) return false;
     if (session.executed.has(number)) return false;
+    if (isRenewalDue(number)) session.executed = new Set(session.executed);
     session.executed.add(number);
     return true;
   }

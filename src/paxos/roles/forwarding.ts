@@ -1,6 +1,7 @@
 // The commands of this replica's clients, from the moment they are proposed until they are known to be chosen. They go
 // to the leader, and again to each later leader (X1). If a command is chosen twice, sessions ensure that it takes
 // effect only once.
+import { isRenewalDue } from "../../base/renewal.js";
 import type { Ballot, ReplicaId } from "../terms/ballot.js";
 import { CORE_SIZES } from "../terms/sizes.js";
 import { type Command, commandSize } from "../terms/value.js";
@@ -34,6 +35,7 @@ export class Forwarding {
   }
 
   add(number: number, settled: number, payload: Uint8Array): void {
+    if (isRenewalDue(number)) this.pending = new Map(this.pending);
     this.pending.set(number, { origin: this.self, incarnation: this.incarnation, number, settled, payload });
     this.unsent.push(number);
   }

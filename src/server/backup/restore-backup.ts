@@ -3,6 +3,7 @@
 // interrupted, no replica starts with the directory (`assertWhole`), but the next restore can use it.
 
 import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
 import { mkdir, readdir, rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { say } from "../../library/faults/sentence.js";
@@ -22,7 +23,7 @@ import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
 import { encodeMeta } from "../../library/replica/state/meta.js";
 import { WITNESS_NAME, WitnessState } from "../../library/replica/state/witness-state.js";
 import { DataDirectoryError, directoryError } from "../../library/wal/data-directory-error.js";
-import { makeRestored, type RestoredFrom } from "../../library/wal/identity.js";
+import { makeRestored, type RestoredFrom, readIdentity } from "../../library/wal/identity.js";
 import { IDENTITY_NAME } from "../../library/wal/open-log.js";
 import type { Claim } from "../../library/wal/ownership.js";
 import { PROMISE_NAMES } from "../../library/wal/promise-file.js";
@@ -59,12 +60,14 @@ export interface RestoreOptions extends SourceOptions {
   readonly witness?: ReplicaId | undefined;
   /** Added to the last revision of the file, where the history is then compacted. Default: 0, which does neither. */
   readonly bumpRevision?: number | undefined;
+  /** A directory that was restored with the same file, revision and bump is left as it is, instead of being refused. */
+  readonly skipsIfRestored?: boolean | undefined;
 }
 
 /** Rejects with `BadBackup` or `DataDirectoryError`. Then the directory contains nothing from the backup. */
 export async function restoreBackup(
   options: RestoreOptions,
-): Promise<{ readonly backup: RestoreSource; readonly clusterId: string }> {
+): Promise<{ readonly backup: RestoreSource; readonly clusterId: string; readonly isSkipped: boolean }> {
   const backup = await checkSource(options);
   if (backup.etcd?.hasHash === false && !options.skipsHashCheck && !isEtcdMemberFile(backup.path)) {
     throw new BadBackup(
@@ -78,6 +81,8 @@ export async function restoreBackup(
   // The backup's checksum covers the id of its cluster, so the new id differs even with the same token and members.
   const clusterId = clusterIdOf(restoredConfig(cluster, source.sum));
   const path = resolve(options.dataDir);
+  if (options.skipsIfRestored && (await isRestoredFrom(path, source)))
+    return { backup, clusterId, isSkipped: true };
   await refuseUsed(path);
   const lock = await lockDirectory(path);
   try {
@@ -89,7 +94,13 @@ export async function restoreBackup(
   } finally {
     await lock.release();
   }
-  return { backup, clusterId };
+  return { backup, clusterId, isSkipped: false };
+}
+
+async function isRestoredFrom(path: string, { sum }: RestoredFrom): Promise<boolean> {
+  if (!existsSync(join(path, IDENTITY_NAME))) return false;
+  const disk = NodeDisk.forReading(path);
+  return !(await isHalfRestored(path, disk)) && (await readIdentity(disk))?.restored?.sum === sum;
 }
 
 function sourceOf({ path, sum, lastRevision: revision, slot }: RestoreSource, by: number): RestoredFrom {

@@ -34,7 +34,7 @@ export interface RestoreSource {
   /** That of the file. */
   readonly lastRevision: number;
   readonly keys: number;
-  /** Keys whose lease the file should have, but lacks. */
+  /** Keys whose lease the file lacks. At an earlier revision, it may have ended since. */
   readonly strayKeys: readonly string[];
   /** Null for a backup of Synod. */
   readonly etcd: EtcdSnapshot | null;
@@ -113,8 +113,7 @@ async function sourceOf(
     revision,
     lastRevision: whole.revision,
     keys,
-    // At an earlier revision, keys may have leases that have ended since.
-    strayKeys: isLast ? strayKeys : [],
+    strayKeys,
     fill,
   };
 }

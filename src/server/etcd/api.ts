@@ -174,7 +174,7 @@ export function startEtcdApi(options: ApiOptions): EtcdApi {
     ...quorumsMethods(replica),
     ...leaderMethods(replica, (id) => headers.memberId(id)),
     ...limitsMethods(replica, store, keeper),
-    ...migrationMethods(replica, store),
+    ...migrationMethods(replica, store, keeper),
     ...leases.methods(),
     ...lockMethods(store, queue),
     ...new ElectionService(store, queue, watches).methods(),

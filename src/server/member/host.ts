@@ -6,6 +6,7 @@ import type { BackupPlan, Directory } from "../backup/scheduled-backups.js";
 import type { EtcdApi } from "../etcd/api.js";
 import type { PasswordHasher } from "../etcd/auth/passwords.js";
 import type { StoreDisk } from "../etcd/calls/store-status.js";
+import type { Witness } from "../etcd/witness-server.js";
 import type { KvMachine } from "../kv/machine.js";
 import type { KvOpening } from "../lmdb/kv-opening.js";
 import type { MemoryPorts } from "./memory-watch.js";
@@ -25,6 +26,8 @@ export interface MemberHost {
   backupDirectory(plan: BackupPlan, owner: BackupOwner): Directory;
   /** Lets clients call the API, with `maxBytes` of memory for all their requests. */
   listen(api: EtcdApi, maxBytes: number): Promise<Listener>;
+  /** Serves the health checks and metrics of a witness, which has no API. A host without sockets leaves it out. */
+  listenAsWitness?(witness: Witness): Promise<Listener>;
 }
 
 export interface Listener {

@@ -143,6 +143,7 @@ export class Member {
     assignBackupTurns(replica, clock);
     if (store === undefined) {
       this.keep(new AlarmBoard(replica, clock));
+      this.#listener = await host.listenAsWitness?.(replica);
       logger.info(
         ids,
         `listening for members on ${plan.peerPlaces}; this member is a witness, and serves no clients`,
@@ -152,7 +153,7 @@ export class Member {
     const timeoutMs = 5_000 + 2 * plan.electionMs;
     const checkpointMs = plan.hasLeaseCheckpoints ? LEASE_CHECKPOINT_MS : undefined;
     const defragmenter = this.keep(this.#defragmenterOf(store));
-    const memory = this.keep(new MemoryWatch(logger, host.memory, clock));
+    const memory = this.keep(new MemoryWatch(logger, host.memory, clock, () => store.isMigrating));
     this.#api = startEtcdApi({
       ...plan,
       ...{ clock, randomHex, passwords: host.passwords, clusterId, memory, auth: plan.auth(clusterId) },

@@ -7,7 +7,7 @@ import { MemoryWatch } from "./memory-watch.js";
 
 const MIB = 1 << 20;
 
-function watched(limit: number) {
+function watched(limit: number, isMigrating = false) {
   const time = new PassingTime();
   const state = { live: 0, heap: 0, garbage: 0, collections: 0, collectMs: 0, log: [] as string[] };
   const log = (_: object, text: string): void => void state.log.push(text);
@@ -30,6 +30,7 @@ function watched(limit: number) {
       },
     },
     clock,
+    () => isMigrating,
   );
   const pass = (ms: number): void => {
     for (const end = clock.now() + ms; clock.now() < end; ) time.queue.step();
@@ -96,3 +97,10 @@ for (const [limit, largest, expected] of [
     assert.equal(watched(limit * MIB).watch.bytesForCalls(largest * MIB), expected * MIB);
   });
 }
+
+test("during a migration, which refuses deletions, the warning does not advise them", () => {
+  const { state, pass } = watched(100e6, true);
+  state.live = 90e6;
+  pass(5_000);
+  assert.match(state.log.join(), /raise the limit$/);
+});

@@ -37,12 +37,19 @@ export class MemoryWatch implements MemberMemory {
   readonly #ports: MemoryPorts;
   readonly #logger: Pick<Logger, "info" | "warn">;
   readonly #clock: Timers;
+  readonly #isMigrating: () => boolean;
   readonly stop: () => void;
   #collectAt = 0;
   /** A burst of requests can also fill the memory. That is logged only if a collection has not ended it. */
   #collections = 0;
 
-  constructor(logger: Pick<Logger, "info" | "warn">, ports: MemoryPorts, clock: Timers) {
+  constructor(
+    logger: Pick<Logger, "info" | "warn">,
+    ports: MemoryPorts,
+    clock: Timers,
+    isMigrating: () => boolean = () => false,
+  ) {
+    this.#isMigrating = isMigrating;
     this.#clock = clock;
     this.limit = ports.limit;
     this.used = ports.used;
@@ -77,7 +84,7 @@ export class MemoryWatch implements MemberMemory {
       this.#logger.warn(
         {},
         `this member uses ${formatSize(used)} of its ${tighter === heap ? "heap" : "memory"} limit of ${formatSize(limit)}, so it refuses ` +
-          "requests that add data; raise the limit, or delete keys and compact",
+          `requests that add data; raise the limit${this.#isMigrating() ? "" : ", or delete keys and compact"}`,
       );
     }
     // V8 would not do it by itself, because a member that refuses writes allocates little.

@@ -15,7 +15,7 @@ const ROUND_MS = 250;
 interface Metadata {
   readonly name: string;
   readonly uid: string;
-  readonly labels: Record<string, string>;
+  readonly labels?: Record<string, string>;
   readonly deletionTimestamp?: string;
 }
 
@@ -28,7 +28,7 @@ interface PodContainer {
   readonly env: readonly { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[];
   readonly volumeMounts: readonly { name: string; mountPath: string; readOnly?: boolean }[];
   readonly resources: { readonly limits: { readonly memory: string } };
-  readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
+  readonly ports?: readonly { readonly name: string; readonly containerPort: number }[];
   readonly startupProbe: Probe;
   readonly livenessProbe: Probe;
   readonly readinessProbe: Probe;
@@ -43,7 +43,7 @@ interface Volume {
 interface PodObject {
   readonly metadata: Metadata;
   readonly spec: {
-    readonly hostname: string;
+    readonly hostname?: string;
     readonly subdomain: string;
     readonly securityContext: { runAsUser: number; runAsGroup: number; fsGroup: number };
     readonly volumes: readonly Volume[];
@@ -165,7 +165,7 @@ export class Kubelet {
       const domain = `${metadata.name}.${this.#namespace}.svc.cluster.local`;
       for (const { object, address, isReady } of this.pods.values()) {
         const isSelected = Object.entries(spec.selector).every(
-          ([key, value]) => object.metadata.labels[key] === value,
+          ([key, value]) => object.metadata.labels?.[key] === value,
         );
         if (!isSelected || !(isReady || spec.publishNotReadyAddresses)) continue;
         // A service that is not headless would have one address that leads to these.
@@ -181,6 +181,7 @@ export class Kubelet {
   async #probe(pod: Pod): Promise<void> {
     const { metadata, spec } = pod.object;
     const { ports, startupProbe, livenessProbe, readinessProbe } = spec.containers[0];
+    if (ports === undefined) return;
     const passes = async ({ httpGet: { port, path } }: Probe): Promise<boolean> =>
       (await get(
         `http://${pod.address}:${ports.find(({ name }) => name === port)!.containerPort}${path}`,
@@ -212,7 +213,7 @@ function specOf(
     env[name] = value === undefined ? metadata.name : expand(value);
   }
   return {
-    hostname: spec.hostname,
+    hostname: spec.hostname ?? metadata.name,
     args: container.args.map(expand),
     env,
     user: `${spec.securityContext.runAsUser}:${spec.securityContext.runAsGroup}`,

@@ -85,6 +85,8 @@ class Cluster {
 
   /** Waits until `asked` knows that the members with these names vote, and no others. */
   async untilVoters(asked: number, ...names: string[]): Promise<void> {
+    // A learner does not list the members, and may hear of its vote after the others.
+    await until(async () => (await this.ask(asked, "maintenance/status", {})).isLearner !== true);
     await until(async () => {
       const members = await this.members(asked);
       const voters = members.filter(({ isLearner }) => isLearner !== true).map(({ name }) => name);
@@ -201,7 +203,7 @@ test("the first member of a grown cluster loses its disk, stops serving, and is 
     later.push(c.start(member, "existing", [0]));
     await later.at(-1)!.line("ready");
   }
-  await c.untilVoters(1, "n0", "n1", "n2");
+  for (const member of [1, 2]) await c.untilVoters(member, "n0", "n1", "n2");
   // Until the change is settled, the first member is still needed (V3).
   for (const member of [1, 2]) await c.ask(member, "kv/put", { key: "YQ==", value: "MQ==" });
 

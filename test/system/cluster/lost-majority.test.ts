@@ -75,8 +75,10 @@ test("a new cluster from the last member has every acknowledged write that this 
   const [save, create] = blocksOf("docs/operations.md", "sh", "## A majority is lost");
   const run = (commands: string, name: string): Running => {
     const here = commands
-      .replaceAll("/var/lib/synod-new", join(folder, `new-${name}`))
-      .replaceAll("/var/lib/synod", cluster.dataDir(survivor!))
+      .replaceAll(
+        "/var/lib/synod/data",
+        commands === save ? cluster.dataDir(survivor!) : join(folder, `new-${name}`),
+      )
       .replaceAll(/10\.0\.0\.(\d):2380/g, (_, i) => `127.0.0.1:${port + Number(i) - 4}`)
       .replaceAll("--name a", `--name ${name}`)
       .replaceAll(/^synod/gm, '"$NODE" "$PROGRAM"');

@@ -28,7 +28,7 @@ describe("recipes", () => {
       .replaceAll(/http:\/\/10\.0\.0\.(\d):23(79|80)/g, (_, machine, last) =>
         urlOf(Number(machine), last === "80" ? "peer" : "client"),
       )
-      .replaceAll("/var/lib/synod", join(folder, name))
+      .replaceAll("/var/lib/synod/data", join(folder, name))
       .replaceAll(/^synod /gm, 'exec "$NODE" "$PROGRAM" ');
   }
 

@@ -25,7 +25,7 @@ test("after a restore, clients are told, fencing tokens grow, and no other resto
     const here = commands
       .replace(/^members=.*/, `members=${cluster.initialCluster()}`)
       .replace("10.0.0.1:2379", cluster.endpoint(i))
-      .replaceAll("/var/lib/synod-new", join(folder, dataDir))
+      .replaceAll("/var/lib/synod/data", join(folder, dataDir))
       .replaceAll("--name a", `--name ${cluster.members[i]!.name}`)
       .replace("synod serve", "exec synod serve")
       .replaceAll(/synod (?=serve|snapshot)/g, '"$NODE" "$PROGRAM" ');

@@ -12,6 +12,7 @@ import { PROGRAM } from "../../support/checkout.js";
 import { blocksOf } from "../../support/document-examples.js";
 import { freePorts } from "../../support/free-port.js";
 import { type Running, start, stopAll } from "../../support/process.js";
+import { get } from "../../support/real-cluster.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
 import { connect, put, range } from "./unary.js";
@@ -22,11 +23,12 @@ type Name = (typeof NAMES)[number];
 
 test("two members and a witness survive the death of any one, and lose no acknowledged write", async (t) => {
   const folder = scratchFolder();
-  const port = await freePorts([1, 2, 3, 11, 12]);
+  const port = await freePorts([1, 2, 3, 11, 12, 13]);
   const text = blocksOf("docs/operations.md", "sh", "## Two sites and a witness").join("");
   const commands = text
     .replaceAll(/10\.0\.(\d)\.1:2380/g, (_, site) => `127.0.0.1:${port + Number(site)}`)
     .replaceAll(/10\.0\.(\d)\.1:2379/g, (_, site) => `127.0.0.1:${port + 10 + Number(site)}`)
+    .replaceAll("10.0.3.1:2381", `127.0.0.1:${port + 13}`)
     .split("\n");
   const running = new Map<Name, Running>();
   const run = (beginning: string, end = ""): Running => {
@@ -76,9 +78,15 @@ test("two members and a witness survive the death of any one, and lose no acknow
     );
   };
 
-  for (const name of NAMES) launch(name);
+  const probe = (path: string) => get(`http://127.0.0.1:${port + 13}${path}`);
+  launch("w");
+  await until(() => probe("/livez"));
+  assert.equal(await probe("/readyz"), null);
+  assert.match((await probe("/metrics"))!, /^etcd_server_has_leader 0$/m);
+  for (const name of ["a", "b"] as const) launch(name);
   for (const name of NAMES) await running.get(name)!.line(`ready: ${name}`);
   assert.match(running.get("w")!.output, /w is a witness, and serves no clients/);
+  for (const path of ["/readyz", "/health"]) await until(() => probe(path));
   const writers = acknowledged.map((_, key) => write(key));
   await goesOn();
   for (const name of NAMES) {

@@ -2,6 +2,7 @@
 
 import { hostPortText } from "../../../src/base/host-port.js";
 import { sleep } from "../../../src/base/wait.js";
+import { StateCorrupt } from "../../../src/library/machine/machine.js";
 import type { Platform } from "../../../src/library/node/platform.js";
 import type { PortHandlers } from "../../../src/library/replica/discovery/settings.js";
 import type { Identity, Network } from "../../../src/library/replica/ports.js";
@@ -163,10 +164,23 @@ export class Process {
     this.#disconnect();
   }
 
+  /** Like `openKv`, it replaces a store that was condemned, or that turns out to be damaged while it opens. */
   async #openStore(): Promise<KvMachine> {
+    const machine = this.#machine;
+    if (machine.medium.condemned === null) {
+      try {
+        return await this.#openMedium();
+      } catch (error) {
+        if (!(error instanceof StateCorrupt)) throw error;
+      }
+    }
+    machine.medium = new MemoryMedium();
+    return this.#openMedium();
+  }
+
+  async #openMedium(): Promise<KvMachine> {
     const { dice, observer } = this.#site;
     const machine = this.#machine;
-    if (machine.medium.condemned !== null) machine.medium = new MemoryMedium();
     const turn = (): Promise<void> => new Promise((resolve) => this.life.after(0.1, () => resolve()));
     this.#records = new MemoryRecordStore(machine.medium, turn);
     const store = await KvMachine.open(this.#records, drawStoreSizes(dice));

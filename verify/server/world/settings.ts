@@ -1,5 +1,5 @@
 // The settings of a run's cluster. Each feature is drawn on its own, so that every combination comes up.
-import { PROTOCOL_VERSION } from "../../../src/base/protocol-versions.js";
+import { PROTOCOL_VERSION, SINCE } from "../../../src/base/protocol-versions.js";
 import type { Dice } from "./dice.js";
 
 const SIZES = [1, 2, 3, 3, 3, 3, 5];
@@ -32,7 +32,7 @@ export function drawSettings(dice: Dice): Settings {
     ...{ size, discovers },
     replaceAfterMs: discovers && dice.chance(0.2) ? 3000 : undefined,
     witness: size >= 3 && dice.chance(0.25) ? nameOf(dice.below(size)) : undefined,
-    versions: [PROTOCOL_VERSION - Number(dice.chance(0.25)), PROTOCOL_VERSION],
+    versions: [dice.chance(0.25) ? SINCE.rosters : PROTOCOL_VERSION, PROTOCOL_VERSION],
     hasUsers: dice.chance(0.5),
     hasUserLimits: dice.chance(0.3),
     quotaBytes: either(0.5, [5000, 15_000, 40_000]),

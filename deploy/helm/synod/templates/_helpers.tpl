@@ -8,6 +8,30 @@
 {{ include "synod.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
+{{/*
+Data directories are refused under another token, so a release that is running keeps the one it has. The chart of 0.3.0
+set none. Without access to the cluster, as in `helm template`, `lookup` finds nothing.
+*/}}
+{{- define "synod.token" -}}
+{{- $token := printf "%s.%s" (include "synod.name" .) .Release.Namespace -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "synod.name" .) -}}
+{{- $token = "synod-cluster" -}}
+{{- range .spec.template.spec.containers -}}
+{{- range .args -}}
+{{- if hasPrefix "--initial-cluster-token=" . -}}
+{{- $token = trimPrefix "--initial-cluster-token=" . -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- .Values.clusterToken | default $token -}}
+{{- end -}}
+
+{{/* Like other values that came after 0.3.0, this one is missing after `helm upgrade --reuse-values`. */}}
+{{- define "synod.claim" -}}
+{{ .Values.persistence.name | default "data" }}
+{{- end -}}
+
 {{- define "synod.selector" -}}
 app.kubernetes.io/name: synod
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
@@ -19,7 +43,7 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
-{{/* What the member and the restore have in common. It ends with the list of variables. */}}
+{{/* What all containers have in common. It ends with the list of variables. */}}
 {{- define "synod.container" -}}
 image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -30,7 +54,7 @@ securityContext:
   capabilities:
     drop: [ALL]
 volumeMounts:
-  - { name: data, mountPath: /var/lib/synod }
+  - { name: {{ include "synod.claim" . }}, mountPath: /var/lib/synod }
   - { name: tmp, mountPath: /tmp }
   - { name: peers, mountPath: /etc/synod/peers, readOnly: true }
   {{- if .Values.clients.tlsSecret }}
@@ -45,6 +69,24 @@ env:
       fieldRef: { fieldPath: metadata.name }
 {{- end -}}
 
+{{/* The volumes of "synod.container", apart from that for the data. */}}
+{{- define "synod.volumes" -}}
+- name: tmp
+  emptyDir: {}
+- name: peers
+  secret:
+    secretName: {{ .Values.peers.tlsSecret | default .Values.peers.sharedSecret }}
+{{- with .Values.clients.tlsSecret }}
+- name: clients
+  secret:
+    secretName: {{ . }}
+{{- end }}
+{{- with .Values.backup.volume }}
+- name: backups
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
 {{- define "synod.check" -}}
 {{- if not .Values.image.repository -}}
 {{- fail "set image.repository to where you have pushed the image of deploy/Dockerfile" -}}
@@ -57,6 +99,9 @@ env:
 {{- end -}}
 {{- if and (lt (int .Values.replicas) 1) (eq .Values.persistence.whenScaled "Delete") -}}
 {{- fail "replicas=0 would delete all data: first upgrade with persistence.whenScaled=Retain" -}}
+{{- end -}}
+{{- if and .Values.rescueClaim (or (not .Values.backup.volume) (gt (int .Values.replicas) 0)) -}}
+{{- fail "rescueClaim needs backup.volume, to which it saves, and replicas=0" -}}
 {{- end -}}
 {{- if and .Values.restore.file (not .Values.backup.volume) -}}
 {{- fail "restore.file needs backup.volume, which has that file" -}}

@@ -1,6 +1,7 @@
 {{- include "synod.check" . -}}
 {{- $name := include "synod.name" . -}}
 {{- $domain := include "synod.domain" . -}}
+{{- $token := printf "--initial-cluster-token=%s" (include "synod.token" .) | quote -}}
 {{- $peerScheme := ternary "http" "https" (empty .Values.peers.tlsSecret) -}}
 {{- $clientScheme := ternary "http" "https" (empty .Values.clients.tlsSecret) -}}
 apiVersion: apps/v1
@@ -65,9 +66,11 @@ spec:
             - {{ printf "/var/backups/synod/%s" .Values.restore.file | quote }}
             - --name=$(POD_NAME)
             - --data-dir=/var/lib/synod/data
+            - {{ $token }}
             - --initial-cluster={{ join "," $members }}
             - --bump-revision={{ int64 .Values.restore.bumpRevision }}
             - --mark-compacted
+            - --skip-if-restored
             {{- with .Values.restore.revision }}
             - --revision={{ int64 . }}
             {{- end }}
@@ -75,6 +78,10 @@ spec:
       containers:
         - name: synod
           {{- include "synod.container" . | nindent 10 }}
+            {{- with .Values.keepHistory }}
+            # With etcd's prefix it is only a default, which extraArgs override.
+            - { name: ETCD_AUTO_COMPACTION_RETENTION, value: {{ quote . }} }
+            {{- end }}
             # For commands such as `kubectl exec POD -- synod member list`.
             - name: SYNOD_ENDPOINTS
               value: {{ $clientScheme }}://$(POD_NAME).{{ $domain }}:2379
@@ -89,6 +96,7 @@ spec:
             - serve
             - --name=$(POD_NAME)
             - --data-dir=/var/lib/synod/data
+            - {{ $token }}
             - --discover={{ $domain }}
             - --cluster-size={{ .Values.replicas }}
             - --listen-peer-urls={{ $peerScheme }}://0.0.0.0:2380
@@ -137,24 +145,10 @@ spec:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5
             timeoutSeconds: 15
-      volumes:
-        - name: tmp
-          emptyDir: {}
-        - name: peers
-          secret:
-            secretName: {{ .Values.peers.tlsSecret | default .Values.peers.sharedSecret }}
-        {{- with .Values.clients.tlsSecret }}
-        - name: clients
-          secret:
-            secretName: {{ . }}
-        {{- end }}
-        {{- with .Values.backup.volume }}
-        - name: backups
-          {{- toYaml . | nindent 10 }}
-        {{- end }}
+      volumes: {{- include "synod.volumes" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
-        name: data
+        name: {{ include "synod.claim" . }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.persistence.storageClass }}

@@ -1,5 +1,5 @@
 // Renames and removes files, and makes that durable, on every operating system. Only Windows needs more than one call.
-import { constants } from "node:fs";
+import { closeSync, constants, fsyncSync, openSync } from "node:fs";
 import { open, rename, unlink } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -38,18 +38,36 @@ async function onceFree(change: () => Promise<void>): Promise<void> {
  * so for directories. Where it refuses, nothing else can be done, and the names rely on the file system's journal.
  */
 export async function syncDirectory(path: string): Promise<void> {
-  const isWindows = process.platform === "win32";
   try {
-    const directory = await open(
-      path,
-      isWindows ? constants.O_RDWR : constants.O_RDONLY | constants.O_DIRECTORY,
-    );
+    const directory = await open(path, flagsToFlush());
     try {
       await directory.sync();
     } finally {
       await directory.close();
     }
   } catch (error) {
-    if (!isWindows || !NOT_FLUSHED.includes(codeOf(error))) throw error;
+    if (!isRefusedByWindows(error)) throw error;
   }
+}
+
+/** The same, for callers that cannot wait. */
+export function syncDirectoryNow(path: string): void {
+  try {
+    const directory = openSync(path, flagsToFlush());
+    try {
+      fsyncSync(directory);
+    } finally {
+      closeSync(directory);
+    }
+  } catch (error) {
+    if (!isRefusedByWindows(error)) throw error;
+  }
+}
+
+function flagsToFlush(): number {
+  return process.platform === "win32" ? constants.O_RDWR : constants.O_RDONLY | constants.O_DIRECTORY;
+}
+
+function isRefusedByWindows(error: unknown): boolean {
+  return process.platform === "win32" && NOT_FLUSHED.includes(codeOf(error));
 }

@@ -87,6 +87,21 @@ test("the window is 16,384 numbers above settled, answered ones in it included",
   assert.equal(outcomes.filter(({ status }) => status === "rejected").length, 16_383);
 });
 
+test("a late outcome does not go to the command that is a whole window further on", async () => {
+  const proposals = make();
+  for (let number = 1; number <= 16_384; number += 1) {
+    void proposals.propose(payload, 0, undefined);
+    proposals.take();
+    proposals.resolve(number, "early");
+  }
+  const next = proposals.propose(payload, 0, undefined);
+  proposals.take();
+  proposals.resolve(1, "late");
+  proposals.reject(1, new Error("late"));
+  proposals.resolve(16_385, "own");
+  assert.equal(await next, "own");
+});
+
 test("the window is 64 MiB of commands, but never less than one", async () => {
   const proposals = make();
   const large = new Uint8Array(65 << 20);

@@ -4,7 +4,7 @@
 
 import { Allowance } from "../../../base/allowance.js";
 import type { CancelSignal } from "../../../base/cancel.js";
-import { Renewal } from "../../../base/renewal.js";
+import { type Linked, LinkedList } from "../../../base/linked-list.js";
 import { SESSION_WINDOW } from "../../../paxos/cluster/sessions.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { Clock } from "../ports.js";
@@ -18,7 +18,7 @@ const HANDED_BYTES = 4 << 20;
 const TARGET_DELAY_MS = 50;
 const NOTHING: readonly Event[] = [];
 
-interface Pending<Result> {
+interface Pending<Result> extends Linked<Pending<Result>> {
   /** 0: not handed to the core yet. */
   number: number;
   handedAt: number;
@@ -29,7 +29,13 @@ interface Pending<Result> {
   readonly resolve: (result: Result) => void;
   readonly reject: (error: unknown) => void;
   readonly signal: CancelSignal | undefined;
-  onAbort: () => void;
+  /** Null without a signal. */
+  onAbort: (() => void) | null;
+}
+
+/** The numbers without an outcome lie within one window, so no two of them share a place. */
+function placeOf(number: number): number {
+  return (number - 1) % SESSION_WINDOW;
 }
 
 export class Proposals<Result> {
@@ -45,14 +51,13 @@ export class Proposals<Result> {
   /** What the last command that got its outcome took since it was handed over. */
   #latelyMs = 0;
   /** In the order of the calls; not handed over. */
-  #queued = new Set<Pending<Result>>();
+  readonly #queued = new LinkedList<Pending<Result>>();
   /** Handed over, by number, ascending. */
-  #pending = new Map<number, Pending<Result>>();
-  readonly #renewal = new Renewal();
+  readonly #pending = new LinkedList<Pending<Result>>();
+  /** The same, each at `placeOf` its number. */
+  readonly #places: (Pending<Result> | undefined)[] = [];
   #abandoned: number[] = [];
   #last = 0;
-  /** Every number up to it has its outcome. */
-  #settled = 0;
   #bytes = 0;
   #idleWaiters: (() => void)[] = [];
 
@@ -76,10 +81,13 @@ export class Proposals<Result> {
 
   /** When the oldest one is given up; Infinity: there is none. */
   get deadline(): number {
-    // Asked after every turn, mostly when there is nothing.
-    if (this.#pending.size > 0) for (const pending of this.#pending.values()) return pending.deadline;
-    if (this.#queued.size > 0) for (const pending of this.#queued) return pending.deadline;
-    return Number.POSITIVE_INFINITY;
+    return (this.#pending.first ?? this.#queued.first)?.deadline ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Every number up to it has its outcome. */
+  get #settled(): number {
+    const oldest = this.#pending.first;
+    return oldest === null ? this.#last : oldest.number - 1;
   }
 
   /** Rejects with `Overloaded` when too many or too large ones wait. */
@@ -91,13 +99,8 @@ export class Proposals<Result> {
     if (this.#bytes + payload.length > WINDOW_BYTES && this.size > 0) {
       return Promise.reject(new Overloaded(`${this.#bytes} bytes of commands wait already: try again later`));
     }
-    if (this.#renewal.isDue(this.size)) {
-      this.#queued = new Set(this.#queued);
-      this.#pending = new Map(this.#pending);
-    }
     return new Promise((resolve, reject) => {
       const deadline = now + this.#timeoutMs;
-      const onAbort = () => this.#abort(pending);
       const pending: Pending<Result> = {
         number: 0,
         handedAt: 0,
@@ -107,13 +110,20 @@ export class Proposals<Result> {
         resolve,
         reject,
         signal,
-        onAbort,
+        onAbort: null,
+        previous: null,
+        next: null,
       };
-      signal?.addEventListener("abort", onAbort);
-      this.#queued.add(pending);
+      if (signal !== undefined) this.#listen(pending);
+      this.#queued.push(pending);
       this.#bytes += payload.length;
       this.#onWork();
     });
+  }
+
+  #listen(pending: Pending<Result>): void {
+    pending.onAbort = () => this.#abort(pending);
+    pending.signal?.addEventListener("abort", pending.onAbort);
   }
 
   /** Events for the core: what was given up, and what is handed over with this call. */
@@ -140,27 +150,28 @@ export class Proposals<Result> {
     pending.number = this.#last;
     pending.handedAt = now;
     pending.ahead = this.#pendingBytes;
-    this.#pending.set(pending.number, pending);
+    this.#pending.push(pending);
+    this.#places[placeOf(pending.number)] = pending;
     this.#pendingBytes += pending.payload.length;
   }
 
   resolve(number: number, result: Result): void {
-    const pending = this.#pending.get(number);
-    if (pending === undefined) return;
+    const pending = this.#places[placeOf(number)];
+    if (pending?.number !== number) return;
     this.#remove(pending);
     pending.resolve(result);
   }
 
   reject(number: number, error: Error): void {
-    const pending = this.#pending.get(number);
-    if (pending === undefined) return;
+    const pending = this.#places[placeOf(number)];
+    if (pending?.number !== number) return;
     this.#remove(pending);
     pending.reject(error);
   }
 
   /** Gives up what has waited too long. */
   elapse(now: number): void {
-    for (const pending of this.#pending.values()) {
+    for (const pending of this.#pending) {
       if (pending.deadline > now) break;
       this.#giveUp(pending, new OutcomeUnknown(`no outcome within ${this.#timeoutMs} ms${this.#explain()}`));
     }
@@ -181,7 +192,7 @@ export class Proposals<Result> {
 
   /** The state came from a snapshot: of what was executed on the way to it nobody here has seen the result. */
   superseded(hasExecuted: (number: number) => boolean): void {
-    for (const pending of this.#pending.values()) {
+    for (const pending of this.#pending) {
       if (!hasExecuted(pending.number)) continue;
       this.#giveUp(
         pending,
@@ -196,7 +207,7 @@ export class Proposals<Result> {
       this.#remove(pending);
       pending.reject(new Unavailable(`${reason}: nothing was proposed`));
     }
-    for (const pending of this.#pending.values()) this.#giveUp(pending, new OutcomeUnknown(reason));
+    for (const pending of this.#pending) this.#giveUp(pending, new OutcomeUnknown(reason));
   }
 
   /** The replica stops: nothing will have an outcome any more. */
@@ -205,7 +216,7 @@ export class Proposals<Result> {
       this.#remove(pending);
       pending.reject(new Closed(`${reason}: nothing was proposed`));
     }
-    for (const pending of this.#pending.values()) {
+    for (const pending of this.#pending) {
       this.#remove(pending);
       pending.reject(new OutcomeUnknown(`${reason} before the outcome was known`));
     }
@@ -236,7 +247,8 @@ export class Proposals<Result> {
   #remove(pending: Pending<Result>): void {
     if (pending.number === 0) this.#queued.delete(pending);
     else {
-      this.#pending.delete(pending.number);
+      this.#pending.delete(pending);
+      this.#places[placeOf(pending.number)] = undefined;
       this.#pendingBytes -= pending.payload.length;
       const now = this.#clock.now();
       this.#latelyMs = now - pending.handedAt;
@@ -244,8 +256,7 @@ export class Proposals<Result> {
       if (this.#queued.size > 0) this.#onWork();
     }
     this.#bytes -= pending.payload.length;
-    pending.signal?.removeEventListener("abort", pending.onAbort);
-    while (this.#settled < this.#last && !this.#pending.has(this.#settled + 1)) this.#settled += 1;
+    if (pending.onAbort !== null) pending.signal?.removeEventListener("abort", pending.onAbort);
     if (this.size > 0) return;
     for (const resolve of this.#idleWaiters) resolve();
     this.#idleWaiters = [];

@@ -16,6 +16,7 @@ import {
   encodeRoster,
   type Roster,
   rosterAfter,
+  rosterIn,
   wasRemoved,
   witnessAmong,
 } from "../../../paxos/cluster/roster.js";
@@ -297,11 +298,22 @@ export class MembershipReconciler<C, R, Q, A> {
   }
 
   /** A member has started, and says who it is (`roster-watch.ts`). The id is 0 if it has to say so again. */
-  #hear(member: Introduction): MemberAnswer {
+  async #hear(member: Introduction): Promise<MemberAnswer> {
+    if (this.#isStopped || !this.#core.isLeading) return { id: 0 };
+    try {
+      // A roster that has not been executed yet may have what the member said in an earlier run.
+      await this.#joined.surroundings.reads.catchUp(this.#clock.now());
+    } catch (error) {
+      if (isBusy(error)) return { id: 0 };
+      throw error;
+    }
     if (!this.#core.isLeading) return { id: 0 };
     const message = this.#introductions.refusal(this.#joined.roster!, member);
     if (message !== null) return { refusal: "MEMBER_EXISTS", message };
-    const isKnown = this.#introductions.hear(this.#joined.roster!, member, this.#clock.now());
+    const coming = this.#saving.step === null ? [] : [rosterIn(this.#saving.step.bytes)!];
+    const isKnown = [this.#joined.roster!, ...coming].every((roster) =>
+      this.#introductions.hear(roster, member, this.#clock.now()),
+    );
     this.reconcile();
     return { id: isKnown ? member.id : 0 };
   }

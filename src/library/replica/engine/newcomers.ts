@@ -43,8 +43,8 @@ export function answerTo(
   const members = all.flatMap(({ member, places: [place] }): ClusterMember[] => {
     const { id, name } = member;
     if (id === reserved.id) return [{ id, address, ...(name === undefined ? {} : { name }) }];
-    // The member that it replaces may have had the same address.
-    if (place === undefined || place === wanted) return [];
+    // The member that it replaces may have had the same address. Another one that had it keeps its name.
+    if (place === undefined || (place === wanted && id === reserved.replaces)) return [];
     return [{ id, address: place, ...(name === undefined ? {} : { name }) }];
   });
   const { id: replica, isWitness = false } = reserved;

@@ -1,7 +1,8 @@
-// Sets up an empty data directory with the state from a backup. Rules: replicas that restored different backups never
-// form a cluster, because the cluster id depends on the backup. And while a restore is unfinished, nothing else starts
-// with the directory.
+// Sets up an empty data directory with the state from a backup or an SQLite file. Rules: replicas that restored
+// different files never form a cluster, because the cluster id depends on the file. And while a restore is unfinished,
+// nothing else starts with the directory.
 
+import { isNoSpace } from "../../../base/no-space.js";
 import { type ClusterConfig, clusterIdOf, restoredConfig } from "../../../paxos/cluster/genesis.js";
 import { Sessions } from "../../../paxos/cluster/sessions.js";
 import { type Ballot, ballotOf, type ReplicaId } from "../../../paxos/terms/ballot.js";
@@ -21,6 +22,11 @@ import { WitnessState } from "../state/witness-state.js";
 /** This file exists while a restore is unfinished. */
 const MARK = "restoring";
 
+export interface RestoreSource extends Pick<Backup, "path" | "slot" | "sum" | "check" | "state"> {
+  /** Set if `state` is not a snapshot, but an SQLite file. */
+  readonly database?: { readonly migrations: number | undefined };
+}
+
 export interface RestoreOptions<C, R, Q, A> {
   readonly id: ReplicaId;
   readonly cluster: ClusterConfig;
@@ -37,7 +43,7 @@ export interface RestoreOptions<C, R, Q, A> {
  */
 export async function restore<C, R, Q, A>(
   disk: Disk,
-  backup: Backup,
+  backup: RestoreSource,
   options: RestoreOptions<C, R, Q, A>,
 ): Promise<StateMachine<C, R, Q, A> | null> {
   const names = await disk.list();
@@ -52,6 +58,7 @@ export async function restore<C, R, Q, A>(
   await backup.check();
   const machine = await options.openMachine();
   try {
+    checkFit(machine, backup);
     if (!isUnfinished) await begin(disk, machine, backup);
     // Everything here is from the unfinished restore.
     for (const name of found) await disk.remove(name);
@@ -65,11 +72,19 @@ export async function restore<C, R, Q, A>(
   return machine;
 }
 
+function checkFit<C, R, Q, A>(machine: StateMachine<C, R, Q, A>, { path, database }: RestoreSource): void {
+  if (database === undefined || machine instanceof WitnessMachine) return;
+  if (machine.durable?.importDatabase !== undefined) return;
+  throw new BadBackup(
+    `${path} is an SQLite database, which this state machine cannot start from: use sqliteMachine, or a file with the pieces of snapshot()`,
+  );
+}
+
 /** From now on, what is in the directory and in the machine's store may be replaced. */
 async function begin<C, R, Q, A>(
   disk: Disk,
   machine: StateMachine<C, R, Q, A>,
-  { path }: Backup,
+  { path }: RestoreSource,
 ): Promise<void> {
   if (machine.durable !== undefined && machine.durable.held().slot > 0) {
     throw new DataDirectoryError(
@@ -80,7 +95,7 @@ async function begin<C, R, Q, A>(
   await disk.syncDirectory();
 }
 
-function isUsed(found: readonly string[], { path }: Backup): DataDirectoryError {
+function isUsed(found: readonly string[], { path }: RestoreSource): DataDirectoryError {
   return new DataDirectoryError(
     `this data directory already has data of a replica (${found.slice(0, 3).join(", ")}): to restore ${path}, use another one; to continue with the data that is there, remove the option restore`,
   );
@@ -95,9 +110,9 @@ async function removeMark(disk: Disk): Promise<void> {
 async function fill<C, R, Q, A>(
   disk: Disk,
   machine: StateMachine<C, R, Q, A>,
-  backup: Backup,
+  backup: RestoreSource,
 ): Promise<void> {
-  const { slot, path } = backup;
+  const { slot, path, database } = backup;
   const { durable } = machine;
   // Commands of the old cluster cannot arrive here, so its sessions are not needed.
   const meta = encodeMeta({ sessions: new Sessions(), noted: null });
@@ -107,13 +122,14 @@ async function fill<C, R, Q, A>(
   }
   const initial = fieldsOf(machine);
   try {
-    await machine.restore(backup.state());
+    if (database === undefined) await machine.restore(backup.state());
+    else await durable!.importDatabase!(backup.state(), database.migrations);
   } catch (error) {
     if (error instanceof BadBackup || error instanceof MachineMismatch) throw error;
-    const { message } = error as Error;
-    throw new BadBackup(`${path} does not contain a state of this state machine: ${message}`, {
-      cause: error,
-    });
+    if (database !== undefined && isNoSpace(error)) throw error;
+    const what =
+      database === undefined ? "does not contain a state of this state machine" : "cannot be restored";
+    throw new BadBackup(`${path} ${what}: ${(error as Error).message}`, { cause: error });
   }
   const restored = fieldsOf(machine);
   if (initial.length > 0 && restored.length > 0 && !initial.some((name) => restored.includes(name))) {
@@ -137,7 +153,7 @@ function listed(names: readonly string[]): string {
 
 async function identify<C, R, Q, A>(
   disk: Disk,
-  { slot, sum }: Backup,
+  { slot, sum }: RestoreSource,
   { id, cluster, now, randomHex }: RestoreOptions<C, R, Q, A>,
 ): Promise<void> {
   await makeRestored(disk, {

@@ -3,7 +3,8 @@
 
 import { allKnow } from "../../../base/protocol-versions.js";
 import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
-import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
+import { type Roster, wasRemoved, withMixedEngines } from "../../../paxos/cluster/roster.js";
+import { fault, listed, replicaOf, say } from "../../faults/sentence.js";
 import { isBusy } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import { KnownPeers } from "../members/known-peers.js";
@@ -37,6 +38,8 @@ export class RosterWatch<C, R, Q, A> {
   #introducing: unknown = null;
   /** Whether it was reported that the leader refuses the name of this replica. */
   #isRefusalTold = false;
+  /** The last difference between engines that was reported. */
+  #engines = "";
   /** Not null while this replica tells the leader its options. */
   #entering: unknown = null;
   /** Not null once this replica was removed. */
@@ -86,10 +89,22 @@ export class RosterWatch<C, R, Q, A> {
       .saveMembers(known, isAnnounced ? options.given : undefined)
       .catch((error: Error) => events.onBroken(error));
     this.#peers.know(roster);
+    this.#compareEngines(roster);
     if (!wasRemoved(roster, options.id)) return;
     this.#departing ??= clock.at(clock.now() + DEPART_MS, () =>
       events.onBroken(new MemberRemoved(options.id)),
     );
+  }
+
+  #compareEngines(roster: Roster): void {
+    const engines = listed(
+      withMixedEngines(roster).map(({ id, engine }) => say`${replicaOf(id)} has ${engine!}`),
+    );
+    const isNews = String(engines) !== this.#engines;
+    this.#engines = String(engines);
+    if (!isNews || this.#engines === "") return;
+    const advice = "a command may give different results, so run the same on all of them";
+    this.#joined.surroundings.events.onFault(fault("ENGINES_DIFFER", engines, `: ${advice}`));
   }
 
   async #introduce(): Promise<void> {
@@ -102,7 +117,9 @@ export class RosterWatch<C, R, Q, A> {
     });
     const own = cluster.members.find((member) => member.id === id);
     const clients = this.#running.isWitness ? { clientUrls: [] } : {};
-    const all = { ...own, ...about, ...clients, id, diskId: this.#joined.opened.identity.diskId };
+    const { identity, held } = this.#joined.opened;
+    const { engine } = held.machine;
+    const all = { ...own, ...about, ...clients, ...(engine && { engine }), id, diskId: identity.diskId };
     const { address: _, peerUrls: __, ...withoutUrl } = all;
     const member = keepsUrl === true ? withoutUrl : all;
     try {

@@ -36,7 +36,11 @@ export class Introductions {
   hear(roster: Roster, introduction: Introduction, now: number): boolean {
     const member = roster.members.find(({ id }) => id === introduction.id);
     if (member === undefined) return false;
-    if (!this.#isNews(member, introduction)) return true;
+    if (!this.#isNews(member, introduction)) {
+      // It may have said something else in an earlier run.
+      if (member.diskId === introduction.diskId) this.#pending.delete(introduction.id);
+      return true;
+    }
     if (this.#pending.size === 0) this.dueAt = now + TOGETHER_MS;
     this.#pending.set(introduction.id, introduction);
     return false;

@@ -39,9 +39,12 @@ export interface NewAddress {
 }
 
 /** What a member says about itself. */
-export type Introduction = Pick<Member, "id" | "diskId" | "name" | "address" | "peerUrls" | "clientUrls">;
+export type Introduction = Pick<
+  Member,
+  "id" | "diskId" | "name" | "address" | "peerUrls" | "clientUrls" | "engine"
+>;
 
-export type About = Omit<Introduction, "id" | "diskId">;
+export type About = Omit<Introduction, "id" | "diskId" | "engine">;
 
 /**
  * `again`: an earlier attempt may have had its effect, so that the request is not refused because of it. A member that

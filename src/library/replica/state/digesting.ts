@@ -24,6 +24,8 @@ export class Digesting {
   readonly #options: DigestingOptions;
   #halvings = 0;
   #endedAt: number;
+  /** Set while any command may make the states differ. */
+  isForEverySlot = false;
 
   constructor(options: DigestingOptions) {
     this.#options = options;
@@ -32,7 +34,7 @@ export class Digesting {
 
   isDue(slot: Slot): boolean {
     const { interval } = this.#options;
-    return interval > 0 && slot % (interval * 2 ** this.#halvings) === 0;
+    return interval > 0 && (this.isForEverySlot || slot % (interval * 2 ** this.#halvings) === 0);
   }
 
   /** Nothing may be executed between the steps. Returns null if the state cannot be written, and so has no digest. */
@@ -52,7 +54,7 @@ export class Digesting {
       // written here. All other errors are, so they count as the digest 0.
       if (thrown instanceof StateNotWritable) return null;
     } finally {
-      this.#adapt(begunAt);
+      if (!this.isForEverySlot) this.#adapt(begunAt);
     }
     return { slot, digest: digestOf(sessions, state), ...(this.#isInSteps && { isOfSteps: true }) };
   }

@@ -5,7 +5,12 @@
 import { assert } from "../../../base/assert.js";
 import { empty } from "../../../base/empty.js";
 import { messageOf } from "../../../base/thrown.js";
-import { rosterAfter, type SavedRoster, versionInForce } from "../../../paxos/cluster/roster.js";
+import {
+  rosterAfter,
+  type SavedRoster,
+  versionInForce,
+  withMixedEngines,
+} from "../../../paxos/cluster/roster.js";
 import type { Sessions } from "../../../paxos/cluster/sessions.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
@@ -20,6 +25,7 @@ import { releaseTooOld } from "../../wal/data-directory-error.js";
 import { releaseOf } from "../../wire/handshake.js";
 import { CommandRefused } from "../calls/errors.js";
 import { REPLICA_SIZES, type ReplicaSizes } from "../sizes.js";
+import { DigestPace } from "./digest-pace.js";
 import { Digesting } from "./digesting.js";
 import { encodeMeta, membershipsWith, type NotedDigest, periodsOf, type StateMeta } from "./meta.js";
 
@@ -94,6 +100,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   /** Nothing is executed while the state differs from the majority's. */
   isFenced = false;
   readonly #digesting: Digesting;
+  #pace = new DigestPace();
   /** Computes a digest; nothing is executed until it is done. */
   #steps: Iterator<unknown, NotedDigest | null> | null = null;
   /** The rest of the slot after `appliedUpTo`, if that has been begun. */
@@ -107,7 +114,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   /** Part of the state, like `sessions`. Null before the cluster is formed. */
   memberships: Memberships | null;
   /** Part of the state, too. Null if none has been saved yet. */
-  roster: SavedRoster | null;
+  roster: SavedRoster | null = null;
   /** The last digest; saved with the state. */
   #noted: NotedDigest | null;
   /** Digests that the core has not taken yet. */
@@ -127,7 +134,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.sessions = options.sessions;
     this.memberships = options.memberships;
     this.checkVersion(options.roster);
-    this.roster = options.roster;
+    this.#follow(options.roster);
     this.#noted = this.#digesting.comparable(options.noted);
     this.#untold = this.#noted === null ? [] : [this.#noted];
     this.chosenUpTo = options.appliedUpTo;
@@ -170,6 +177,12 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   checkVersion(roster: SavedRoster | null): void {
     const version = versionInForce(roster);
     if (version > this.#options.knownVersion) throw releaseTooOld(releaseOf(version));
+  }
+
+  #follow(saved: SavedRoster | null): void {
+    this.roster = saved;
+    this.#digesting.isForEverySlot = saved !== null && withMixedEngines(saved.roster).length > 0;
+    this.#options.machine.durable?.useProtocol?.(versionInForce(saved));
   }
 
   enqueue(entries: readonly ChosenEntry[]): void {
@@ -231,9 +244,10 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.chosenUpTo = Math.max(this.chosenUpTo, slot);
     this.sessions = sessions;
     if (this.memberships !== null) this.memberships = membershipsWith(periods, this.memberships);
-    this.roster = roster ?? null;
+    this.#follow(roster ?? null);
     this.#noted = this.#digesting.comparable(noted);
     this.#untold = this.#noted === null ? [] : [this.#noted];
+    this.#pace = new DigestPace();
     this.#steps = null;
     this.revision += 1;
     this.listener?.replaced(slot);
@@ -249,6 +263,8 @@ export class Executor<C, R, Q, A> implements Execution<R> {
 
   /** New digests, for the core. */
   take(): readonly Event[] {
+    const last = this.#pace.takeLast(this.#options.now);
+    if (last !== null) this.#untold.push(last);
     if (this.#untold.length === 0) return NOTHING;
     const events = this.#untold.map(({ slot, digest }) => ({ kind: "digest", slot, digest }) as const);
     this.#untold = [];
@@ -297,8 +313,10 @@ export class Executor<C, R, Q, A> implements Execution<R> {
       this.memberships = membershipsAfter(this.memberships, entry.slot, entry.value);
     }
     const roster = rosterAfter(this.roster, entry.slot, entry.value);
-    if (roster !== this.roster) this.checkVersion(roster);
-    this.roster = roster;
+    if (roster !== this.roster) {
+      this.checkVersion(roster);
+      this.#follow(roster);
+    }
     this.appliedUpTo = entry.slot;
     this.#next += 1;
     this.#queuedBytes -= entry.value.length;
@@ -315,6 +333,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.#steps = null;
     if (value === null) return;
     this.#noted = value;
+    if (this.#digesting.isForEverySlot && !this.#pace.chooses(value, this.#options.now())) return;
     this.#untold.push(value);
     if (this.#untold.length > UNTOLD) this.#untold.shift();
   }

@@ -30,9 +30,11 @@ export function activeAlarms(
 }
 
 /** As a sentence, if there is one. Only a full store has etcd's alarm too, with which members count as unhealthy. */
-export function quotaAlarms({ isNearlyFull, isFull, quota }: ClusterLimits): string[] {
+export function quotaAlarms({ isNearlyFull, isFull, isMigrating, quota }: ClusterLimits): string[] {
   if (!isNearlyFull) return [];
-  const advice = "delete keys and compact, or run: synod limits set quota-backend-bytes BYTES";
+  // During a migration, the cluster refuses the deletions and compactions of clients.
+  const freeing = isMigrating ? "compact etcd and go on with synod migrate" : "delete keys and compact";
+  const advice = `${freeing}, or run: synod limits set quota-backend-bytes BYTES`;
   if (!isFull) return [`the store has reached 80 % of its quota of ${quota} bytes; ${advice}`];
   return [
     `the store has reached its quota of ${quota} bytes, so requests that add data are refused; ${advice}`,

@@ -11,6 +11,8 @@ export interface ClientTls {
   readonly asksForCertificate: boolean;
   /** Client certificates must be valid for one of these host names. */
   readonly allowedHosts?: readonly string[] | undefined;
+  /** By their ALPN names. Default: HTTP/2 and HTTP/1.1. */
+  readonly protocols?: string[];
 }
 
 /** Supported protocols, by their ALPN names. */
@@ -26,11 +28,11 @@ export function listenerFor(
   onSecure: (socket: Socket) => void,
   onRefused: (text: string | null) => void,
 ): TlsListener {
-  const { credentials, asksForCertificate, allowedHosts } = tls;
+  const { credentials, asksForCertificate, allowedHosts, protocols = PROTOCOLS } = tls;
   const listener: TlsListener = new TlsListener({
     credentials,
     asksForCertificate,
-    protocols: PROTOCOLS,
+    protocols,
     handshakeMs,
     onSecure: (socket, material) => {
       const fault = asksForCertificate

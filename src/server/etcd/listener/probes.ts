@@ -118,6 +118,6 @@ async function run(checks: readonly [string, Check][], isVerbose: boolean): Prom
   return { status: 200, contentType: TEXT_TYPE, body: `${isVerbose ? lines : ""}ok\n` };
 }
 
-function unhealthy(reason: string): Reply {
+export function unhealthy(reason: string): Reply {
   return { status: 503, contentType: JSON_TYPE, body: JSON.stringify({ health: "false", reason }) };
 }

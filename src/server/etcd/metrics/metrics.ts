@@ -2,6 +2,7 @@
 // calls, and `synod_*` for everything else. All values are read on a scrape, so that calls cost nothing.
 import { Counter, Registry } from "prom-client";
 import { counterMetric, STATUS_GAUGES } from "../../../library/replica/metrics.js";
+import { AlarmType } from "../../../transport/proto/gen/rpc.js";
 import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
 import { alarmTexts, type BackupStatus } from "../calls/alarms.js";
 import type { Dispatch } from "../calls/dispatch.js";
@@ -178,6 +179,16 @@ export class Metrics {
         return quota > 0 ? liveBytes : 0;
       },
     );
+    this.#metrics.gauge(
+      "synod_writes_suspended",
+      "1 during a migration, and while an alarm that a client has raised keeps the cluster from taking writes.",
+      () => {
+        const limits = this.#sources.replica.limits();
+        return Number(
+          limits.isMigrating || limits.isRaised(AlarmType.NOSPACE) || limits.isRaised(AlarmType.CORRUPT),
+        );
+      },
+    );
     this.#metrics.gauge(`${mvcc}_keys_total`, "Keys in the store.", () => this.#store.keys);
     this.#metrics.gauge(`${mvcc}_current_revision`, "Current revision.", () => this.#store.revision);
     this.#metrics.gauge(
@@ -266,7 +277,7 @@ function addMemoryMetrics(metrics: ScrapedMetrics, memory: MemberMemory): void {
   );
 }
 
-function addCertificateMetrics(metrics: ScrapedMetrics, read: MetricSources["certificates"]): void {
+export function addCertificateMetrics(metrics: ScrapedMetrics, read: MetricSources["certificates"]): void {
   metrics.gauges("synod_certificate_expiry_timestamp_seconds", "When each certificate in use expires.", () =>
     read().map(({ use, at }) => ({ labels: { use }, value: at / 1000 })),
   );

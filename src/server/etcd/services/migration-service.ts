@@ -9,10 +9,12 @@ import {
   MigrationProgressRequest,
   MigrationStep,
 } from "../../../transport/proto/gen/migration.js";
+import { ONLY_COMPACTS } from "../../kv/requests/migration.js";
 import { notAllUpgraded, refused, requestTooLarge, tooManyRequests } from "../calls/errors.js";
 import type { KvReplica } from "../calls/kv-replica.js";
 import { decode } from "../calls/messages.js";
 import { exchange, type Method, unary } from "../calls/service.js";
+import type { LimitsKeeper } from "./limits-keeper.js";
 import type { StoreCalls } from "./store-calls.js";
 
 /** For all steps that are arriving or waiting for the log. */
@@ -20,7 +22,7 @@ const MAX_HELD_BYTES = 2 * MAX_COMMAND_BYTES;
 /** What a piece counts besides its bytes. */
 const PIECE_BYTES = 256;
 
-export function migrationMethods(replica: KvReplica, store: StoreCalls): Method[] {
+export function migrationMethods(replica: KvReplica, store: StoreCalls, keeper: LimitsKeeper): Method[] {
   let heldBytes = 0;
   const progressAt = (revision: number): MigrationProgress => {
     const { source = 0n, isDone = false } = replica.limits().state.migration ?? {};
@@ -48,9 +50,13 @@ export function migrationMethods(replica: KvReplica, store: StoreCalls): Method[
         const encoded = concatBytes(pieces);
         const step = decode(MigrationStep, encoded);
         const command = { kind: "migration", step, encoded, caller } as const;
+        if (step.after === ONLY_COMPACTS && !allKnow(replica.roster, "compactionSteps"))
+          throw refused("noSpace");
         store.checkMemory(command);
         const result = await replica.propose(command, { signal });
         if (result.kind === "refused") throw refused(result.refusal);
+        // The next step may need the space that this one has freed.
+        if (replica.limits().isNearlyFull) await keeper.counted();
         await send(progressAt(result.revision));
       } finally {
         heldBytes -= bytes;

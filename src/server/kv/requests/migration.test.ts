@@ -15,6 +15,7 @@ import { boundsOf } from "../state/bounds.js";
 import type { KvCommand } from "../state/commands.js";
 import { deletedAt } from "../state/record.js";
 import { accountCommand } from "./account-orders.js";
+import { ONLY_COMPACTS } from "./migration.js";
 import { bytes, compact, del, put, range, text } from "./requests-for-tests.js";
 
 const NO_META = new Uint8Array(0);
@@ -248,4 +249,17 @@ test("a compacted history reads the same from memory, after commits and restarts
       assert.deepEqual(await one.query({ kind: "hash" }), await machine.query({ kind: "hash" }));
     }
   }
+});
+
+test("a full store takes a step that only compacts, and nothing else from it", async () => {
+  const machine = await fresh();
+  outcome(machine, step(1, 3, { changes: [change("a", 2), change("a", 3, 2, 2)] }));
+  outcome(machine, { kind: "limits", change: { kind: "override", name: "quota-backend-bytes", value: 1 } });
+  outcome(machine, step(3, 4, { changes: [change("b", 4)] }));
+  const more = { changes: [change("c", 5)], compactRevision: 9, opens: true };
+  assert.equal(outcome(machine, step(4, 5, more)), "noSpace");
+  assert.equal(outcome(machine, step(ONLY_COMPACTS, 5, more)), "done");
+  assert.deepEqual([machine.revision, machine.isMigrating], [4, true]);
+  assert.deepEqual(await keysAt(machine, 3), ["refused"]);
+  assert.equal((await keysAt(machine, 4)).length, 2);
 });

@@ -17,6 +17,8 @@ import { FIRST_REVISION, type MvccStore } from "../state/mvcc-store.js";
 export const MAX_IMPORTED_REVISION = 2 ** 52;
 /** In seconds, for a lease that is known only from its keys. */
 const ASSUMED_TTL = 60;
+/** As the `after` of a step: it only compacts, wherever the store is. It adds nothing, so the quota does not apply. */
+export const ONLY_COMPACTS = 0;
 
 type KeyState = Pick<KeyValue, "createRevision" | "version">;
 
@@ -30,6 +32,10 @@ export function executeStep(store: MvccStore, step: MigrationStep): KvRefusal | 
   if (migration?.isDone === true) return "stepOutOfTurn";
   const isEmpty = store.revision === FIRST_REVISION && store.leases.size === 0;
   if (migration?.source !== step.source && !isEmpty) return "notEmpty";
+  if (step.after === ONLY_COMPACTS && migration?.source === step.source) {
+    compactUpTo(store, step.compactRevision);
+    return null;
+  }
   if (step.after !== store.revision) return "stepOutOfTurn";
   if (limits.isFull) return "noSpace";
   if (importStep(store, step) !== null) return "brokenHistory";
@@ -103,8 +109,12 @@ function addChanges(store: MvccStore, { changes, revision, compactRevision }: Mi
     store.endChange();
   }
   store.skipTo(revision);
-  // A store that has compacted more already stays so.
-  if (compactRevision > 0) store.compact(Math.min(compactRevision, revision));
+  compactUpTo(store, compactRevision);
+}
+
+/** A store that has compacted more already stays so. */
+function compactUpTo(store: MvccStore, revision: number): void {
+  if (revision > 0) store.compact(Math.min(revision, store.revision));
 }
 
 /** Grants and ends of leases have no revision, so for now a lease exists as long as it has keys. */

@@ -1,0 +1,33 @@
+{{- if .Values.rescueClaim }}
+# Saves the data of a stopped member as a backup. That needs neither a majority nor a password.
+apiVersion: v1
+kind: Pod
+metadata:
+  name: {{ include "synod.name" . }}-rescue
+spec:
+  restartPolicy: OnFailure
+  automountServiceAccountToken: false
+  enableServiceLinks: false
+  securityContext: {{- toYaml .Values.podSecurityContext | nindent 4 }}
+  {{- with .Values.image.pullSecrets }}
+  imagePullSecrets: {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- range $key := list "nodeSelector" "tolerations" }}
+  {{- with get $.Values $key }}
+  {{ $key }}: {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- end }}
+  containers:
+    - name: rescue
+      {{- include "synod.container" . | nindent 6 }}
+      args:
+        - snapshot
+        - save
+        - {{ printf "/var/backups/synod/%s.snap" .Values.rescueClaim | quote }}
+        - --data-dir=/var/lib/synod/data
+  volumes:
+    - name: {{ include "synod.claim" . }}
+      persistentVolumeClaim:
+        claimName: {{ quote .Values.rescueClaim }}
+    {{- include "synod.volumes" . | nindent 4 }}
+{{- end }}

@@ -1,0 +1,57 @@
+// Checks foreign keys as a commit would, within the transaction that many commands share.
+import type { Connection } from "./connection.js";
+
+/**
+ * SQLite counts the violations of deferred keys, but no driver shows the count. Only while it is not 0 does a new
+ * parent row make SQLite read the children, in case it resolves one. A column of this child tells when it is read.
+ */
+const PROBE = `
+  CREATE TEMP TABLE _synod_parent (id INTEGER PRIMARY KEY);
+  CREATE TEMP TABLE _synod_child (a, id AS (_synod_read(a)) REFERENCES _synod_parent DEFERRABLE INITIALLY DEFERRED);
+  INSERT INTO _synod_child VALUES (0)`;
+
+export class ForeignKeys {
+  readonly #connection: Connection;
+  #reads = 0;
+  /** Whether the schema may have any. */
+  areUsed = false;
+  /** Whether one of them may be deferred. */
+  areDeferred = false;
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+    connection.define("_synod_read", true, () => {
+      this.#reads += 1;
+      return null;
+    });
+    connection.exec(PROBE);
+  }
+
+  /** Call this when the schema has changed. */
+  learnSchema(): void {
+    const has = (word: string): boolean =>
+      this.#connection.rows("SELECT 1 FROM sqlite_schema WHERE sql LIKE ?", `%${word}%`).length > 0;
+    this.areUsed = has("references");
+    this.areDeferred = has("deferred");
+  }
+
+  /** Whether a commit would fail because of a deferred key. Takes constant time. */
+  isOneViolated(): boolean {
+    const before = this.#reads;
+    this.#connection.statement("INSERT INTO _synod_parent VALUES (0)").run();
+    const isViolated = this.#reads > before;
+    this.#connection.statement("DELETE FROM _synod_parent").run();
+    return isViolated;
+  }
+
+  /** Reads all rows that have a foreign key, and throws if one has no parent. */
+  checkAll(): void {
+    const [found] = this.#connection.rows<{ table: string; parent: string }>(
+      `SELECT "table", parent FROM pragma_foreign_key_check LIMIT 1`,
+    );
+    if (found === undefined) return;
+    throw new Error(
+      `FOREIGN KEY constraint failed: a row of ${found.table} has no parent in ${found.parent}, so delete or change it too`,
+    );
+  }
+}

@@ -1,0 +1,164 @@
+// Turns a copy of any SQLite file into the database of a new cluster. Rule: the result depends only on the file and on
+// how many migrations it has, because each replica does this by itself. The rest of the program can only refuse it.
+
+import { messageOf } from "../base/thrown.js";
+import { decodeProgress, encodeProgress, importedProgress } from "../library/machine/progress.js";
+import { renameFile } from "../library/node/directory/file-names.js";
+import { Connection, quoted } from "./connection.js";
+import { localErrorOf } from "./driver.js";
+import { LAST_ROWID } from "./row-digest.js";
+import { checkSchema } from "./same-schema.js";
+import { PAGE_BYTES, type Sqlite, SqlState } from "./sql-state.js";
+import { examine } from "./sql-text.js";
+
+const SAY_HOW_MANY = "say how many of the program's migrations it has, with restore: { path, migrations }";
+
+export interface Import {
+  readonly sqlite: Sqlite;
+  /** Of the program. */
+  readonly migrations: readonly string[];
+  /** How many of them the file has, if the program has said so. */
+  readonly given: number | undefined;
+  readonly mustSync: boolean;
+}
+
+/** Changes the file at `path`. An error says what is wrong with "it". */
+export async function importDatabase(path: string, options: Import): Promise<void> {
+  const { sqlite, mustSync } = options;
+  const rebuilt = `${path}.rebuilt`;
+  const { version, isRebuilt } = connected(sqlite, path, (db) => {
+    const version = adapt(db, options);
+    // Snapshots need pages of one size, and a file that never shrinks.
+    const isRebuilt = pragma(db, "page_size") !== PAGE_BYTES || pragma(db, "auto_vacuum") !== 0;
+    if (isRebuilt) {
+      db.exec(`PRAGMA page_size = ${PAGE_BYTES}; PRAGMA auto_vacuum = NONE`);
+      // Unlike VACUUM alone, this keeps all rowids.
+      db.prepare("VACUUM INTO ?").run(rebuilt);
+    }
+    return { version, isRebuilt };
+  });
+  if (isRebuilt) await renameFile(rebuilt, path);
+  const state = new SqlState({ sqlite, path, mustSync });
+  try {
+    state.isUpgraded = true;
+    const progress = encodeProgress(importedProgress(version));
+    state.commit({ slot: 1, meta: new Uint8Array(0), progress }, () => {});
+  } finally {
+    state.close();
+  }
+}
+
+function connected<T>(sqlite: Sqlite, path: string, use: (db: Connection) => T): T {
+  const db = new Connection(sqlite.driver, path, sqlite.extensions);
+  try {
+    for (const [name, body] of sqlite.functions) db.define(name, true, body);
+    db.exec(`
+      PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = OFF; PRAGMA journal_mode = DELETE;
+      PRAGMA temp_store = MEMORY; PRAGMA cell_size_check = ON; PRAGMA foreign_keys = OFF`);
+    return use(db);
+  } catch (error) {
+    throw localErrorOf(error) === "damaged" ? damaged(messageOf(error)) : error;
+  } finally {
+    db.close();
+  }
+}
+
+/** Checks the database, and drops the tables that count its migrations. Returns that count. */
+function adapt(db: Connection, { sqlite, migrations, given }: Import): number {
+  if (pragma(db, "encoding") !== "UTF-8") {
+    throw new Error(
+      'its text is UTF-16: convert it with sqlite3 old.db ".dump --preserve-rowids" | sqlite3 new.db',
+    );
+  }
+  const counting = Object.keys(COUNTS).filter(
+    (name) => db.rows("SELECT 1 FROM sqlite_schema WHERE name = ?", name).length > 0,
+  );
+  const version = given ?? (counting[0] === undefined ? 0 : COUNTS[counting[0]]!(db));
+  if (version === 0) throw new Error(`it has no record of migrations by Drizzle or Prisma: ${SAY_HOW_MANY}`);
+  if (version > migrations.length) {
+    throw new Error(
+      `it has ${version} migrations, but this program has ${migrations.length}: start the newer program, or ${SAY_HOW_MANY}`,
+    );
+  }
+  const expected = new SqlState({ sqlite, path: ":memory:", mustSync: false });
+  try {
+    expected.isUpgraded = true;
+    expected.start(migrations.slice(0, version));
+    const rowsOf = (sql: string) =>
+      expected.read(() => expected.execute(examine(sql), "all", []), { now: 0, version }) as object[];
+    // They would go stale, unless they are the program's own.
+    for (const name of counting)
+      if (name === "_synod" || rowsOf(`SELECT 1 FROM sqlite_schema WHERE name = '${name}'`).length === 0)
+        db.exec(`DROP TABLE ${name}`);
+    checkStatements(db);
+    checkSchema((sql) => db.rows(sql), rowsOf, version);
+  } finally {
+    expected.close();
+  }
+  checkRows(db);
+  return version;
+}
+
+/** By the table that has the count. The first comes from `extractDatabase`, and is newer than the others beside it. */
+const COUNTS: Readonly<Record<string, (db: Connection) => number>> = {
+  _synod: (db) => decodeProgress(firstOf(db, "SELECT progress FROM _synod WHERE rowid = 1")).version,
+  __drizzle_migrations: (db) => firstOf(db, "SELECT count(*) FROM __drizzle_migrations"),
+  _prisma_migrations(db) {
+    const begun = "FROM _prisma_migrations WHERE rolled_back_at IS NULL";
+    const failed = firstOf<string | undefined>(db, `SELECT migration_name ${begun} AND finished_at IS NULL`);
+    if (failed !== undefined)
+      throw new Error(
+        `its migration ${failed} has failed: finish or undo it, and run "prisma migrate resolve"`,
+      );
+    return firstOf(db, `SELECT count(*) ${begun}`);
+  },
+};
+
+/** The file's tables and triggers must follow the same rules as those of a migration. */
+function checkStatements(db: Connection): void {
+  const schema = db.rows<{ type: string; name: string; sql: string }>(
+    "SELECT type, name, sql FROM sqlite_schema WHERE sql IS NOT NULL",
+  );
+  for (const { type, name, sql } of schema) {
+    try {
+      examine(sql);
+    } catch (cause) {
+      throw new Error(`its ${type} ${name} must be changed, because ${messageOf(cause)}`, { cause });
+    }
+  }
+}
+
+function checkRows(db: Connection): void {
+  const verdict = pragma(db, "integrity_check(1)");
+  if (verdict !== "ok") throw damaged(String(verdict));
+  const [orphan] = db.rows<{ table: string; parent: string }>(
+    `SELECT "table", parent FROM pragma_foreign_key_check LIMIT 1`,
+  );
+  if (orphan !== undefined) {
+    throw new Error(
+      `a row of ${orphan.table} has no parent in ${orphan.parent}: delete or change the rows that PRAGMA foreign_key_check lists`,
+    );
+  }
+  const tables = db.rows<{ name: string }>(
+    "SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'shadow') AND NOT wr",
+  );
+  for (const { name } of tables) {
+    if (db.rows(`SELECT 1 FROM ${quoted(name)} WHERE _rowid_ = ${LAST_ROWID}`).length === 0) continue;
+    throw new Error(
+      `a row of ${name} has the rowid ${LAST_ROWID}, after which each replica would choose its own: give it a lower one`,
+    );
+  }
+}
+
+function damaged(detail: string): Error {
+  return new Error(`it is damaged (${detail.replaceAll("\n", " ")}): use another copy, or repair it`);
+}
+
+function pragma(db: Connection, name: string): unknown {
+  return firstOf(db, `PRAGMA ${name}`);
+}
+
+/** The first value of the first row. */
+function firstOf<Value>(db: Connection, sql: string): Value {
+  return Object.values(db.prepare(sql).get() ?? {})[0] as Value;
+}

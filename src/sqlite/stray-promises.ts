@@ -1,0 +1,38 @@
+// Keeps an `async` callback in a command or query from ending the process. Nobody awaits its promise, so a rejection
+// would be unhandled: on every replica, and again whenever the log is replayed.
+import { inspect } from "node:util";
+import { promiseHooks } from "node:v8";
+import { messageOf } from "../base/thrown.js";
+
+const ADVICE = "commands and queries are synchronous, so remove async and await from their callbacks";
+const NONE: readonly Promise<unknown>[] = [];
+
+/** Returns the result of `run`. With `refuses`, it throws if an `async` function has failed, unhandled. */
+export function withoutStrayPromises(run: () => unknown, refuses: boolean): unknown {
+  let stray: Set<Promise<unknown>> | undefined;
+  const stop = promiseHooks?.onInit?.((promise, parent) => {
+    stray ??= new Set();
+    // `then`, `catch` and `await` handle the parent.
+    stray.add(promise).delete(parent);
+  });
+  let result: unknown;
+  try {
+    result = run();
+  } finally {
+    stop?.();
+    for (const promise of stray ?? NONE) promise.catch(warn);
+  }
+  // Whether one is still pending decides nothing: a logger may have made it, on this replica alone.
+  if (refuses && stray !== undefined && [...stray].some(isRejected))
+    throw new Error(`an async callback has failed: ${ADVICE}`);
+  return result;
+}
+
+function warn(error: unknown): void {
+  process.emitWarning(`an async callback has failed (${messageOf(error)}): ${ADVICE}`);
+}
+
+/** Nothing else tells at once. */
+function isRejected(promise: Promise<unknown>): boolean {
+  return /^[^{]*\{\s*<rejected>/.test(inspect(promise, { depth: 0, colors: false, customInspect: false }));
+}
