@@ -52,6 +52,7 @@ export type { Migrations, NamedState } from "./library/machine/named-state.js";
 export type { JsonMachine } from "./library/machine/saving.js";
 export type { MachineSource } from "./library/node/embedded-storage.js";
 export { ListenError } from "./library/node/network/listen-error.js";
+export type { ProposeOptions, ReadOptions, ReadyOptions } from "./library/replica/calls/call-options.js";
 export {
   Closed,
   CommandRefused,
@@ -77,7 +78,6 @@ export type { LeaderLease } from "./library/replica/members/leader-settings.js";
 export { MemberError, type MemberErrorCode, MemberRemoved } from "./library/replica/members/member-error.js";
 export type { MemberStatus } from "./library/replica/members/member-status.js";
 export type { NewAddress, NewMember } from "./library/replica/members/requests.js";
-export type { ProposeOptions, ReadOptions, ReadyOptions } from "./library/replica/replica.js";
 export { BadBackup } from "./library/replica/snapshots/bad-backup.js";
 export type {
   Logger,

@@ -25,12 +25,12 @@ import { GreetingNetwork } from "./replica/custom/greeting.js";
 import type { ReplicaNetwork } from "./replica/custom/network.js";
 import type { ReplicaStorage } from "./replica/custom/storage.js";
 import { DiscoveringNetwork } from "./replica/discovery/discovering-network.js";
-import { Seeker } from "./replica/discovery/seeker.js";
+import { DiscoveryClient } from "./replica/discovery/discovery-client.js";
 import type { SearchOptions, ServerOptions } from "./replica/engine/options.js";
 import { type LeaderLease, leaderOptionsOf } from "./replica/members/leader-settings.js";
-import type { PlaceFinder } from "./replica/own-place.js";
 import type { Network } from "./replica/ports.js";
 import { Replica } from "./replica/replica.js";
+import type { PlaceFinder } from "./replica/replica-config.js";
 import type { Logger } from "./replica/status.js";
 
 /** How replicas with the same options find each other. */
@@ -215,7 +215,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
       report: (text) => replica.report(text),
     });
     const discovering = new DiscoveringNetwork(network, () => replica, settings, ports);
-    finding = { network: discovering, placeFinder: new Seeker(settings, ports) };
+    finding = { network: discovering, placeFinder: new DiscoveryClient(settings, ports) };
   }
   const logSyncs = diskTimes();
   const lockWait = waitForPredecessor(

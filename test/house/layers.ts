@@ -51,7 +51,7 @@ export const LAYOUT: Layout = {
     "src/library": words("api node replica wal wire faults machine"),
     "src/library/node": words("directory network node-clock.ts"),
     "src/library/replica": words(
-      "discovery custom reception.ts replica.ts engine members health snapshots state calls status.ts ports.ts own-place.ts sizes.ts",
+      "discovery custom reception.ts replica.ts engine startup peers leadership members snapshots health state calls status.ts ports.ts replica-config.ts sizes.ts",
     ),
     "src/playground": words("page model"),
     "src/transport": words("sockets grpc http2 tls proto"),
@@ -96,7 +96,7 @@ export const PLATFORM_USES: Readonly<Record<string, string>> = {
   "src/library/machine/another-time.ts globalThis": "as Date",
   "src/library/machine/copy.ts Date": "a state or a result may hold dates; no clock is read",
   "src/library/machine/differing-paths.ts Date": "a state or an answer may hold dates; no clock is read",
-  "src/library/machine/another-place.ts Date": "shows machines under test another time zone",
+  "src/library/machine/another-locale.ts Date": "shows machines under test another time zone",
   "src/library/machine/recording/cloning.ts globalThis":
     "lets commands use structuredClone where there is one",
   "src/library/machine/recording/legacy-recording.ts Date": "a state may hold dates; no clock is read",

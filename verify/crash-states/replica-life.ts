@@ -1,9 +1,9 @@
 // One life of everything that a replica opens: directory, log, machine and snapshots. Instead of a core, it is driven
 // by turns that the test makes up.
 import type { StateMachine } from "../../src/library/machine/machine.js";
-import { type Opened, open } from "../../src/library/replica/engine/open-directory.js";
-import { StateTransfer } from "../../src/library/replica/engine/state-transfer.js";
 import { REPLICA_SIZES } from "../../src/library/replica/sizes.js";
+import { StateTransfer } from "../../src/library/replica/snapshots/state-transfer.js";
+import { type Opened, open } from "../../src/library/replica/startup/open-directory.js";
 import { DiskSpace } from "../../src/library/wal/disk-space.js";
 import type { Wal } from "../../src/library/wal/wal.js";
 import type { PeerMessage } from "../../src/library/wire/peer-message.js";

@@ -1,7 +1,7 @@
 // The disk of an explored replica: the promise, and the log records in the order in which they were synced. What the
 // log shows after a restart is up to the code in `wal/` and `replica/` (A4, L5).
 
-import { recoveredState } from "../../src/library/replica/engine/replay.js";
+import { recoveredState } from "../../src/library/replica/startup/replay.js";
 import { CHOSEN, FAULTY, SlotIndex, VOTE } from "../../src/library/wal/slot-index.js";
 import type { RecoveredState } from "../../src/paxos/roles/state.js";
 import { type Ballot, LAST_SLOT, type Slot } from "../../src/paxos/terms/ballot.js";

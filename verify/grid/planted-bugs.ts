@@ -36,7 +36,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "older state shown",
     what: "a replica whose log has lost a slot shows the state of an earlier time than it has shown before",
-    file: "src/library/replica/engine/open-directory.ts",
+    file: "src/library/replica/startup/open-directory.ts",
     find: "rebuildUpTo: wal.syncedChosenUpTo,",
     replace: "rebuildUpTo: recovered.compactedUpTo,",
     shownBy: "log/546",
@@ -44,7 +44,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "no offer",
     what: "a replica whose snapshot is damaged is offered no other",
-    file: "src/library/replica/engine/state-transfer.ts",
+    file: "src/library/replica/snapshots/state-transfer.ts",
     find: "this.#sender.offer(to);",
     replace: "",
     shownBy: "snapshots/1",

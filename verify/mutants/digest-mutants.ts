@@ -20,7 +20,7 @@ export const DIGEST_MUTANTS: readonly Mutant[] = [
   {
     name: "F14 source",
     what: "a replica that is fenced takes the state of anybody",
-    file: "src/library/replica/engine/divergence.ts",
+    file: "src/library/replica/health/divergence.ts",
     find: "const members = this.#fence?.members ?? [];\n        const { replica }",
     replace: "const members = [];\n        const { replica }",
   },

@@ -2,8 +2,8 @@
 import type { Mutant } from "./mutant.js";
 
 const FOUNDING = "src/library/replica/discovery/founding.ts";
-const SEEKER = "src/library/replica/discovery/seeker.ts";
-const UPKEEP = "src/library/replica/discovery/upkeep.ts";
+const CLIENT = "src/library/replica/discovery/discovery-client.ts";
+const AUTO_MEMBERSHIP = "src/library/replica/discovery/auto-membership.ts";
 const GOALS = "src/library/replica/members/goals.ts";
 
 const BUGS: readonly Mutant[] = [
@@ -24,7 +24,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "G5 forgets",
     what: "a member forgets a cluster that it has seen",
-    file: SEEKER,
+    file: CLIENT,
     find: "if (running.length > 0)",
     replace: "if (false)",
   },
@@ -45,7 +45,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "G6 forgotten",
     what: "a restart forgets the pledge",
-    file: SEEKER,
+    file: CLIENT,
     find: "if (genesisCrc === 0)",
     replace: "if (true)",
   },
@@ -66,14 +66,14 @@ const BUGS: readonly Mutant[] = [
   {
     name: "G8 moved",
     what: "members are looked for only where the roster has them",
-    file: UPKEEP,
+    file: AUTO_MEMBERSHIP,
     find: "void this.#search();",
     replace: ";",
   },
   {
     name: "G8 size",
     what: "a member that stays away is removed before another one has come",
-    file: UPKEEP,
+    file: AUTO_MEMBERSHIP,
     find: "isVoter ? hasSpare :",
     replace: "isVoter ? true :",
   },

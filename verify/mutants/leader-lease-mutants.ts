@@ -126,7 +126,7 @@ const SICK: readonly Mutant[] = [
   {
     name: "E7",
     what: "a preferred member gets the leadership back at once, however often it has lost it",
-    file: "src/library/replica/engine/preferred-leader.ts",
+    file: "src/library/replica/leadership/preferred-leader.ts",
     find: " * 2 ** this.#lossesOf(id)",
     replace: "",
   },

@@ -15,24 +15,24 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "M36 restart",
     what: "the table of sessions is not taken over from the committed state",
-    file: "src/library/replica/engine/open-directory.ts",
+    file: "src/library/replica/startup/open-directory.ts",
     find: "held.slot === 0 ? { sessions: new Sessions(), noted: null } : decodeMeta(held.meta)",
     replace: "{ sessions: new Sessions(), noted: null }",
   },
   {
     name: "M6",
     what: "a replica whose disk was wiped joins again under its id, and nobody minds",
-    file: "src/library/replica/engine/bootstrap.ts",
+    file: "src/library/replica/peers/bootstrap.ts",
     find: "if (!this.#isComplete && !isMissing && own !== this.#diskId)",
     replace: "if (false)",
     also: [
       {
-        file: "src/library/replica/engine/bootstrap.ts",
+        file: "src/library/replica/peers/bootstrap.ts",
         find: "if ((diskOf(from) ?? disk) !== disk)",
         replace: "if (false)",
       },
       {
-        file: "src/library/replica/engine/bootstrap.ts",
+        file: "src/library/replica/peers/bootstrap.ts",
         find: "return (this.#expected(peer) ?? diskId) === diskId;",
         replace: "return true;",
       },
@@ -41,7 +41,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "F15",
     what: "a replica votes when it holds the genesis, whether all others hold it or not",
-    file: "src/library/replica/engine/bootstrap.ts",
+    file: "src/library/replica/peers/bootstrap.ts",
     find: "if (!this.#confirmed.has(id))\n                return step;",
     replace: "",
   },

@@ -96,7 +96,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "M86 age",
     what: "a read with maxAgeMs is answered from a state of any age",
-    file: "src/library/replica/replica.ts",
+    file: "src/library/replica/calls/recent-reads.ts",
     find: "if (age >= maxAgeMs)",
     replace: "if (age === Infinity)",
   },

@@ -2,7 +2,7 @@
 // date. Rules: a member moves only when its URL in the settings has changed since it last took note of them. And the
 // settings for another member's directory stay as they are, so that the start refuses it.
 import { hostPortText } from "../../base/host-port.js";
-import { type Resident, residentOf } from "../../library/node/directory/whose-directory.js";
+import { type StoredIdentity, storedIdentityOf } from "../../library/node/directory/whose-directory.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import type { NamedMember } from "../../library/wal/ownership.js";
 import { UsageError } from "../failures.js";
@@ -129,9 +129,9 @@ function valid<T>(read: () => T): T | undefined {
   }
 }
 
-export async function residentOrNull(dataDir: string): Promise<Resident | null> {
+export async function residentOrNull(dataDir: string): Promise<StoredIdentity | null> {
   try {
-    return await residentOf(dataDir);
+    return await storedIdentityOf(dataDir);
   } catch (error) {
     // The start reports what is wrong with it.
     if (error instanceof DataDirectoryError || (error instanceof Error && "syscall" in error)) return null;
@@ -140,7 +140,7 @@ export async function residentOrNull(dataDir: string): Promise<Resident | null> 
 }
 
 /** This member's new URL, if the settings have changed it. */
-function movedTo(said: Said, resident: Resident): HostUrl | undefined {
+function movedTo(said: Said, resident: StoredIdentity): HostUrl | undefined {
   const { urls, listen } = said;
   const { members, given, isFormed, isSoleFounder } = resident;
   const [url, second] = urls;
@@ -155,14 +155,19 @@ function movedTo(said: Said, resident: Resident): HostUrl | undefined {
 }
 
 /** Where a member listens that was never given a URL, unless nobody else could reach it there. */
-function onlyListenedAt({ urls, listen }: Said, { own, given }: Resident): HostUrl | undefined {
+function onlyListenedAt({ urls, listen }: Said, { own, given }: StoredIdentity): HostUrl | undefined {
   if (urls.length > 0 || given?.peerUrl !== undefined || listen === undefined) return undefined;
   const isHidden = isLoopback(listen) && !isLoopback(parseUrl(`http://${own.address}`, ""));
   return isWildcard(listen) || isHidden ? undefined : listen;
 }
 
 /** The directory has addresses without a scheme. If the settings have both, https wins, so that TLS stays on. */
-function urlOf(moved: HostUrl | undefined, said: Said, resident: Resident, settings: AllSettings): HostUrl {
+function urlOf(
+  moved: HostUrl | undefined,
+  said: Said,
+  resident: StoredIdentity,
+  settings: AllSettings,
+): HostUrl {
   const isSecure =
     (said.urls[0]?.isSecure === true || (said.listen ?? said.urls[0])?.isSecure) ??
     resident.given?.peerUrl?.startsWith("https:") ??
@@ -172,7 +177,12 @@ function urlOf(moved: HostUrl | undefined, said: Said, resident: Resident, setti
 }
 
 /** Each name and each address once. Those of the others may be newer in the settings, as when all have moved. */
-function membersOf(own: NamedMember, said: Said, resident: Resident, isOutdated: boolean): NamedMember[] {
+function membersOf(
+  own: NamedMember,
+  said: Said,
+  resident: StoredIdentity,
+  isOutdated: boolean,
+): NamedMember[] {
   if (isWildcard(parseUrl(`http://${own.address}`, ""))) return [own];
   const isKnown = ({ name }: NamedMember): boolean => resident.members.some((one) => one.name === name);
   const counts = !isOutdated && (resident.isFormed || own.address !== resident.own.address);
@@ -197,7 +207,7 @@ function isAmong(members: readonly NamedMember[]): (member: NamedMember) => bool
 }
 
 /** Only a restore changes the token. A token that is new here, together with a new URL, is that of another cluster. */
-function mayHaveHadToken({ token, urls }: Said, { isRestored, given, own }: Resident): boolean {
+function mayHaveHadToken({ token, urls }: Said, { isRestored, given, own }: StoredIdentity): boolean {
   const isNew = (url: HostUrl): boolean => url.text !== given?.peerUrl && hostPortText(url) !== own.address;
   return isRestored && (given === undefined || token === given.token || !urls.some(isNew));
 }
@@ -230,6 +240,6 @@ function elsewhereText(listen: HostUrl, url: HostUrl): string {
   );
 }
 
-function tokenText({ token }: Resident): string {
+function tokenText({ token }: StoredIdentity): string {
   return `ignoring --initial-cluster-token: this member was restored with the token ${JSON.stringify(token)}`;
 }

@@ -6,13 +6,13 @@ import { memberMayHaveTakenPart, numberedIn } from "../../library/node/directory
 import { othersOf } from "./lost-disk.js";
 import type { ServePlan } from "./serve-plan.js";
 
-type Place = Pick<
+type IdentityOptions = Pick<
   ReplicaOptions<never>,
   "id" | "members" | "names" | "witness" | "join" | "discover" | "address" | "name"
 >;
 
 /** Rejects with `DataDirectoryError`. */
-export async function placeIn(plan: ServePlan): Promise<Place> {
+export async function placeIn(plan: ServePlan): Promise<IdentityOptions> {
   const { dataDir, name, token, members, witness, isExisting } = plan;
   const given = members.map((member) => ({ name: member.name, address: hostPortText(member.peerUrl) }));
   if (plan.discover !== undefined) return { discover: plan.discover, ...given[0]! };

@@ -109,7 +109,7 @@ function isCreatedAt(key: Uint8Array, revision: number, namespace: Uint8Array): 
   return compareRequest({ keys: key, target: "createRevision", relation: "=", operand: revision }, namespace);
 }
 
-interface Place {
+interface Ticket {
   readonly prefix: Uint8Array;
   readonly key: Uint8Array;
   readonly revision: number;
@@ -118,7 +118,7 @@ interface Place {
 /** Returns a revision at which our key was first. */
 async function waitForOthers(
   store: RemoteStore,
-  place: Place,
+  place: Ticket,
   deadline: number,
   signal: CancelSignal,
 ): Promise<number> {
@@ -142,7 +142,7 @@ async function waitForOthers(
 /** Finds the key before ours in the queue; null if we are first. Throws `LockLost` if our own key was deleted. */
 async function nextInFront(
   store: RemoteStore,
-  { prefix, key, revision }: Place,
+  { prefix, key, revision }: Ticket,
   signal: CancelSignal,
 ): Promise<{ readonly before: KeyValue | null; readonly revision: number }> {
   const request = rangeRequest({
@@ -174,7 +174,7 @@ export class QueueEntry {
   /** Aborted when the place is lost or given up. */
   readonly #over = new AbortController();
 
-  constructor(store: RemoteStore, lease: KeptLease, { key, revision }: Place, firstAt: number) {
+  constructor(store: RemoteStore, lease: KeptLease, { key, revision }: Ticket, firstAt: number) {
     this.#store = store;
     this.#lease = lease;
     this.#history = store.parts.calls.histories.current;

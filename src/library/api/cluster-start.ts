@@ -5,9 +5,10 @@ import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import { allKnow } from "../../base/protocol-versions.js";
 import { copyOf } from "../machine/copy.js";
 import type { FirstStateControl } from "../machine/machine.js";
+import type { ProposeOptions, ReadOptions, ReadyOptions } from "../replica/calls/call-options.js";
 import { Overloaded, Unavailable } from "../replica/calls/errors.js";
 import type { Clock } from "../replica/ports.js";
-import type { ProposeOptions, ReadOptions, ReadyOptions, Replica } from "../replica/replica.js";
+import type { Replica } from "../replica/replica.js";
 import { failsUnlessBusy } from "./busy.js";
 import { pause, waitUntil } from "./waiting.js";
 

@@ -1,11 +1,12 @@
 // What an embedding program gets: a replica, and the features on top of it. `createReplica` uses this with sockets and
 // files.
 
+import type { ProposeOptions, ReadOptions, ReadyOptions } from "../replica/calls/call-options.js";
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { LeaderLease } from "../replica/members/leader-settings.js";
 import type { MemberStatus } from "../replica/members/member-status.js";
 import type { NewAddress, NewMember } from "../replica/members/requests.js";
-import type { ProposeOptions, ReadOptions, ReadyOptions, Replica } from "../replica/replica.js";
+import type { Replica } from "../replica/replica.js";
 import type { ReplicaEvents, ReplicaMeasurements, ReplicaStatus, StateSnapshot } from "../replica/status.js";
 import { type AppliedCommand, type AppliedOptions, applied, History } from "./applied.js";
 import { ClusterStart } from "./cluster-start.js";

@@ -3,7 +3,7 @@
 import type { StateMachine } from "../machine/machine.js";
 import type { NamedPart } from "../machine/named-commands.js";
 import type { AnyFunctions, ArgumentOf, CallOf, NameOf, ResultOf } from "../machine/named-functions.js";
-import type { ProposeOptions, ReadOptions } from "../replica/replica.js";
+import type { ProposeOptions, ReadOptions } from "../replica/calls/call-options.js";
 import type { EmbeddedReplica } from "./embed.js";
 import type { WatchOptions } from "./watch.js";
 

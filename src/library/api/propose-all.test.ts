@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PassingTime } from "../../testing/passing-time.js";
+import type { ProposeOptions } from "../replica/calls/call-options.js";
 import { OutcomeUnknown, Overloaded } from "../replica/calls/errors.js";
-import type { ProposeOptions } from "../replica/replica.js";
 import { type Proposer, proposeAll } from "./propose-all.js";
 
 /** Executes every command after a second, and has room for `most` at a time. */

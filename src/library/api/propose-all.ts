@@ -2,8 +2,8 @@
 // command is in flight any more.
 import { type CancelSignal, checkSignal, untilCanceled } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
+import type { ProposeOptions } from "../replica/calls/call-options.js";
 import type { Clock } from "../replica/ports.js";
-import type { ProposeOptions } from "../replica/replica.js";
 import { Pace } from "./pace.js";
 
 /** The part of a `Replica` that is needed. */

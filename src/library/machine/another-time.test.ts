@@ -1,7 +1,7 @@
 // Code that runs elsewhere gets what it would get from a process in that time zone and locale.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PLACES } from "./another-place.js";
+import { LOCALES } from "./another-locale.js";
 import { elsewhere } from "./another-time.js";
 
 const AT = Date.UTC(2030, 0, 31, 23, 45);
@@ -28,7 +28,7 @@ function localTimes(): unknown[] {
   ];
 }
 
-for (const [i, { timeZone, locale }] of PLACES.entries()) {
+for (const [i, { timeZone, locale }] of LOCALES.entries()) {
   const there = elsewhere(() => AT, Math.random, i);
 
   test(`dates work as in ${timeZone}`, (t) => {

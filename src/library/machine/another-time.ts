@@ -1,6 +1,6 @@
 // Detects state machines that use the clock, random numbers, the time zone or the locale, by giving them others than
 // the rest of the program has.
-import { localMethods, PLACES, type Place, parseAt, type Replacement } from "./another-place.js";
+import { LOCALES, type Locale, localMethods, parseAt, type Replacement } from "./another-locale.js";
 
 const HOUR_MS = 3_600_000;
 
@@ -9,7 +9,7 @@ export type Elsewhere = <T>(run: () => T) => T;
 
 /** Numbers of places that follow each other have different time zones and locales. */
 export function elsewhere(now: () => number, random: () => number, placeNumber: number): Elsewhere {
-  const place = PLACES[placeNumber % PLACES.length]!;
+  const place = LOCALES[placeNumber % LOCALES.length]!;
   // Tests may replace the clock meanwhile, too.
   let present: DateConstructor | null = null;
   let replacements: readonly Replacement[] = [];
@@ -33,7 +33,7 @@ export function elsewhere(now: () => number, random: () => number, placeNumber: 
   };
 }
 
-function dateWith(present: DateConstructor, now: () => number, place: Place): DateConstructor {
+function dateWith(present: DateConstructor, now: () => number, place: Locale): DateConstructor {
   const parse = parseAt(place, present);
   const timeOf = (parts: unknown[]): unknown => {
     if (parts.length > 1) return present.UTC(...(parts as [number, number])) - place.aheadMs;

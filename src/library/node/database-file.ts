@@ -2,8 +2,8 @@
 // identified by its bytes and the option alone, because a witness has no machine.
 import { createHash } from "node:crypto";
 import { open, realpath } from "node:fs/promises";
-import type { RestoreSource } from "../replica/engine/restoring.js";
 import { BadBackup } from "../replica/snapshots/bad-backup.js";
+import type { RestoreSource } from "../replica/startup/restoring.js";
 import type { DiskFile } from "../wal/disk.js";
 import { readPart } from "../wal/unreadable.js";
 

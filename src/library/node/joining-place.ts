@@ -7,12 +7,12 @@ import type { PeerTls } from "../../transport/tls/peer-tls.js";
 import { advice, errorOf, say, type Words } from "../faults/sentence.js";
 import { Closed, Unavailable } from "../replica/calls/errors.js";
 import type { ReplicaNetwork } from "../replica/custom/network.js";
-import { clusterOf, placedAt } from "../replica/engine/given-place.js";
-import type { OwnPlace, PlaceFinder } from "../replica/own-place.js";
+import type { PlaceFinder, ReplicaConfig } from "../replica/replica-config.js";
+import { clusterOf, placedAt } from "../replica/startup/given-place.js";
 import type { Disk } from "../wal/disk.js";
 import { checkNew, handOver, type IdentityFile, readGenesis, readIdentity } from "../wal/identity.js";
 import { mayHaveTakenPart } from "../wal/open-log.js";
-import type { Place, Reply } from "../wire/newcomer.js";
+import type { Assignment, Reply } from "../wire/newcomer.js";
 import { askOver } from "./network/ask-members.js";
 import type { Platform } from "./platform.js";
 
@@ -44,7 +44,7 @@ export class JoiningPlace implements PlaceFinder {
     this.#options = options;
   }
 
-  async find(disk: Disk): Promise<OwnPlace> {
+  async find(disk: Disk): Promise<ReplicaConfig> {
     const identity = await readIdentity(disk);
     const files = await disk.list();
     if (identity === null) await checkNew(disk, files);
@@ -64,14 +64,14 @@ export class JoiningPlace implements PlaceFinder {
   }
 
   /** A directory that was used is not changed, and the start will refuse it if it is another replica's. */
-  async #moved(disk: Disk, isUsed: boolean, old: IdentityFile, found: Place): Promise<OwnPlace> {
+  async #moved(disk: Disk, isUsed: boolean, old: IdentityFile, found: Assignment): Promise<ReplicaConfig> {
     const place = placedAt(found, this.#options);
     if (!isUsed) await handOver(disk, old, { ...found, cluster: place.cluster });
     return place;
   }
 
   /** Returns null if no member answers or the cluster has not formed yet. The place in the directory is then kept. */
-  async #askAgain(diskId: string): Promise<Place | null> {
+  async #askAgain(diskId: string): Promise<Assignment | null> {
     try {
       return await this.#ask(diskId);
     } catch (error) {
@@ -80,7 +80,7 @@ export class JoiningPlace implements PlaceFinder {
     }
   }
 
-  async #ask(diskId?: string): Promise<Place> {
+  async #ask(diskId?: string): Promise<Assignment> {
     const { members, address, name, network, tls, clock, askMembers } = this.#options;
     const { signal } = this.#stopping;
     const stopped = new Promise<void>((resolve) => signal.addEventListener("abort", () => resolve()));

@@ -3,8 +3,8 @@
 import type { Clock } from "../../base/clock.js";
 import type { RandomHex } from "../../base/random.js";
 import type { DiscoveryPorts } from "../replica/discovery/settings.js";
-import type { OpenStorage } from "../replica/engine/open-directory.js";
 import type { Network } from "../replica/ports.js";
+import type { OpenStorage } from "../replica/startup/open-directory.js";
 import type { PeerMeasurements } from "../replica/status.js";
 import { type DiscoveryPlaces, discoveryPorts } from "./discovery-ports.js";
 import { type EmbeddedStorageOptions, embeddedStorage } from "./embedded-storage.js";

@@ -1,6 +1,6 @@
 // The driver's ports to the world: time, and the other replicas. `node/` has them for Node.js.
 
-import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import type { Ballot, ReplicaId } from "../../paxos/terms/ballot.js";
 import type { Words } from "../faults/sentence.js";
 import type { Wording } from "../faults/wording.js";
 import type { Caller, Hello } from "../wire/handshake.js";
@@ -73,4 +73,14 @@ export interface FaultEvents {
   onFault(text: Words): void;
   /** A fault that was reported is over, as `text` says. */
   onWell(text: string): void;
+}
+
+export interface EngineEvents extends FaultEvents {
+  /** `error` is what was thrown, if anything was. */
+  onFault(text: Words, error?: unknown): void;
+  onLeader(leader: ReplicaId, ballot: Ballot): void;
+  /** A replica is linked, or is no more. */
+  onLinks(): void;
+  /** A failed write, read or assertion, or its removal: the replica must stop. `crashed` waits for `recorded`. */
+  onBroken(error: Error, recorded?: Promise<void>): void;
 }

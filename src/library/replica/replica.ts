@@ -6,7 +6,7 @@ import { assert } from "../../base/assert.js";
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import { isNoSpace } from "../../base/no-space.js";
-import { inTime, sleep } from "../../base/wait.js";
+import { inTime } from "../../base/wait.js";
 import type { Roster } from "../../paxos/cluster/roster.js";
 import { type Ballot, type ReplicaId, roundOf } from "../../paxos/terms/ballot.js";
 import type { GivenQuorums } from "../../paxos/terms/quorum-sizes.js";
@@ -14,29 +14,32 @@ import { fault, inWording, REPLICA, replicaOf, say, type Words, worded } from ".
 import { copyOf } from "../machine/copy.js";
 import { type MachineControl, StateClosed, StateCorrupt, type StateMachine } from "../machine/machine.js";
 import type { Disk } from "../wal/disk.js";
+import type { AskOptions, ProposeOptions, ReadOptions, ReadyOptions } from "./calls/call-options.js";
 import { checkCommandSize } from "./calls/command-limit.js";
 import { Closed, Unavailable } from "./calls/errors.js";
 import { answerOf, bytesOf, checkBallot } from "./calls/handing-out.js";
 import { Proposals } from "./calls/proposals.js";
 import { type AnswerQuestion, Questions, Topic } from "./calls/questions.js";
 import { Reads } from "./calls/reads.js";
+import { RecentReads } from "./calls/recent-reads.js";
 import { Stamps } from "./calls/stamps.js";
 import { Waiters } from "./calls/waiters.js";
-import { ClusterLog } from "./engine/cluster-log.js";
 import { DueTimer } from "./engine/due-timer.js";
 import { Joining } from "./engine/joining.js";
-import * as memberPath from "./engine/member-path.js";
 import { Opening } from "./engine/opening.js";
 import type { EngineOptions } from "./engine/options.js";
 import type { Phase } from "./engine/phase.js";
-import { RosterWatch } from "./engine/roster-watch.js";
 import { Running } from "./engine/running.js";
 import { Ousted } from "./health/ousted-file.js";
+import { leave, transferLeadership } from "./leadership/handover.js";
+import { ClusterLog } from "./members/cluster-log.js";
 import { othersThan } from "./members/known-peers.js";
 import type { LeaderLease } from "./members/leader-settings.js";
 import { MemberRemoved } from "./members/member-error.js";
+import * as memberPath from "./members/member-path.js";
 import { listMembers, type MemberStatus } from "./members/member-status.js";
 import type { NewAddress, NewMember } from "./members/requests.js";
+import type { RosterWatch } from "./members/roster-watch.js";
 import type { Clock } from "./ports.js";
 import type { Execution, ExecutionListener } from "./state/executor.js";
 import { WitnessMachine } from "./state/witness-machine.js";
@@ -60,39 +63,6 @@ export interface ReplicaOptions<C, R, Q, A> extends EngineOptions<C, R, Q, A> {
   readonly counters?: () => Readonly<Record<string, number>>;
 }
 
-export interface ReadyOptions {
-  /** Stops waiting. The error then says what the replica is waiting for, such as members that are not running. */
-  readonly signal?: CancelSignal | undefined;
-}
-
-export interface ProposeOptions {
-  /** Stops waiting for the result. A command that was already sent may still be executed. */
-  readonly signal?: CancelSignal | undefined;
-  /**
-   * The ballot with which this replica leads, or led. Once a later leader has begun, the command has no effect and is
-   * rejected with `NotLeading`.
-   */
-  readonly ballot?: number | undefined;
-}
-
-export interface ReadOptions {
-  /** Cancels the read. */
-  readonly signal?: CancelSignal | undefined;
-  /** Answers from this replica's state without asking a majority: faster, but the state may be behind. */
-  readonly local?: boolean | undefined;
-  /**
-   * Answers from this replica's state if that is known to have every command that was answered this many milliseconds
-   * ago. Otherwise the read is linearizable.
-   */
-  readonly maxAgeMs?: number | undefined;
-}
-
-export interface AskOptions {
-  readonly signal?: CancelSignal | undefined;
-  /** Which part of the program answers. Default: the one that embeds the replica. */
-  readonly topic?: number | undefined;
-}
-
 /** How long an orderly stop waits for another leader, and then again for the own commands. */
 const CLOSE_MS = 1000;
 const NO_QUERY = Symbol("a read that only waits");
@@ -103,16 +73,18 @@ export class Replica<C, R, Q, A> {
   readonly options: ReplicaOptions<C, R, Q, A>;
   readonly #proposals: Proposals<R>;
   readonly #reads: Reads<Q, A>;
+  readonly #recent: RecentReads;
   readonly #questions: Questions;
   readonly #stamps: Stamps;
   readonly #timer: DueTimer;
   readonly #opening: Opening<C, R, Q, A>;
   /** What the replica is doing, and can do: see `phase.ts`. */
   #phase: Phase<C, R, Q, A>;
-  /** Null until it takes part. */
-  #rosterWatch: RosterWatch<C, R, Q, A> | null = null;
+  /** Both are null until it takes part. */
+  #running: Running<C, R, Q, A> | null = null;
+  #rosterWatch: RosterWatch | null = null;
   /** Null without a logger, and until the data directory is open. */
-  #log: ClusterLog<C, R, Q, A> | null = null;
+  #log: ClusterLog | null = null;
   readonly #listeners: Listeners;
   /** Woken when the leader, the stage or the state changes. */
   readonly waiters: Waiters;
@@ -125,7 +97,6 @@ export class Replica<C, R, Q, A> {
   #closing: Promise<void> | null = null;
   #failure: Error | null = null;
   #faults = 0;
-  #isRefreshing = false;
   #tellCrashed: (error: Error) => void = () => {};
   /** Resolves when the replica had to stop by itself, with the reason; a program then ends with status 1. */
   readonly crashed: Promise<Error>;
@@ -138,9 +109,10 @@ export class Replica<C, R, Q, A> {
     const explain = () => this.#phase.explain();
     this.#proposals = new Proposals(requestTimeoutMs, wake, options.clock, explain);
     this.#reads = new Reads((query, signal) => this.#query(query, signal), requestTimeoutMs, wake, explain);
+    this.#recent = new RecentReads(this.#reads);
     this.#questions = new Questions({
       self: () => this.options.id,
-      way: () => (this.#phase instanceof Running ? this.#phase.wayToLeader() : 0),
+      way: () => this.#running?.wayToLeader() ?? 0,
       timeoutMs: requestTimeoutMs,
       firstId: () => Number.parseInt(options.randomHex(6), 16),
       send: (to, message) => options.network.send([to], message),
@@ -197,12 +169,18 @@ export class Replica<C, R, Q, A> {
       const joining = new Joining(this.#opening, await this.#opening.open());
       this.#phase = joining;
       const { logger } = this.options;
-      if (logger !== undefined) this.#log = new ClusterLog(logger, this, joining);
+      if (logger !== undefined) {
+        this.#log = new ClusterLog(logger, {
+          ...{ options: this.options, peers: joining.peers, executor: joining.opened.executor },
+          roster: () => joining.roster,
+          isOpen: () => this.isOpen,
+        });
+      }
       if (this.#stage === "starting") {
         await joining.join(() => {
           const running = new Running(joining);
-          this.#phase = running;
-          this.#rosterWatch = new RosterWatch(this, joining, running);
+          this.#phase = this.#running = running;
+          this.#rosterWatch = running.watchRoster(this);
           running.subscribe(() => this.waiters.wake());
           this.#log?.follow(running, this.waiters);
         });
@@ -263,7 +241,7 @@ export class Replica<C, R, Q, A> {
   propose(command: C, options: ProposeOptions = {}): Promise<R> {
     try {
       checkSignal(options.signal);
-      this.#checkOpen();
+      this.checkOpen();
       // The caller may change the command while it waits.
       if (this.#phase.machine === null) return this.#proposeLater(copyOf(command), options);
       return this.#proposeNow(command, options);
@@ -274,7 +252,7 @@ export class Replica<C, R, Q, A> {
 
   async #proposeLater(command: C, options: ProposeOptions): Promise<R> {
     await this.#started;
-    this.#checkOpen();
+    this.checkOpen();
     return this.#proposeNow(command, options);
   }
 
@@ -289,9 +267,9 @@ export class Replica<C, R, Q, A> {
   /** Proposes a command that the machine has encoded, such as those of its `control`. */
   async proposeEncoded(payload: Uint8Array, options: Pick<ProposeOptions, "signal"> = {}): Promise<R> {
     checkSignal(options.signal);
-    this.#checkOpen();
+    this.checkOpen();
     if (this.#phase.machine === null) await this.#started;
-    this.#checkOpen();
+    this.checkOpen();
     const refusal = this.#phase.refusal(this.#machine.decode(payload));
     if (refusal !== null) throw refusal;
     return this.#send(payload, options.signal);
@@ -308,13 +286,16 @@ export class Replica<C, R, Q, A> {
   read(query: Q, options: ReadOptions = {}): Promise<A> {
     try {
       checkSignal(options.signal);
-      this.#checkOpen();
+      this.checkOpen();
       // A witness never has the state that a linearizable read waits for.
       if (this.#phase.machine instanceof WitnessMachine) throw this.#phase.machine.refusal;
       // The caller may change it before it is answered.
       const asked = this.#phase.machine?.sharesNothing === true ? query : copyOf(query);
-      if (options.maxAgeMs !== undefined && this.#isRecent(options))
-        return this.#readHere(asked, options.signal);
+      if (options.maxAgeMs !== undefined) {
+        const slot = this.isReadable ? this.#execution?.appliedUpTo : undefined;
+        if (this.#recent.isRecent(options, slot, this.clock.now()))
+          return this.#readHere(asked, options.signal);
+      }
       if (options.local === true) return this.#readHere(asked, options.signal);
       return this.#reads.read(asked, this.options.clock.now(), options.signal);
     } catch (error) {
@@ -324,36 +305,14 @@ export class Replica<C, R, Q, A> {
 
   /** Resolves when every command that was answered before the call is executed here. Rejects like `read`. */
   async catchUp(signal?: CancelSignal): Promise<void> {
-    this.#checkOpen();
+    this.checkOpen();
     if (this.#phase.machine instanceof WitnessMachine) return;
     await this.#reads.read(NO_QUERY as Q, this.options.clock.now(), signal);
   }
 
-  /** Past half the age, the replica catches up in the background, so that frequent readers never wait. */
-  #isRecent({ maxAgeMs, local }: ReadOptions): boolean {
-    if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0)) {
-      const shown = typeof maxAgeMs === "number" ? maxAgeMs : JSON.stringify(maxAgeMs);
-      throw new TypeError(`maxAgeMs must be a number of milliseconds, 0 or more, not ${shown}`);
-    }
-    if (local === true) throw new TypeError("give either local or maxAgeMs, not both");
-    if (this.#execution === null || !this.isReadable) return false;
-    const now = this.clock.now();
-    const age = this.#reads.ageOf(this.#execution.appliedUpTo, now);
-    if (age >= maxAgeMs) return false;
-    if (age > maxAgeMs / 2 && !this.#isRefreshing) {
-      this.#isRefreshing = true;
-      // If it fails, the state gets too old, and the next reader is told why.
-      const ended = () => {
-        this.#isRefreshing = false;
-      };
-      this.#reads.catchUp(now).then(ended, ended);
-    }
-    return true;
-  }
-
   async #readHere(query: Q, signal: CancelSignal | undefined): Promise<A> {
     if (this.#stage === "starting") await this.#started;
-    this.#checkOpen();
+    this.checkOpen();
     this.#checkSound();
     return this.#query(query, signal);
   }
@@ -363,15 +322,14 @@ export class Replica<C, R, Q, A> {
    * be had now.
    */
   async snapshot(): Promise<StateSnapshot> {
-    this.#checkOpen();
+    this.checkOpen();
     await this.#started;
-    this.#checkOpen();
-    const phase = this.#phase;
-    if (!(phase instanceof Running)) throw new Unavailable(`${this.#self} has not joined its cluster yet`);
+    this.checkOpen();
+    if (this.#running === null) throw new Unavailable(`${this.#self} has not joined its cluster yet`);
     this.#checkSound();
-    const snapshot = await phase.snapshot();
+    const snapshot = await this.#running.snapshot();
     // What was found out meanwhile is true of what was written, too.
-    this.#checkOpen();
+    this.checkOpen();
     this.#checkSound();
     return snapshot;
   }
@@ -404,64 +362,62 @@ export class Replica<C, R, Q, A> {
 
   /** Who belongs to the cluster, as far as this replica knows; null until it takes part. */
   get roster(): Roster | null {
-    return this.#phase instanceof Running ? this.#phase.roster : null;
+    return this.#running?.roster ?? null;
   }
 
   /** The newest voters; the members in the settings until it takes part. */
   get voters(): readonly ReplicaId[] {
-    return this.#phase instanceof Running
-      ? this.#phase.voters
-      : this.options.cluster.members.map(({ id }) => id);
+    return this.#running?.voters ?? this.options.cluster.members.map(({ id }) => id);
   }
 
   /** Null until it takes part. */
-  get reconciler(): memberPath.MembershipReconciler<C, R, Q, A> | null {
-    return this.#phase instanceof Running ? this.#phase.reconciler : null;
+  get reconciler(): memberPath.MembershipReconciler | null {
+    return this.#running?.reconciler ?? null;
   }
 
   /** The ids of the first members' data directories; null until it takes part. */
   get firstDiskIds(): readonly string[] | null {
-    return this.#phase instanceof Running ? this.#phase.genesis.members.map(({ diskId }) => diskId) : null;
+    return this.#running?.genesis.members.map(({ diskId }) => diskId) ?? null;
   }
 
   /** Whether it takes part without a vote. Cheaper than `members`. */
   get isLearner(): boolean {
-    return this.#phase instanceof Running && !this.#phase.voters.includes(this.options.id);
+    return this.#running?.voters.includes(this.options.id) === false;
   }
 
   /** As `EmbeddedReplica` says, like the following ones. */
   async addMember(member: NewMember): Promise<MemberStatus> {
-    this.#checkOpen();
+    this.checkOpen();
     return memberPath.addMember(this, member);
   }
 
   async promoteMember(id: number): Promise<void> {
-    this.#checkOpen();
+    this.checkOpen();
     await memberPath.promoteMember(this, id);
   }
 
   async removeMember(id: number): Promise<void> {
-    this.#checkOpen();
+    this.checkOpen();
     await memberPath.removeMember(this, id);
   }
 
   async updateMember(id: number, to: NewAddress): Promise<void> {
-    this.#checkOpen();
+    this.checkOpen();
     await memberPath.updateMember(this, id, to);
   }
 
   async changeQuorums(quorums: GivenQuorums): Promise<void> {
-    this.#checkOpen();
+    this.checkOpen();
     await memberPath.changeQuorums(this, quorums);
   }
 
   async changeLeaderLease(lease: LeaderLease): Promise<void> {
-    this.#checkOpen();
+    this.checkOpen();
     await memberPath.changeLeaderLease(this, lease);
   }
 
   async changePriority(id: number, priority: number): Promise<void> {
-    this.#checkOpen();
+    this.checkOpen();
     await memberPath.changePriority(this, id, priority);
   }
 
@@ -473,12 +429,12 @@ export class Replica<C, R, Q, A> {
   /** The ballot with which this replica leads; 0: it does not. */
   get leadingBallot(): Ballot {
     const isOver = this.#stage === "closed" || this.#stage === "crashed";
-    return !isOver && this.#phase instanceof Running ? this.#phase.leadingBallot : 0;
+    return isOver ? 0 : (this.#running?.leadingBallot ?? 0);
   }
 
   /** Asks the program beside the leader, outside the protocol. Rejects with `Unavailable`, `Overloaded` or `Closed`. */
   async askLeader(question: Uint8Array, options: AskOptions = {}): Promise<Uint8Array> {
-    this.#checkOpen();
+    this.checkOpen();
     return this.#questions.ask(
       options.topic ?? Topic.program,
       question,
@@ -494,46 +450,9 @@ export class Replica<C, R, Q, A> {
 
   /** To `to`, or to whom it suits best; rejects with `Unavailable` when it does not lead, or that fails. */
   async transferLeadership(to = 0): Promise<void> {
-    this.#checkOpen();
-    const { id, clock, heartbeatMs, requestTimeoutMs } = this.options;
-    const phase = this.#phase;
-    const { voters } = this;
-    // A follower may not have heard of the newest voters yet.
-    const mayLag = this.leadingBallot === 0 && Number.isInteger(to) && to > 0;
-    if (to !== 0 && !voters.includes(to) && !mayLag) {
-      throw new TypeError(
-        `the cluster has no replica ${JSON.stringify(to)}: its members are ${voters.join(", ")}`,
-      );
-    }
-    if (!(phase instanceof Running) || !phase.isLeading) {
-      throw new Unavailable(`replica ${id} does not lead; replica ${phase.leader} does (0: nobody)`);
-    }
-    if (to === id) return;
-    if (this.members().some((member) => member.id === to && member.isWitness)) {
-      throw new Unavailable(`replica ${to} is a witness, which never leads: choose another one`);
-    }
-    const successor = to === 0 ? "the successor" : `replica ${to}`;
-    for (let ms = 0; phase.mayRefuse(to) && this.isOpen; ms += heartbeatMs) {
-      if (ms >= requestTimeoutMs) {
-        throw new Unavailable(
-          `${successor} cannot take over yet: it does not answer the leader, or has just started and waits for an earlier leader's lease to end; try again later`,
-        );
-      }
-      await sleep(clock, heartbeatMs);
-    }
-    this.#checkOpen();
-    if (!phase.isLeading) throw new Unavailable(`replica ${id} has lost the leadership meanwhile`);
-    if (!(await this.#isTakenOver(phase, requestTimeoutMs, () => phase.transfer(to)))) {
-      if (phase.isLeading && phase.canBeReplaced)
-        throw new Unavailable(`${successor} did not take over, and replica ${id} leads as before`);
-      throw new Unavailable("no other replica has taken the leadership over: is a majority running?");
-    }
-    if (to !== 0 && phase.leader !== to) {
-      throw new Unavailable(
-        `replica ${to} did not take over in time, and replica ${phase.leader} leads instead`,
-      );
-    }
-    void this.#rosterWatch?.preferred.tellChosen();
+    this.checkOpen();
+    await transferLeadership(this, this.#running, to);
+    if (to !== this.options.id) void this.#running!.preferred.tellChosen();
   }
 
   /** False once it is closing or has stopped. */
@@ -660,7 +579,8 @@ export class Replica<C, R, Q, A> {
     return new Closed(`${this.#self} ${what}`);
   }
 
-  #checkOpen(): void {
+  /** Throws if it takes no calls. */
+  checkOpen(): void {
     if (!this.isOpen) throw this.#closed();
     const { fenceReason } = this.#phase;
     if (fenceReason !== null) throw new Unavailable(fenceReason);
@@ -680,10 +600,10 @@ export class Replica<C, R, Q, A> {
       this.waiters.wake();
     }
     if (isOrderly) {
-      await this.#leave();
+      await leave(this, this.#running, CLOSE_MS);
       await inTime(this.clock, CLOSE_MS, this.#proposals.idle());
       // Another that stops may have handed leadership to this one.
-      await this.#leave();
+      await leave(this, this.#running, CLOSE_MS);
     }
     this.#stop();
     this.#failAll(`${this.#self} was closed`);
@@ -696,25 +616,6 @@ export class Replica<C, R, Q, A> {
     this.#log?.stop();
     this.#phase.stop();
     this.#timer.stop();
-  }
-
-  /** Leads no more, where others can; waits until one of them does. */
-  async #leave(): Promise<void> {
-    const phase = this.#phase;
-    if (!(phase instanceof Running)) return;
-    const leave = () => phase.leave();
-    if (phase.isLeading && phase.canBeReplaced) await this.#isTakenOver(phase, CLOSE_MS, leave);
-    else leave();
-  }
-
-  /** Waits up to `ms` after `handOver`, unless those who are left can elect nobody; whether another leads then. */
-  async #isTakenOver(phase: Running<C, R, Q, A>, ms: number, handOver: () => void): Promise<boolean> {
-    const isTaken = () => phase.leader !== 0 && phase.leader !== this.options.id;
-    const isOver = () => isTaken() || this.#stage === "crashed" || !phase.canBeReplaced;
-    const end = this.waiters.until(isOver, { at: this.clock.now() + ms });
-    handOver();
-    await end;
-    return isTaken();
   }
 
   #failAll(reason: string): void {

@@ -29,7 +29,7 @@ export interface Search {
 }
 
 /** What a member that uses discovery says about itself. */
-export interface Card {
+export interface PeerInfo {
   readonly name: string;
   readonly address: string;
   readonly diskId: string;
@@ -50,10 +50,10 @@ export interface Card {
 }
 
 /** A genesis that a member has saved, and so the only new cluster that it will ever start with (G6). */
-export type Pledge = Pick<Place, "clusterId" | "genesis" | "members">;
+export type Pledge = Pick<Assignment, "clusterId" | "genesis" | "members">;
 
 /** The place in the cluster that was reserved for the new member. */
-export interface Place {
+export interface Assignment {
   readonly replica: ReplicaId;
   /** 16 hex digits. */
   readonly clusterId: string;
@@ -65,13 +65,13 @@ export interface Place {
 }
 
 /** Says why the new member cannot join, and what to do about it. */
-export interface PlaceRefusal {
+export interface JoinRefusal {
   readonly refusal: string;
   /** The cluster is formed, and has no place for this member. */
   readonly isFinal?: boolean;
 }
 
-export type Answer = { readonly place: Place } | { readonly card: Card } | PlaceRefusal;
+export type Answer = { readonly place: Assignment } | { readonly card: PeerInfo } | JoinRefusal;
 
 /** `silence`: why there was no answer, such as an error code. */
 export type Reply = Answer | { readonly silence: string };
@@ -106,7 +106,7 @@ export function encodeAnswer(answer: Answer): Uint8Array {
 
 export function decodeAnswer(payload: Uint8Array): Answer | null {
   const reader = new ByteReader(payload, 1);
-  const facts = parsed(reader.bytes()) as Partial<Place & PlaceRefusal & { card: Card }> | null;
+  const facts = parsed(reader.bytes()) as Partial<Assignment & JoinRefusal & { card: PeerInfo }> | null;
   const genesis = reader.bytes().slice();
   if (reader.failed || facts === null) return null;
   if (facts.card !== undefined) return cardOf(facts.card, genesis);
@@ -117,14 +117,14 @@ export function decodeAnswer(payload: Uint8Array): Answer | null {
   return { place: { replica: replica!, clusterId: clusterId!, members: members!, genesis, isWitness } };
 }
 
-function cardOf(card: Partial<Card> | null, genesis: Uint8Array): Answer | null {
+function cardOf(card: Partial<PeerInfo> | null, genesis: Uint8Array): Answer | null {
   const { name, address, diskId, token, knows, clusterId, running, pledge } = card ?? {};
   if (!areTexts([name, address, diskId, token]) || !areTexts(knows)) return null;
   if (running !== undefined && !(isClusterId(clusterId) && Number.isInteger(running?.replica))) return null;
-  if (pledge === undefined) return { card: card as Card };
+  if (pledge === undefined) return { card: card as PeerInfo };
   const isPledge =
     isClusterId(pledge?.clusterId) && areMembers(pledge.members) && decodeGenesis(genesis) !== null;
-  return isPledge ? { card: { ...(card as Card), pledge: { ...pledge, genesis } } } : null;
+  return isPledge ? { card: { ...(card as PeerInfo), pledge: { ...pledge, genesis } } } : null;
 }
 
 function isClusterId(text: unknown): boolean {

@@ -30,7 +30,7 @@ const SLOW_DISK_MS = 40;
 const LATE_DISK_MS = 1000;
 const NEVER = Number.POSITIVE_INFINITY;
 
-export interface Surroundings {
+export interface ReplicaContext {
   /** The true time. */
   now(): number;
   send(from: ReplicaId, to: readonly ReplicaId[], message: Message, purpose: Flight["purpose"]): void;
@@ -73,7 +73,7 @@ export function calculate(register: string, command: string): string {
 
 export class Replica extends Host {
   readonly #seed: number;
-  readonly #around: Surroundings;
+  readonly #around: ReplicaContext;
   readonly clock: Clock = new Clock();
   life: "up" | "paused" | "down" = "down";
   #complaint = "";
@@ -107,7 +107,7 @@ export class Replica extends Host {
     seed: number,
     memberships: Memberships,
     filled: readonly ChosenEntry[],
-    around: Surroundings,
+    around: ReplicaContext,
   ) {
     super(id, memberships);
     this.#seed = seed;

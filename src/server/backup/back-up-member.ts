@@ -16,10 +16,10 @@ import {
   STORE_NAME,
 } from "../../library/node/directory/whole-directory.js";
 import { NodeClock } from "../../library/node/node-clock.js";
-import { executeSurviving } from "../../library/replica/engine/survivor.js";
 import { readFence } from "../../library/replica/health/fence-file.js";
 import { SnapshotFiles } from "../../library/replica/snapshots/files.js";
 import type { SnapshotInfo } from "../../library/replica/snapshots/format.js";
+import { executeSurviving } from "../../library/replica/startup/survivor.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { readIdentity } from "../../library/wal/identity.js";
 import { SurvivingLog } from "../../library/wal/surviving-log.js";

@@ -18,8 +18,8 @@ import {
   WORKSHOP,
 } from "../../library/node/directory/whole-directory.js";
 import { randomHex } from "../../library/node/random-hex.js";
-import { aboveOldBallots } from "../../library/replica/engine/restoring.js";
 import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
+import { aboveOldBallots } from "../../library/replica/startup/restoring.js";
 import { encodeMeta } from "../../library/replica/state/meta.js";
 import { WITNESS_NAME, WitnessState } from "../../library/replica/state/witness-state.js";
 import { DataDirectoryError, directoryError } from "../../library/wal/data-directory-error.js";

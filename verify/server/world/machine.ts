@@ -22,7 +22,7 @@ const USER_LIMITS = { "max-requests-per-user": 4, "max-leases-per-user": 2, "max
 const TLS = { cert: "unused", key: "unused", ca: "unused" };
 
 /** What a machine needs of the others, and tells them. */
-export interface Surroundings extends HostSite {
+export interface MachineContext extends HostSite {
   readonly machines: readonly Machine[];
   /** The addresses of the first members, if they are listed. */
   readonly listed: readonly string[];
@@ -33,7 +33,7 @@ export interface Surroundings extends HostSite {
 
 export class Machine {
   readonly name: string;
-  readonly #site: Surroundings;
+  readonly #site: MachineContext;
   address: string;
   disk!: SimDisk;
   medium!: MemoryMedium;
@@ -45,7 +45,7 @@ export class Machine {
   /** Null while it is down. */
   process: Process | null = null;
 
-  constructor(site: Surroundings, name: string, address: string, version: number) {
+  constructor(site: MachineContext, name: string, address: string, version: number) {
     this.#site = site;
     this.name = name;
     this.address = address;

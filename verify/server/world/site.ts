@@ -3,17 +3,17 @@
 import type { Identity } from "../../../src/library/replica/ports.js";
 import { payloadIn } from "../../../src/library/wire/frame.js";
 import {
-  type Card,
   decodeAnswer,
   encodeAnswer,
   type Inquiry,
   MAX_ANSWER_BYTES,
+  type PeerInfo,
   type Reply,
 } from "../../../src/library/wire/newcomer.js";
 import { SimNetwork, UNWATCHED } from "../../../src/testing/virtual/network.js";
 import type { ProcessLife } from "../../../src/testing/virtual/process-life.js";
 import type { Dice } from "./dice.js";
-import { Machine, type Observer, type Surroundings } from "./machine.js";
+import { Machine, type MachineContext, type Observer } from "./machine.js";
 import type { Hardware } from "./process.js";
 import type { RunLog } from "./run-log.js";
 import { nameOf, type Settings } from "./settings.js";
@@ -28,7 +28,7 @@ const SPARE_ADDRESSES = 2;
 /** `true`: every machine, running or not. `any`: any addresses. `split`: only those of the asker's side. */
 export type Dns = "true" | "any" | "split";
 
-export class Site implements Surroundings {
+export class Site implements MachineContext {
   readonly log: RunLog;
   readonly dice: Dice;
   readonly network: SimNetwork;
@@ -51,7 +51,7 @@ export class Site implements Surroundings {
   clusterId: string | null = null;
   onPledge: () => void = () => {};
   onRemoved: (machine: Machine) => void = () => {};
-  assemble?: NonNullable<Surroundings["assemble"]>;
+  assemble?: NonNullable<MachineContext["assemble"]>;
   #made = 0;
 
   constructor(log: RunLog, dice: Dice, settings: Settings, observer: Observer) {
@@ -141,7 +141,7 @@ export class Site implements Surroundings {
     });
   }
 
-  #onCard({ name, diskId, pledge, clusterId }: Card): void {
+  #onCard({ name, diskId, pledge, clusterId }: PeerInfo): void {
     if (pledge !== undefined) {
       this.#pledged.add(diskId);
       this.onPledge();

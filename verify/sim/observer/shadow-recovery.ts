@@ -2,9 +2,9 @@
 // must find everything that was promised and acknowledged. The run itself is not affected: the disk is a copy, and
 // random choices come from a separate generator.
 import { Random } from "../../../src/base/random.js";
-import { recoveredState } from "../../../src/library/replica/engine/replay.js";
 import { SnapshotFiles } from "../../../src/library/replica/snapshots/files.js";
 import { SnapshotDamaged } from "../../../src/library/replica/snapshots/format.js";
+import { recoveredState } from "../../../src/library/replica/startup/replay.js";
 import { WitnessState } from "../../../src/library/replica/state/witness-state.js";
 import { DataDirectory } from "../../../src/library/wal/identity.js";
 import type { MemoryDisk } from "../../../src/library/wal/memory-disk.js";

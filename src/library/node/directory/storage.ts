@@ -4,7 +4,7 @@ import { readdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { isNoSpace } from "../../../base/no-space.js";
 import type { StateMachine } from "../../machine/machine.js";
-import type { Storage } from "../../replica/engine/open-directory.js";
+import type { Storage } from "../../replica/startup/open-directory.js";
 import { noSpaceToCreate } from "../../wal/data-directory-error.js";
 import type { Disk } from "../../wal/disk.js";
 import { RESERVE_NAME } from "../../wal/disk-space.js";

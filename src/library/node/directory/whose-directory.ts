@@ -52,7 +52,7 @@ export async function numberedIn(path: string, { name, members }: Described): Pr
 }
 
 /** What a data directory knows about its member. */
-export interface Resident extends Pick<DirectoryIdentity, "given"> {
+export interface StoredIdentity extends Pick<DirectoryIdentity, "given"> {
   readonly own: NamedMember;
   /** Those with a name, sorted by id. */
   readonly members: readonly NamedMember[];
@@ -66,7 +66,7 @@ export interface Resident extends Pick<DirectoryIdentity, "given"> {
 }
 
 /** Null unless the member was restored or its cluster is formed, and for version 0.1.0. Throws `DataDirectoryError`. */
-export async function residentOf(path: string): Promise<Resident | null> {
+export async function storedIdentityOf(path: string): Promise<StoredIdentity | null> {
   const found = await identityIn(path);
   if (found === null) return null;
   const { replica, clusterId, cluster, restored, given } = found.identity;

@@ -21,7 +21,7 @@ export const Topic = {
   witness: 3,
   /** The receiver is to ask the leader in its own name (E5). The first byte is the topic for the leader. */
   relay: 4,
-  /** Who is to lead: see `engine/preferred-leader.ts`. */
+  /** Who is to lead: see `leadership/preferred-leader.ts`. */
   leadership: 5,
   /** From here on, those of the server, which also uses `program` for leases. See `alarm-board.ts`. */
   alarms: 64,

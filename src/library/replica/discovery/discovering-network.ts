@@ -3,15 +3,15 @@
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
 import type { Identity, Network, NetworkHandlers } from "../ports.js";
+import { AutoMembership, type KeptReplica } from "./auto-membership.js";
 import type { DiscoveryPorts, DiscoverySettings } from "./settings.js";
-import { type KeptReplica, Upkeep } from "./upkeep.js";
 
 type Addresses = ReadonlyMap<ReplicaId, string>;
 
 export class DiscoveringNetwork implements Network {
   readonly #network: Network;
-  readonly #makeUpkeep: (identity: Identity) => Upkeep;
-  #upkeep: Upkeep | null = null;
+  readonly #makeUpkeep: (identity: Identity) => AutoMembership;
+  #upkeep: AutoMembership | null = null;
   #listed: Addresses = new Map();
   #found: Addresses = new Map();
 
@@ -23,7 +23,7 @@ export class DiscoveringNetwork implements Network {
   ) {
     this.#network = network;
     this.#makeUpkeep = (identity) => {
-      return new Upkeep({
+      return new AutoMembership({
         replica: replica(),
         identity,
         settings,

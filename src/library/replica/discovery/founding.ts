@@ -7,12 +7,12 @@ import {
   genesisIdOf,
   makeGenesis,
 } from "../../../paxos/cluster/genesis.js";
-import type { Card, Place, Pledge } from "../../wire/newcomer.js";
+import type { Assignment, PeerInfo, Pledge } from "../../wire/newcomer.js";
 import type { DiscoverySettings } from "./settings.js";
-import { type Asked, cardsIn } from "./survey.js";
+import { type Asked, peersIn } from "./survey.js";
 
 export type Step =
-  | { readonly kind: "start"; readonly place: Place }
+  | { readonly kind: "start"; readonly place: Assignment }
   | { readonly kind: "pledge"; readonly pledge: Pledge }
   /** It asks the leader of this cluster for a place. */
   | { readonly kind: "enter"; readonly clusterId: string; readonly reason: string }
@@ -20,12 +20,12 @@ export type Step =
 
 export interface View {
   readonly settings: DiscoverySettings;
-  readonly own: Card;
+  readonly own: PeerInfo;
   readonly asked: readonly Asked[];
   /** Whether the members of an existing cluster have had time to find this one. */
   readonly hasWaited: boolean;
   /** A member with its name that was running at the same time. So this one is not that member without its disk. */
-  readonly twin: Card | undefined;
+  readonly twin: PeerInfo | undefined;
 }
 
 /** One of the members of a pledge. */
@@ -48,7 +48,7 @@ export function nextStep(view: View): Step {
   const places = asked.flatMap(({ reply }) => ("place" in reply ? [reply.place] : []));
   const [place] = places.sort((a, b) => b.replica - a.replica);
   if (place !== undefined) return { kind: "start", place };
-  const all = cardsIn(asked).filter(({ diskId }) => diskId !== own.diskId);
+  const all = peersIn(asked).filter(({ diskId }) => diskId !== own.diskId);
   const others = all.filter(({ token }) => token === own.token);
   const running = others.filter((card) => card.running !== undefined);
   if (view.twin !== undefined) {
@@ -67,7 +67,7 @@ export function nextStep(view: View): Step {
   return others.some(({ pledge }) => pledge !== undefined) ? following(own, others) : proposing(view, others);
 }
 
-function entering(running: readonly Card[]): Step {
+function entering(running: readonly PeerInfo[]): Step {
   const clusterId = running[0]!.clusterId!;
   for (const card of running) {
     const rival = running.find((other) => areRivals(card, other));
@@ -84,11 +84,11 @@ function entering(running: readonly Card[]): Step {
 }
 
 /** Whether two running members have different clusters. Those restored from one file can have the same id. */
-export function areRivals(a: Card, b: Card): boolean {
+export function areRivals(a: PeerInfo, b: PeerInfo): boolean {
   return a.clusterId !== b.clusterId || (a.running?.replica === b.running?.replica && a.diskId !== b.diskId);
 }
 
-export function rivalsText(a: Card, b: Card): string {
+export function rivalsText(a: PeerInfo, b: PeerInfo): string {
   return (
     `${named([a])} and ${named([b])} have the same settings, but belong to different clusters: keep the cluster with ` +
     "the right data, and start the members of the other with empty data directories"
@@ -96,12 +96,12 @@ export function rivalsText(a: Card, b: Card): string {
 }
 
 /** Why there may be a cluster although none of its members answers with a card; null if nothing says so. */
-function clusterSign({ own, asked }: View, others: readonly Card[]): string | null {
+function clusterSign({ own, asked }: View, others: readonly PeerInfo[]): string | null {
   for (const { address, reply } of asked) {
     if ("refusal" in reply && reply.isFinal === true)
       return `the member at ${address} has a cluster, but does not use discovery: ${reply.refusal}`;
   }
-  const knowsAnother = ({ clusterId }: Card) =>
+  const knowsAnother = ({ clusterId }: PeerInfo) =>
     clusterId !== undefined && clusterId !== own.pledge?.clusterId;
   const knower = [own, ...others].find((card) => card.token === own.token && knowsAnother(card));
   if (knower !== undefined) {
@@ -130,7 +130,7 @@ function silenceIn(asked: readonly Asked[]): string | null {
 }
 
 /** The first in the order of names proposes the genesis, by being the first to pledge. */
-function proposing({ own, settings }: View, others: readonly Card[]): Step {
+function proposing({ own, settings }: View, others: readonly PeerInfo[]): Step {
   const { token, size, quorum, witness } = settings;
   const differing = others.find(({ plan }) => plan !== own.plan);
   if (differing !== undefined)
@@ -156,7 +156,7 @@ function proposing({ own, settings }: View, others: readonly Card[]): Step {
 }
 
 /** Founders pledge in the order of their names, so that two proposals cannot wait for each other. */
-function following(own: Card, others: readonly Card[]): Step {
+function following(own: PeerInfo, others: readonly PeerInfo[]): Step {
   const pledged = others.filter(({ pledge }) => pledge !== undefined);
   for (const { pledge } of pledged) {
     const founders = foundersOf(pledge!, [own, ...others]);
@@ -166,7 +166,7 @@ function following(own: Card, others: readonly Card[]): Step {
   return wait(`a cluster is being formed by ${named(pledged)}`);
 }
 
-function completing(pledge: Pledge, own: Card, others: readonly Card[]): Step {
+function completing(pledge: Pledge, own: PeerInfo, others: readonly PeerInfo[]): Step {
   const founders = foundersOf(pledge, [own, ...others]);
   const those = (state: Founder["state"]) => founders.filter((founder) => founder.state === state);
   if (2 * those("lost").length >= founders.length) {
@@ -186,14 +186,14 @@ function completing(pledge: Pledge, own: Card, others: readonly Card[]): Step {
 }
 
 /** The place of the founder with this disk. */
-export function placeIn({ clusterId, genesis, members }: Pledge, diskId: string): Place {
+export function placeIn({ clusterId, genesis, members }: Pledge, diskId: string): Assignment {
   const decoded = decodeGenesis(genesis)!;
   const replica = decoded.members.find((member) => member.diskId === diskId)!.id;
   return { replica, clusterId, genesis, members, isWitness: replica === decoded.witness };
 }
 
 /** With their present addresses. */
-function foundersOf({ clusterId, genesis, members }: Pledge, cards: readonly Card[]): Founder[] {
+function foundersOf({ clusterId, genesis, members }: Pledge, cards: readonly PeerInfo[]): Founder[] {
   return decodeGenesis(genesis)!.members.map(({ id, diskId }) => {
     const { name = "", address = "" } = members.find((member) => member.id === id) ?? {};
     const card = cards.find((one) => one.diskId === diskId);
@@ -209,7 +209,7 @@ export function planOf({ size, quorum, witness }: DiscoverySettings): string {
   return `a cluster size of ${size}${sizes}${witness === undefined ? "" : `, the witness ${witness}`}`;
 }
 
-function byName(a: Card, b: Card): number {
+function byName(a: PeerInfo, b: PeerInfo): number {
   return a.name < b.name ? -1 : Number(a.name > b.name);
 }
 

@@ -1,6 +1,6 @@
 // Asks everybody that a member knows of for their cards: those that the settings list, and those that others have
 // mentioned. So members also meet if DNS gives each of them another part of the truth.
-import type { Card, Inquiry, Reply } from "../../wire/newcomer.js";
+import type { Inquiry, PeerInfo, Reply } from "../../wire/newcomer.js";
 import type { DiscoveryPorts } from "./settings.js";
 
 const MAX_HEARD = 256;
@@ -42,11 +42,11 @@ export class Survey {
     const asked = addresses.map((address, i) => {
       return { address, isListed: listed.includes(address), reply: replies[i]! };
     });
-    const cards = cardsIn(asked);
+    const cards = peersIn(asked);
     this.met = cards.map(({ address }) => address);
     for (const address of [...this.met, ...cards.flatMap(({ knows }) => knows)]) this.hear(address);
     // A member that is listed under another address need not be asked twice.
-    for (const { address } of cardsIn(asked.filter(({ isListed }) => isListed))) {
+    for (const { address } of peersIn(asked.filter(({ isListed }) => isListed))) {
       if (!listed.includes(address)) this.#heard.delete(address);
     }
     return asked;
@@ -59,7 +59,7 @@ export class Survey {
 }
 
 /** One for each disk: a member may answer at several addresses. */
-export function cardsIn(asked: readonly Asked[]): Card[] {
+export function peersIn(asked: readonly Asked[]): PeerInfo[] {
   const cards = asked.flatMap(({ reply }) => ("card" in reply ? [reply.card] : []));
   return [...new Map(cards.map((card) => [card.diskId, card])).values()];
 }

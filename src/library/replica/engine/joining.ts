@@ -6,19 +6,19 @@ import { worded } from "../../faults/sentence.js";
 import type { StateMachine } from "../../machine/machine.js";
 import type { DiskSpace } from "../../wal/disk-space.js";
 import { Overloaded } from "../calls/errors.js";
+import { refusalOf } from "../health/growth.js";
 import { LostData } from "../health/lost-data.js";
 import { Ousted, writeOusting } from "../health/ousted-file.js";
-import { newDiskFault } from "./bootstrap.js";
-import type { ClosingStep } from "./closing.js";
-import { refusalOf } from "./growth.js";
-import type { Opened } from "./open-directory.js";
+import { newDiskFault } from "../peers/bootstrap.js";
+import { Peers } from "../peers/peers.js";
+import type { Rival } from "../peers/rivals.js";
+import type { ClosingStep } from "../startup/closing.js";
+import type { Opened } from "../startup/open-directory.js";
 import type { OpenDisk, Opening } from "./opening.js";
-import { Peers } from "./peers.js";
-import type { Phase, PhaseStatus, Surroundings } from "./phase.js";
-import type { Rival } from "./rivals.js";
+import type { Phase, PhaseStatus, ReplicaContext } from "./phase.js";
 
 export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
-  readonly surroundings: Surroundings<C, R, Q, A>;
+  readonly context: ReplicaContext<C, R, Q, A>;
   readonly #opening: Opening<C, R, Q, A>;
   readonly machine: StateMachine<C, R, Q, A>;
   readonly leader = 0;
@@ -36,11 +36,11 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
   #ousted: Promise<void> | null = null;
 
   constructor(opening: Opening<C, R, Q, A>, { machine, opened }: OpenDisk<C, R, Q, A>) {
-    const { surroundings, space } = opening;
-    const { options, timer, events } = surroundings;
+    const { context, space } = opening;
+    const { options, timer, events } = context;
     const { clock, network } = options;
     const { committer } = opened;
-    this.surroundings = surroundings;
+    this.context = context;
     this.#opening = opening;
     this.machine = machine;
     this.space = space;
@@ -81,7 +81,7 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
   async join(onFormed: () => void): Promise<void> {
     this.#onFormed = onFormed;
     this.peers.begin();
-    await this.surroundings.options.network.start(this.opened.identity, this.peers);
+    await this.context.options.network.start(this.opened.identity, this.peers);
   }
 
   /**
@@ -89,12 +89,12 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
    * the first member, that member can go back.
    */
   #complete(): void {
-    const { opened, peers, surroundings } = this;
+    const { opened, peers, context } = this;
     if (opened.version() > 0) {
       this.#onFormed();
       return;
     }
-    const isAlone = surroundings.options.cluster.members.length === 1;
+    const isAlone = context.options.cluster.members.length === 1;
     if (this.#isRaising || !(isAlone || peers.linked.length > 0)) return;
     this.#isRaising = true;
     opened.raiseVersion(versionInForce(null)).then(
@@ -102,14 +102,14 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
         if (!this.#isStopped) this.#onFormed();
       },
       (error: Error) => {
-        if (!this.#isStopped) surroundings.events.onBroken(error);
+        if (!this.#isStopped) context.events.onBroken(error);
       },
     );
   }
 
   /** The replica stops at once, but its owner hears of it only when no restart can undo that (G4). */
   #oust(rivals: readonly Rival[]): void {
-    const { options, events } = this.surroundings;
+    const { options, events } = this.context;
     const ousting = {
       name: options.cluster.members.find(({ id }) => id === options.id)?.name,
       addresses: rivals.flatMap(({ address }) => address ?? []),
@@ -132,7 +132,7 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
 
   /** Call this when there may be something to commit. */
   commit(): void {
-    if (!this.#isStopped) this.opened.committer.poke(this.surroundings.options.clock.now());
+    if (!this.#isStopped) this.opened.committer.poke(this.context.options.clock.now());
   }
 
   /** The roster after the commands executed here; null before the cluster is formed. */
@@ -144,7 +144,7 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
 
   /** Why this replica never votes: the cluster knows it by another data directory. Null if that is not so. */
   get newDiskReason(): string | null {
-    const { id, wording } = this.surroundings.options;
+    const { id, wording } = this.context.options;
     return this.opened.bootstrap.isDiskUnknown ? worded(newDiskFault(id), wording) : null;
   }
 
@@ -185,7 +185,7 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
   }
 
   wake(): void {
-    this.surroundings.timer.rearm();
+    this.context.timer.rearm();
   }
 
   endWaiting(): void {

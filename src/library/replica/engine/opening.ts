@@ -6,11 +6,11 @@ import { worded } from "../../faults/sentence.js";
 import { StateCorrupt, type StateMachine } from "../../machine/machine.js";
 import { DATA_DIRECTORY, DiskSpace } from "../../wal/disk-space.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
-import { type ClosingStep, closeAll } from "./closing.js";
-import { refusalOf } from "./growth.js";
-import { type Opened, open, openPrepared, type Storage } from "./open-directory.js";
-import type { Phase, PhaseStatus, Surroundings } from "./phase.js";
-import { quorumsOf } from "./quorum-status.js";
+import { refusalOf } from "../health/growth.js";
+import { quorumsOf } from "../members/quorum-status.js";
+import { type ClosingStep, closeAll } from "../startup/closing.js";
+import { type Opened, open, openPrepared, type Storage } from "../startup/open-directory.js";
+import type { Phase, PhaseStatus, ReplicaContext } from "./phase.js";
 
 /** One segment for the log, and as much for the state: it shrinks, but only after it has grown a little. */
 const RESERVE_SEGMENTS = 2;
@@ -22,7 +22,7 @@ export interface OpenDisk<C, R, Q, A> {
 }
 
 export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
-  readonly surroundings: Surroundings<C, R, Q, A>;
+  readonly context: ReplicaContext<C, R, Q, A>;
   readonly leader = 0;
   readonly fenceReason = null;
   readonly unsoundReason = null;
@@ -31,17 +31,17 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
   #storage: Storage<C, R, Q, A> | null = null;
   readonly space: DiskSpace;
 
-  constructor(surroundings: Surroundings<C, R, Q, A>) {
-    this.surroundings = surroundings;
-    this.space = new DiskSpace(surroundings.options.clock, surroundings.events);
+  constructor(context: ReplicaContext<C, R, Q, A>) {
+    this.context = context;
+    this.space = new DiskSpace(context.options.clock, context.events);
   }
 
   /** Waits if the disk is full. Rejects if there is something wrong with the data directory. */
   async open(): Promise<OpenDisk<C, R, Q, A>> {
     const { space } = this;
-    const { options, proposals, events } = this.surroundings;
+    const { options, proposals, events } = this.context;
     const { storage, recoveredLog } = await space.allocate(DATA_DIRECTORY, () =>
-      openPrepared(options, (disk) => this.surroundings.settle(disk)),
+      openPrepared(options, (disk) => this.context.settle(disk)),
     );
     storage.machine.control?.first?.attach();
     this.#storage = storage;
@@ -53,7 +53,7 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
         space,
         replies: proposals,
         toClose: this.#toClose,
-        onExecution: (execution) => this.surroundings.onExecution(execution),
+        onExecution: (execution) => this.context.onExecution(execution),
         onFault: (text) => events.onFault(text),
         onFailed: (error) => events.onBroken(error),
       },
@@ -71,12 +71,12 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
   }
 
   explain(): string {
-    const { placeFinder, wording } = this.surroundings.options;
+    const { placeFinder, wording } = this.context.options;
     return worded(placeFinder?.explain() ?? ": it is still reading its data directory", wording);
   }
 
   status(): PhaseStatus {
-    const { cluster } = this.surroundings.options;
+    const { cluster } = this.context.options;
     const ids = cluster.members.map(({ id }) => id);
     return {
       role: "starting",
@@ -107,12 +107,12 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
   }
 
   wake(): void {
-    this.surroundings.timer.rearm();
+    this.context.timer.rearm();
   }
 
   endWaiting(): void {
     this.space.endWaiting();
-    this.surroundings.options.placeFinder?.stop();
+    this.context.options.placeFinder?.stop();
   }
 
   stop(): void {
@@ -129,7 +129,7 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
     await closeAll([
       // First of all, because the next start must not use the damaged state, even if this process is killed now.
       () => (message === null ? undefined : this.machine?.durable?.condemn?.(message)),
-      () => this.surroundings.options.network.close(),
+      () => this.context.options.network.close(),
       ...beforeLog,
       ...this.#toClose,
       ...afterLog,

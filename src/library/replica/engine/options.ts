@@ -2,17 +2,15 @@
 
 import type { LeaderOptions } from "../../../paxos/cluster/roster.js";
 import type { CoreOptions } from "../../../paxos/roles/state.js";
-import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
-import type { Words } from "../../faults/sentence.js";
 import type { Wording } from "../../faults/wording.js";
 import type { GivenSettings } from "../../wal/identity.js";
 import type { WalOptions } from "../../wal/wal-options.js";
 import type { About, CheckAddress } from "../members/requests.js";
-import type { OwnPlace, PlaceFinder } from "../own-place.js";
-import type { Clock, FaultEvents, Network } from "../ports.js";
+import type { Clock, Network } from "../ports.js";
+import type { PlaceFinder, ReplicaConfig } from "../replica-config.js";
 import type { ReplicaSizes } from "../sizes.js";
+import type { OpenStorage } from "../startup/open-directory.js";
 import type { Core } from "./command-path.js";
-import type { OpenStorage } from "./open-directory.js";
 
 /** What only the server has. */
 export interface ServerOptions {
@@ -40,7 +38,7 @@ export interface SearchOptions {
   readonly knownVersion?: number | undefined;
 }
 
-export interface EngineOptions<C, R, Q, A> extends OwnPlace, ServerOptions, SearchOptions {
+export interface EngineOptions<C, R, Q, A> extends ReplicaConfig, ServerOptions, SearchOptions {
   /** What the other members are to know about this one, besides what `cluster` says. */
   readonly about?: About | undefined;
   readonly leaderOptions?: LeaderOptions | undefined;
@@ -59,14 +57,4 @@ export interface EngineOptions<C, R, Q, A> extends OwnPlace, ServerOptions, Sear
   readonly electionMs: number;
   /** Measures the syncs of the log, as `WalOptions` has it. */
   readonly timeSync?: WalOptions["timeSync"];
-}
-
-export interface EngineEvents extends FaultEvents {
-  /** `error` is what was thrown, if anything was. */
-  onFault(text: Words, error?: unknown): void;
-  onLeader(leader: ReplicaId, ballot: Ballot): void;
-  /** A replica is linked, or is no more. */
-  onLinks(): void;
-  /** A failed write, read or assertion, or its removal: the replica must stop. `crashed` waits for `recorded`. */
-  onBroken(error: Error, recorded?: Promise<void>): void;
 }

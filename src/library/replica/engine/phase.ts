@@ -11,12 +11,13 @@ import type { Disk } from "../../wal/disk.js";
 import type { Proposals } from "../calls/proposals.js";
 import type { Questions } from "../calls/questions.js";
 import type { Reads } from "../calls/reads.js";
+import type { EngineEvents } from "../ports.js";
 import type { Execution } from "../state/executor.js";
 import type { ReplicaStatus } from "../status.js";
 import type { DueTimer } from "./due-timer.js";
-import type { EngineEvents, EngineOptions } from "./options.js";
+import type { EngineOptions } from "./options.js";
 
-export interface Surroundings<C, R, Q, A> {
+export interface ReplicaContext<C, R, Q, A> {
   readonly options: EngineOptions<C, R, Q, A>;
   readonly proposals: Proposals<R>;
   readonly reads: Reads<Q, A>;

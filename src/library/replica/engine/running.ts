@@ -12,18 +12,21 @@ import { fault, replicasOf, type Sentence, say } from "../../faults/sentence.js"
 import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
+import { Divergence } from "../health/divergence.js";
+import { admitted } from "../health/growth.js";
+import { Standstill } from "../health/standstill.js";
+import { PreferredLeader } from "../leadership/preferred-leader.js";
+import { type LocalReplica, MembershipReconciler } from "../members/member-path.js";
+import { quorumsOf } from "../members/quorum-status.js";
+import { decodeRequest, encodeAnswer } from "../members/requests.js";
+import { RosterWatch } from "../members/roster-watch.js";
 import { REPLICA_SIZES } from "../sizes.js";
+import { LogServer } from "../snapshots/log-server.js";
+import { StateTransfer } from "../snapshots/state-transfer.js";
 import type { StateSnapshot } from "../status.js";
 import { type AppliedListener, CommandPath, type Core } from "./command-path.js";
-import { Divergence } from "./divergence.js";
-import { admitted } from "./growth.js";
 import type { Joining } from "./joining.js";
-import { LogServer } from "./log-server.js";
-import { MembershipReconciler } from "./member-path.js";
 import type { Phase, PhaseStatus } from "./phase.js";
-import { quorumsOf } from "./quorum-status.js";
-import { Standstill } from "./standstill.js";
-import { StateTransfer } from "./state-transfer.js";
 import { heldByAll, WitnessKeeper } from "./witness-keeper.js";
 
 const TAIL_SEGMENTS = 4;
@@ -34,12 +37,13 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   readonly #core: Core;
   readonly #path: CommandPath;
   readonly #transfer: StateTransfer<C, R, Q, A>;
-  readonly #divergence: Divergence<C, R, Q, A>;
+  readonly #divergence: Divergence;
   readonly #logServer: LogServer;
   readonly #standstill: Standstill;
   /** Null unless this replica is a witness. */
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
-  readonly reconciler: MembershipReconciler<C, R, Q, A>;
+  readonly reconciler: MembershipReconciler;
+  readonly preferred: PreferredLeader;
   /** The roster until one is saved. */
   readonly genesis: Genesis;
   readonly #firstRoster: Roster;
@@ -49,13 +53,13 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   #version: number;
   /** How often a witness has tried another replica as its way to the leader. */
   #waysTried = 0;
-  isLeaving = false;
+  #isLeaving = false;
   /** What the core was told last. */
   #lease: LeaseTerms | undefined;
 
   constructor(joined: Joining<C, R, Q, A>) {
-    const { surroundings, machine, opened, lostData, space, peers } = joined;
-    const { options, proposals, reads, timer, events } = surroundings;
+    const { context, machine, opened, lostData, space, peers } = joined;
+    const { options, proposals, reads, timer, events } = context;
     const { clock, network } = options;
     const { wal, executor } = opened;
     this.#joined = joined;
@@ -124,7 +128,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
             core,
             clock,
             mostBytes: tailBytes,
-            askLeader: (question) => surroundings.questions.ask(Topic.witness, question, clock.now()),
+            askLeader: (question) => context.questions.ask(Topic.witness, question, clock.now()),
             send: (to, message) => network.send(to, message),
             post: (event) => path.post(event),
             onDroppable: () => {
@@ -135,7 +139,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
             onDeadline: () => timer.rearm(),
             onBroken: (error) => events.onBroken(error),
           });
-    surroundings.questions.answerWith(Topic.witness, async () =>
+    context.questions.answerWith(Topic.witness, async () =>
       heldByAll(core, opened, this.reconciler.isSettled),
     );
     this.#transfer = new StateTransfer(opened, {
@@ -160,7 +164,33 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
       readChosen: (fromSlot) => wal.readChosen(fromSlot, sizes.catchUpBytes),
       onFault: (text) => events.onFault(text),
     });
-    this.reconciler = new MembershipReconciler(joined, core, path);
+    const catchUp = () => reads.catchUp(clock.now());
+    this.reconciler = new MembershipReconciler({
+      ...{
+        identity: opened.identity,
+        wording: options.wording,
+        clock,
+        events,
+        core,
+        executor,
+        peers,
+        catchUp,
+      },
+      settings: options.cluster.members,
+      areSettingsShared: options.placeFinder === undefined,
+      roster: () => this.roster,
+      diskOf: (replica) => opened.bootstrap.diskOf(replica),
+      post: (event) => path.post(event),
+    });
+    context.questions.answerWith(Topic.members, async (bytes) =>
+      encodeAnswer(await this.reconciler.answer(decodeRequest(bytes))),
+    );
+    path.subscribe(() => this.reconciler.onExecuted());
+    this.preferred = new PreferredLeader(this, {
+      ...{ self: options.id, electionMs: options.electionMs, questions: context.questions, clock, catchUp },
+      isFit: () => this.#isFitToLead,
+      onBroken: (error) => events.onBroken(error),
+    });
     this.#version = opened.version();
     path.subscribe(() => this.#noteVersion());
     path.subscribe(() => this.#noteLease());
@@ -184,7 +214,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     peers.know(core.memberships);
     peers.attach({
       post: (event) => {
-        if (event.kind === "linkUp" || event.kind === "linkDown") surroundings.questions.onLink(event.peer);
+        if (event.kind === "linkUp" || event.kind === "linkDown") context.questions.onLink(event.peer);
         const left = admitted(event, { machine, space, wal, core });
         if (left !== null) path.post(left);
       },
@@ -192,15 +222,36 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
         this.#transfer.onMessage(from, message);
         timer.rearm();
       },
-      onProgram: (from, message) => surroundings.questions.onMessage(from, message, clock.now()),
+      onProgram: (from, message) => context.questions.onMessage(from, message, clock.now()),
     });
     path.wake();
     this.#checkQuorums();
   }
 
+  watchRoster(replica: LocalReplica): RosterWatch {
+    const { context, opened, peers } = this.#joined;
+    return new RosterWatch(replica, {
+      ...{ options: context.options, events: context.events, state: this, saveMembers: opened.saveMembers },
+      diskId: opened.identity.diskId,
+      engine: opened.held.machine.engine,
+      isSaved: () => opened.executor.roster !== null,
+      knowMembers: (members) => peers.knowMembers(members),
+      onChanged: () => {
+        this.reconciler.reconcile();
+        this.preferred.changed();
+      },
+    });
+  }
+
+  get #isFitToLead(): boolean {
+    const { peers, space } = this.#joined;
+    const isConnected = peers.toleratedFailures >= 0 && peers.linked.includes(this.leader);
+    return isConnected && this.unsoundReason === null && !space.isFull && !this.#isLeaving;
+  }
+
   /** The settings name the quorums of a new cluster. After that, they are in the log. */
   #checkQuorums(): void {
-    const { options, events } = this.#joined.surroundings;
+    const { options, events } = this.#joined.context;
     const { quorum } = options.cluster;
     const { accept, prepare } = quorumsOf(this.#core.memberships.newest.membership);
     if (quorum === "majority" || (quorum.accept === accept.size && quorum.prepare === prepare.size)) return;
@@ -212,11 +263,11 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
 
   /** Older releases must refuse the data directory once the cluster uses what they do not know. */
   #noteVersion(): void {
-    const { surroundings, opened } = this.#joined;
+    const { context, opened } = this.#joined;
     const version = versionInForce(opened.executor.roster);
     if (version <= this.#version) return;
     this.#version = version;
-    opened.raiseVersion(version).catch((error: Error) => surroundings.events.onBroken(error));
+    opened.raiseVersion(version).catch((error: Error) => context.events.onBroken(error));
   }
 
   #noteLease(): void {
@@ -299,7 +350,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
 
   /** Whether a handover to `to`, or if that is 0 to anybody, may fail (R5). Nobody would lead until an election. */
   mayRefuse(to: ReplicaId): boolean {
-    const { id, clock } = this.#joined.surroundings.options;
+    const { id, clock } = this.#joined.context.options;
     if (to !== 0) return this.#core.mayRefuse(to, clock.now());
     const others = holdersOf(this.#core.memberships.newest.membership).filter((voter) => voter !== id);
     return this.canBeReplaced && others.every((voter) => this.mayRefuse(voter));
@@ -321,7 +372,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
    */
   get #mayPropose(): boolean {
     if (this.#isBound) return true;
-    const { id } = this.#joined.surroundings.options;
+    const { id } = this.#joined.context.options;
     const { diskId } = this.#joined.opened.identity;
     this.#isBound =
       this.voters.includes(id) ||
@@ -331,7 +382,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
 
   /** Hands leadership over, and does not run for it again. */
   leave(): void {
-    this.isLeaving = true;
+    this.#isLeaving = true;
     this.#path.post({ kind: "leave" });
   }
 
@@ -345,7 +396,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     const divergence = this.#divergence;
     const joined = this.#joined.status();
     const { lease } = this.roster;
-    const now = this.#joined.surroundings.options.clock.now();
+    const now = this.#joined.context.options.clock.now();
     const isHeld = core.holdsLease(now);
     return {
       ...joined,
@@ -373,15 +424,15 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   }
 
   #refuseAll(reason: string): void {
-    const { proposals, reads } = this.#joined.surroundings;
+    const { proposals, reads } = this.#joined.context;
     this.#transfer.giveUp();
     proposals.giveUpAll(reason);
     reads.failAll(new Unavailable(reason));
   }
 
   #onNotice(notice: Notice): void {
-    const { surroundings, opened, lostData, space } = this.#joined;
-    const { reads, events } = surroundings;
+    const { context, opened, lostData, space } = this.#joined;
+    const { reads, events } = context;
     switch (notice.kind) {
       case "memberships":
         this.#joined.peers.know(notice.memberships);
@@ -426,6 +477,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   }
 
   stop(): void {
+    this.preferred.stop();
     this.reconciler.stop();
     this.#path.stop();
     this.#divergence.stop();
@@ -450,8 +502,8 @@ function noQuorum(text: string, votes: readonly ReplicaId[]): Sentence {
   return fault("MEMBERS_MISSING", say`${text} (${who} acknowledged it)`);
 }
 
-function makeCore<C, R, Q, A>({ surroundings, opened }: Joining<C, R, Q, A>): Core {
-  const { id, clock, heartbeatMs, electionMs, randomHex, makeCore: make } = surroundings.options;
+function makeCore<C, R, Q, A>({ context, opened }: Joining<C, R, Q, A>): Core {
+  const { id, clock, heartbeatMs, electionMs, randomHex, makeCore: make } = context.options;
   const { identity, bootstrap, recovered, executor } = opened;
   executor.memberships ??= membershipsOf(bootstrap.genesis!);
   return make({
@@ -463,6 +515,6 @@ function makeCore<C, R, Q, A>({ surroundings, opened }: Joining<C, R, Q, A>): Co
     now: clock.now(),
     heartbeatMs,
     electionMs,
-    sizes: surroundings.options.sizes ?? REPLICA_SIZES,
+    sizes: context.options.sizes ?? REPLICA_SIZES,
   });
 }

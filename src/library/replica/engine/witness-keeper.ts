@@ -9,11 +9,11 @@ import type { PeerMessage } from "../../wire/peer-message.js";
 import { Unavailable } from "../calls/errors.js";
 import type { Clock } from "../ports.js";
 import type { SnapshotInfo } from "../snapshots/format.js";
+import type { Opened } from "../startup/open-directory.js";
 import { decodeMeta, periodsOf, type StateMeta } from "../state/meta.js";
 import { metaForWitness, type WitnessState } from "../state/witness-state.js";
 import type { Core } from "./command-path.js";
 import type { Timed } from "./due-timer.js";
-import type { Opened } from "./open-directory.js";
 
 const LOOK_MS = 1000;
 const NEVER = Number.POSITIVE_INFINITY;

@@ -18,7 +18,7 @@ import type { Watches } from "../../kv/watch/watches.js";
 import { rangeOf } from "../calls/rules.js";
 import { type Call, type Method, type StreamCall, serverStream, unary } from "../calls/service.js";
 import { eventsOf } from "./key-events.js";
-import type { KeyQueue, Place } from "./key-queue.js";
+import type { KeyQueue, Ticket } from "./key-queue.js";
 import type { StoreCalls } from "./store-calls.js";
 
 export class ElectionService {
@@ -85,7 +85,7 @@ export class ElectionService {
   }
 }
 
-function placeOf(leader: LeaderKey | undefined): Pick<Place, "key" | "revision" | "lease"> {
+function placeOf(leader: LeaderKey | undefined): Pick<Ticket, "key" | "revision" | "lease"> {
   if (leader === undefined) throw new GrpcError(GrpcCode.unknown, '"leader" field must be provided');
   return { key: leader.key, revision: leader.rev, lease: leader.lease };
 }

@@ -35,7 +35,7 @@ import type { StoreCalls } from "./store-calls.js";
 const OWN_TTL = 60;
 const SLASH = Uint8Array.of(0x2f);
 
-export interface Place {
+export interface Ticket {
   readonly name: Uint8Array;
   readonly key: Uint8Array;
   /** The key's create revision, which orders the queue. */
@@ -71,7 +71,7 @@ export class KeyQueue {
       value,
     }: { readonly name: Uint8Array; readonly lease: bigint; readonly value?: Uint8Array },
     call: StreamCall,
-  ): Promise<{ readonly place: Place; readonly header: ResponseHeader } | null> {
+  ): Promise<{ readonly place: Ticket; readonly header: ResponseHeader } | null> {
     // The store judges the first step and the last. A denial right after either would leave a key behind.
     call.require(NOTHING);
     const { place, value: before } = await this.#enter(name, lease, value ?? new Uint8Array(0), call);
@@ -96,7 +96,7 @@ export class KeyQueue {
     lease: bigint,
     value: Uint8Array,
     call: Asker,
-  ): Promise<{ readonly place: Place; readonly value: Uint8Array }> {
+  ): Promise<{ readonly place: Ticket; readonly value: Uint8Array }> {
     const id = lease === 0n ? (await this.#options.leases.grant({ ID: 0n, TTL: OWN_TTL }, call)).ID : lease;
     const key = concatBytes([name, SLASH, bytesOfLatin1(id.toString(16))]);
     const put = { requestPut: PutRequest.fromPartial({ key, value, lease: id }) };
@@ -114,7 +114,7 @@ export class KeyQueue {
    * Resolves when the place is at the front. Returns null if the place has been lost. A client's lease is not renewed
    * meanwhile: a client that hangs must lose what it holds, also while its call is waiting.
    */
-  async #reachFront(place: Place, call: Asker): Promise<ResponseHeader | null> {
+  async #reachFront(place: Ticket, call: Asker): Promise<ResponseHeader | null> {
     const signal = new CallSignal();
     const onAbort = () => signal.abort();
     call.signal.addEventListener("abort", onAbort);
@@ -136,7 +136,7 @@ export class KeyQueue {
   }
 
   /** Returns the revision of a state that has the place; null: it has been lost. */
-  async #stillThere({ key, revision: created }: Place, call: Asker): Promise<number | null> {
+  async #stillThere({ key, revision: created }: Ticket, call: Asker): Promise<number | null> {
     const request = RangeRequest.fromPartial({ key });
     const { response, revision } = await this.#options.store.read({ kind: "range", request }, call);
     return response.kvs[0]?.createRevision === created ? revision : null;
@@ -146,7 +146,7 @@ export class KeyQueue {
    * Also resolves when the place is lost. Each place waits only for the one before it, so that a change does not wake
    * everyone.
    */
-  async #waitForOlder(place: Place, call: Asker): Promise<void> {
+  async #waitForOlder(place: Ticket, call: Asker): Promise<void> {
     let lost: Promise<true> | undefined;
     for (;;) {
       const [last, at] = await this.#find(place.name, SortOrder.DESCEND, call, place.revision - 1);
@@ -156,7 +156,7 @@ export class KeyQueue {
     }
   }
 
-  async #waitForLoss(place: Place, call: Asker): Promise<true> {
+  async #waitForLoss(place: Ticket, call: Asker): Promise<true> {
     for (;;) {
       const at = await this.#stillThere(place, call);
       if (at === null) return true;
@@ -202,7 +202,7 @@ export class KeyQueue {
 
   /** Sets the value of a place. Returns null if the place has been lost. */
   async update(
-    { key, revision, lease }: Pick<Place, "key" | "revision" | "lease">,
+    { key, revision, lease }: Pick<Ticket, "key" | "revision" | "lease">,
     value: Uint8Array,
     call: Asker,
   ): Promise<ResponseHeader | null> {
@@ -213,7 +213,7 @@ export class KeyQueue {
   }
 
   /** Does nothing if the place has been lost already. */
-  async leave({ key, revision }: Pick<Place, "key" | "revision">, call: Asker): Promise<ResponseHeader> {
+  async leave({ key, revision }: Pick<Ticket, "key" | "revision">, call: Asker): Promise<ResponseHeader> {
     const remove = { requestDeleteRange: DeleteRangeRequest.fromPartial({ key }) };
     return (await this.#ifCreated(key, revision, [remove], [], call)).header!;
   }

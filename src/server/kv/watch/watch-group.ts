@@ -15,7 +15,7 @@ export class Audience {
 }
 
 /** The audiences of one key or range. */
-class Place implements KeyRange {
+class WatchedRange implements KeyRange {
   readonly start: string;
   readonly end: string | null;
   audiences: Audience[] = [];
@@ -27,9 +27,9 @@ class Place implements KeyRange {
 }
 
 export class WatchGroup {
-  readonly #singles = new KeyMap<Place>();
-  readonly #ranges = new KeyMap<Place>();
-  readonly #tree = new RangeTree<Place>();
+  readonly #singles = new KeyMap<WatchedRange>();
+  readonly #ranges = new KeyMap<WatchedRange>();
+  readonly #tree = new RangeTree<WatchedRange>();
   readonly #watches = new Set<Watch>();
 
   get size(): number {
@@ -50,7 +50,7 @@ export class WatchGroup {
     const [places, name] = this.#placesOf(bounds);
     let place = places.get(name);
     if (place === undefined) {
-      place = new Place(bounds);
+      place = new WatchedRange(bounds);
       places.set(name, place);
       if (!bounds.isSingle) this.#tree.add(place);
     }
@@ -77,14 +77,14 @@ export class WatchGroup {
     if (!interest.bounds.isSingle) this.#tree.delete(place);
   }
 
-  #placesOf({ start, end, isSingle }: Bounds): [KeyMap<Place>, string] {
+  #placesOf({ start, end, isSingle }: Bounds): [KeyMap<WatchedRange>, string] {
     if (isSingle) return [this.#singles, start];
     return [this.#ranges, end === null ? `- ${start}` : `${start.length} ${start}${end}`];
   }
 
   /** Calls `visit` for each audience that a change of the key concerns, if it is one that the audience wants to see. */
   forEachConcerned(key: string, isPut: boolean, visit: (audience: Audience) => void): void {
-    const visitPlace = ({ audiences }: Place): void => {
+    const visitPlace = ({ audiences }: WatchedRange): void => {
       for (const audience of audiences) {
         const { hidesPuts, hidesDeletes } = audience.interest;
         if (!(isPut ? hidesPuts : hidesDeletes)) visit(audience);

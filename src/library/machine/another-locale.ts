@@ -3,7 +3,7 @@
 
 const MINUTE_MS = 60_000;
 
-export interface Place {
+export interface Locale {
   readonly locale: string;
   /** It has no daylight saving time. */
   readonly timeZone: string;
@@ -11,7 +11,7 @@ export interface Place {
 }
 
 /** The first two never have the same date. Their languages sort, change case and write numbers in different ways. */
-export const PLACES: readonly Place[] = [
+export const LOCALES: readonly Locale[] = [
   { locale: "sv-SE", timeZone: "Pacific/Kiritimati", aheadMs: 14 * 60 * MINUTE_MS },
   { locale: "en-US", timeZone: "Pacific/Pago_Pago", aheadMs: -11 * 60 * MINUTE_MS },
   { locale: "tr-TR", timeZone: "Asia/Kolkata", aheadMs: 330 * MINUTE_MS },
@@ -37,7 +37,7 @@ const RealDate = Date;
 const { getTimezoneOffset } = RealDate.prototype;
 
 /** Like `Date.parse`. */
-export function parseAt({ aheadMs }: Place, present: DateConstructor): (text: string) => number {
+export function parseAt({ aheadMs }: Locale, present: DateConstructor): (text: string) => number {
   return (text) => {
     const time = present.parse(text);
     return ABSOLUTE.test(text)
@@ -46,11 +46,11 @@ export function parseAt({ aheadMs }: Place, present: DateConstructor): (text: st
   };
 }
 
-export function localMethods(place: Place): Replacement[] {
+export function localMethods(place: Locale): Replacement[] {
   return [...timeMethods(place), ...localeMethods(place)];
 }
 
-function timeMethods({ aheadMs, timeZone }: Place): Replacement[] {
+function timeMethods({ aheadMs, timeZone }: Locale): Replacement[] {
   const dates = RealDate.prototype as unknown as Record<string, Method>;
   /** Its UTC is the local time. */
   const shifted = (date: Date) => new RealDate(date.getTime() + aheadMs);
@@ -81,7 +81,7 @@ function timeMethods({ aheadMs, timeZone }: Place): Replacement[] {
   ]);
 }
 
-function localeMethods({ locale, timeZone }: Place): Replacement[] {
+function localeMethods({ locale, timeZone }: Locale): Replacement[] {
   /** The locales are the argument at `at`, and the options follow them. */
   const filled = (given: unknown[], at: number): unknown[] => {
     const options = given[at + 1] as { timeZone?: string } | undefined;

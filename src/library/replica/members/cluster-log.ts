@@ -4,15 +4,16 @@
 import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import { type LeaseTerms, reliedMs } from "../../../paxos/terms/lease-terms.js";
-import type { Membership } from "../../../paxos/terms/membership.js";
+import type { Membership, Memberships } from "../../../paxos/terms/membership.js";
 import { listed, replicaOf, type Sentence, say, type Words, worded } from "../../faults/sentence.js";
-import { isSameLease } from "../members/leader-settings.js";
-import { listMembers, type MemberStatus } from "../members/member-status.js";
+import type { Wording } from "../../faults/wording.js";
+import type { Clock } from "../ports.js";
+import type { ReplicaConfig } from "../replica-config.js";
 import type { Logger } from "../status.js";
-import type { Joining } from "./joining.js";
-import type { Caller } from "./member-path.js";
+import { isSameLease } from "./leader-settings.js";
+import type { LocalReplica } from "./member-path.js";
+import { listMembers, type MemberStatus } from "./member-status.js";
 import { quorumsOf } from "./quorum-status.js";
-import type { Running } from "./running.js";
 
 /**
  * Two replicas connect to each other at once, and a busy machine may be without a link for a moment while they choose
@@ -26,10 +27,27 @@ interface LoggedLink {
   timer: unknown;
 }
 
-export class ClusterLog<C, R, Q, A> {
+export interface ClusterLogPorts {
+  readonly options: ReplicaConfig & {
+    readonly clock: Clock;
+    readonly heartbeatMs: number;
+    readonly electionMs: number;
+    readonly wording?: Wording | undefined;
+  };
+  readonly peers: { readonly linked: readonly ReplicaId[] };
+  readonly executor: { readonly memberships: Memberships | null };
+  roster(): Roster | null;
+  isOpen(): boolean;
+}
+
+interface LoggedState {
+  readonly roster: Roster;
+  readonly unsoundReason: string | null;
+}
+
+export class ClusterLog {
   readonly #logger: Logger;
-  readonly #replica: Pick<Caller, "isOpen">;
-  readonly #joined: Joining<C, R, Q, A>;
+  readonly #ports: ClusterLogPorts;
   /** The leader that was logged last. */
   #leader: ReplicaId = 0;
   /** Runs from the loss of the leader until that is logged. */
@@ -41,15 +59,14 @@ export class ClusterLog<C, R, Q, A> {
   #roster: Roster | null = null;
   #membership: Membership | null = null;
 
-  constructor(logger: Logger, replica: Pick<Caller, "isOpen">, joined: Joining<C, R, Q, A>) {
+  constructor(logger: Logger, ports: ClusterLogPorts) {
     this.#logger = logger;
-    this.#replica = replica;
-    this.#joined = joined;
+    this.#ports = ports;
   }
 
   /** A handover or a quick election is one change, so the moment between two leaders is not logged. */
   onLeader(leader: ReplicaId, ballot: Ballot): void {
-    const { clock, electionMs } = this.#joined.surroundings.options;
+    const { clock, electionMs } = this.#ports.options;
     this.#endLeaderless();
     if (leader === this.#leader) return;
     if (leader !== 0) {
@@ -60,13 +77,13 @@ export class ClusterLog<C, R, Q, A> {
     this.#leaderless = clock.at(clock.now() + 2 * electionMs, () => {
       this.#leaderless = null;
       this.#leader = 0;
-      if (this.#replica.isOpen) this.#log("warn", { leader, ballot }, "no leader");
+      if (this.#ports.isOpen()) this.#log("warn", { leader, ballot }, "no leader");
     });
   }
 
   onLinks(): void {
-    const { clock } = this.#joined.surroundings.options;
-    const { linked } = this.#joined.peers;
+    const { clock } = this.#ports.options;
+    const { linked } = this.#ports.peers;
     for (const peer of linked.filter((one) => this.#isNeeded(one))) {
       const link = this.#links.get(peer);
       if (link?.isUp === true) continue;
@@ -85,34 +102,34 @@ export class ClusterLog<C, R, Q, A> {
   }
 
   #checkLost(peer: ReplicaId, link: LoggedLink): void {
-    if (link.timer !== null) this.#joined.surroundings.options.clock.cancel(link.timer);
+    if (link.timer !== null) this.#ports.options.clock.cancel(link.timer);
     link.timer = null;
-    if (this.#joined.peers.linked.includes(peer)) return;
+    if (this.#ports.peers.linked.includes(peer)) return;
     link.isUp = false;
     if (this.#isNeeded(peer)) this.#log("warn", { peer }, say`lost the connection to ${replicaOf(peer)}`);
   }
 
   /** A connection does not matter if the member on either side is being removed, or has been. */
   #isNeeded(peer: ReplicaId): boolean {
-    const { roster } = this.#joined;
+    const roster = this.#ports.roster();
     if (roster === null) return true;
     const isGoing = (one: ReplicaId) =>
       wasRemoved(roster, one) || roster.members.some(({ id, goal }) => id === one && goal === "gone");
-    return !isGoing(peer) && !isGoing(this.#joined.surroundings.options.id);
+    return !isGoing(peer) && !isGoing(this.#ports.options.id);
   }
 
   /** Logs the members, and from now on their changes. */
-  follow(running: Running<C, R, Q, A>, waiters: Caller["waiters"]): void {
+  follow(running: LoggedState, waiters: LocalReplica["waiters"]): void {
     this.#onState(running);
     waiters.observe(() => this.#onState(running));
   }
 
   /** It is often called in vain. */
-  #onState({ roster, unsoundReason }: Running<C, R, Q, A>): void {
+  #onState({ roster, unsoundReason }: LoggedState): void {
     // These voters belong to the roster. After a snapshot, the core has outdated ones for a moment.
-    const { membership } = this.#joined.opened.executor.memberships!.newest;
+    const { membership } = this.#ports.executor.memberships!.newest;
     if (roster === this.#roster && membership === this.#membership) return;
-    const { id: self, cluster } = this.#joined.surroundings.options;
+    const { id: self, cluster } = this.#ports.options;
     // A new member, or one that rebuilds its state, first goes through changes that are long past.
     if (unsoundReason !== null || self >= roster.nextId) return;
     const [before, earlier] = [this.#members, this.#membership];
@@ -151,7 +168,7 @@ export class ClusterLog<C, R, Q, A> {
       {},
       `the leader lease is ${terms.ms} ms, for clocks that drift up to ${Number((100 * terms.drift).toPrecision(6))}%`,
     );
-    const { heartbeatMs } = this.#joined.surroundings.options;
+    const { heartbeatMs } = this.#ports.options;
     if (reliedMs(terms) > heartbeatMs) return;
     this.#log(
       "warn",
@@ -161,19 +178,19 @@ export class ClusterLog<C, R, Q, A> {
   }
 
   #log(level: "info" | "warn", fields: object, words: Words): void {
-    const { id, wording } = this.#joined.surroundings.options;
+    const { id, wording } = this.#ports.options;
     this.#logger[level]({ replica: id, ...fields }, worded(words, wording));
   }
 
   stop(): void {
     this.#endLeaderless();
     for (const { timer } of this.#links.values()) {
-      if (timer !== null) this.#joined.surroundings.options.clock.cancel(timer);
+      if (timer !== null) this.#ports.options.clock.cancel(timer);
     }
   }
 
   #endLeaderless(): void {
-    if (this.#leaderless !== null) this.#joined.surroundings.options.clock.cancel(this.#leaderless);
+    if (this.#leaderless !== null) this.#ports.options.clock.cancel(this.#leaderless);
     this.#leaderless = null;
   }
 }

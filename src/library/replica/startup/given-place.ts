@@ -1,7 +1,7 @@
 // Turns the place that other members have given a new one into the settings with which it starts.
 import { type ClusterConfig, type ClusterMember, decodeGenesis } from "../../../paxos/cluster/genesis.js";
-import type { Place } from "../../wire/newcomer.js";
-import type { OwnPlace } from "../own-place.js";
+import type { Assignment } from "../../wire/newcomer.js";
+import type { ReplicaConfig } from "../replica-config.js";
 import { checkGenesis } from "./open-directory.js";
 
 /** What the settings of the new member say. */
@@ -12,9 +12,9 @@ export interface Newcomer {
 }
 
 export function placedAt(
-  { replica, clusterId, members, genesis, isWitness }: Place,
+  { replica, clusterId, members, genesis, isWitness }: Assignment,
   own: Newcomer,
-): OwnPlace {
+): ReplicaConfig {
   const cluster = clusterOf(genesis, replica, members, own);
   const role = isWitness ? { witness: replica } : {};
   return { id: replica, clusterId, genesis, cluster: { ...cluster, ...role } };

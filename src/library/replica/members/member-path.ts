@@ -12,15 +12,19 @@ import { bytesEqual } from "../../../base/bytes.js";
 import { checkKnown } from "../../../base/known-options.js";
 import { allKnow } from "../../../base/protocol-versions.js";
 import { sleep } from "../../../base/wait.js";
+import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
 import {
   encodeRoster,
   type Roster,
   rosterAfter,
   rosterIn,
+  type SavedRoster,
   wasRemoved,
   witnessAmong,
 } from "../../../paxos/cluster/roster.js";
+import type { Paxos } from "../../../paxos/paxos.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
+import type { Event } from "../../../paxos/terms/event.js";
 import {
   type Membership,
   type Memberships,
@@ -30,21 +34,24 @@ import {
 } from "../../../paxos/terms/membership.js";
 import type { GivenQuorums, QuorumSizes } from "../../../paxos/terms/quorum-sizes.js";
 import { errorOf, inWording, replicaOf, say, type Words } from "../../faults/sentence.js";
+import type { Wording } from "../../faults/wording.js";
 import { Closed, isBusy, OutcomeUnknown, Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import type { Waiters } from "../calls/waiters.js";
-import { afterRequest, checkQuorums, type GoalsView } from "../members/goals.js";
-import { Introductions } from "../members/introductions.js";
+import type { Clock, EngineEvents, Identity } from "../ports.js";
+import { afterRequest, checkQuorums, type GoalsView } from "./goals.js";
+import { Introductions } from "./introductions.js";
 import {
   checkPriority,
   type LeaderLease,
   leaseTermsOf,
   priorityOf,
   withChangedLease,
-} from "../members/leader-settings.js";
-import { MemberError } from "../members/member-error.js";
-import { completed, type MemberStatus } from "../members/member-status.js";
-import { Progress } from "../members/progress.js";
+} from "./leader-settings.js";
+import { MemberError } from "./member-error.js";
+import { completed, type MemberStatus } from "./member-status.js";
+import { MissingMembers } from "./missing-members.js";
+import { Progress } from "./progress.js";
 import {
   type ChangeRequest,
   type CheckAddress,
@@ -52,8 +59,6 @@ import {
   checkNewAddress,
   checkNewMember,
   decodeAnswer,
-  decodeRequest,
-  encodeAnswer,
   encodeRequest,
   type Introduction,
   type LeaderRequest,
@@ -62,12 +67,8 @@ import {
   type NewAddress,
   type NewMember,
   sizesFor,
-} from "../members/requests.js";
-import { nextStep, type Step } from "../members/steps.js";
-import type { Clock } from "../ports.js";
-import type { CommandPath, Core } from "./command-path.js";
-import type { Joining } from "./joining.js";
-import { MissingMembers } from "./missing-members.js";
+} from "./requests.js";
+import { nextStep, type Step } from "./steps.js";
 
 /** How long a caller waits before it sends its request again. */
 const ASK_AGAIN_MS = 100;
@@ -82,7 +83,7 @@ const STEP_MS = 10_000;
 const STUCK_MS = 30_000;
 
 /** The `Replica` that takes the call. It may still be starting. */
-export interface Caller {
+export interface LocalReplica {
   readonly options: {
     readonly clock: Clock;
     readonly requestTimeoutMs: number;
@@ -99,14 +100,14 @@ export interface Caller {
 
 // 1. The calls, as `EmbeddedReplica` describes them.
 
-export async function addMember(here: Caller, member: NewMember): Promise<MemberStatus> {
+export async function addMember(here: LocalReplica, member: NewMember): Promise<MemberStatus> {
   checkNewMember(member, here.options.checkAddress);
   const id = await ask(here, { kind: "add", member });
   await untilDone(here, () => find(here, id) !== undefined);
   return find(here, id)!;
 }
 
-export async function promoteMember(here: Caller, id: ReplicaId): Promise<void> {
+export async function promoteMember(here: LocalReplica, id: ReplicaId): Promise<void> {
   checkId(id, "id");
   await ask(here, { kind: "promote", id });
   await untilDone(here, () => find(here, id)?.isVoter === true || isGone(here, id));
@@ -114,31 +115,31 @@ export async function promoteMember(here: Caller, id: ReplicaId): Promise<void> 
   throw new MemberError("MEMBER_NOT_FOUND", `member ${id} was removed before it could vote`);
 }
 
-export async function removeMember(here: Caller, id: ReplicaId): Promise<void> {
+export async function removeMember(here: LocalReplica, id: ReplicaId): Promise<void> {
   checkId(id, "id");
   await ask(here, { kind: "remove", id });
   await untilDone(here, () => isGone(here, id));
 }
 
-export async function updateMember(here: Caller, id: ReplicaId, to: NewAddress): Promise<void> {
+export async function updateMember(here: LocalReplica, id: ReplicaId, to: NewAddress): Promise<void> {
   checkId(id, "id");
   checkNewAddress(to, here.options.checkAddress);
   await ask(here, { kind: "update", id, to });
 }
 
-export async function changeQuorums(here: Caller, given: GivenQuorums): Promise<void> {
+export async function changeQuorums(here: LocalReplica, given: GivenQuorums): Promise<void> {
   checkKnown("changeQuorums", given, ["accept", "prepare"]);
   await ask(here, { kind: "quorums", sizes: sizesFor(here.voters.length, given), given });
 }
 
-export async function changeLeaderLease(here: Caller, lease: LeaderLease): Promise<void> {
+export async function changeLeaderLease(here: LocalReplica, lease: LeaderLease): Promise<void> {
   const { ms } = leaseTermsOf(lease, "changeLeaderLease");
   const terms = { ms, drift: lease.drift };
   await askOnceKnown(here, { kind: "lease", terms });
   await untilShown(here, (roster) => withChangedLease(roster, terms) === roster);
 }
 
-export async function changePriority(here: Caller, id: ReplicaId, priority: number): Promise<void> {
+export async function changePriority(here: LocalReplica, id: ReplicaId, priority: number): Promise<void> {
   checkId(id, "id");
   checkPriority(priority);
   await askOnceKnown(here, { kind: "priority", id, priority });
@@ -146,7 +147,7 @@ export async function changePriority(here: Caller, id: ReplicaId, priority: numb
 }
 
 /** Only when all members know such requests (V7). In a new cluster, that takes a moment after the first election. */
-export async function askOnceKnown(here: Caller, request: LeaderRequest): Promise<void> {
+export async function askOnceKnown(here: LocalReplica, request: LeaderRequest): Promise<void> {
   const { clock, requestTimeoutMs } = here.options;
   const end = clock.now() + requestTimeoutMs;
   const isKnown = () => allKnow(here.roster, "leaderLeasesAndPriorities");
@@ -168,7 +169,7 @@ export async function askOnceKnown(here: Caller, request: LeaderRequest): Promis
 // 2. The question to the leader, which may be this replica.
 
 /** Resolves with the id of the member that `request` is about. */
-async function ask(here: Caller, request: ChangeRequest): Promise<ReplicaId> {
+async function ask(here: LocalReplica, request: ChangeRequest): Promise<ReplicaId> {
   const { clock, requestTimeoutMs } = here.options;
   const end = clock.now() + requestTimeoutMs;
   let nextId = 0;
@@ -198,11 +199,29 @@ async function ask(here: Caller, request: ChangeRequest): Promise<ReplicaId> {
   throw new OutcomeUnknown("no leader has answered: list the members before you try again");
 }
 
+export interface ReconcilerPorts {
+  readonly identity: Identity;
+  /** The members in the settings, and whether all members were given the same. */
+  readonly settings: readonly ClusterMember[];
+  readonly areSettingsShared: boolean;
+  readonly clock: Clock;
+  readonly events: Pick<EngineEvents, "onFault" | "onWell">;
+  readonly wording: Wording | undefined;
+  readonly core: Pick<Paxos, "isLeading" | "memberships" | "chosenUpTo" | "syncedUpTo">;
+  readonly executor: { readonly roster: SavedRoster | null };
+  readonly peers: Pick<GoalsView, "linked" | "knownVersion"> & { readonly members: readonly ClusterMember[] };
+  roster(): Roster;
+  /** Null if it is unknown. */
+  diskOf(replica: ReplicaId): string | null;
+  /** Resolves when everything that is chosen has been executed here. */
+  catchUp(): Promise<unknown>;
+  post(event: Event): void;
+}
+
 /** Steps 3 to 5. Every running replica has one, which acts only while that replica leads. */
-export class MembershipReconciler<C, R, Q, A> {
-  readonly #joined: Joining<C, R, Q, A>;
-  readonly #core: Core;
-  readonly #path: CommandPath;
+export class MembershipReconciler {
+  readonly #ports: ReconcilerPorts;
+  readonly #core: ReconcilerPorts["core"];
   readonly #clock: Clock;
   readonly #progress: Progress;
   readonly #introductions: Introductions;
@@ -220,15 +239,13 @@ export class MembershipReconciler<C, R, Q, A> {
   #isStopped: boolean;
   #timer: unknown = null;
 
-  constructor(joined: Joining<C, R, Q, A>, core: Core, path: CommandPath) {
-    const { options, questions, events } = joined.surroundings;
-    const { clock, cluster } = options;
-    this.#joined = joined;
+  constructor(ports: ReconcilerPorts) {
+    const { identity, clock, core, peers, events } = ports;
+    this.#ports = ports;
     this.#core = core;
-    this.#path = path;
     this.#clock = clock;
     this.#progress = new Progress();
-    this.#introductions = new Introductions(cluster.members, options.placeFinder === undefined);
+    this.#introductions = new Introductions(ports.settings, ports.areSettingsShared);
     this.#saving = new InFlight(
       clock,
       "whether the members have changed is unknown: list them before you try again",
@@ -237,9 +254,9 @@ export class MembershipReconciler<C, R, Q, A> {
       clock,
       "whether the voters have changed is unknown: see who they are before you try again",
     );
-    const down = () => this.#awaited.filter((id) => id !== options.id && !joined.peers.linked.includes(id));
+    const down = () => this.#awaited.filter((id) => id !== identity.replica && !peers.linked.includes(id));
     this.#stuck = new MissingMembers({
-      ...{ members: () => joined.peers.members, clock, events, graceMs: STUCK_MS },
+      ...{ members: () => peers.members, clock, events, graceMs: STUCK_MS },
       missing: () => (down().length > 0 ? down() : this.#awaited),
       reason: (names) =>
         down().length > 0
@@ -249,10 +266,6 @@ export class MembershipReconciler<C, R, Q, A> {
         core.isLeading && !this.#isStopped ? "the change of members is no longer blocked" : null,
     });
     this.#isStopped = false;
-    questions.answerWith(Topic.members, async (bytes) =>
-      encodeAnswer(await this.answer(decodeRequest(bytes))),
-    );
-    path.subscribe(() => this.#onExecuted());
   }
 
   // 3. The leader checks the request and saves the goal. The rules are in `members/goals.ts`.
@@ -266,7 +279,7 @@ export class MembershipReconciler<C, R, Q, A> {
       } catch (error) {
         if (!(error instanceof MemberError || error instanceof Unavailable)) throw error;
         const mayPass = error instanceof Unavailable || error.code === "MEMBER_BEHIND";
-        const { message } = inWording(error, this.#joined.surroundings.options.wording);
+        const { message } = inWording(error, this.#ports.wording);
         if (!mayPass || this.#clock.now() >= end) return { refusal: error.code, message };
       }
       await sleep(this.#clock, SAVE_AGAIN_MS);
@@ -274,11 +287,10 @@ export class MembershipReconciler<C, R, Q, A> {
   }
 
   async #saveGoal(request: ChangeRequest): Promise<ReplicaId> {
-    const { options, reads } = this.#joined.surroundings;
     // Nothing would answer the read any more.
     if (this.#isStopped) throw new Closed("the replica was closed");
     // A new leader may not have executed the last changes yet.
-    await reads.catchUp(this.#clock.now());
+    await this.#ports.catchUp();
     if (!this.#core.isLeading) throw new Unavailable("this member does not lead any more");
     const view = this.#view();
     if (request.kind === "quorums") {
@@ -290,7 +302,7 @@ export class MembershipReconciler<C, R, Q, A> {
       await this.changeMembers(view.voters, sizes);
       return view.self;
     }
-    const members = view.roster.members.map((member) => completed(member, options.cluster.members));
+    const members = view.roster.members.map((member) => completed(member, this.#ports.settings));
     const roster = { ...view.roster, members };
     const after = afterRequest({ ...view, roster }, request);
     if (after.roster !== roster) await this.saveRoster(after.roster);
@@ -302,16 +314,16 @@ export class MembershipReconciler<C, R, Q, A> {
     if (this.#isStopped || !this.#core.isLeading) return { id: 0 };
     try {
       // A roster that has not been executed yet may have what the member said in an earlier run.
-      await this.#joined.surroundings.reads.catchUp(this.#clock.now());
+      await this.#ports.catchUp();
     } catch (error) {
       if (isBusy(error)) return { id: 0 };
       throw error;
     }
     if (!this.#core.isLeading) return { id: 0 };
-    const message = this.#introductions.refusal(this.#joined.roster!, member);
+    const message = this.#introductions.refusal(this.#ports.roster(), member);
     if (message !== null) return { refusal: "MEMBER_EXISTS", message };
     const coming = this.#saving.step === null ? [] : [rosterIn(this.#saving.step.bytes)!];
-    const isKnown = [this.#joined.roster!, ...coming].every((roster) =>
+    const isKnown = [this.#ports.roster(), ...coming].every((roster) =>
       this.#introductions.hear(roster, member, this.#clock.now()),
     );
     this.reconcile();
@@ -333,10 +345,9 @@ export class MembershipReconciler<C, R, Q, A> {
 
   /** Everything that the rules decide on. It also notes how far the learners have come. */
   #view(): GoalsView {
-    const { surroundings, opened, peers } = this.#joined;
-    const { identity } = opened;
+    const { identity, peers } = this.#ports;
     const core = this.#core;
-    const roster = this.#joined.roster!;
+    const roster = this.#ports.roster();
     const { chosenUpTo } = core;
     const { from, membership } = core.memberships.newest;
     const { voters } = membership;
@@ -344,7 +355,7 @@ export class MembershipReconciler<C, R, Q, A> {
       if (!voters.includes(id)) this.#progress.note(id, core.syncedUpTo(id), chosenUpTo, this.#clock.now());
     }
     return {
-      ...{ self: surroundings.options.id, roster, membership, voters, from, chosenUpTo },
+      ...{ self: identity.replica, roster, membership, voters, from, chosenUpTo },
       isSettled: this.isSettled,
       linked: peers.linked,
       syncedUpTo: (id) => core.syncedUpTo(id),
@@ -403,7 +414,7 @@ export class MembershipReconciler<C, R, Q, A> {
     } catch (error) {
       // Whoever leads then looks again, and sees what has become of it.
       if (isBusy(error)) return;
-      this.#joined.surroundings.events.onFault("cannot change the members", error);
+      this.#ports.events.onFault("cannot change the members", error);
     }
   }
 
@@ -412,7 +423,7 @@ export class MembershipReconciler<C, R, Q, A> {
    * but a change of the voters would have.
    */
   async #changeIfStillDue(): Promise<void> {
-    await this.#joined.surroundings.reads.catchUp(this.#clock.now());
+    await this.#ports.catchUp();
     const step = nextStep(this.#view());
     if (step.kind === "change") await this.changeMembers(step.voters);
   }
@@ -440,21 +451,21 @@ export class MembershipReconciler<C, R, Q, A> {
   async saveRoster(roster: Roster): Promise<void> {
     if (!this.#core.isLeading) throw new Unavailable("only the leader changes the members: ask it");
     if (this.#saving.step !== null) throw new Unavailable("the members are being changed: try again");
-    const saved = this.#joined.opened.executor.roster;
+    const saved = this.#ports.executor.roster;
     const replaces = saved?.slot ?? 0;
     const value = encodeRoster(replaces, roster);
     const { bytes } = rosterAfter(saved, replaces, value)!;
     const outcome = this.#saving.begin({ replaces, bytes });
-    this.#path.post({ kind: "saveRoster", value });
+    this.#ports.post({ kind: "saveRoster", value });
     await outcome;
   }
 
-  #onExecuted(): void {
+  onExecuted(): void {
     const { memberships, chosenUpTo } = this.#core;
     const isChosen = this.#changing.step !== null && memberships.newest.from > this.#changing.step.replaces;
     if (isChosen && !memberships.isPending(chosenUpTo)) this.#changing.end(null);
     const { step } = this.#saving;
-    const saved = this.#joined.opened.executor.roster;
+    const saved = this.#ports.executor.roster;
     if (step === null || saved === null || saved.slot === step.replaces) return;
     if (bytesEqual(saved.bytes, step.bytes)) this.#saving.end(null);
     else this.#saving.end(new Unavailable("the members were not changed: another change came first"));
@@ -470,16 +481,16 @@ export class MembershipReconciler<C, R, Q, A> {
     const { from, membership: before } = memberships.newest;
     const changed = sizes === undefined ? membershipAfter(before, voters) : membershipOf(voters, sizes);
     const disks = changed.voters.map((voter) => {
-      const disk = this.#joined.opened.bootstrap.diskOf(voter);
+      const disk = this.#ports.diskOf(voter);
       if (disk !== null) return disk;
       throw errorOf(
         Unavailable,
         say`${replicaOf(voter)} cannot become a voter: it is not connected to the leader`,
       );
     });
-    const membership = { ...withWitness(changed, witnessAmong(this.#joined.roster!, voters)), disks };
+    const membership = { ...withWitness(changed, witnessAmong(this.#ports.roster(), voters)), disks };
     const outcome = this.#changing.begin({ replaces: from, membership });
-    this.#path.post({ kind: "changeMembers", membership });
+    this.#ports.post({ kind: "changeMembers", membership });
     await outcome;
   }
 
@@ -552,7 +563,7 @@ class InFlight<Details> {
 
 // 6. Back at the caller, which has had the leader's answer since step 3.
 
-async function untilDone(here: Caller, isDone: () => boolean): Promise<void> {
+async function untilDone(here: LocalReplica, isDone: () => boolean): Promise<void> {
   const { clock, requestTimeoutMs } = here.options;
   await here.waiters.until(() => isDone() || !here.isOpen, { at: clock.now() + requestTimeoutMs });
   if (isDone()) return;
@@ -561,17 +572,17 @@ async function untilDone(here: Caller, isDone: () => boolean): Promise<void> {
 }
 
 /** The change has been made, so it is no failure if this replica lags, or if a later change has replaced it. */
-async function untilShown(here: Caller, isShown: (roster: Roster) => boolean): Promise<void> {
+async function untilShown(here: LocalReplica, isShown: (roster: Roster) => boolean): Promise<void> {
   const at = here.options.clock.now() + REQUEST_WAIT_MS;
   await here.waiters.until(() => !here.isOpen || isShown(here.roster!), { at });
 }
 
-function find(here: Caller, id: ReplicaId): MemberStatus | undefined {
+function find(here: LocalReplica, id: ReplicaId): MemberStatus | undefined {
   return here.members().find((member) => member.id === id);
 }
 
 /** A replica that lags also lacks the members that it has not heard of yet. */
-function isGone({ roster }: Caller, id: ReplicaId): boolean {
+function isGone({ roster }: LocalReplica, id: ReplicaId): boolean {
   return roster !== null && wasRemoved(roster, id);
 }
 

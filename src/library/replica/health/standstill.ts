@@ -1,8 +1,8 @@
 // Tells the operator when commands are chosen but this replica executes none: otherwise callers would only see
 // timeouts, from a cluster that looks healthy.
 import type { Slot } from "../../../paxos/terms/ballot.js";
+import type { EngineEvents } from "../ports.js";
 import type { Executor } from "../state/executor.js";
-import type { EngineEvents } from "./options.js";
 
 /** A little less than callers wait by default. */
 const STANDSTILL_MS = 5000;

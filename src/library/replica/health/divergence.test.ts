@@ -3,9 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ManualClock } from "../../../../test/support/wal-life.js";
 import { MemoryDisk } from "../../wal/memory-disk.js";
-import type { Fence } from "../health/fence-file.js";
-import { Divergence } from "./divergence.js";
-import type { Opened } from "./open-directory.js";
+import { Divergence, type FencedStorage } from "./divergence.js";
+import type { Fence } from "./fence-file.js";
 
 const MEMBERS = [1, 2, 3, 4, 5];
 const DIVERGED = { kind: "diverged", slot: 64, members: [1, 2, 3] } as const;
@@ -39,7 +38,7 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70) {
         remove: async ({ slot }: { slot: number }) => void trace.push(`remove snapshot ${slot}`),
       },
     },
-  } as unknown as Opened<unknown, unknown, unknown, unknown>;
+  } as unknown as FencedStorage;
   const divergence = new Divergence(opened, {
     clock,
     network: {

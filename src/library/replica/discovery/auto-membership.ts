@@ -2,17 +2,17 @@
 // missing, and while it leads, it admits new ones and removes those that stay away.
 
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import type { Answer, Card, Inquiry } from "../../wire/newcomer.js";
+import type { Answer, Inquiry, PeerInfo } from "../../wire/newcomer.js";
 import { isBusy } from "../calls/errors.js";
 import { MemberError } from "../members/member-error.js";
 import type { MemberStatus } from "../members/member-status.js";
 import type { Entrant, MemberAnswer, MemberRequest } from "../members/requests.js";
-import type { OwnPlace } from "../own-place.js";
 import type { Identity } from "../ports.js";
 import type { Replica } from "../replica.js";
+import type { ReplicaConfig } from "../replica-config.js";
 import { areRivals, rivalsText } from "./founding.js";
 import type { DiscoveryPorts, DiscoverySettings } from "./settings.js";
-import { cardsIn, Survey } from "./survey.js";
+import { peersIn, Survey } from "./survey.js";
 
 const TICK_MS = 500;
 const REPORT_AGAIN_MS = 60_000;
@@ -28,11 +28,11 @@ export interface KeptReplica
     Replica<never, never, never, never>,
     "leader" | "isOpen" | "members" | "status" | "removeMember"
   > {
-  readonly options: OwnPlace;
+  readonly options: ReplicaConfig;
   readonly reconciler: { answer(request: MemberRequest): Promise<MemberAnswer> } | null;
 }
 
-export interface UpkeepOptions {
+export interface AutoMembershipOptions {
   readonly replica: KeptReplica;
   readonly identity: Identity;
   readonly settings: DiscoverySettings;
@@ -41,8 +41,8 @@ export interface UpkeepOptions {
   onFound(addresses: ReadonlyMap<ReplicaId, string>): void;
 }
 
-export class Upkeep {
-  readonly #options: UpkeepOptions;
+export class AutoMembership {
+  readonly #options: AutoMembershipOptions;
   readonly #survey: Survey;
   /** For how long each member has had no connection to this one, counting only time with a leader. */
   #awayMs = new Map<ReplicaId, number>();
@@ -56,7 +56,7 @@ export class Upkeep {
   #isStopped = false;
   #timer: unknown = null;
 
-  constructor(options: UpkeepOptions) {
+  constructor(options: AutoMembershipOptions) {
     this.#options = options;
     this.#survey = new Survey(options.ports);
   }
@@ -91,7 +91,7 @@ export class Upkeep {
     return { card: { ...card, knows, running: { ...card.running!, refusal } } };
   }
 
-  get #card(): Card {
+  get #card(): PeerInfo {
     const { replica, identity, settings } = this.#options;
     const { diskId, clusterId, replica: id } = identity;
     const { name = "", address } = replica.options.cluster.members.find((member) => member.id === id)!;
@@ -146,7 +146,7 @@ export class Upkeep {
     const asked = await this.#survey.round({ address: this.#card.address, discovery: { token } });
     this.#isSearching = false;
     if (this.#isStopped) return;
-    const running = cardsIn(asked).filter((card) => card.running !== undefined && card.token === token);
+    const running = peersIn(asked).filter((card) => card.running !== undefined && card.token === token);
     const ours = running.filter((card) => !areRivals(card, this.#card));
     const others = ours.filter((card) => card.running!.replica !== identity.replica);
     onFound(new Map(others.map((card) => [card.running!.replica, card.address])));

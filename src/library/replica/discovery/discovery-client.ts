@@ -14,13 +14,13 @@ import {
   UNPLACED,
 } from "../../wal/identity.js";
 import { mayHaveTakenPart } from "../../wal/open-log.js";
-import type { Card, Inquiry, Place } from "../../wire/newcomer.js";
+import type { Assignment, Inquiry, PeerInfo } from "../../wire/newcomer.js";
 import { Closed } from "../calls/errors.js";
-import { placedAt } from "../engine/given-place.js";
-import type { OwnPlace, PlaceFinder } from "../own-place.js";
+import type { PlaceFinder, ReplicaConfig } from "../replica-config.js";
+import { placedAt } from "../startup/given-place.js";
 import { nextStep, placeIn, planOf } from "./founding.js";
 import type { DiscoveryPorts, DiscoverySettings } from "./settings.js";
-import { cardsIn, Survey } from "./survey.js";
+import { peersIn, Survey } from "./survey.js";
 
 const AGAIN_MS = 200;
 /** After `LONG_MS`, it probably waits for an operator. */
@@ -37,12 +37,12 @@ interface Who {
   readonly token: string;
 }
 
-export class Seeker implements PlaceFinder {
+export class DiscoveryClient implements PlaceFinder {
   readonly #settings: DiscoverySettings;
   readonly #ports: DiscoveryPorts;
   readonly #survey: Survey;
   /** Set when the search begins. */
-  #card!: Card;
+  #card!: PeerInfo;
   #reason: string | null = null;
   #reported = { reason: "", at: 0 };
   readonly #stopping = newAbortion();
@@ -53,7 +53,7 @@ export class Seeker implements PlaceFinder {
     this.#survey = new Survey(ports);
   }
 
-  async find(disk: Disk): Promise<OwnPlace> {
+  async find(disk: Disk): Promise<ReplicaConfig> {
     const { token, hostName } = this.#settings;
     const old = await readIdentity(disk);
     const known = old?.cluster?.members.find(({ id }) => id === old.replica)?.name;
@@ -78,7 +78,7 @@ export class Seeker implements PlaceFinder {
     }
   }
 
-  #resumed(old: IdentityFile, who: Who): OwnPlace {
+  #resumed(old: IdentityFile, who: Who): ReplicaConfig {
     const refusal = mixUpOf(old, who);
     if (refusal !== null) throw new DataDirectoryError(refusal);
     const [{ replica, clusterId, cluster }, { name, address, token }] = [old, who];
@@ -98,7 +98,7 @@ export class Seeker implements PlaceFinder {
   }
 
   /** The disk gets its id before anybody hears of it, so that a restart does not look like the loss of a disk. */
-  async #firstCard(disk: Disk, old: IdentityFile | null, who: Who): Promise<Card> {
+  async #firstCard(disk: Disk, old: IdentityFile | null, who: Who): Promise<PeerInfo> {
     const card = { ...who, knows: [], plan: planOf(this.#settings) };
     if (old === null) {
       const { name, address, token } = who;
@@ -118,13 +118,13 @@ export class Seeker implements PlaceFinder {
     return { ...card, diskId, ...(isFounder ? { pledge: { clusterId, genesis, members } } : { clusterId }) };
   }
 
-  async #search(disk: Disk): Promise<Place> {
+  async #search(disk: Disk): Promise<Assignment> {
     const settings = this.#settings;
     const { clock } = this.#ports;
     const { address, name, diskId, token } = this.#card;
     const begun = clock.now();
     let enters: string | undefined;
-    let twin: Card | undefined;
+    let twin: PeerInfo | undefined;
     for (;;) {
       const hasWaited = clock.now() - begun >= PATIENCE_MS;
       for (const member of this.#card.pledge?.members ?? []) this.#survey.hear(member.address);
@@ -137,7 +137,7 @@ export class Seeker implements PlaceFinder {
       const asked = await this.#survey.round(inquiry);
       if (this.#stopping.signal.aborted)
         throw new Closed("this member was closed before it had found its cluster");
-      const running = cardsIn(asked).filter((card) => card.running !== undefined && card.token === token);
+      const running = peersIn(asked).filter((card) => card.running !== undefined && card.token === token);
       if (running.length > 0) this.#card = { ...this.#card, clusterId: running[0]!.clusterId! };
       twin ??= running.find((card) => card.name === name);
       const step = nextStep({ settings, own: this.#card, asked, hasWaited, twin });
@@ -154,7 +154,7 @@ export class Seeker implements PlaceFinder {
   }
 
   /** Saves the place, unless the directory has it. */
-  async #take(disk: Disk, found: Place): Promise<OwnPlace> {
+  async #take(disk: Disk, found: Assignment): Promise<ReplicaConfig> {
     const place = placedAt(found, this.#card);
     const old = (await readIdentity(disk))!;
     const isSaved =

@@ -9,12 +9,28 @@ import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
 import { fault, type Words } from "../../faults/sentence.js";
-import { type Fence, removeFence, untilCopied, writeFence } from "../health/fence-file.js";
-import type { Clock, Network } from "../ports.js";
-import type { Opened } from "./open-directory.js";
-import type { EngineEvents } from "./options.js";
+import type { Disk } from "../../wal/disk.js";
+import type { DiskSpace } from "../../wal/disk-space.js";
+import type { Clock, EngineEvents, Network } from "../ports.js";
+import type { Committer } from "../state/committer.js";
+import { type Fence, removeFence, untilCopied, writeFence } from "./fence-file.js";
 
 const ASK_AGAIN_MS = 500;
+
+/** The parts of the data directory that a fence concerns. */
+export interface FencedStorage {
+  readonly identity: { readonly replica: ReplicaId };
+  readonly disk: Disk;
+  readonly space: Pick<DiskSpace, "allocate">;
+  /** What the start has found. */
+  readonly fence: Fence | null;
+  readonly wal: { readonly compactedUpTo: Slot };
+  readonly executor: { isFenced: boolean; readonly appliedUpTo: Slot };
+  readonly committer: Pick<Committer, "suspend">;
+  readonly held: {
+    readonly snapshots: { readonly all: readonly object[]; remove(info: object): Promise<void> };
+  };
+}
 
 export interface DivergencePorts {
   readonly clock: Clock;
@@ -31,8 +47,8 @@ export interface DivergencePorts {
   refuseAll(reason: string): void;
 }
 
-export class Divergence<C, R, Q, A> {
-  readonly #opened: Opened<C, R, Q, A>;
+export class Divergence {
+  readonly #opened: FencedStorage;
   readonly #ports: DivergencePorts;
   /** Null unless a majority agrees on another state. */
   #fence: Fence | null = null;
@@ -47,7 +63,7 @@ export class Divergence<C, R, Q, A> {
   /** How often this replica was fenced since it started. */
   fences = 0;
 
-  constructor(opened: Opened<C, R, Q, A>, ports: DivergencePorts) {
+  constructor(opened: FencedStorage, ports: DivergencePorts) {
     this.#opened = opened;
     this.#ports = ports;
     this.#divided = null;

@@ -22,12 +22,11 @@ import { isProgramMessage, type ProgramMessage } from "../../wire/question-messa
 import { isSnapshotMessage, type SnapshotMessage } from "../../wire/snapshot-messages.js";
 import { MemberRemoved } from "../members/member-error.js";
 import { listMembers } from "../members/member-status.js";
-import type { Clock, Identity, LinkFault, Network, NetworkHandlers } from "../ports.js";
+import { MissingMembers, named } from "../members/missing-members.js";
+import type { Clock, EngineEvents, Identity, LinkFault, Network, NetworkHandlers } from "../ports.js";
 import { type Bootstrap, type BootstrapStep, newDiskFault } from "./bootstrap.js";
-import { Forming, named } from "./forming.js";
-import { MissingMembers } from "./missing-members.js";
+import { Forming } from "./forming.js";
 import { answerTo } from "./newcomers.js";
-import type { EngineEvents } from "./options.js";
 import { Rivals, type RivalsOptions } from "./rivals.js";
 
 /** Longer than the restart of a replica with little data. */

@@ -40,17 +40,17 @@ import { Wal } from "../../wal/wal.js";
 import type { WalOptions } from "../../wal/wal-options.js";
 import { type Fence, readFence } from "../health/fence-file.js";
 import { Ousted, readOusting } from "../health/ousted-file.js";
-import type { OwnPlace } from "../own-place.js";
+import { Bootstrap } from "../peers/bootstrap.js";
 import type { Clock, Identity } from "../ports.js";
+import type { ReplicaConfig } from "../replica-config.js";
 import type { ReplicaSizes } from "../sizes.js";
 import { SnapshotFiles } from "../snapshots/files.js";
 import { checkFormats } from "../snapshots/heads.js";
+import { type HeldMachine, hold } from "../snapshots/held-machine.js";
 import { Committer } from "../state/committer.js";
 import { type Execution, Executor, type Replies } from "../state/executor.js";
 import { decodeMeta, membershipsWith, type StateMeta } from "../state/meta.js";
-import { Bootstrap } from "./bootstrap.js";
 import type { ClosingStep } from "./closing.js";
-import { type HeldMachine, hold } from "./held-machine.js";
 import { recoveredState, replay } from "./replay.js";
 import { assertRestored } from "./restoring.js";
 
@@ -99,7 +99,7 @@ const NOBODY: DiskListener = {
   onCopied: () => {},
 };
 
-export interface OpeningOptions<R> extends OwnPlace {
+export interface OpeningOptions<R> extends ReplicaConfig {
   readonly clock: Clock;
   /** Returns two hex digits for each byte. */
   readonly randomHex: (bytes: number) => string;
@@ -155,7 +155,7 @@ export interface Opened<C, R, Q, A> {
 }
 
 /** To whom the directory must belong. */
-export type Owner = OwnPlace & Pick<OpeningOptions<unknown>, "randomHex" | "knownVersion">;
+export type Owner = ReplicaConfig & Pick<OpeningOptions<unknown>, "randomHex" | "knownVersion">;
 
 /**
  * Opens the storage. If that needed `prepare`, `recoveredLog` is the log as it was read then. Pass it to `open`,

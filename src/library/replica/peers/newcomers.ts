@@ -4,7 +4,7 @@ import { hostPortText, parseHostPort } from "../../../base/host-port.js";
 import { type ClusterMember, encodeGenesis, type Genesis } from "../../../paxos/cluster/genesis.js";
 import type { Member, Roster } from "../../../paxos/cluster/roster.js";
 import { LIBRARY_WORDING, type Wording } from "../../faults/wording.js";
-import type { Inquiry, Place, PlaceRefusal } from "../../wire/newcomer.js";
+import type { Assignment, Inquiry, JoinRefusal } from "../../wire/newcomer.js";
 import { completed } from "../members/member-status.js";
 import { nameHolder, nameTakenText } from "../members/names.js";
 
@@ -22,7 +22,7 @@ export function answerTo(
   inquiry: Inquiry,
   known: KnownCluster,
   wording = LIBRARY_WORDING,
-): { readonly place: Place } | PlaceRefusal {
+): { readonly place: Assignment } | JoinRefusal {
   const { address, diskId } = inquiry;
   const { clusterId, genesis, roster, settings } = known;
   if (genesis === null || roster === null) {

@@ -5,11 +5,10 @@
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { isBusy } from "../calls/errors.js";
-import { Topic } from "../calls/questions.js";
+import { type Questions, Topic } from "../calls/questions.js";
 import { priorityOf } from "../members/leader-settings.js";
 import type { Clock } from "../ports.js";
-import type { Joining } from "./joining.js";
-import type { Running } from "./running.js";
+import type { Leadership } from "./handover.js";
 
 /** In units of T: how long an applicant must have been fit, if it has not lost the leadership lately. */
 const STEADY = 6;
@@ -22,9 +21,20 @@ const CHOSEN_MS = 60_000;
 /** An application; or word from the former leader that it has handed over on request. */
 type Note = { readonly id: ReplicaId; readonly fitMs: number } | { readonly isChosen: true };
 
-export class PreferredLeader<C, R, Q, A> {
-  readonly #joined: Joining<C, R, Q, A>;
-  readonly #running: Running<C, R, Q, A>;
+export interface PreferredLeaderPorts {
+  readonly self: ReplicaId;
+  readonly clock: Clock;
+  readonly electionMs: number;
+  readonly questions: Pick<Questions, "ask" | "answerWith">;
+  catchUp(): Promise<unknown>;
+  /** Whether this replica could lead now, if it has caught up. */
+  isFit(): boolean;
+  onBroken(error: Error): void;
+}
+
+export class PreferredLeader {
+  readonly #ports: PreferredLeaderPorts;
+  readonly #leadership: Leadership;
   readonly #clock: Clock;
   readonly #self: ReplicaId;
   /** T: the time between two applications. */
@@ -45,14 +55,13 @@ export class PreferredLeader<C, R, Q, A> {
   #timer: unknown = null;
   #isStopped = false;
 
-  constructor(joined: Joining<C, R, Q, A>, running: Running<C, R, Q, A>) {
-    const { options, questions } = joined.surroundings;
-    this.#joined = joined;
-    this.#running = running;
-    this.#clock = options.clock;
-    this.#self = options.id;
-    this.#lookMs = options.electionMs;
-    questions.answerWith(Topic.leadership, async (bytes) => {
+  constructor(leadership: Leadership, ports: PreferredLeaderPorts) {
+    this.#ports = ports;
+    this.#leadership = leadership;
+    this.#clock = ports.clock;
+    this.#self = ports.self;
+    this.#lookMs = ports.electionMs;
+    ports.questions.answerWith(Topic.leadership, async (bytes) => {
       this.#hear(JSON.parse(decodeUtf8(bytes) ?? ""));
       return new Uint8Array(0);
     });
@@ -60,8 +69,8 @@ export class PreferredLeader<C, R, Q, A> {
 
   /** Call this when the leader, the roster or the voters have changed. */
   changed(): void {
-    const { leader, roster } = this.#running;
-    if (leader !== 0 && this.#successor !== 0 && this.#running.ballot !== this.#handedOver) {
+    const { leader, roster } = this.#leadership;
+    if (leader !== 0 && this.#successor !== 0 && this.#leadership.ballot !== this.#handedOver) {
       // A handover that fails costs an election, like a leader that dies.
       if (leader !== this.#successor) this.#addLoss(this.#successor);
       this.#successor = 0;
@@ -93,7 +102,7 @@ export class PreferredLeader<C, R, Q, A> {
   }
 
   #outranks(id: ReplicaId, other: ReplicaId): boolean {
-    const { roster, voters } = this.#running;
+    const { roster, voters } = this.#leadership;
     const member = roster.members.find((one) => one.id === id);
     const mayLead = voters.includes(id) && member?.goal === "voter" && member.isWitness !== true;
     return mayLead && priorityOf(roster, id) > priorityOf(roster, other);
@@ -102,7 +111,7 @@ export class PreferredLeader<C, R, Q, A> {
   // The applicant.
 
   #lookLater(): void {
-    const { leader } = this.#running;
+    const { leader } = this.#leadership;
     if (this.#isStopped || leader === 0 || !this.#outranks(this.#self, leader)) {
       this.#timer = null;
       this.#fitSince = null;
@@ -112,16 +121,16 @@ export class PreferredLeader<C, R, Q, A> {
     this.#timer = this.#clock.at(dueAt, () => {
       this.#apply(dueAt).then(
         () => this.#lookLater(),
-        (error: Error) => this.#joined.surroundings.events.onBroken(error),
+        (error: Error) => this.#ports.onBroken(error),
       );
     });
   }
 
   async #apply(dueAt: number): Promise<void> {
-    const hasCaughtUp = await unlessBusy(this.#joined.surroundings.reads.catchUp(this.#clock.now()));
+    const hasCaughtUp = await unlessBusy(this.#ports.catchUp());
     const now = this.#clock.now();
     // It is late if it lags, and also if its process was paused.
-    if (!hasCaughtUp || now > dueAt + this.#lookMs || this.#isStopped || !this.#isFit) {
+    if (!hasCaughtUp || now > dueAt + this.#lookMs || this.#isStopped || !this.#ports.isFit()) {
       this.#fitSince = null;
       return;
     }
@@ -130,23 +139,16 @@ export class PreferredLeader<C, R, Q, A> {
     if (!isHeard || this.#clock.now() > now + this.#lookMs) this.#fitSince = null;
   }
 
-  get #isFit(): boolean {
-    const { peers, space } = this.#joined;
-    const { leader, unsoundReason, isLeaving } = this.#running;
-    const isConnected = peers.toleratedFailures >= 0 && peers.linked.includes(leader);
-    return isConnected && unsoundReason === null && !space.isFull && !isLeaving;
-  }
-
   #tell(note: Note): Promise<unknown> {
     const bytes = encodeUtf8(JSON.stringify(note));
-    return this.#joined.surroundings.questions.ask(Topic.leadership, bytes, this.#clock.now());
+    return this.#ports.questions.ask(Topic.leadership, bytes, this.#clock.now());
   }
 
   // The leader.
 
   #hear(note: Note): void {
     const now = this.#clock.now();
-    if (!this.#running.isLeading) return;
+    if (!this.#leadership.isLeading) return;
     if ("isChosen" in note) {
       this.#chosenUntil = now + CHOSEN_MS;
       return;
@@ -155,11 +157,11 @@ export class PreferredLeader<C, R, Q, A> {
     if (now < this.#chosenUntil || !this.#outranks(id, this.#self)) return;
     const waitMs = this.#steadyMs(id) - fitMs;
     this.#applicants.set(id, { at: now, waitMs });
-    if (waitMs > 0 || this.#isBetterOneDue(id) || this.#running.mayRefuse(id)) return;
+    if (waitMs > 0 || this.#isBetterOneDue(id) || this.#leadership.mayRefuse(id)) return;
     this.#applicants.clear();
     this.#successor = id;
-    this.#handedOver = this.#running.ballot;
-    this.#running.transfer(id);
+    this.#handedOver = this.#leadership.ballot;
+    this.#leadership.transfer(id);
   }
 
   /** Whether a member with a higher priority is about to be ready, so that one handover is enough. */

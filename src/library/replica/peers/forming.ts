@@ -3,9 +3,9 @@
 
 import type { ClusterConfig } from "../../../paxos/cluster/genesis.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import { fault, nameOf, replicasOf, type Sentence, say } from "../../faults/sentence.js";
-import type { Clock } from "../ports.js";
-import type { EngineEvents } from "./options.js";
+import { fault, type Sentence, say } from "../../faults/sentence.js";
+import { named } from "../members/missing-members.js";
+import type { Clock, EngineEvents } from "../ports.js";
 
 const WARN_AFTER_MS = 3000;
 
@@ -16,14 +16,6 @@ export interface FormingPorts {
   /** The missing members. When there are none, the cluster is formed as soon as all have saved the genesis. */
   awaited(): readonly ReplicaId[];
   isFormed(): boolean;
-}
-
-/** Returns `replica 3 (host:port)` or `replicas 2 (...), 3 (...)`. */
-export function named(members: ClusterConfig["members"], ids: readonly ReplicaId[]): Sentence {
-  return replicasOf(ids, (id) => {
-    const member = members.find((other) => other.id === id);
-    return member === undefined ? nameOf(id) : say`${nameOf(id)} (${member.address})`;
-  });
 }
 
 export class Forming {

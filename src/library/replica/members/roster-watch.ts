@@ -3,31 +3,61 @@
 
 import { allKnow } from "../../../base/protocol-versions.js";
 import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
-import { type Roster, wasRemoved, withMixedEngines } from "../../../paxos/cluster/roster.js";
+import {
+  type LeaderOptions,
+  type Roster,
+  wasRemoved,
+  withMixedEngines,
+} from "../../../paxos/cluster/roster.js";
+import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { fault, listed, replicaOf, say } from "../../faults/sentence.js";
+import type { GivenSettings } from "../../wal/identity.js";
 import { isBusy } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
-import { KnownPeers } from "../members/known-peers.js";
-import { hasOptions } from "../members/leader-settings.js";
-import { MemberError, MemberRemoved } from "../members/member-error.js";
-import { completed } from "../members/member-status.js";
-import { decodeAnswer, encodeRequest } from "../members/requests.js";
-import type { Joining } from "./joining.js";
-import { askOnceKnown, type Caller } from "./member-path.js";
-import { PreferredLeader } from "./preferred-leader.js";
-import type { Running } from "./running.js";
+import type { EngineEvents } from "../ports.js";
+import { KnownPeers, type KnownPeersOptions } from "./known-peers.js";
+import { hasOptions } from "./leader-settings.js";
+import { MemberError, MemberRemoved } from "./member-error.js";
+import { askOnceKnown, type LocalReplica } from "./member-path.js";
+import { completed } from "./member-status.js";
+import { type About, decodeAnswer, encodeRequest } from "./requests.js";
 
 /** How long to wait before this replica introduces itself again, if the others do not know it yet. */
 const INTRODUCE_MS = 1000;
 /** How long a removed replica goes on, so that whoever asked it for the removal still gets an answer. */
 const DEPART_MS = 500;
 
-export class RosterWatch<C, R, Q, A> {
-  readonly #replica: Caller;
-  readonly #joined: Joining<C, R, Q, A>;
-  readonly #running: Running<C, R, Q, A>;
+export interface RosterWatchPorts {
+  /** As in `EngineOptions`. */
+  readonly options: KnownPeersOptions & {
+    readonly about?: About | undefined;
+    readonly given?: GivenSettings | undefined;
+    readonly keepsUrl?: boolean | undefined;
+    readonly leaderOptions?: LeaderOptions | undefined;
+  };
+  readonly events: Pick<EngineEvents, "onFault" | "onBroken">;
+  readonly diskId: string;
+  readonly engine: string | undefined;
+  readonly state: {
+    readonly roster: Roster;
+    readonly leader: ReplicaId;
+    readonly voters: readonly ReplicaId[];
+    readonly isLeading: boolean;
+    readonly isWitness: boolean;
+    readonly reconciler: { readonly isSettled: boolean };
+  };
+  /** Whether the roster comes from the log, and not from the genesis. */
+  isSaved(): boolean;
+  knowMembers(members: Roster["members"]): void;
+  saveMembers(members: readonly ClusterMember[], given?: GivenSettings): Promise<void>;
+  /** Something in `state` has changed. */
+  onChanged(): void;
+}
+
+export class RosterWatch {
+  readonly #replica: LocalReplica;
+  readonly #ports: RosterWatchPorts;
   readonly #peers: KnownPeers;
-  readonly preferred: PreferredLeader<C, R, Q, A>;
   /** What was seen last: nothing is to be done until one of them changes. */
   #seen: readonly unknown[] = [];
   /**
@@ -45,36 +75,32 @@ export class RosterWatch<C, R, Q, A> {
   /** Not null once this replica was removed. */
   #departing: unknown = null;
 
-  constructor(replica: Caller, joined: Joining<C, R, Q, A>, running: Running<C, R, Q, A>) {
+  constructor(replica: LocalReplica, ports: RosterWatchPorts) {
     this.#replica = replica;
-    this.#joined = joined;
-    this.#running = running;
-    this.#peers = new KnownPeers(joined.surroundings.options);
-    this.preferred = new PreferredLeader(joined, running);
+    this.#ports = ports;
+    this.#peers = new KnownPeers(ports.options);
   }
 
   /** Call this when the leader or the state may have changed. It is often called in vain. */
   changed(): void {
-    const { roster, leader, voters, isLeading, reconciler } = this.#running;
+    const { roster, leader, voters, isLeading, reconciler } = this.#ports.state;
     const now = [roster, leader, voters, isLeading, reconciler.isSettled];
     const before = this.#seen;
     if (now.every((value, i) => value === before[i])) return;
     this.#seen = now;
-    const isSaved = this.#joined.opened.executor.roster !== null;
+    const isSaved = this.#ports.isSaved();
     if (isSaved && roster !== before[0]) this.#follow(roster);
     // The next leader may have been started with other settings.
     if (!isSaved && leader !== before[1]) this.#isIntroduced = false;
-    reconciler.reconcile();
-    this.preferred.changed();
+    this.#ports.onChanged();
     this.#enterOptions();
     void this.#introduce();
   }
 
   #follow(roster: Roster): void {
-    const { peers, opened, surroundings } = this.#joined;
-    const { options, events } = surroundings;
+    const { options, events } = this.#ports;
     const { clock, cluster } = options;
-    peers.knowMembers(roster.members);
+    this.#ports.knowMembers(roster.members);
     // The next start recognizes its directory by this name, and the roster may still have that of a predecessor.
     const ownName = options.about?.name ?? cluster.members.find(({ id }) => id === options.id)?.name;
     const known = roster.members.flatMap((member): ClusterMember[] => {
@@ -85,7 +111,7 @@ export class RosterWatch<C, R, Q, A> {
     });
     const own = roster.members.find(({ id }) => id === options.id);
     const isAnnounced = String(own?.peerUrls) === String(options.about?.peerUrls);
-    opened
+    this.#ports
       .saveMembers(known, isAnnounced ? options.given : undefined)
       .catch((error: Error) => events.onBroken(error));
     this.#peers.know(roster);
@@ -104,22 +130,21 @@ export class RosterWatch<C, R, Q, A> {
     this.#engines = String(engines);
     if (!isNews || this.#engines === "") return;
     const advice = "a command may give different results, so run the same on all of them";
-    this.#joined.surroundings.events.onFault(fault("ENGINES_DIFFER", engines, `: ${advice}`));
+    this.#ports.events.onFault(fault("ENGINES_DIFFER", engines, `: ${advice}`));
   }
 
   async #introduce(): Promise<void> {
     const replica = this.#replica;
     if (this.#isIntroduced || this.#introducing !== null || replica.leader === 0 || !replica.isOpen) return;
-    const { id, cluster, about, keepsUrl, clock } = this.#joined.surroundings.options;
+    const { id, cluster, about, keepsUrl, clock } = this.#ports.options;
     this.#introducing = clock.at(clock.now() + INTRODUCE_MS, () => {
       this.#introducing = null;
       void this.#introduce();
     });
     const own = cluster.members.find((member) => member.id === id);
-    const clients = this.#running.isWitness ? { clientUrls: [] } : {};
-    const { identity, held } = this.#joined.opened;
-    const { engine } = held.machine;
-    const all = { ...own, ...about, ...clients, ...(engine && { engine }), id, diskId: identity.diskId };
+    const clients = this.#ports.state.isWitness ? { clientUrls: [] } : {};
+    const { diskId, engine } = this.#ports;
+    const all = { ...own, ...about, ...clients, ...(engine && { engine }), id, diskId };
     const { address: _, peerUrls: __, ...withoutUrl } = all;
     const member = keepsUrl === true ? withoutUrl : all;
     try {
@@ -129,15 +154,15 @@ export class RosterWatch<C, R, Q, A> {
       // It introduces itself again soon.
       if (!(error instanceof MemberError) || this.#isRefusalTold) return;
       this.#isRefusalTold = true;
-      this.#joined.surroundings.events.onFault(`the cluster refuses this member's name: ${error.message}`);
+      this.#ports.events.onFault(`the cluster refuses this member's name: ${error.message}`);
     }
   }
 
   /** Tells the leader its priority and lease, if this replica was started with other ones than last time. */
   #enterOptions(): void {
-    const { options, events } = this.#joined.surroundings;
+    const { options, events } = this.#ports;
     const { id, clock, leaderOptions = {} } = options;
-    const { roster } = this.#running;
+    const { roster } = this.#ports.state;
     const own = roster.members.find((member) => member.id === id && member.goal !== "gone");
     if (own === undefined || hasOptions(own, leaderOptions) || !allKnow(roster, "leaderLeasesAndPriorities"))
       return;
@@ -154,7 +179,6 @@ export class RosterWatch<C, R, Q, A> {
 
   stop(): void {
     this.#peers.stop();
-    this.preferred.stop();
     for (const timer of [this.#introducing, this.#entering, this.#departing]) {
       if (timer !== null) this.#replica.options.clock.cancel(timer);
     }

@@ -8,22 +8,37 @@ import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { Message } from "../../../paxos/terms/message.js";
 import type { Words } from "../../faults/sentence.js";
+import type { DiskSpace } from "../../wal/disk-space.js";
+import type { Wal } from "../../wal/wal.js";
 import type { SnapshotMessage } from "../../wire/snapshot-messages.js";
 import { Unavailable } from "../calls/errors.js";
 import { Scrubber } from "../health/scrubber.js";
-import type { Clock, Network } from "../ports.js";
+import type { Clock, Identity, Network } from "../ports.js";
 import type { ReplicaSizes } from "../sizes.js";
-import type { SnapshotInfo } from "../snapshots/format.js";
-import { install } from "../snapshots/installing.js";
-import { SnapshotReceiver } from "../snapshots/receiver.js";
-import { SnapshotSender } from "../snapshots/sender.js";
+import type { Committer } from "../state/committer.js";
+import type { Executor } from "../state/executor.js";
 import type { StateSnapshot } from "../status.js";
-import type { Opened } from "./open-directory.js";
+import type { SnapshotInfo } from "./format.js";
+import type { HeldMachine } from "./held-machine.js";
+import { install } from "./installing.js";
+import { SnapshotReceiver } from "./receiver.js";
+import { SnapshotSender } from "./sender.js";
 
 /** Between two frames of a snapshot that are read for nobody, 256 KiB each. */
 const PAUSE_MS = 20;
 /** Of the log's tail so much stays while the disk is full. */
 const TAIL_OF_FULL = 1 / 4;
+
+/** The parts of the data directory that snapshots are made from and installed in. */
+export interface TransferStorage<C, R, Q, A> {
+  readonly identity: Identity;
+  readonly held: HeldMachine<C, R, Q, A>;
+  readonly wal: Wal;
+  readonly executor: Executor<C, R, Q, A>;
+  readonly committer: Committer;
+  readonly space: DiskSpace;
+  repairFiles(): Promise<string[]>;
+}
 
 export interface StateTransferPorts {
   readonly clock: Clock;
@@ -53,7 +68,7 @@ export interface StateTransferPorts {
 }
 
 export class StateTransfer<C, R, Q, A> {
-  readonly #opened: Opened<C, R, Q, A>;
+  readonly #opened: TransferStorage<C, R, Q, A>;
   readonly #ports: StateTransferPorts;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
@@ -63,7 +78,7 @@ export class StateTransfer<C, R, Q, A> {
   #isCompacting = false;
   #isStopped = false;
 
-  constructor(opened: Opened<C, R, Q, A>, ports: StateTransferPorts) {
+  constructor(opened: TransferStorage<C, R, Q, A>, ports: StateTransferPorts) {
     const { held, executor, committer, wal, space } = opened;
     this.#opened = opened;
     this.#ports = ports;

@@ -4,11 +4,11 @@ import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { DurableState, StateMachine } from "../../machine/machine.js";
 import type { Disk } from "../../wal/disk.js";
 import type { Clock } from "../ports.js";
-import type { SnapshotFiles } from "../snapshots/files.js";
-import { SnapshottedMachine } from "../snapshots/snapshotted-machine.js";
 import { type CommitPace, STORE_PACE } from "../state/committer.js";
 import { WitnessMachine } from "../state/witness-machine.js";
 import { WitnessState } from "../state/witness-state.js";
+import type { SnapshotFiles } from "./files.js";
+import { SnapshottedMachine } from "./snapshotted-machine.js";
 
 export const SNAPSHOT_BYTES = 32 << 20;
 const SNAPSHOT_MS = 600_000;

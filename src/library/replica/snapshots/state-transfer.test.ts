@@ -7,11 +7,10 @@ import { Sessions } from "../../../paxos/cluster/sessions.js";
 import { DiskSpace } from "../../wal/disk-space.js";
 import type { SnapshotMessage } from "../../wire/snapshot-messages.js";
 import { REPLICA_SIZES } from "../sizes.js";
-import { SnapshotFiles } from "../snapshots/files.js";
-import { SECTOR } from "../snapshots/format.js";
 import { encodeMeta } from "../state/meta.js";
-import type { Opened } from "./open-directory.js";
-import { StateTransfer } from "./state-transfer.js";
+import { SnapshotFiles } from "./files.js";
+import { SECTOR } from "./format.js";
+import { StateTransfer, type TransferStorage } from "./state-transfer.js";
 
 const META = encodeMeta({ sessions: new Sessions(), noted: null });
 
@@ -109,7 +108,7 @@ async function fixture(compactedUpTo = 0, isReceived = false) {
     identity: { replica: 1, incarnation: 1 },
     space,
     repairFiles: async () => [],
-  } as unknown as Opened<unknown, unknown, unknown, unknown>;
+  } as unknown as TransferStorage<unknown, unknown, unknown, unknown>;
   const broken: Error[] = [];
   const sent: SnapshotMessage[] = [];
   const transfer = new StateTransfer(opened, {

@@ -3,10 +3,8 @@
 
 import type { ClusterConfig } from "../../../paxos/cluster/genesis.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import { fault, type Sentence } from "../../faults/sentence.js";
-import type { Clock } from "../ports.js";
-import { named } from "./forming.js";
-import type { EngineEvents } from "./options.js";
+import { fault, nameOf, replicasOf, type Sentence, say } from "../../faults/sentence.js";
+import type { Clock, EngineEvents } from "../ports.js";
 
 export interface MissingMembersPorts {
   members(): ClusterConfig["members"];
@@ -20,6 +18,14 @@ export interface MissingMembersPorts {
   reason(names: Sentence): Sentence;
   /** What to log when that is over; null: nothing. */
   relief(): string | null;
+}
+
+/** Returns `replica 3 (host:port)` or `replicas 2 (...), 3 (...)`. */
+export function named(members: ClusterConfig["members"], ids: readonly ReplicaId[]): Sentence {
+  return replicasOf(ids, (id) => {
+    const member = members.find((other) => other.id === id);
+    return member === undefined ? nameOf(id) : say`${nameOf(id)} (${member.address})`;
+  });
 }
 
 export class MissingMembers {
