@@ -95,7 +95,7 @@ async function serve(flags: ReadonlyMap<string, string>, environment: Environmen
 }
 
 /** Adds what should be logged to `notes`. */
-async function planOf(gathered: GatheredSettings, notes: Note[]): Promise<ServePlan> {
+export async function planOf(gathered: GatheredSettings, notes: Note[]): Promise<ServePlan> {
   if (gathered.warning !== null) notes.push({ level: "warn", text: gathered.warning });
   const discovers = usesDiscovery(gathered.now);
   const { settings, note } = discovers
