@@ -14,7 +14,7 @@ import type { StateMachine } from "./machine/machine.js";
 import { diskTimes, timingInto } from "./node/directory/disk-times.js";
 import { ofDataDirectory } from "./node/directory/file-errors.js";
 import type { MachineSource } from "./node/embedded-storage.js";
-import { JoiningPlace } from "./node/joining-place.js";
+import { askOver } from "./node/network/ask-members.js";
 import { networkCounters } from "./node/network/network-options.js";
 import type { SeveralAddresses } from "./node/network/several-addresses.js";
 import { parseAddress } from "./node/option-values.js";
@@ -30,8 +30,10 @@ import type { SearchOptions, ServerOptions } from "./replica/engine/options.js";
 import { type LeaderLease, leaderOptionsOf } from "./replica/members/leader-settings.js";
 import type { Network } from "./replica/ports.js";
 import { Replica } from "./replica/replica.js";
-import type { PlaceFinder } from "./replica/replica-config.js";
+import { askingAt, type StartMode } from "./replica/startup/asking.js";
+import type { StartSettings } from "./replica/startup/decide.js";
 import type { Logger } from "./replica/status.js";
+import type { Inquiry } from "./wire/newcomer.js";
 
 /** How replicas with the same options find each other. */
 export interface DiscoverOptions {
@@ -169,13 +171,15 @@ export function createReplica<Command, Result, Query, Answer>(
 export interface OwnOptions extends ServerOptions, SearchOptions {
   readonly platform?: Platform;
   readonly several?: SeveralAddresses;
+  /** The ids in `members` count only in a new cluster. Without data, the replica asks at `join`, if it has any. */
+  readonly byName?: { readonly join: readonly string[] } | undefined;
   /** Not for the server: its ports are in use too, and it is refused for those. */
   readonly waitsForLock?: boolean;
 }
 
 /** The replica itself, for the server, which needs more of it than embedding programs get. */
 export function startServerReplica<Command, Result, Query, Answer>(
-  { platform = NODE_PLATFORM, several, waitsForLock, ...server }: OwnOptions,
+  { platform = NODE_PLATFORM, several, waitsForLock, byName, ...server }: OwnOptions,
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): Replica<Command, Result, Query, Answer> & EmbeddedParts {
   const { id, members, join, discovery, secrets, token, quorum, witness, tcp, ...checked } =
@@ -191,19 +195,31 @@ export function startServerReplica<Command, Result, Query, Answer>(
   const { clock, randomHex } = platform;
   const network =
     checked.network === null
-      ? platform.network({ ...tcp!, several, counters, tls })
+      ? platform.network({ ...tcp!, ...(byName && { members: new Map() }), several, counters, tls })
       : new GreetingNetwork({
           network: checked.network,
           members: new Map(members.map((member) => [member.id, member.address])),
           clock,
           counters,
         });
-  let finding: { readonly placeFinder?: PlaceFinder; readonly network: Network } = { network };
-  if (join !== null)
-    finding = {
-      network,
-      placeFinder: new JoiningPlace({ ...platform, ...join, token, network: checked.network, tls }),
-    };
+  const joiningAt = (
+    peers: readonly string[],
+    { address, name }: Inquiry,
+    settings: StartSettings,
+  ): StartMode => ({
+    settings: async () => settings,
+    connect: askingAt(peers, { address, name }, clock, async (inquiry, stopped) =>
+      checked.network === null
+        ? platform.askMembers(peers, inquiry, await tls, stopped)
+        : askOver(checked.network, peers, inquiry, stopped),
+    ),
+  });
+  let finding: { mode?: StartMode; readonly network: Network } = { network };
+  if (join !== null) finding.mode = joiningAt(join.members, join, { kind: "join", ...join, token });
+  if (byName !== undefined) {
+    const settings = { kind: "named", id, cluster, joins: byName.join.length > 0 } as const;
+    finding.mode = joiningAt(byName.join, members[id - 1]!, settings);
+  }
   if (discovery !== null) {
     const settings = { ...discovery, token, quorum, peerUrls: checked.about.peerUrls };
     const listen = several?.listen ?? [discovery.listen];
@@ -215,7 +231,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
       report: (text) => replica.report(text),
     });
     const discovering = new DiscoveringNetwork(network, () => replica, settings, ports);
-    finding = { network: discovering, placeFinder: new DiscoveryClient(settings, ports) };
+    finding = { network: discovering, mode: new DiscoveryClient(settings, ports) };
   }
   const logSyncs = diskTimes();
   const lockWait = waitForPredecessor(

@@ -79,11 +79,13 @@ export class Host {
     const process = new ProcessLife(queue, new Random(random.below(2 ** 32)), 1, reading);
     const engine = this.#host.boot(process, {
       cluster,
-      openStorage: async () => {
+      openStorage: async (prepare) => {
+        const disk = this.#disk.view(process);
+        await prepare(disk);
         const faults: string[] = [];
         const machine = await this.#openMachine(process, (fault) => faults.push(fault));
         running.machine = machine;
-        return { disk: this.#disk.view(process), machine, faults, release: async () => {} };
+        return { disk, machine, faults, release: async () => {} };
       },
       makeCore: (options) => recorder?.makeCore(options) ?? new Paxos(options),
       ...SIZES,

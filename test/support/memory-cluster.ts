@@ -2,6 +2,7 @@
 // the disks are open to it.
 
 import assert from "node:assert/strict";
+import { isNoSpace } from "../../src/base/no-space.js";
 import { Random } from "../../src/base/random.js";
 import { type EmbeddedReplica, embed } from "../../src/library/api/embed.js";
 import type { StateMachine } from "../../src/library/machine/machine.js";
@@ -10,6 +11,7 @@ import type { Replica } from "../../src/library/replica/replica.js";
 import { SNAPSHOT_BYTES } from "../../src/library/replica/snapshots/held-machine.js";
 import { WitnessMachine } from "../../src/library/replica/state/witness-machine.js";
 import type { Logger } from "../../src/library/replica/status.js";
+import { noSpaceToCreate } from "../../src/library/wal/data-directory-error.js";
 import type { Disk } from "../../src/library/wal/disk.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import { DEFAULT_ALPHA, DEFAULT_DIGEST_INTERVAL } from "../../src/paxos/cluster/genesis.js";
@@ -99,8 +101,10 @@ export class MemoryCluster<C, R, Q, A> {
       ...(name === undefined ? {} : { about: { name } }),
       openStorage: async (prepare) => {
         const view = diskOf(life, this.#options.view?.(id, disk) ?? disk);
-        // If a new disk has no space, `node/directory/storage.ts` reports that.
-        if (disk.names().includes("identity")) await prepare(view);
+        await prepare(view).catch((error) => {
+          // Like `node/directory/storage.ts`.
+          throw isNoSpace(error) && !disk.names().includes("identity") ? noSpaceToCreate(error) : error;
+        });
         return {
           disk: view,
           machine: id === witness ? new WitnessMachine() : await this.#options.machine(id),

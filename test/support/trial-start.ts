@@ -1,9 +1,9 @@
 // Starts a member with flags, a real data directory and scripted peers, and stops it when it would connect to them.
 
 import type { Note } from "../../src/cli/serve/foreign-settings.js";
-import { placeIn } from "../../src/cli/serve/member-place.js";
 import { planOf } from "../../src/cli/serve/serve-command.js";
 import { gatherSettings } from "../../src/cli/serve/settings-sources.js";
+import { identityOptions } from "../../src/cli/serve/start-member.js";
 import { jsonMachine } from "../../src/index.js";
 import { startServerReplica } from "../../src/library/create-replica.js";
 import { NodeDisk } from "../../src/library/node/directory/node-disk.js";
@@ -129,10 +129,11 @@ export async function trialStart(flags: Readonly<Record<string, string>>, reply?
   try {
     const plan = await planOf(gatherSettings(new Map(Object.entries(flags)), {}), notes);
     const { dataDir, token, quorums } = plan;
+    const { byName, ...identity } = identityOptions(plan);
     const replica = startServerReplica(
-      { platform, segmentBytes: 1 << 16 },
+      { platform, byName, segmentBytes: 1 << 16 },
       {
-        ...(await placeIn(plan)),
+        ...identity,
         ...{ dataDir, token, quorums, tls: { cert: "unused", key: "unused", ca: "unused" } },
         machine: jsonMachine({ initial: {}, apply: () => null, query: () => null }),
         logger: { info() {}, warn() {}, error() {} },

@@ -1,10 +1,12 @@
 // One life of everything that a replica opens: directory, log, machine and snapshots. Instead of a core, it is driven
 // by turns that the test makes up.
+
 import type { StateMachine } from "../../src/library/machine/machine.js";
 import { REPLICA_SIZES } from "../../src/library/replica/sizes.js";
 import { StateTransfer } from "../../src/library/replica/snapshots/state-transfer.js";
 import { type Opened, open } from "../../src/library/replica/startup/open-directory.js";
 import { DiskSpace } from "../../src/library/wal/disk-space.js";
+import { readStored } from "../../src/library/wal/identity.js";
 import type { Wal } from "../../src/library/wal/wal.js";
 import type { PeerMessage } from "../../src/library/wire/peer-message.js";
 import { encodeGenesis } from "../../src/paxos/cluster/genesis.js";
@@ -108,6 +110,7 @@ export class ReplicaLife implements Life {
         onFault: (text) => onFailed(new Error(text)),
         onFailed,
       },
+      await readStored(disk),
     );
     const { incarnation, diskId } = opened.identity;
     disk.tell({ kind: "started", incarnation, diskId });

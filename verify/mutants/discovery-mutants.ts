@@ -45,9 +45,9 @@ const BUGS: readonly Mutant[] = [
   {
     name: "G6 forgotten",
     what: "a restart forgets the pledge",
-    file: CLIENT,
-    find: "if (genesisCrc === 0)",
-    replace: "if (true)",
+    file: "src/library/replica/startup/identify.ts",
+    find: "return directory;",
+    replace: "return { ...directory, identity: { ...directory.identity, genesisCrc: 0 } };",
   },
   {
     name: "G7 address",

@@ -1,7 +1,9 @@
 // `synod dev`, which `npm start` runs: a cluster on this machine with one process per replica.
+
 import { join } from "node:path";
 import { Command } from "commander";
-import { foundersIn } from "../../library/node/directory/whose-directory.js";
+import { hasMember, peekInto } from "../../library/node/directory/whose-directory.js";
+import { foundersOf } from "../../library/wal/ownership.js";
 import { integerFlag } from "../client/request-commands.js";
 import { CommandFailed } from "../failures.js";
 import { dataDirFailure } from "../serve/data-dir-failure.js";
@@ -61,9 +63,12 @@ async function checkPorts(members: readonly DevMember[]): Promise<void> {
 
 /** A replica of a smaller cluster would start alone, and the others would wait for it forever. */
 async function checkData({ dataDir, replicas }: DevFlags): Promise<void> {
-  const size = await foundersIn(join(dataDir, "replica-1")).catch((error) => {
+  const first = join(dataDir, "replica-1");
+  const hasData = await hasMember(first).catch((error) => {
     throw dataDirFailure(error, dataDir);
   });
+  const genesis = hasData && (await peekInto(first))?.genesis;
+  const size = genesis ? foundersOf(genesis).length : 0;
   if (size === 0 || size === replicas) return;
   throw new CommandFailed(
     `--data-dir ${dataDir} has the data of a cluster created with ${size}: use --replicas ${size}, or another directory`,

@@ -2,15 +2,13 @@
 // some texts in the file as numbers. Rule: a member never loses its data because its settings are now read differently.
 
 import { resolve } from "node:path";
-import { hostPortText } from "../../base/host-port.js";
-import { hasMember, isMemberOf } from "../../library/node/directory/whose-directory.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import { UsageError } from "../failures.js";
+import { hasMember, peekInto } from "../../library/node/directory/whose-directory.js";
+import { accepts } from "../../library/replica/startup/decide.js";
 import { dataDirFailure } from "./data-dir-failure.js";
 import type { Note } from "./foreign-settings.js";
-import { laterStart } from "./later-start.js";
+import { laterStart, valid } from "./later-start.js";
+import { numberedPeers } from "./peer-urls.js";
 import { type Identity, identityOf } from "./serve-plan.js";
-import type { Settings } from "./settings.js";
 import type { AllSettings, GatheredSettings } from "./settings-sources.js";
 
 export interface Choice {
@@ -21,13 +19,17 @@ export interface Choice {
 
 export async function chooseSettings(gathered: GatheredSettings): Promise<Choice> {
   const given = { settings: gathered.now, note: null };
-  const now = identityOrNull((await laterStart(gathered.now)).settings);
-  const then = identityOrNull(gathered.before);
-  if (then === null || !(await hasData(then.dataDir))) return given;
-  const isElsewhere = now !== null && resolve(now.dataDir) !== resolve(then.dataDir);
+  const then = valid(() => identityOf(gathered.before));
+  const changes = changesIn(gathered);
+  if (then === undefined || changes.length === 0 || !(await hasData(then.dataDir))) return given;
+  const now = (await laterStart(gathered.now)).later ?? valid(() => identityOf(gathered.now));
+  const isElsewhere = now !== undefined && resolve(now.dataDir) !== resolve(then.dataDir);
   if (isElsewhere && (await hasData(now.dataDir))) return given;
-  if (!isElsewhere && ((now !== null && (await isOf(now))) || !(await isOf(then)))) return given;
-  return { settings: gathered.before, note: { level: "warn", text: noteText(then.dataDir, gathered) } };
+  if (!isElsewhere && ((now && (await isAccepted(now))) || !(await isAccepted(then)))) return given;
+  const text =
+    `continuing with the existing data in ${then.dataDir}. An earlier version created it and read settings differently, ` +
+    `so ${changes.join(", ")}. To create a new member with these settings, choose another --data-dir`;
+  return { settings: gathered.before, note: { level: "warn", text } };
 }
 
 function hasData(dataDir: string): Promise<boolean> {
@@ -36,35 +38,16 @@ function hasData(dataDir: string): Promise<boolean> {
   });
 }
 
-/** Returns null if the settings are not valid. */
-function identityOrNull(settings: Settings): Identity | null {
-  try {
-    return identityOf(settings);
-  } catch (error) {
-    if (error instanceof UsageError) return null;
-    throw error;
-  }
+/** Whether a start as this member would accept the data as its own. */
+export async function isAccepted({ dataDir, replica, token, peers }: Identity): Promise<boolean> {
+  const stored = await peekInto(dataDir);
+  return stored !== null && accepts(replica, token, numberedPeers(peers), stored);
 }
 
-async function isOf({ dataDir, name, token, peers }: Identity): Promise<boolean> {
-  const members = peers.map((peer) => ({ name: peer.name, address: hostPortText(peer.peerUrl) }));
-  try {
-    return await isMemberOf(dataDir, { name, token, members });
-  } catch (error) {
-    // The start will report what is wrong with it.
-    if (error instanceof DataDirectoryError) return false;
-    throw dataDirFailure(error, dataDir);
-  }
-}
-
-function noteText(dataDir: string, { now, before }: GatheredSettings): string {
-  const changed = [...now].flatMap(([name, { text, source }]) => {
+function changesIn({ now, before }: GatheredSettings): string[] {
+  return [...now].flatMap(([name, { text, source }]) => {
     const old = before.get(name);
     if (old?.text === text) return [];
     return [old === undefined ? `${source} is ignored` : `${source} is read as "${old.text}"`];
   });
-  return (
-    `continuing with the existing data in ${dataDir}. An earlier version created it and read settings differently, ` +
-    `so ${changed.join(", ")}. To create a new member with these settings, choose another --data-dir`
-  );
 }

@@ -8,7 +8,7 @@ import { Unavailable } from "../../library/replica/calls/errors.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { parseDuration } from "../format/go-duration.js";
 import { splitList } from "../format/lists.js";
-import { residentOrNull } from "./later-start.js";
+import { knownIn } from "./later-start.js";
 import { parsePeerUrls } from "./peer-urls.js";
 import { planServe, quorumsOf, type ServePlan } from "./serve-plan.js";
 import type { Given, SettingName } from "./settings.js";
@@ -41,20 +41,20 @@ export async function planDiscovery(given: AllSettings): Promise<ServePlan> {
   const own = advertised ?? listen;
   const hosts = hostsOf(given.get("discover")!, own?.port ?? STANDARD_PORT);
   const everywhere = { host: "0.0.0.0", port: hosts[0]!.port };
-  const place = advertised ?? (await ownPlace(hosts, listen ?? everywhere).catch(asFailure));
+  const address = advertised ?? (await ownPlace(hosts, listen ?? everywhere).catch(asFailure));
   const scheme = own?.isSecure === false ? "http" : "https";
-  fill("initial-advertise-peer-urls", `${scheme}://${hostPortText(place)}`);
+  fill("initial-advertise-peer-urls", `${scheme}://${hostPortText(address)}`);
   fill(
     "listen-peer-urls",
-    `${scheme}://${hostPortText(advertised === undefined ? everywhere : listenPlaceFor(place))}`,
+    `${scheme}://${hostPortText(advertised === undefined ? everywhere : listenPlaceFor(address))}`,
   );
   // A container that is created anew has another host name, but may have the same data.
   fill("data-dir", `${given.get("name")?.text ?? "default"}.synod`);
-  fill("name", (await residentOrNull(settings.get("data-dir")!.text))?.own.name ?? hostname());
+  fill("name", (await knownIn(settings.get("data-dir")!.text))?.own.name ?? hostname());
   const clients = given.get("listen-client-urls");
   const clientUrls = clients === undefined ? [] : parseUrls(clients.text, clients.source, parseClientUrl);
   if (clientUrls.some(isWildcard))
-    fill("advertise-client-urls", clientUrls.flatMap((url) => reachableAt(url, place.host)).join(","));
+    fill("advertise-client-urls", clientUrls.flatMap((url) => reachableAt(url, address.host)).join(","));
   const size = sizeOf(given);
   const witness = given.get("witness");
   if (witness !== undefined && size < 3)
@@ -81,10 +81,10 @@ function asFailure(error: unknown): never {
 function hostsOf({ text, source }: Given, port: number): HostPort[] {
   const hosts = splitList(text).map((part) => {
     const bare = part.replace(/^https?:\/\/(.*?)\/*$/i, "$1");
-    const place = [bare, `${bare}:${port}`, `[${bare}]:${port}`]
+    const address = [bare, `${bare}:${port}`, `[${bare}]:${port}`]
       .map(parseHostPort)
       .find((one) => one !== null);
-    if (place && place.port !== 0 && !bare.includes("=")) return place;
+    if (address && address.port !== 0 && !bare.includes("=")) return address;
     throw new UsageError(`${source}: "${part}" is not a DNS name or an address; use host or host:port`);
   });
   if (hosts.length > 0) return hosts;

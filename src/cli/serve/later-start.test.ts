@@ -1,69 +1,38 @@
 // Once a member has data, the settings for its first start can be missing or out of date.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
-import { NodeDisk } from "../../library/node/directory/node-disk.js";
-import { isMemberOf } from "../../library/node/directory/whose-directory.js";
-import { DataDirectory, type GivenSettings, makeRestored } from "../../library/wal/identity.js";
 import {
-  clusterIdOf,
-  defaultConfig,
-  encodeGenesis,
-  makeGenesis,
-  restoredConfig,
-} from "../../paxos/cluster/genesis.js";
+  type History as DirectoryHistory,
+  MEMBERS,
+  makeDirectory,
+  trialStart,
+} from "../../../test/support/trial-start.js";
+import { isAccepted } from "./choose-settings.js";
 import { laterStart } from "./later-start.js";
 import { planServe } from "./serve-plan.js";
 import { gatherSettings } from "./settings-sources.js";
 
-const MEMBERS = ["a", "b", "c"].map((name, i) => ({ id: i + 1, name, address: `${name}:2380` }));
 const HOME = "a=http://a:2380,b=http://b:2380,c=http://c:2380";
 const OLD = "a=http://x:2380,b=http://y:2380,c=http://z:2380";
-const SUM = "ab".repeat(32);
 
-interface History {
-  readonly given?: GivenSettings;
-  readonly size?: number;
-  readonly isRestored?: boolean;
-  readonly isFormed?: boolean;
-  readonly witness?: number;
-  /** The roster, if it has changed. */
-  readonly members?: typeof MEMBERS;
-}
+type History = DirectoryHistory & { readonly size?: number };
 
 /** Creates the directory of member a, and returns a function that plans a start with it. */
-async function member({
-  given,
-  size = 3,
-  isRestored = false,
-  isFormed = true,
-  witness,
-  members,
-}: History = {}) {
+async function member({ size = 3, ...history }: History = {}) {
   const dataDir = scratchFolder();
-  const disk = NodeDisk.in(dataDir);
-  const cluster = defaultConfig("own", MEMBERS.slice(0, size), "majority", witness);
-  const config = isRestored ? restoredConfig(cluster, SUM) : cluster;
-  const owner = { clusterId: clusterIdOf(config), replica: 1, cluster, diskId: "1".repeat(32) };
-  if (isRestored) await makeRestored(disk, { ...owner, restored: { slot: 5, sum: SUM } });
-  if (isFormed) {
-    const directory = await DataDirectory.open(disk, { ...owner, randomHex: () => owner.diskId });
-    const disks = new Map(MEMBERS.map(({ id }) => [id, `${id}`.repeat(32)]));
-    await directory.saveGenesis(encodeGenesis(makeGenesis(config, disks)));
-    await directory.saveMembers(members ?? cluster.members, given);
-  }
+  await makeDirectory(dataDir, { ...history, token: "own", founders: MEMBERS.slice(0, size) });
   return async (flags: Record<string, string> = {}) => {
     const all = new Map(Object.entries({ name: "a", "data-dir": dataDir, ...flags }));
-    const { settings, warnings, keepsUrl } = await laterStart(gatherSettings(all, {}).now);
-    const plan = planServe(settings);
-    const members = plan.members.map(({ name, peerUrl }) => ({
-      name,
-      address: `${peerUrl.host}:${peerUrl.port}`,
-    }));
+    const settings = gatherSettings(all, {}).now;
+    const { later, warnings, keepsUrl } = await laterStart(settings);
+    const plan = planServe(settings, later);
     return {
       ...{ ...plan, warnings, keepsUrl },
       cluster: plan.members.map(({ name, peerUrl }) => `${name}=${peerUrl.text}`).join(),
-      isAccepted: await isMemberOf(dataDir, { ...plan, members }),
+      isAccepted: await isAccepted({ ...plan, peers: plan.members }),
+      outcome: () => trialStart(Object.fromEntries(all)),
     };
   };
 }
@@ -127,7 +96,7 @@ test("a member starts whatever mistakes the roster has", async () => {
     { id: 4, name: "x,y", address: "x:1" },
   ];
   const { cluster, isAccepted } = await (await member({ members: [a!, ...others] }))();
-  assert.deepEqual([cluster, isAccepted], ["a=http://a:2380", true]);
+  assert.deepEqual([cluster, isAccepted], ["a=http://a:2380,x,y=http://x:1", true]);
   const mistyped = await member({
     members: [{ ...a!, address: "a:2379" }],
     given: { peerUrl: "http://a:2380" },
@@ -150,12 +119,16 @@ test("a restored member starts as it was restored, even with the settings of the
     ...{ "initial-cluster": OLD, "initial-cluster-token": "old", "initial-cluster-state": "existing" },
     ...{ witness: "b", "quorum-accept": "3" },
   };
-  for (const [id, name] of [[undefined, null] as const, [3, "c"] as const]) {
+  for (const id of [undefined, 3]) {
     const start = await member({ isRestored: true, isFormed: false, ...(id && { witness: id }) });
-    const { cluster, token, isExisting, witness, quorums, warnings } = await start(old);
-    assert.deepEqual([cluster, token, isExisting, witness, quorums], [HOME, "own", false, name, {}]);
+    const { cluster, token, quorums, warnings, outcome } = await start(old);
+    assert.deepEqual([cluster, token, quorums], [HOME, "own", {}]);
     assert.equal(warnings.length, 2);
     assert.deepEqual((await start({ "initial-cluster": HOME, "quorum-accept": "3" })).quorums, { accept: 3 });
+    assert.match(
+      await outcome(),
+      new RegExp(`^forms own as 1; [^;]*; ${id ? "witness 3; " : ""}this member stays`),
+    );
   }
   const later = await member({ isRestored: true, given: { peerUrl: "http://x:2380", token: "old" } });
   assert.deepEqual([(await later(old)).cluster, (await later(old)).isAccepted], [HOME, true]);

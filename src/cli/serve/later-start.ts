@@ -1,14 +1,15 @@
-// Replaces the settings for the first start with what the data directory knows, so that they can be missing or out of
-// date. Rules: a member moves only when its URL in the settings has changed since it last took note of them. And the
-// settings for another member's directory stay as they are, so that the start refuses it.
+// Plans the URLs and the token of a member with data, whose settings for the first start may be missing or out of date.
+// Ports and certificates depend on this, so it comes before the replica starts and decides who it is. Rules: a member
+// moves only when its URL in the settings has changed since it last took note of them. And the settings for another
+// member's directory stay as they are, so that the start refuses it.
+
 import { hostPortText } from "../../base/host-port.js";
-import { type StoredIdentity, storedIdentityOf } from "../../library/node/directory/whose-directory.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import type { NamedMember } from "../../library/wal/ownership.js";
+import { peekInto } from "../../library/node/directory/whose-directory.js";
+import type { DirectoryIdentity } from "../../library/wal/identity.js";
+import { foundersOf, type NamedMember } from "../../library/wal/ownership.js";
 import { UsageError } from "../failures.js";
-import { splitList } from "../format/lists.js";
 import { type Peer, parsePeers, parsePeerUrls, peerAt } from "./peer-urls.js";
-import { homeOf, type Later, quorumsOf } from "./serve-plan.js";
+import { homeOf, identityOf, type Later, quorumsOf, type ServePlan, witnessOf } from "./serve-plan.js";
 import type { Given, SettingName } from "./settings.js";
 import type { AllSettings } from "./settings-sources.js";
 import {
@@ -21,8 +22,9 @@ import {
   parseUrls,
 } from "./urls.js";
 
-export interface LaterStart extends Later {
-  readonly settings: AllSettings;
+export interface LaterStart extends Pick<ServePlan, "given" | "keepsUrl"> {
+  /** Missing if the settings count as they are. */
+  readonly later?: Later;
   /** Which settings are ignored although they differ from the data directory. */
   readonly warnings: readonly string[];
 }
@@ -39,56 +41,70 @@ interface Said {
   readonly token: string | undefined;
 }
 
+/** What the data directory says about them. */
+interface Known extends Pick<DirectoryIdentity, "given" | "restored"> {
+  readonly own: NamedMember;
+  /** Those with a name, sorted by id. */
+  readonly members: readonly NamedMember[];
+  readonly token: string;
+  readonly isFormed: boolean;
+  /** Whether the cluster began with this member alone. */
+  readonly isSoleFounder: boolean;
+}
+
 export async function laterStart(settings: AllSettings): Promise<LaterStart> {
   const home = valid(() => homeOf(settings));
-  const said = saidIn(settings, home?.name);
+  const known = home && (await knownIn(home.dataDir));
+  const name = known && isUnnamed(settings, known.own) ? known.own.name : home?.name;
+  const said = saidIn(settings, name);
   const given = { peerUrl: said.urls[0]?.text, token: said.token };
-  const resident = home === undefined ? null : await residentOrNull(home.dataDir);
-  if (resident === null || resident.own.name !== home?.name)
-    return { settings, warnings: [], given, keepsUrl: false };
-  const moved = movedTo(said, resident);
-  const url = urlOf(moved, said, resident, settings);
+  if (!home || !known || known.own.name !== name) return { warnings: [], given };
+  const moved = movedTo(said, known);
+  const scheme = usesTls(said, known, settings) ? "https" : "http";
+  const urlAt = (address: string): HostUrl => parseUrl(`${scheme}://${address}`, "the data directory");
+  const url = urlAt(moved === undefined ? known.own.address : hostPortText(moved));
   const isOutdated = said.urls.some((one) => hostPortText(one) !== hostPortText(url));
-  const members = membersOf({ ...resident.own, address: hostPortText(url) }, said, resident, isOutdated);
-  const hasToken = said.token === undefined || mayHaveHadToken(said, resident);
-  const later = new Map(settings);
-  const set = (name: SettingName, text: string | undefined): void => {
-    if (text === undefined) later.delete(name);
-    else later.set(name, { text, source: `${name} in the data directory` });
-  };
-  const scheme = url.isSecure ? "https" : "http";
-  const urlsOf = (member: NamedMember): string[] =>
-    addressesOf(member, said).map((one) => `${scheme}://${one}`);
-  set(
-    "initial-cluster",
-    members.flatMap((one) => urlsOf(one).map((text) => `${one.name}=${text}`)).join(","),
-  );
-  set("initial-advertise-peer-urls", urlsOf(members[0]!).join(","));
+  const members = membersOf({ name, address: hostPortText(url) }, said, known, isOutdated);
+  const peers = members.map((member) => peerAt(member.name, addressesOf(member, said).map(urlAt)));
+  const replica = peers.findIndex((peer) => peer.name === name) + 1;
+  const token = said.token === undefined || mayHaveHadToken(said, known) ? known.token : said.token;
   // After a `member update` to its client port, the member must still start, so that this can be corrected.
-  if (said.listen === undefined && said.clientUrls.some((one) => isSamePlace(one, url)))
-    set("listen-peer-urls", said.urls[0]?.text);
-  set("cluster-client-urls", clientUrlsOf(settings.get("cluster-client-urls"), members));
-  if (hasToken) set("initial-cluster-token", resident.token);
-  if (resident.isRestored) set("initial-cluster-state", undefined);
+  const isTaken = said.urls.length > 0 && said.clientUrls.some((one) => isSamePlace(one, url));
+  const listenUrls = isTaken ? [said.urls[0]!] : peers[replica - 1]!.peerUrls;
   // `snapshot restore` has no flags for the quorum sizes, so they are given when the new cluster is first started.
   const isCurrent = said.members.length === members.length && said.members.every(isAmong(members));
-  if (resident.isFormed || !isCurrent || valid(() => quorumsOf(settings, members.length)) === undefined) {
-    set("quorum-accept", undefined);
-    set("quorum-prepare", undefined);
-  }
-  if (resident.isFormed) set("witness", undefined);
-  else if (resident.witness !== "unknown") set("witness", resident.witness?.name);
-  const listened = onlyListenedAt(said, resident);
+  const quorums = (isCurrent && valid(() => quorumsOf(settings, members.length))) || {};
+  const witness = valid(() => witnessOf(settings.get("witness"), peers)) ?? null;
+  const listened = onlyListenedAt(said, known);
   const isElsewhere = listened !== undefined && hostPortText(listened) !== hostPortText(url);
-  const warnings = [
-    ...(isElsewhere ? [elsewhereText(listened, url)] : []),
-    ...(isOutdated ? [outdatedText(said, url)] : []),
-    ...(hasToken && (said.token ?? resident.token) !== resident.token ? [tokenText(resident)] : []),
-  ];
-  const keepsUrl = moved === undefined && resident.given?.peerUrl?.startsWith(`${scheme}:`) === true;
-  // Settings that contradict each other say nothing, so correcting either of them counts as a change.
-  const peerUrl = said.urls.length > 1 ? undefined : given.peerUrl;
-  return { settings: later, warnings, given: { ...given, peerUrl }, keepsUrl };
+  return {
+    later: { ...home, name, replica, peers, token, listenUrls, quorums, witness },
+    warnings: [
+      ...(isElsewhere ? [elsewhereText(listened, url)] : []),
+      ...(isOutdated ? [outdatedText(said, url)] : []),
+      ...((said.token ?? token) === token ? [] : [tokenText(known)]),
+    ],
+    // Settings that contradict each other say nothing, so correcting either of them counts as a change.
+    given: said.urls.length > 1 ? { token: said.token } : given,
+    keepsUrl: moved === undefined && known.given?.peerUrl?.startsWith(`${scheme}:`) === true,
+  };
+}
+
+/** Undefined unless the member was restored or its cluster is formed, and for version 0.1.0. */
+export async function knownIn(dataDir: string): Promise<Known | undefined> {
+  const { identity, genesis = null } = (await peekInto(dataDir)) ?? {};
+  const isFormed = genesis !== null;
+  if (identity?.cluster === undefined || (!isFormed && identity.restored === undefined)) return undefined;
+  const members = identity.cluster.members.flatMap(({ name, ...rest }) => (name ? [{ name, ...rest }] : []));
+  const own = members.find(({ id }) => id === identity.replica);
+  const isSoleFounder = isFormed && foundersOf(genesis).every((id) => id === identity.replica);
+  return own && { ...identity, own, members, token: identity.cluster.token, isFormed, isSoleFounder };
+}
+
+/** Whether the settings have this member's address, but no name. Nobody means to rename it to the default. */
+function isUnnamed(settings: AllSettings, { address }: NamedMember): boolean {
+  if (settings.has("name") || settings.has("initial-cluster")) return false;
+  return valid(() => hostPortText(identityOf(settings).peers[0]!.peerUrl)) === address;
 }
 
 function saidIn(settings: AllSettings, name: string | undefined): Said {
@@ -120,7 +136,8 @@ function addressesOf({ name, address }: NamedMember, { peers }: Said): string[] 
   return peer?.peerUrls.map(hostPortText) ?? [address];
 }
 
-function valid<T>(read: () => T): T | undefined {
+/** Undefined if the settings that `read` needs are not valid. */
+export function valid<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
@@ -129,25 +146,15 @@ function valid<T>(read: () => T): T | undefined {
   }
 }
 
-export async function residentOrNull(dataDir: string): Promise<StoredIdentity | null> {
-  try {
-    return await storedIdentityOf(dataDir);
-  } catch (error) {
-    // The start reports what is wrong with it.
-    if (error instanceof DataDirectoryError || (error instanceof Error && "syscall" in error)) return null;
-    throw error;
-  }
-}
-
 /** This member's new URL, if the settings have changed it. */
-function movedTo(said: Said, resident: StoredIdentity): HostUrl | undefined {
+function movedTo(said: Said, known: Known): HostUrl | undefined {
   const { urls, listen } = said;
-  const { members, given, isFormed, isSoleFounder } = resident;
+  const { members, given, isFormed, isSoleFounder } = known;
   const [url, second] = urls;
   if (second !== undefined) return undefined;
   // A single member that was never given a URL is where it listens, also when others have joined it.
   if (url === undefined)
-    return members.length === 1 || isSoleFounder ? onlyListenedAt(said, resident) : undefined;
+    return members.length === 1 || isSoleFounder ? onlyListenedAt(said, known) : undefined;
   if (members.length > 1 && isWildcard(url)) return undefined;
   // The settings probably predate the restore, so their URL counts only if the member also listens there.
   if (!isFormed) return url.text === listen?.text ? url : undefined;
@@ -155,51 +162,37 @@ function movedTo(said: Said, resident: StoredIdentity): HostUrl | undefined {
 }
 
 /** Where a member listens that was never given a URL, unless nobody else could reach it there. */
-function onlyListenedAt({ urls, listen }: Said, { own, given }: StoredIdentity): HostUrl | undefined {
+function onlyListenedAt({ urls, listen }: Said, { own, given }: Known): HostUrl | undefined {
   if (urls.length > 0 || given?.peerUrl !== undefined || listen === undefined) return undefined;
   const isHidden = isLoopback(listen) && !isLoopback(parseUrl(`http://${own.address}`, ""));
   return isWildcard(listen) || isHidden ? undefined : listen;
 }
 
 /** The directory has addresses without a scheme. If the settings have both, https wins, so that TLS stays on. */
-function urlOf(
-  moved: HostUrl | undefined,
-  said: Said,
-  resident: StoredIdentity,
-  settings: AllSettings,
-): HostUrl {
-  const isSecure =
-    (said.urls[0]?.isSecure === true || (said.listen ?? said.urls[0])?.isSecure) ??
-    resident.given?.peerUrl?.startsWith("https:") ??
-    (settings.has("peer-cert-file") || settings.get("peer-auto-tls")?.text === "true");
-  const address = moved === undefined ? resident.own.address : hostPortText(moved);
-  return parseUrl(`${isSecure ? "https" : "http"}://${address}`, "the data directory");
+function usesTls({ urls: [url], listen }: Said, { given }: Known, settings: AllSettings): boolean {
+  if (url !== undefined || listen !== undefined) return url?.isSecure === true || listen?.isSecure === true;
+  const hasCertificate = settings.has("peer-cert-file") || settings.get("peer-auto-tls")?.text === "true";
+  return given?.peerUrl?.startsWith("https:") ?? hasCertificate;
 }
 
-/** Each name and each address once. Those of the others may be newer in the settings, as when all have moved. */
-function membersOf(
-  own: NamedMember,
-  said: Said,
-  resident: StoredIdentity,
-  isOutdated: boolean,
-): NamedMember[] {
-  if (isWildcard(parseUrl(`http://${own.address}`, ""))) return [own];
-  const isKnown = ({ name }: NamedMember): boolean => resident.members.some((one) => one.name === name);
-  const counts = !isOutdated && (resident.isFormed || own.address !== resident.own.address);
-  // Unknown ones can be asked for a place, but are not among the first members.
-  const listed = counts ? said.members.filter((one) => resident.isFormed || isKnown(one)) : [];
+/** Sorted by name, each name and address once. The settings may have newer ones, as when all have moved. */
+function membersOf(own: NamedMember, said: Said, known: Known, isOutdated: boolean): NamedMember[] {
+  if (!isReachable(own)) return [own];
+  const isKnown = ({ name }: NamedMember): boolean => known.members.some((one) => one.name === name);
+  const counts = !isOutdated && (known.isFormed || own.address !== known.own.address);
+  // Unknown ones can be asked for an id, but are not among the first members.
+  const listed = counts ? said.members.filter((one) => known.isFormed || isKnown(one)) : [];
   const members: NamedMember[] = [];
   // Of two with the same name or address, the later one replaces the other.
-  for (const one of [own, ...listed, ...resident.members.filter(isListable).toReversed()]) {
+  for (const one of [own, ...listed, ...known.members.filter(isReachable).toReversed()]) {
     if (!members.some(({ name, address }) => name === one.name || address === one.address)) members.push(one);
   }
-  return members;
+  return members.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** The roster may have what no setting can say, and that must not keep other members from starting. */
-function isListable({ name, address }: NamedMember): boolean {
-  const [peer] = valid(() => parsePeers({ text: `${name}=http://${address}`, source: "" })) ?? [];
-  return peer?.name === name && !isWildcard(peer.peerUrl);
+function isReachable({ address }: NamedMember): boolean {
+  return valid(() => isWildcard(parseUrl(`http://${address}`, ""))) === false;
 }
 
 function isAmong(members: readonly NamedMember[]): (member: NamedMember) => boolean {
@@ -207,21 +200,9 @@ function isAmong(members: readonly NamedMember[]): (member: NamedMember) => bool
 }
 
 /** Only a restore changes the token. A token that is new here, together with a new URL, is that of another cluster. */
-function mayHaveHadToken({ token, urls }: Said, { isRestored, given, own }: StoredIdentity): boolean {
+function mayHaveHadToken({ token, urls }: Said, { restored, given, own }: Known): boolean {
   const isNew = (url: HostUrl): boolean => url.text !== given?.peerUrl && hostPortText(url) !== own.address;
-  return isRestored && (given === undefined || token === given.token || !urls.some(isNew));
-}
-
-/** Without those of members that have left. */
-function clientUrlsOf(given: Given | undefined, members: readonly NamedMember[]): string | undefined {
-  const hasLeft = (part: string): boolean =>
-    part.includes("=") && !members.some(({ name }) => name === part.split("=")[0]!.trim());
-  return (
-    given &&
-    splitList(given.text)
-      .filter((part) => !hasLeft(part))
-      .join(",")
-  );
+  return restored !== undefined && (given === undefined || token === given.token || !urls.some(isNew));
 }
 
 function outdatedText({ urls }: Said, url: HostUrl): string {
@@ -240,6 +221,6 @@ function elsewhereText(listen: HostUrl, url: HostUrl): string {
   );
 }
 
-function tokenText({ token }: StoredIdentity): string {
+function tokenText({ token }: Known): string {
   return `ignoring --initial-cluster-token: this member was restored with the token ${JSON.stringify(token)}`;
 }

@@ -17,6 +17,11 @@ export function peerAt(name: string, peerUrls: readonly HostUrl[]): Peer {
   return { name, peerUrl: peerUrls[0]!, peerUrls };
 }
 
+/** With the ids that they get in a new cluster. `peers` are sorted by name. */
+export function numberedPeers(peers: readonly Peer[]): { id: number; name: string; address: string }[] {
+  return peers.map(({ name, peerUrl }, i) => ({ id: i + 1, name, address: hostPortText(peerUrl) }));
+}
+
 /** Returns at least one URL. */
 export function parsePeerUrls({ text, source }: Given): HostUrl[] {
   return sorted(parseUrls(text, source), source);

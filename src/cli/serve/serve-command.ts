@@ -115,8 +115,8 @@ export async function planOf(gathered: GatheredSettings, notes: Note[]): Promise
 }
 
 async function planListed(given: AllSettings): Promise<{ plan: ServePlan; warnings: readonly string[] }> {
-  const { settings, warnings, ...later } = await laterStart(given);
-  return { plan: { ...planServe(settings), ...later }, warnings };
+  const { later, warnings, ...urlNews } = await laterStart(given);
+  return { plan: { ...planServe(given, later), ...urlNews }, warnings };
 }
 
 /** Warnings about settings that are not fully supported, or that will probably not work as intended. */

@@ -38,14 +38,16 @@ export interface Member extends Peer {
 export type LogLevel = "debug" | "info" | "warn" | "error";
 export type LogFormat = "json" | "console";
 
-/** What follows from comparing the settings with the data directory: see `later-start.ts`. */
-export interface Later {
+/** What a member with data takes from its directory, not from the settings: see `later-start.ts`. */
+export interface Later extends Identity, Pick<ServePlan, "quorums" | "witness"> {
+  /** The default of `--listen-peer-urls`. */
+  readonly listenUrls: readonly HostUrl[];
+}
+
+export interface ServePlan {
   readonly given?: GivenSettings;
   /** Whether the settings say nothing new about this member's URL, so that it does not announce one. */
   readonly keepsUrl?: boolean;
-}
-
-export interface ServePlan extends Later {
   readonly name: string;
   /** The position of its name among all names in sorted order, from 1. */
   readonly replica: number;
@@ -82,7 +84,7 @@ export interface ServePlan extends Later {
   readonly isExisting: boolean;
   /** With this, `members` has only this member. */
   readonly discover?: DiscoverOptions;
-  /** More members to ask for a place, as `host:port`. */
+  /** More members to ask for an id, as `host:port`. */
   readonly joinAt?: readonly string[];
   /** In milliseconds. */
   readonly heartbeatMs: number;
@@ -136,18 +138,18 @@ export function homeOf(settings: Settings): Pick<Identity, "name" | "dataDir"> {
 }
 
 /** Throws a `UsageError` that names the setting and says what to do. */
-export function planServe(settings: Settings): ServePlan {
+export function planServe(settings: Settings, later?: Later): ServePlan {
   const get = (name: SettingName): Given => getFrom(settings, name);
-  const { name, replica, peers, token, dataDir } = identityOf(settings);
-  const listen = listenUrlsOf(settings, peers[replica - 1]!);
+  const { name, replica, peers, token, dataDir } = later ?? identityOf(settings);
+  const listen = listenUrlsOf(settings, later?.listenUrls ?? peers[replica - 1]!.peerUrls);
   const advertiseClientUrls = advertisedOf(settings, listen.listenClientUrls);
-  const clientUrls = clientUrlsOf(settings.get("cluster-client-urls"), peers);
+  const clientUrls = clientUrlsOf(settings.get("cluster-client-urls"), peers, later !== undefined);
   clientUrls.set(name, advertiseClientUrls);
   const members = peers.map((peer) => ({ ...peer, clientUrls: clientUrls.get(peer.name) ?? [] }));
   return {
     ...{ name, members, replica, token, dataDir },
-    quorums: quorumsOf(settings, members.length),
-    witness: witnessOf(settings.get("witness"), members),
+    quorums: later?.quorums ?? quorumsOf(settings, members.length),
+    witness: later ? later.witness : witnessOf(settings.get("witness"), members),
     ...listen,
     advertiseClientUrls,
     tls: planTls(settings, {
@@ -214,11 +216,15 @@ function peersOf(settings: Settings, name: string): Peer[] {
 }
 
 /** A member may appear several times, with different URLs. */
-function clientUrlsOf(given: Given | undefined, peers: readonly Peer[]): Map<string, readonly HostUrl[]> {
+function clientUrlsOf(
+  given: Given | undefined,
+  peers: readonly Peer[],
+  mayHaveLeft: boolean,
+): Map<string, readonly HostUrl[]> {
   const urls = new Map<string, readonly HostUrl[]>();
   for (const part of splitList(given?.text ?? "")) {
     const { name, url } = parseEntry(part, given!.source, parseClientUrl);
-    if (!peers.some((peer) => peer.name === name)) {
+    if (!mayHaveLeft && !peers.some((peer) => peer.name === name)) {
       throw new UsageError(
         `${given!.source} lists "${name}", which is not a member of the cluster; correct or remove it`,
       );
@@ -233,7 +239,7 @@ type ListenUrls = Pick<
   "listenClientUrls" | "listenHttpUrls" | "listenMetricsUrls" | "listenPeerUrl" | "otherListenPeerUrls"
 >;
 
-function listenUrlsOf(settings: Settings, own: Peer): ListenUrls {
+function listenUrlsOf(settings: Settings, peerUrls: readonly HostUrl[]): ListenUrls {
   const urlsOf = (name: SettingName): HostUrl[] => {
     const { text, source } = getFrom(settings, name);
     const isOff = text === "" && name !== "listen-client-urls";
@@ -245,7 +251,7 @@ function listenUrlsOf(settings: Settings, own: Peer): ListenUrls {
     (url) => ![...clients, ...http].some((other) => isSamePlace(url, other)),
   );
   const given = settings.get("listen-peer-urls");
-  const peers = placesAmong(given === undefined ? own.peerUrls : parsePeerUrls(given));
+  const peers = placesAmong(given === undefined ? peerUrls : parsePeerUrls(given));
   refuseShared(peers, clients, "clients and members", "--listen-client-urls");
   refuseShared(peers, http, "clients and members", "--listen-client-http-urls");
   refuseShared(peers, metrics, "metrics and members", "--listen-metrics-urls");

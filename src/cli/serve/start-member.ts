@@ -1,4 +1,5 @@
 // Starts a member on this machine: turns the plan into its options, and gives it lmdb, files and sockets.
+
 import type { Logger } from "pino";
 import { type HostPort, hostPortText } from "../../base/host-port.js";
 import { NODE_PLATFORM } from "../../library/node/platform.js";
@@ -14,9 +15,10 @@ import type { MemberHost } from "../../server/member/host.js";
 import { Member, type MemberPlan } from "../../server/member/member.js";
 import { openAllocate, openDeallocate } from "./allocate.js";
 import { ExpiryWatch } from "./certificate-expiry.js";
-import { placeIn } from "./member-place.js";
+import { joinAddresses } from "./lost-disk.js";
 import { openAuth } from "./open-auth.js";
 import { openTls } from "./open-tls.js";
+import { numberedPeers } from "./peer-urls.js";
 import { processMemory } from "./process-memory.js";
 import { takeRootPassword } from "./root-password.js";
 import type { ServePlan } from "./serve-plan.js";
@@ -35,15 +37,22 @@ export async function startMember(
   const listen = [plan.listenPeerUrl, ...plan.otherListenPeerUrls];
   const othersOf = (address: HostPort): HostPort[] =>
     addressesBeside(address, member.replica.members(), plan);
+  const { byName, ...identity } = identityOptions(plan);
   const memberPlan: MemberPlan = {
     ...plan,
     replica: {
-      ...(await placeIn(plan)),
+      ...identity,
       ...urlsOf(plan),
       ...plan.leader,
-      ...{ token, quorums, heartbeatMs, tls: tls.peers, listen: hostPortText(placeOf(plan.listenPeerUrl)) },
+      ...{
+        token,
+        quorums,
+        heartbeatMs,
+        tls: tls.peers,
+        listen: hostPortText(listenAddressOf(plan.listenPeerUrl)),
+      },
     },
-    ownOptions: { given, keepsUrl, several: { listen: listen.map(placeOf), othersOf } },
+    ownOptions: { given, keepsUrl, byName, several: { listen: listen.map(listenAddressOf), othersOf } },
     peerPlaces: listen.map(hostPortText).join(", "),
     auth: auth.optionsFor,
     members: () => memberInfos(member.replica.status().members, plan),
@@ -58,6 +67,22 @@ export async function startMember(
   if (store)
     void takeRootPassword(plan.dataDir, { replica, access: store.access, audit: auth.audit, logger });
   return member;
+}
+
+/** Who the settings say that this member is. */
+export function identityOptions(
+  plan: ServePlan,
+): MemberPlan["replica"] & Pick<MemberPlan["ownOptions"], "byName"> {
+  const { discover, replica, witness, isExisting } = plan;
+  const members = numberedPeers(plan.members);
+  if (discover !== undefined) return { discover, name: plan.name, address: members[0]!.address };
+  return {
+    id: replica,
+    members: Object.fromEntries(members.map(({ id, address }) => [id, address])),
+    names: Object.fromEntries(members.map(({ id, name }) => [id, name])),
+    witness: members.find(({ name }) => name === witness)?.id,
+    byName: { join: isExisting ? joinAddresses(plan) : [] },
+  };
 }
 
 async function hostOf(
@@ -75,7 +100,7 @@ async function hostOf(
   const refusals = new FaultLog(NODE_PLATFORM.clock, ({ text }) => warn(String(text)));
   const ofBoth = {
     ...secured,
-    listenMetricsUrls: plan.listenMetricsUrls.map(placeOf),
+    listenMetricsUrls: plan.listenMetricsUrls.map(listenAddressOf),
     onRefused: (text: string) => refusals.tell(0, text),
   };
   return {
@@ -89,8 +114,8 @@ async function hostOf(
     listen: (api, maxBytes) =>
       startEtcdServer(api, {
         ...{ ...ofBoth, hasGateway: plan.hasGateway, pings: plan.pings, limits: { maxBytes } },
-        listenClientUrls: plan.listenClientUrls.map(placeOf),
-        listenHttpUrls: plan.listenHttpUrls.map(placeOf),
+        listenClientUrls: plan.listenClientUrls.map(listenAddressOf),
+        listenHttpUrls: plan.listenHttpUrls.map(listenAddressOf),
       }),
     listenAsWitness: (witness) => startWitnessServer(witness, ofBoth),
   };
@@ -132,7 +157,6 @@ function memberInfos(
   });
 }
 
-/** Returns the address to listen on. */
-function placeOf(url: HostUrl): ListenAddress {
+function listenAddressOf(url: HostUrl): ListenAddress {
   return { ...url, host: listenHost(url), isDualStack: true };
 }

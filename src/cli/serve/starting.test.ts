@@ -24,6 +24,8 @@ const FORMING: History = { isFormed: false };
 const UNUSED: History = { hasVoted: false };
 const USED: History = { given: { peerUrl: "http://a:2380" } };
 const RESTORED: History = { isRestored: true, isFormed: false };
+const near = (where: string, history?: History) => (path: string) =>
+  makeDirectory(join(path, where), history);
 const damaged = (damage: (path: string) => Promise<unknown>) => (path: string) =>
   makeDirectory(path).then(() => damage(path));
 
@@ -70,6 +72,20 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
     [EMPTY, DISCOVER, /^waits: waiting for an answer from b:2380/, SILENT],
     [EMPTY, DISCOVER, /^waits: the member at b:2380 has a cluster/, REFUSED],
   ],
+  "empty, directly above or below a member's | any that found a cluster | have no cluster | is refused, and names that directory":
+    [
+      ...[{}, LISTED, DISCOVER_ONE].flatMap((flags): Case[] => [
+        [near("..", RESTORED), flags, /has no data, but \S+synod-test-\w+ has that of a member/],
+        [near("old"), flags, /has no data, but \S+old has that of a member/],
+      ]),
+      [near("../old"), LISTED, FORMS],
+      [near("old/deeper"), LISTED, FORMS],
+      [near("ousted-1"), LISTED, FORMS],
+      [(path) => writeFile(join(path, "..", "identity"), "of another program"), LISTED, FORMS],
+      [(path) => trialStart({ ...DISCOVER, "data-dir": join(path, "searching") }, SILENT), LISTED, FORMS],
+      [(path) => makeDirectory(path, FORMING).then(() => near("old")(path)), LISTED, FORMS],
+      ...[EXISTING, DISCOVER].map((flags): Case => [near("old"), flags, JOINS, ASSIGNED]),
+    ],
   "empty or unused | `existing` or `--discover` | give it an id | joins with that id": [
     EMPTY,
     FORMING,
@@ -119,6 +135,14 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
       MOVED,
       new RegExp(`^${RESUMES}; this member stays at http://a:2380`),
     ],
+  ],
+  "used | its URL, but neither `--name` nor `--initial-cluster` | not asked | resumes, and keeps its name": [
+    [
+      { founders: [{ ...MEMBERS[0]!, address: "localhost:2380" }] },
+      {},
+      "is in synod-cluster as 1; 1 a=localhost:2380",
+    ],
+    [USED, { "listen-peer-urls": "http://a:2380" }, RESUMES],
   ],
   "used | a new peer URL | not asked | resumes, and moves there": [
     [USED, MOVED, RESUMES.replace("a:", "x:")],

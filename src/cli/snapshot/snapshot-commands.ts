@@ -6,7 +6,6 @@ import { join, resolve } from "node:path";
 import { Command } from "commander";
 import { unreachable } from "../../base/assert.js";
 import { formatSize } from "../../base/byte-size.js";
-import { hostPortText } from "../../base/host-port.js";
 import { isNoSpace } from "../../base/no-space.js";
 import { shellWord } from "../../base/shell-words.js";
 import { fileErrorIn, fileSentence } from "../../library/node/directory/file-errors.js";
@@ -24,6 +23,7 @@ import { type ClientFlags, print } from "../client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { renderTable } from "../format/text-table.js";
 import type { Format } from "../print/formats.js";
+import { numberedPeers } from "../serve/peer-urls.js";
 import { type Identity, identityOf, witnessOf } from "../serve/serve-plan.js";
 import type { Given, SettingName, Settings } from "../serve/settings.js";
 import { saveFromDirectory, saveFromServer } from "./save-backup.js";
@@ -201,11 +201,7 @@ function restore(): Command {
     // Not the whole plan of a start, which needs certificates if a URL has https.
     const identity = identityOf(settings);
     const { dataDir, replica, name, token, peers } = identity;
-    const members = peers.map(({ name, peerUrl }, i) => ({
-      id: i + 1,
-      name,
-      address: hostPortText(peerUrl),
-    }));
+    const members = numberedPeers(peers);
     const witnessName = witnessOf(settings.get("witness"), peers);
     const witness = members.find((member) => member.name === witnessName)?.id;
     const restore = (file: string) =>

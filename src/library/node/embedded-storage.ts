@@ -1,5 +1,6 @@
 // The storage of a replica in an embedding program: its data directory and its state machine, and the backup from which
 // they start.
+
 import { basename, dirname, resolve } from "node:path";
 import type { ClusterConfig } from "../../paxos/cluster/genesis.js";
 import { claimMachine } from "../machine/claim.js";
@@ -17,6 +18,7 @@ import { fileSentence } from "./directory/file-errors.js";
 import { NodeDisk } from "./directory/node-disk.js";
 import { openStorage } from "./directory/storage.js";
 import { assertUsable } from "./directory/usable-directory.js";
+import { nestedMember } from "./directory/whose-directory.js";
 import { randomHex } from "./random-hex.js";
 import { checkMachine, type RestoredFile } from "./replica-options.js";
 
@@ -66,7 +68,8 @@ export function embeddedStorage<C, R, Q, A>(
           restore(disk, backup, { id, cluster, now: Date.now(), randomHex, openMachine }),
         );
       }
-      ({ isWitness } = await prepare(disk));
+      const findNested = options.storage === null ? () => nestedMember(resolve(dataDir)) : undefined;
+      ({ isWitness } = await prepare(disk, findNested));
     };
     try {
       const open = async () => restored ?? openMachine();

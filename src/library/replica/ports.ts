@@ -63,9 +63,9 @@ export interface Network {
   /**
    * Replaces the other replicas that may connect, with their addresses (`host:port`). One that is not listed any more
    * is disconnected, and refused unless it is admitted as a guest. Before `start`, it replaces those that were given to
-   * the constructor.
+   * the constructor. `areSettings`: like those, these addresses are still tried after the cluster has named others.
    */
-  setPeers(peers: ReadonlyMap<ReplicaId, string>): void;
+  setPeers(peers: ReadonlyMap<ReplicaId, string>, areSettings?: boolean): void;
   close(): Promise<void>;
 }
 

@@ -13,7 +13,6 @@ import type { GivenQuorums } from "../../paxos/terms/quorum-sizes.js";
 import { fault, inWording, REPLICA, replicaOf, say, type Words, worded } from "../faults/sentence.js";
 import { copyOf } from "../machine/copy.js";
 import { type MachineControl, StateClosed, StateCorrupt, type StateMachine } from "../machine/machine.js";
-import type { Disk } from "../wal/disk.js";
 import type { AskOptions, ProposeOptions, ReadOptions, ReadyOptions } from "./calls/call-options.js";
 import { checkCommandSize } from "./calls/command-limit.js";
 import { Closed, Unavailable } from "./calls/errors.js";
@@ -33,7 +32,6 @@ import { Running } from "./engine/running.js";
 import { Ousted } from "./health/ousted-file.js";
 import { leave, transferLeadership } from "./leadership/handover.js";
 import { ClusterLog } from "./members/cluster-log.js";
-import { othersThan } from "./members/known-peers.js";
 import type { LeaderLease } from "./members/leader-settings.js";
 import { MemberRemoved } from "./members/member-error.js";
 import * as memberPath from "./members/member-path.js";
@@ -70,14 +68,13 @@ const NO_QUERY = Symbol("a read that only waits");
 type Stage = "starting" | "running" | "closing" | "closed" | "crashed";
 
 export class Replica<C, R, Q, A> {
-  readonly options: ReplicaOptions<C, R, Q, A>;
   readonly #proposals: Proposals<R>;
   readonly #reads: Reads<Q, A>;
   readonly #recent: RecentReads;
   readonly #questions: Questions;
   readonly #stamps: Stamps;
   readonly #timer: DueTimer;
-  readonly #opening: Opening<C, R, Q, A>;
+  readonly #opening: Opening<C, R, Q, A, ReplicaOptions<C, R, Q, A>>;
   /** What the replica is doing, and can do: see `phase.ts`. */
   #phase: Phase<C, R, Q, A>;
   /** Both are null until it takes part. */
@@ -103,8 +100,6 @@ export class Replica<C, R, Q, A> {
 
   constructor(options: ReplicaOptions<C, R, Q, A>) {
     const { requestTimeoutMs } = options;
-    // Changed by `#settle`.
-    this.options = { ...options };
     const wake = () => this.#phase.wake();
     const explain = () => this.#phase.explain();
     this.#proposals = new Proposals(requestTimeoutMs, wake, options.clock, explain);
@@ -121,7 +116,7 @@ export class Replica<C, R, Q, A> {
     this.#stamps = new Stamps(options.clock, options.randomHex);
     this.#timer = new DueTimer(options.clock, [this.#proposals, this.#reads, this.#questions]);
     this.#opening = new Opening({
-      options: this.options,
+      options,
       proposals: this.#proposals,
       reads: this.#reads,
       questions: this.#questions,
@@ -133,7 +128,6 @@ export class Replica<C, R, Q, A> {
         onWell: (text) => this.#onWell(text),
         onBroken: (error, recorded) => this.#crash(error, recorded),
       },
-      settle: (disk) => this.#settle(disk),
       onExecution: (execution) => {
         this.#execution = execution;
         this.#listenToExecution();
@@ -147,6 +141,11 @@ export class Replica<C, R, Q, A> {
     this.crashed = new Promise((resolve) => {
       this.#tellCrashed = resolve;
     });
+  }
+
+  /** `id` and `cluster` are final once the data directory is accepted, which is before the machine is opened. */
+  get options(): ReplicaOptions<C, R, Q, A> {
+    return this.#opening.options;
   }
 
   get clock(): Clock {
@@ -194,15 +193,6 @@ export class Replica<C, R, Q, A> {
       }
     }
     this.waiters.wake();
-  }
-
-  /** A replica that joins a cluster finds out who it is. */
-  async #settle(disk: Disk): Promise<void> {
-    const { placeFinder, network } = this.options;
-    if (placeFinder === undefined) return;
-    const place = await placeFinder.find(disk);
-    Object.assign(this.options, place);
-    network.setPeers(othersThan(place.id, place.cluster.members));
   }
 
   /** Resolves when a leader is known and this replica serves; rejects when it stops, cannot start, or on an abort. */

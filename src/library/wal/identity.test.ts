@@ -10,6 +10,7 @@ import { Random } from "../../base/random.js";
 import { defaultConfig } from "../../paxos/cluster/genesis.js";
 import { DataDirectory, DataDirectoryError, readIdentity } from "./identity.js";
 import { MemoryDisk } from "./memory-disk.js";
+import { createLog } from "./open-log.js";
 
 const diskId = "0123456789abcdef0123456789abcdef";
 const options = { clusterId: "00000000000000aa", replica: 2, randomHex: () => diskId };
@@ -18,13 +19,11 @@ async function refuses(disk: MemoryDisk, words: RegExp, given = options): Promis
   const before = new Map<string, string>();
   for (const name of await disk.list()) before.set(name, disk.bytesOf(name).join());
   const { writes } = disk;
-  for (const step of ["prepare", "open"] as const) {
-    await assert.rejects(DataDirectory[step](disk, given), (error: Error) => {
-      assert.ok(error instanceof DataDirectoryError);
-      assert.match(error.message, words);
-      return true;
-    });
-  }
+  await assert.rejects(DataDirectory.open(disk, given), (error: Error) => {
+    assert.ok(error instanceof DataDirectoryError);
+    assert.match(error.message, words);
+    return true;
+  });
   assert.equal(disk.writes, writes);
   assert.deepEqual(await disk.list(), [...before.keys()]);
   for (const [name, content] of before) assert.equal(disk.bytesOf(name).join(), content);
@@ -170,21 +169,6 @@ test("missing or damaged files are refused, and never mistaken for a first start
   await refuses(copied, /contains identity.bak, but the file "identity" is missing/);
 });
 
-test("`prepare` changes no existing directory, and in an empty one it creates a log but no identity", async () => {
-  const disk = new MemoryDisk();
-  await DataDirectory.prepare(disk, options);
-  assert.deepEqual(await disk.list(), ["promise-a", "promise-b"]);
-  disk.crash();
-  assert.deepEqual(await disk.list(), ["promise-a", "promise-b"]);
-  // As long as there is no identity, wrong flags can still be corrected.
-  const other = { ...options, clusterId: "00000000000000bb" };
-  await DataDirectory.prepare(disk, other);
-  await DataDirectory.open(disk, other);
-  const { writes } = disk;
-  await DataDirectory.prepare(disk, other);
-  assert.equal(disk.writes, writes);
-});
-
 test("if a first start crashes anywhere, the next is still a first start or finds the complete identity", async () => {
   for (let dieAt = 1; dieAt < 60; dieAt += 1) {
     let operations = 0;
@@ -195,7 +179,7 @@ test("if a first start crashes anywhere, the next is still a first start or find
         if (over || operations < dieAt) queueMicrotask(task);
       },
     });
-    const first = DataDirectory.prepare(disk, options)
+    const first = createLog(disk)
       .then(() => DataDirectory.open(disk, options))
       .then((directory) => directory.saveGenesis(text("genesis")));
     await Promise.race([first, new Promise((resolve) => setImmediate(resolve))]);

@@ -7,6 +7,7 @@ import { bytesEqual } from "../../base/bytes.js";
 import { crc32 } from "../../base/crc32.js";
 import { PROTOCOL_VERSION } from "../../base/protocol-versions.js";
 import { decodeUtf8 } from "../../base/utf8.js";
+import { decodeGenesis, GENESIS_FORMAT, type Genesis, genesisFormatOf } from "../../paxos/cluster/genesis.js";
 import { versionInForce } from "../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId, Slot } from "../../paxos/terms/ballot.js";
 import { say } from "../faults/sentence.js";
@@ -32,7 +33,7 @@ const NEW_SUFFIX = ".new";
 export const LOCK_NAME = "lock";
 
 /** The owner of a directory whose member has not found its cluster yet. */
-export const UNPLACED = { clusterId: "0".repeat(16), replica: 0 } as const;
+export const UNASSIGNED = { clusterId: "0".repeat(16), replica: 0 } as const;
 
 export interface DirectoryIdentity {
   readonly format: number;
@@ -80,8 +81,6 @@ export interface IdentityFile extends DirectoryIdentity {
 export interface DataDirectoryOptions extends Owner {
   /** Returns 32 random hex digits. Called once, when the directory is new. */
   randomHex(): string;
-  /** Throws if an intact genesis is not acceptable. Nothing has been changed at that point. */
-  checkGenesis?(bytes: Uint8Array): void;
   /** The newest protocol version that this program knows. Default: `PROTOCOL_VERSION`. */
   readonly knownVersion?: number | undefined;
 }
@@ -114,29 +113,26 @@ export class DataDirectory {
   }
 
   /**
-   * Refuses the same directories as `open`, before anything else in them is used, and without changes. In an empty
-   * directory it creates the log. If the start fails after that, the next one still counts as the first.
-   */
-  static async prepare(disk: Disk, options: DataDirectoryOptions): Promise<void> {
-    const found = await findOurs(disk, options);
-    if (found.old === null) await createLog(disk);
-  }
-
-  /**
    * Opens the directory, or sets up an empty one. This start is counted durably before the promise resolves. Rejects
-   * with `DataDirectoryError` for another cluster, another replica, a newer format, or missing files.
+   * with `DataDirectoryError` for another cluster, another replica, a newer format, or missing files. `found` saves
+   * reading it again, if the caller has checked its log too.
    */
-  static async open(disk: Disk, options: DataDirectoryOptions): Promise<DataDirectory> {
-    const { old, genesis } = await findOurs(disk, options);
+  static async open(
+    disk: Disk,
+    options: DataDirectoryOptions,
+    found?: StoredIdentity,
+  ): Promise<DataDirectory> {
+    const stored = found ?? (await readStored(disk, options.knownVersion));
+    const { identity: old, genesis } = stored;
+    assertOwner(stored, options);
+    if (found === undefined && old !== null) await checkLog(disk);
     // The genesis may have been renamed by a process that died before that was durable, and the identity is about to
     // say that it exists.
     if (genesis !== null && old?.genesisCrc === 0) await disk.syncDirectory();
     // The log comes first, because a directory that has an identity but no log has lost its log.
     if (old === null) await createLog(disk);
     const { cluster } = options;
-    // Like the id, this can be corrected until the cluster has formed.
-    const isWitness =
-      old !== null && genesis !== null ? old.isWitness === true : cluster?.witness === options.replica;
+    const isWitness = isWitnessIn(stored, options);
     const file: IdentityFile = {
       ...markOf(old === null ? versionInForce(null) : (old.version ?? 0)),
       // Once a cluster has formed, its id stays the same even if members move. Before that, wrong addresses can be
@@ -269,7 +265,7 @@ export interface NewOwner extends Pick<DirectoryIdentity, "clusterId" | "replica
  * Gives the directory to another replica. Only for the directory `old` of a replica that has never taken part. If the
  * process dies meanwhile, the directory still belongs to the old one, or to the new one with everything it needs.
  */
-export async function handOver(disk: Disk, old: IdentityFile, to: NewOwner): Promise<void> {
+export async function handOver(disk: Disk, old: IdentityFile, to: NewOwner): Promise<StoredIdentity> {
   const { clusterId, replica, genesis, isWitness = false } = to;
   const cluster = { token: to.cluster.token, members: to.cluster.members };
   // An identity that names a genesis is refused with another one.
@@ -279,6 +275,7 @@ export async function handOver(disk: Disk, old: IdentityFile, to: NewOwner): Pro
   const role = isWitness ? { isWitness } : {};
   const file = { ...kept, ...role, clusterId, replica, cluster, genesisCrc: crc32(genesis) };
   await replaceFile(disk, IDENTITY_NAME, encodeIdentity(file));
+  return { identity: file, genesis };
 }
 
 /** Reads the identity file; null if there is none. Throws `DataDirectoryError`, also if this release is too old. */
@@ -297,24 +294,44 @@ function markOf(version: number): Pick<DirectoryIdentity, "format" | "version" |
   return version === 0 ? { format: FIRST_FORMAT } : { format: FORMAT, version, release: releaseOf(version) };
 }
 
-interface Ours {
+export interface StoredIdentity {
   /** Null if the directory is new. */
-  readonly old: IdentityFile | null;
+  readonly identity: IdentityFile | null;
+  /** Null until its cluster is formed. */
   readonly genesis: Uint8Array | null;
 }
 
-/** Changes nothing. Throws `DataDirectoryError` if the directory belongs to another replica or is incomplete. */
-async function findOurs(disk: Disk, options: DataDirectoryOptions): Promise<Ours> {
+/** Throws `DataDirectoryError` if either file is damaged or lost. */
+export async function readStored(disk: Disk, knownVersion?: number): Promise<StoredIdentity> {
   const files = await disk.list();
-  const old = await readIdentity(disk, options.knownVersion);
-  if (old === null) await checkNew(disk, files);
-  const genesis = await readGenesis(disk, files, old?.genesisCrc ?? 0);
-  if (genesis !== null) options.checkGenesis?.(genesis);
-  const isFree = old === null || (old.replica === UNPLACED.replica && genesis === null);
-  const refusal = isFree ? null : ownershipRefusal(old, genesis, options);
+  const identity = await readIdentity(disk, knownVersion);
+  if (identity === null) await checkNew(disk, files);
+  return { identity, genesis: await readGenesis(disk, files, identity?.genesisCrc ?? 0) };
+}
+
+/** Throws `DataDirectoryError` if the directory belongs to another replica. */
+export function assertOwner({ identity, genesis }: StoredIdentity, owner: Owner): void {
+  if (identity === null || (identity.replica === UNASSIGNED.replica && genesis === null)) return;
+  const refusal = ownershipRefusal(identity, genesis, owner);
   if (refusal !== null) throw new DataDirectoryError(refusal);
-  if (old !== null) await checkLog(disk);
-  return { old, genesis };
+}
+
+/** Like the cluster id, this can be corrected until the cluster has formed. */
+export function isWitnessIn({ identity, genesis }: StoredIdentity, { cluster, replica }: Owner): boolean {
+  return genesis === null ? cluster?.witness === replica : identity?.isWitness === true;
+}
+
+/** Decodes an intact genesis. Throws `DataDirectoryError` if it cannot be used. */
+export function checkGenesis(bytes: Uint8Array): Genesis {
+  const genesis = decodeGenesis(bytes);
+  if (genesis !== null) return genesis;
+  const format = genesisFormatOf(bytes);
+  if (format !== null && format > GENESIS_FORMAT) {
+    throw new DataDirectoryError(
+      `the file "${GENESIS_NAME}" has format ${format}, but this version supports ${GENESIS_FORMAT}: start a version that supports it`,
+    );
+  }
+  throw directoryError(say`the file "${GENESIS_NAME}" is not valid: restore it (${IF_LOST})`);
 }
 
 /**

@@ -44,9 +44,30 @@ export function ownershipRefusal(claim: Claim, genesis: Uint8Array | null, owner
   return `this data directory belongs to ${theirs}, not to ${given}: give each member its own`;
 }
 
-function whoIs({ replica, cluster }: Claim | Owner): string {
-  const name = cluster?.members.find(({ id }) => id === replica)?.name;
-  return name === undefined ? `replica ${replica}` : `member ${name}`;
+/** The same for discovery, whose settings have only a name and a token. Only a restore changes the token. */
+export function mixUpOf(claim: Claim, name: string | undefined, token: string): string | null {
+  const { cluster, restored } = claim;
+  if (cluster === undefined) return null;
+  if (cluster.token !== token && restored === undefined) {
+    const [theirs, ours] = [cluster.token, token].map((text) => JSON.stringify(text));
+    return `this data directory has the cluster token ${theirs}, not ${ours}: correct the token or the directory`;
+  }
+  const own = ownNameIn(claim) ?? name;
+  if (own === name || !cluster.members.some((member) => member.name === name)) return null;
+  return `this data directory belongs to member ${own}, not to member ${name}: give each member its own`;
+}
+
+export function ownNameIn(claim: Claim | null): string | undefined {
+  return claim?.cluster?.members.find(({ id }) => id === claim.replica)?.name;
+}
+
+export function foundersOf(genesis: Uint8Array): ReplicaId[] {
+  return decodeGenesis(genesis)?.members.map(({ id }) => id) ?? [];
+}
+
+function whoIs(claim: Claim): string {
+  const name = ownNameIn(claim);
+  return name === undefined ? `replica ${claim.replica}` : `member ${name}`;
 }
 
 /** A member as the server's settings describe it. */
@@ -56,7 +77,7 @@ export interface NamedMember {
 }
 
 /**
- * The ids of members that the settings only name: as the directory knows them, or else their places among the sorted
+ * The ids of members that the settings only name: as the directory knows them, or else their positions among the sorted
  * names. `own`: the name of this member. `known`: from the directory, once its cluster is formed. Members that only the
  * settings know are left out, because the others will tell their ids. If the directory is another member's, `replica`
  * is not its replica.

@@ -15,11 +15,11 @@ import {
 } from "../../library/node/directory/whole-directory.js";
 import { FENCE_NAME, readFence, untilCopied } from "../../library/replica/health/fence-file.js";
 import { OUSTED_NAME, Ousted, readOusting } from "../../library/replica/health/ousted-file.js";
-import { checkGenesis } from "../../library/replica/startup/open-directory.js";
 import { WitnessState } from "../../library/replica/state/witness-state.js";
 import { REPLACE_MEMBER } from "../../library/wal/data-directory-error.js";
 import type { Disk } from "../../library/wal/disk.js";
 import {
+  checkGenesis,
   checkNew,
   DataDirectoryError,
   GENESIS_NAME,

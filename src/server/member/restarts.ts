@@ -29,8 +29,8 @@ export interface RestartPorts {
   onStuck(): void;
   /** Whether the next start may be the first after the loss of the disk. */
   mayHaveLostDisk(): Promise<boolean>;
-  /** Resolves when the others have reserved an id for this member's address, unless the signal comes first. */
-  untilReplaced(signal: AbortSignal): Promise<void>;
+  /** True once the others have reserved an id for this member's address; false after the signal. */
+  untilReplaced(signal: AbortSignal): Promise<boolean>;
   /** From now on the member joins the cluster that exists. */
   joinNext(): void;
   /** Resolves with true when the member can join its cluster, or with false if it is stopped first. */
@@ -80,11 +80,13 @@ async function runOnce(ports: RestartPorts): Promise<StateCorrupt | Ousted | "lo
     return "stopped";
   }
   const search = new AbortController();
-  const ended = Promise.race([
+  const stopped = Promise.race([
     stop.then(() => "stopped" as const),
     member.replica.crashed.then((cause) => mendable(cause, new MemberCrashed(cause.message, { cause }))),
-    ...(mayBeReplaced ? [ports.untilReplaced(search.signal).then(() => "lost disk" as const)] : []),
-  ]).finally(() => search.abort());
+  ]);
+  const replaced = async () =>
+    mayBeReplaced && (await ports.untilReplaced(search.signal)) ? ("lost disk" as const) : stopped;
+  const ended = Promise.race([stopped, replaced()]).finally(() => search.abort());
   // If the member stops before it is ready, `crashed` has the reason.
   const ready = member.ready().then(
     () => true,

@@ -11,7 +11,7 @@ interface Attempt {
 }
 
 export class AddressBook {
-  readonly #settings: Addresses;
+  #settings: Addresses;
   readonly #othersOf: (address: HostPort) => readonly HostPort[];
   #listed: Addresses;
   readonly #attempts = new Map<ReplicaId, Attempt>();
@@ -23,8 +23,9 @@ export class AddressBook {
     this.#listed = settings;
   }
 
-  /** Replaces the replicas, with the addresses that the cluster has for them. */
-  list(listed: Addresses): void {
+  /** Replaces the replicas, with the addresses that the cluster or the settings have for them. */
+  list(listed: Addresses, areSettings = false): void {
+    if (areSettings) this.#settings = listed;
     this.#listed = listed;
   }
 

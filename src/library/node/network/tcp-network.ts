@@ -338,10 +338,10 @@ export class TcpNetwork implements Network {
     this.#peers.get(link.peer || dialled)?.onClosed(link);
   }
 
-  setPeers(peers: ReadonlyMap<ReplicaId, string>): void {
+  setPeers(peers: ReadonlyMap<ReplicaId, string>, areSettings?: boolean): void {
     if (this.#closing !== null) return;
     const before = this.#addresses.ids;
-    this.#addresses.list(new Map([...peers].map(([id, text]) => [id, addressOf(id, text)])));
+    this.#addresses.list(new Map([...peers].map(([id, text]) => [id, addressOf(id, text)])), areSettings);
     if (this.#lookTimer === undefined) return;
     const { self } = this.#reception;
     for (const id of before) if (!peers.has(id)) this.#removePeer(id);

@@ -35,8 +35,8 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
   /** Settles when the file that says so is written; null unless this replica was ousted. */
   #ousted: Promise<void> | null = null;
 
-  constructor(opening: Opening<C, R, Q, A>, { machine, opened }: OpenDisk<C, R, Q, A>) {
-    const { context, space } = opening;
+  constructor(opening: Opening<C, R, Q, A>, { context, machine, opened }: OpenDisk<C, R, Q, A>) {
+    const { space } = opening;
     const { options, timer, events } = context;
     const { clock, network } = options;
     const { committer } = opened;

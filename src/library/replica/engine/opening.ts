@@ -1,15 +1,30 @@
-// The first phase of a replica: it reads its data directory, and executes what the log shows as chosen.
+// The first phase of a replica: it locks and reads its data directory, finds out who it is, and executes what the log
+// shows as chosen.
 
+import { newAbortion } from "../../../base/cancel.js";
 import { clusterIdOf } from "../../../paxos/cluster/genesis.js";
 import { membershipOf } from "../../../paxos/terms/membership.js";
-import { worded } from "../../faults/sentence.js";
+import { type Words, worded } from "../../faults/sentence.js";
 import { StateCorrupt, type StateMachine } from "../../machine/machine.js";
 import { DATA_DIRECTORY, DiskSpace } from "../../wal/disk-space.js";
+import { isWitnessIn } from "../../wal/identity.js";
+import { lookAtLog } from "../../wal/open-log.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { refusalOf } from "../health/growth.js";
+import { othersThan } from "../members/known-peers.js";
 import { quorumsOf } from "../members/quorum-status.js";
+import { checkFormats } from "../snapshots/heads.js";
 import { type ClosingStep, closeAll } from "../startup/closing.js";
-import { type Opened, open, openPrepared, type Storage } from "../startup/open-directory.js";
+import { ownerOf } from "../startup/decide.js";
+import { identify } from "../startup/identify.js";
+import {
+  type FoundOnDisk,
+  type Opened,
+  open,
+  type Prepare,
+  type Storage,
+} from "../startup/open-directory.js";
+import type { EngineOptions } from "./options.js";
 import type { Phase, PhaseStatus, ReplicaContext } from "./phase.js";
 
 /** One segment for the log, and as much for the state: it shrinks, but only after it has grown a little. */
@@ -17,12 +32,20 @@ const RESERVE_SEGMENTS = 2;
 
 /** For the next phases. */
 export interface OpenDisk<C, R, Q, A> {
+  /** With the final id. */
+  readonly context: ReplicaContext<C, R, Q, A>;
   readonly machine: StateMachine<C, R, Q, A>;
   readonly opened: Opened<C, R, Q, A>;
 }
 
-export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
-  readonly context: ReplicaContext<C, R, Q, A>;
+export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = EngineOptions<C, R, Q, A>>
+  implements Phase<C, R, Q, A>
+{
+  readonly #context: ReplicaContext<C, R, Q, A>;
+  /** As they were given, until the start has decided who this replica is. */
+  options: Options;
+  readonly #stopping = newAbortion();
+  #waitsFor: Words | null = null;
   readonly leader = 0;
   readonly fenceReason = null;
   readonly unsoundReason = null;
@@ -31,18 +54,33 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
   #storage: Storage<C, R, Q, A> | null = null;
   readonly space: DiskSpace;
 
-  constructor(context: ReplicaContext<C, R, Q, A>) {
-    this.context = context;
+  constructor(context: ReplicaContext<C, R, Q, A> & { readonly options: Options }) {
+    this.options = context.options;
+    this.#context = context;
     this.space = new DiskSpace(context.options.clock, context.events);
   }
 
   /** Waits if the disk is full. Rejects if there is something wrong with the data directory. */
   async open(): Promise<OpenDisk<C, R, Q, A>> {
     const { space } = this;
-    const { options, proposals, events } = this.context;
-    const { storage, recoveredLog } = await space.allocate(DATA_DIRECTORY, () =>
-      openPrepared(options, (disk) => this.context.settle(disk)),
-    );
+    const { options: given, proposals, events } = this.#context;
+    let found: FoundOnDisk | undefined;
+    const prepare: Prepare = async (disk, findNested) => {
+      const onWaiting = (reason: Words): void => {
+        this.#waitsFor = reason;
+      };
+      const { signal } = this.#stopping;
+      const { config, directory } = await identify({ ...given, disk, findNested, signal, onWaiting });
+      this.#waitsFor = null;
+      this.options = { ...this.options, ...config };
+      if (given.mode !== undefined)
+        given.network.setPeers(othersThan(config.id, config.cluster.members), !config.isUnlisted);
+      await checkFormats(disk);
+      found = { ...directory, log: await lookAtLog(disk) };
+      return { isWitness: isWitnessIn(directory, ownerOf(config, directory)) };
+    };
+    const storage = await space.allocate(DATA_DIRECTORY, () => given.openStorage(prepare));
+    const { options } = this;
     storage.machine.control?.first?.attach();
     this.#storage = storage;
     space.opened(storage.disk, RESERVE_SEGMENTS * (options.segmentBytes ?? SEGMENT_BYTES));
@@ -53,13 +91,15 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
         space,
         replies: proposals,
         toClose: this.#toClose,
-        onExecution: (execution) => this.context.onExecution(execution),
+        onExecution: (execution) => this.#context.onExecution(execution),
         onFault: (text) => events.onFault(text),
         onFailed: (error) => events.onBroken(error),
       },
-      recoveredLog,
+      found!,
     );
-    return { machine: storage.machine, opened };
+    // It holds whole log files, and the storage may keep the function that refers to it.
+    found = undefined;
+    return { context: { ...this.#context, options }, machine: storage.machine, opened };
   }
 
   get machine(): StateMachine<C, R, Q, A> | null {
@@ -71,12 +111,11 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
   }
 
   explain(): string {
-    const { placeFinder, wording } = this.context.options;
-    return worded(placeFinder?.explain() ?? ": it is still reading its data directory", wording);
+    return `: ${worded(this.#waitsFor ?? "it is still reading its data directory", this.options.wording)}`;
   }
 
   status(): PhaseStatus {
-    const { cluster } = this.context.options;
+    const { cluster } = this.options;
     const ids = cluster.members.map(({ id }) => id);
     return {
       role: "starting",
@@ -107,12 +146,12 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
   }
 
   wake(): void {
-    this.context.timer.rearm();
+    this.#context.timer.rearm();
   }
 
   endWaiting(): void {
     this.space.endWaiting();
-    this.context.options.placeFinder?.stop();
+    this.#stopping.abort();
   }
 
   stop(): void {
@@ -129,7 +168,7 @@ export class Opening<C, R, Q, A> implements Phase<C, R, Q, A> {
     await closeAll([
       // First of all, because the next start must not use the damaged state, even if this process is killed now.
       () => (message === null ? undefined : this.machine?.durable?.condemn?.(message)),
-      () => this.context.options.network.close(),
+      () => this.options.network.close(),
       ...beforeLog,
       ...this.#toClose,
       ...afterLog,

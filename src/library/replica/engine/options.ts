@@ -7,8 +7,9 @@ import type { GivenSettings } from "../../wal/identity.js";
 import type { WalOptions } from "../../wal/wal-options.js";
 import type { About, CheckAddress } from "../members/requests.js";
 import type { Clock, Network } from "../ports.js";
-import type { PlaceFinder, ReplicaConfig } from "../replica-config.js";
+import type { ReplicaConfig } from "../replica-config.js";
 import type { ReplicaSizes } from "../sizes.js";
+import type { StartMode } from "../startup/asking.js";
 import type { OpenStorage } from "../startup/open-directory.js";
 import type { Core } from "./command-path.js";
 
@@ -44,8 +45,8 @@ export interface EngineOptions<C, R, Q, A> extends ReplicaConfig, ServerOptions,
   readonly leaderOptions?: LeaderOptions | undefined;
   /** For addresses of new members. Default: any will do. */
   readonly checkAddress?: CheckAddress | undefined;
-  /** If this is given, the place is unknown until it was found. Until then, `id` is 0. */
-  readonly placeFinder?: PlaceFinder | undefined;
+  /** If this is given, `id` and `cluster` are provisional: the start decides on them. */
+  readonly mode?: StartMode | undefined;
   /** Called at the start. */
   readonly openStorage: OpenStorage<C, R, Q, A>;
   readonly network: Network;

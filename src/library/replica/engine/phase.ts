@@ -7,7 +7,6 @@
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Words } from "../../faults/sentence.js";
 import type { StateMachine } from "../../machine/machine.js";
-import type { Disk } from "../../wal/disk.js";
 import type { Proposals } from "../calls/proposals.js";
 import type { Questions } from "../calls/questions.js";
 import type { Reads } from "../calls/reads.js";
@@ -24,8 +23,6 @@ export interface ReplicaContext<C, R, Q, A> {
   readonly questions: Questions;
   readonly timer: DueTimer;
   readonly events: EngineEvents;
-  /** Finds the place of this replica, if it is not in `options` yet. */
-  settle(disk: Disk): Promise<void>;
   /** Called before the first command is executed. */
   onExecution(execution: Execution<R>): void;
 }

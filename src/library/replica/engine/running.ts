@@ -177,7 +177,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
         catchUp,
       },
       settings: options.cluster.members,
-      areSettingsShared: options.placeFinder === undefined,
+      areSettingsShared: options.isUnlisted !== true,
       roster: () => this.roster,
       diskOf: (replica) => opened.bootstrap.diskOf(replica),
       post: (event) => path.post(event),

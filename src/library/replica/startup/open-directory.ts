@@ -3,56 +3,38 @@
 
 import { isNoSpace } from "../../../base/no-space.js";
 import { PROTOCOL_VERSION } from "../../../base/protocol-versions.js";
-import {
-  type ClusterConfig,
-  clusterIdOf,
-  decodeGenesis,
-  GENESIS_FORMAT,
-  genesisFormatOf,
-  membershipsOf,
-  restoredConfig,
-} from "../../../paxos/cluster/genesis.js";
+import { type ClusterConfig, decodeGenesis, membershipsOf } from "../../../paxos/cluster/genesis.js";
 import { versionInForce } from "../../../paxos/cluster/roster.js";
 import { Sessions } from "../../../paxos/cluster/sessions.js";
 import type { RecoveredState } from "../../../paxos/roles/state.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Synced } from "../../../paxos/terms/outbox.js";
-import { say } from "../../faults/sentence.js";
 import type { StateMachine } from "../../machine/machine.js";
-import {
-  DataDirectoryError,
-  directoryError,
-  IF_LOST,
-  noSpaceToCreate,
-} from "../../wal/data-directory-error.js";
+import { DataDirectoryError, noSpaceToCreate } from "../../wal/data-directory-error.js";
 import type { Disk } from "../../wal/disk.js";
 import type { DiskSpace } from "../../wal/disk-space.js";
 import {
   DataDirectory,
-  type DataDirectoryOptions,
-  GENESIS_NAME,
   type GivenSettings,
   identityMissing,
-  readIdentity,
+  type StoredIdentity,
 } from "../../wal/identity.js";
-import { compactedUpToOf, IDENTITY_NAME, lookAtLog, type RecoveredLog } from "../../wal/open-log.js";
+import { compactedUpToOf, type RecoveredLog } from "../../wal/open-log.js";
 import { Wal } from "../../wal/wal.js";
 import type { WalOptions } from "../../wal/wal-options.js";
 import { type Fence, readFence } from "../health/fence-file.js";
-import { Ousted, readOusting } from "../health/ousted-file.js";
 import { Bootstrap } from "../peers/bootstrap.js";
 import type { Clock, Identity } from "../ports.js";
 import type { ReplicaConfig } from "../replica-config.js";
 import type { ReplicaSizes } from "../sizes.js";
 import { SnapshotFiles } from "../snapshots/files.js";
-import { checkFormats } from "../snapshots/heads.js";
 import { type HeldMachine, hold } from "../snapshots/held-machine.js";
 import { Committer } from "../state/committer.js";
 import { type Execution, Executor, type Replies } from "../state/executor.js";
 import { decodeMeta, membershipsWith, type StateMeta } from "../state/meta.js";
 import type { ClosingStep } from "./closing.js";
+import { ownerOf, withBackup } from "./decide.js";
 import { recoveredState, replay } from "./replay.js";
-import { assertRestored } from "./restoring.js";
 
 /**
  * The log marks the end of a batch this many heartbeat intervals later. By then the next heartbeat has brought a new
@@ -69,18 +51,14 @@ export interface Storage<C, R, Q, A> {
   release(): Promise<void>;
 }
 
-/**
- * Locks the data directory and opens the log's disk and the machine. If opening the machine changes files, `prepare`
- * must be called before: it rejects if the directory does not belong to this replica.
- */
-export type OpenStorage<C, R, Q, A> = (
-  prepare: (disk: Disk) => Promise<Role>,
-) => Promise<Storage<C, R, Q, A>>;
+/** Locks the data directory, calls `prepare`, and only then opens the machine, which may change files. */
+export type OpenStorage<C, R, Q, A> = (prepare: Prepare) => Promise<Storage<C, R, Q, A>>;
 
-/** What the replica of a directory is. A witness needs no machine, but a `WitnessMachine` in its place (W1). */
-export interface Role {
-  readonly isWitness: boolean;
-}
+/** Rejects unless the directory is this replica's. A witness gets a `WitnessMachine` in place of its machine (W1). */
+export type Prepare = (
+  disk: Disk,
+  findNested?: () => Promise<string | null>,
+) => Promise<{ isWitness: boolean }>;
 
 export interface DiskListener {
   onSynced(proof: Synced): void;
@@ -154,85 +132,27 @@ export interface Opened<C, R, Q, A> {
   repairFiles(): Promise<string[]>;
 }
 
-/** To whom the directory must belong. */
-export type Owner = ReplicaConfig & Pick<OpeningOptions<unknown>, "randomHex" | "knownVersion">;
-
-/**
- * Opens the storage. If that needed `prepare`, `recoveredLog` is the log as it was read then. Pass it to `open`,
- * because reading the log takes much of a start. `settle` may still change the owner, until it resolves.
- */
-export async function openPrepared<C, R, Q, A>(
-  options: Owner & { readonly openStorage: OpenStorage<C, R, Q, A> },
-  settle: (disk: Disk) => Promise<void> = async () => {},
-): Promise<{ storage: Storage<C, R, Q, A>; recoveredLog: RecoveredLog | undefined }> {
-  let found: RecoveredLog | undefined;
-  const storage = await options.openStorage(async (disk) => {
-    found = await prepare(disk, options, settle);
-    return roleIn(disk, options);
-  });
-  const recoveredLog = found;
-  // It holds whole log files, and `openStorage` may keep the function that refers to it.
-  found = undefined;
-  return { storage, recoveredLog };
+export interface FoundOnDisk extends StoredIdentity {
+  /** If it was read already, which takes much of a start. */
+  readonly log?: RecoveredLog;
 }
 
-/** Rejects a directory of another replica or of a newer version before anything in it has been changed. */
-async function prepare(
-  disk: Disk,
-  owner: Owner,
-  settle: (disk: Disk) => Promise<void>,
-): Promise<RecoveredLog> {
-  await assertRestored(disk);
-  const ousting = await readOusting(disk);
-  if (ousting !== null) throw new Ousted(ousting);
-  await settle(disk);
-  await DataDirectory.prepare(disk, await ownedBy(owner, disk));
-  await checkFormats(disk);
-  return lookAtLog(disk);
-}
-
-async function roleIn(disk: Disk, { id, cluster, knownVersion }: Owner): Promise<Role> {
-  const identity = await readIdentity(disk, knownVersion);
-  // Until the cluster has formed, the settings say it.
-  const isFormed = identity !== null && (await disk.list()).includes(GENESIS_NAME);
-  return { isWitness: isFormed ? identity.isWitness === true : id === cluster.witness };
-}
-
-/** The configuration of a restored cluster includes the backup that it was made from. */
-async function clusterIn(
-  disk: Disk,
-  { cluster, knownVersion }: Pick<Owner, "cluster" | "knownVersion">,
-): Promise<ClusterConfig> {
-  const restored = (await readIdentity(disk, knownVersion))?.restored;
-  return restored === undefined ? cluster : restoredConfig(cluster, restored.sum);
-}
-
-async function ownedBy(owner: Owner, disk: Disk): Promise<DataDirectoryOptions> {
-  const { id, cluster, clusterId, randomHex, knownVersion } = owner;
-  return {
-    clusterId: clusterId ?? clusterIdOf(await clusterIn(disk, owner)),
-    replica: id,
-    cluster,
-    knownVersion,
-    randomHex: () => randomHex(16),
-    checkGenesis,
-  };
-}
-
-/** Rejects with a sentence that says what is wrong. `recoveredLog`: from `openPrepared`. */
+/** Rejects with a sentence that says what is wrong. */
 export async function open<C, R, Q, A>(
   { disk, machine, faults = [] }: Storage<C, R, Q, A>,
   options: OpeningOptions<R>,
-  recoveredLog?: RecoveredLog,
+  { log: recoveredLog, ...stored }: FoundOnDisk,
 ): Promise<Opened<C, R, Q, A>> {
   const { id, clock, randomHex, segmentBytes, space, knownVersion = PROTOCOL_VERSION } = options;
   let listener = NOBODY;
-  await assertOwned(disk, machine.durable?.held().slot ?? 0, knownVersion);
-  const cluster = await clusterIn(disk, options);
-  const members = (await readIdentity(disk, knownVersion))?.cluster?.members ?? cluster.members;
+  const heldUpTo = machine.durable?.held().slot ?? 0;
+  // Nobody knows how the replica of such a state has voted.
+  if (heldUpTo > 0 && stored.identity === null) throw identityMissing([`the state after slot ${heldUpTo}`]);
+  const cluster = withBackup(options.cluster, stored);
+  const members = stored.identity?.cluster?.members ?? cluster.members;
   // If possible, a hopeless start is refused before it is counted on disk.
   if (machine.durable !== undefined) await assertReachesBack(disk, id, members, machine.durable.held());
-  const directory = await openDirectory(disk, space, await ownedBy(options, disk), options.genesis);
+  const directory = await openDirectory(disk, stored, options);
   const { clusterId, diskId, incarnation, restored } = directory.identity;
   const raiseVersion = (to: number) => space.allocate("the identity", () => directory.raise(to));
   const heldMachine = await hold(machine, await SnapshotFiles.open(disk), {
@@ -309,12 +229,6 @@ export async function open<C, R, Q, A>(
   };
 }
 
-/** A state without an identity is refused, because nobody knows how its replica has voted. */
-async function assertOwned(disk: Disk, heldUpTo: Slot, knownVersion: number): Promise<void> {
-  if (heldUpTo === 0 || (await readIdentity(disk, knownVersion)) !== null) return;
-  throw identityMissing([`the state after slot ${heldUpTo}`]);
-}
-
 /** For a cluster of one: slots that are neither in the state nor in the log are lost. */
 async function assertReachesBack(
   disk: Disk,
@@ -333,31 +247,20 @@ async function assertReachesBack(
   );
 }
 
-/** Throws `DataDirectoryError` if an intact genesis cannot be used. */
-export function checkGenesis(bytes: Uint8Array): void {
-  if (decodeGenesis(bytes) !== null) return;
-  const format = genesisFormatOf(bytes);
-  if (format !== null && format > GENESIS_FORMAT) {
-    throw new DataDirectoryError(
-      `the file "${GENESIS_NAME}" has format ${format}, but this version supports ${GENESIS_FORMAT}: start a version that supports it`,
-    );
-  }
-  throw directoryError(say`the file "${GENESIS_NAME}" is not valid: restore it (${IF_LOST})`);
-}
-
 /** Waits for disk space, except at a first start. */
-async function openDirectory(
+function openDirectory<R>(
   disk: Disk,
-  space: DiskSpace,
-  options: DataDirectoryOptions,
-  genesis: Uint8Array | undefined,
+  stored: StoredIdentity,
+  options: OpeningOptions<R>,
 ): Promise<DataDirectory> {
+  const { space, genesis, randomHex } = options;
+  const owner = { ...ownerOf(options, stored), randomHex: () => randomHex(16) };
   const opened = async () => {
-    const directory = await DataDirectory.open(disk, options);
+    const directory = await DataDirectory.open(disk, owner, stored);
     if (genesis !== undefined && directory.genesis === null) await directory.saveGenesis(genesis);
     return directory;
   };
-  if ((await disk.list()).includes(IDENTITY_NAME)) return space.allocate("the identity", opened);
+  if (stored.identity !== null) return space.allocate("the identity", opened);
   return opened().catch((error) => {
     throw isNoSpace(error) ? noSpaceToCreate(error) : error;
   });

@@ -1,0 +1,74 @@
+// Asks peers for a replica's id, round after round: to join, to discover, and to return after a lost disk.
+
+import type { CancelSignal } from "../../../base/cancel.js";
+import type { Timers } from "../../../base/clock.js";
+import { sleep } from "../../../base/wait.js";
+import { advice, say } from "../../faults/sentence.js";
+import type { Inquiry, Reply } from "../../wire/newcomer.js";
+import type { Directory, Replies, StartSettings } from "./decide.js";
+
+/** A member that was just added may not be known to all others yet. */
+const JOIN_TIMEOUT_MS = 5000;
+const AGAIN_MS = 200;
+/** After `LONG_MS`, it probably waits for an operator. */
+const SLOWLY_MS = 1000;
+const LONG_MS = 30_000;
+
+/** How a replica starts whose options do not have its final id. */
+export interface StartMode {
+  settings(directory: Directory): Promise<StartSettings>;
+  /** Called only if the peers must be asked. The signal ends a round early. */
+  connect(directory: Directory, signal: CancelSignal): Promise<Inquirer>;
+}
+
+export interface Inquirer {
+  ask(directory: Directory, waitedMs: number): Promise<Replies>;
+  close?(): Promise<void>;
+}
+
+/** Repeats `round` until it has a result. Null if the signal comes first. */
+export async function keepAsking<T>(
+  clock: Timers,
+  signal: CancelSignal,
+  round: (waitedMs: number) => Promise<T | null>,
+  pauseMs = AGAIN_MS,
+): Promise<T | null> {
+  const begun = clock.now();
+  while (!signal.aborted) {
+    const result = await round(clock.now() - begun);
+    if (result !== null) return result;
+    await sleep(clock, clock.now() - begun < LONG_MS ? pauseMs : SLOWLY_MS, signal);
+  }
+  return null;
+}
+
+/** Asks the `members` of a cluster which id they have reserved for the sender of `inquiry`. */
+export function askingAt(
+  members: readonly string[],
+  inquiry: Inquiry,
+  clock: Timers,
+  send: (inquiry: Inquiry, stopped: Promise<void>) => Promise<readonly Reply[]>,
+): StartMode["connect"] {
+  return async ({ identity }, signal) => {
+    const stopped = new Promise<void>((resolve) => signal.addEventListener("abort", () => resolve()));
+    const end = clock.now() + JOIN_TIMEOUT_MS;
+    const own = { ...inquiry, diskId: identity?.diskId };
+    return { ask: async () => summaryOf(members, await send(own, stopped), clock.now() > end) };
+  };
+}
+
+export function summaryOf(asked: readonly string[], replies: readonly Reply[], isLast: boolean): Replies {
+  const assignments = replies.flatMap((reply) => ("place" in reply ? [reply.place] : []));
+  // One that is behind may still know of an earlier member with this address.
+  const [assignment] = assignments.sort((a, b) => b.replica - a.replica);
+  if (assignment !== undefined) return { kind: "assigned", assignment };
+  const refusals = replies.filter((reply) => "refusal" in reply);
+  const failure = refusals.some(({ isFinal }) => isFinal) ? "refused" : "unanswered";
+  const kind = isLast ? failure : "wait";
+  // What a member says is more useful than that others cannot be reached.
+  if (refusals.length > 0)
+    return { kind, reason: [...new Set(refusals.map((one) => one.refusal))].join("; ") };
+  const silent = replies.map((reply, i) => `${asked[i]} (${"silence" in reply ? reply.silence : ""})`);
+  const reason = say`no member has answered at ${silent.join(", ")}: start one, or correct the addresses; to create a cluster, ${advice("createCluster")}`;
+  return { kind, reason };
+}
