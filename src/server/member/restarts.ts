@@ -1,6 +1,8 @@
 // Runs a member until it stops. Two things restart it in the same process, so that they work without a supervisor: a
 // damaged store, which any restart replaces, and another id in the cluster after its disk was lost.
+
 import type { Clock } from "../../base/clock.js";
+import { inTime } from "../../base/wait.js";
 import { StateCorrupt } from "../../library/machine/machine.js";
 import { Ousted } from "../../library/replica/health/ousted-file.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
@@ -60,10 +62,12 @@ export async function keepRunning(ports: RestartPorts): Promise<void> {
   }
 }
 
-async function runOnce(ports: RestartPorts): Promise<StateCorrupt | Ousted | "lost disk" | "stopped"> {
+type End = StateCorrupt | Ousted | "lost disk" | "stopped";
+
+async function runOnce(ports: RestartPorts): Promise<End> {
   const { clock, logger, stop } = ports;
   const mayBeReplaced = await ports.mayHaveLostDisk();
-  const mendable = (error: unknown, otherwise = error): StateCorrupt | Ousted | "lost disk" => {
+  const mendable = (error: unknown, otherwise = error): End => {
     if (error instanceof StateCorrupt || error instanceof Ousted) return error;
     // Without its data, it may have started with the id of an earlier member. Then it never gets as far as a roster.
     if (error instanceof MemberRemoved && mayBeReplaced && !member?.replica.roster) return "lost disk";
@@ -92,11 +96,20 @@ async function runOnce(ports: RestartPorts): Promise<StateCorrupt | Ousted | "lo
     () => true,
     () => false,
   );
-  if (await Promise.race([ready, ended.then(() => false)])) {
-    search.abort();
-    ports.onReady(member);
+  let end: End;
+  try {
+    if (await Promise.race([ready, ended.then(() => false)])) {
+      search.abort();
+      ports.onReady(member);
+    }
+    end = await ended;
+  } catch (error) {
+    // A shutdown that hangs or fails must not hide why the member has stopped.
+    await inTime(clock, STOP_MS, member.close()).catch((failure: Error) =>
+      logger.warn({}, `shutdown failed: ${failure.message}`),
+    );
+    throw error;
   }
-  const end = await ended;
   if (end === "stopped") logger.info({}, `stopping: ${await stop}`);
   const deadline = clock.at(clock.now() + STOP_MS, () => ports.onStuck());
   await member.close();
