@@ -2,11 +2,11 @@
 
 import { join } from "node:path";
 import { Command } from "commander";
-import { hasMember, peekInto } from "../../library/node/directory/whose-directory.js";
+import { peekInto } from "../../library/node/directory/whose-directory.js";
 import { foundersOf } from "../../library/wal/ownership.js";
 import { integerFlag } from "../client/request-commands.js";
 import { CommandFailed } from "../failures.js";
-import { dataDirFailure } from "../serve/data-dir-failure.js";
+import { hasData } from "../serve/data-dir-failure.js";
 import { checkPort } from "../serve/preflight.js";
 import { stopAsked } from "../serve/signals.js";
 import { parseUrl } from "../serve/urls.js";
@@ -63,11 +63,8 @@ async function checkPorts(members: readonly DevMember[]): Promise<void> {
 
 /** A replica of a smaller cluster would start alone, and the others would wait for it forever. */
 async function checkData({ dataDir, replicas }: DevFlags): Promise<void> {
-  const first = join(dataDir, "replica-1");
-  const hasData = await hasMember(first).catch((error) => {
-    throw dataDirFailure(error, dataDir);
-  });
-  const genesis = hasData && (await peekInto(first))?.genesis;
+  if (!(await hasData(dataDir, "replica-1"))) return;
+  const genesis = (await peekInto(join(dataDir, "replica-1")))?.genesis;
   const size = genesis ? foundersOf(genesis).length : 0;
   if (size === 0 || size === replicas) return;
   throw new CommandFailed(

@@ -2,9 +2,9 @@
 // some texts in the file as numbers. Rule: a member never loses its data because its settings are now read differently.
 
 import { resolve } from "node:path";
-import { hasMember, peekInto } from "../../library/node/directory/whose-directory.js";
+import { peekInto } from "../../library/node/directory/whose-directory.js";
 import { accepts } from "../../library/replica/startup/decide.js";
-import { dataDirFailure } from "./data-dir-failure.js";
+import { hasData } from "./data-dir-failure.js";
 import type { Note } from "./foreign-settings.js";
 import { laterStart, valid } from "./later-start.js";
 import { numberedPeers } from "./peer-urls.js";
@@ -32,16 +32,10 @@ export async function chooseSettings(gathered: GatheredSettings): Promise<Choice
   return { settings: gathered.before, note: { level: "warn", text } };
 }
 
-function hasData(dataDir: string): Promise<boolean> {
-  return hasMember(dataDir).catch((error) => {
-    throw dataDirFailure(error, dataDir);
-  });
-}
-
 /** Whether a start as this member would accept the data as its own. */
 export async function isAccepted({ dataDir, replica, token, peers }: Identity): Promise<boolean> {
   const stored = await peekInto(dataDir);
-  return stored !== null && accepts(replica, token, numberedPeers(peers), stored);
+  return stored !== null && accepts({ id: replica, token, members: numberedPeers(peers) }, stored);
 }
 
 function changesIn({ now, before }: GatheredSettings): string[] {

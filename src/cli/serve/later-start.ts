@@ -3,10 +3,11 @@
 // moves only when its URL in the settings has changed since it last took note of them. And the settings for another
 // member's directory stay as they are, so that the start refuses it.
 
+import { isDeepStrictEqual } from "node:util";
 import { hostPortText } from "../../base/host-port.js";
 import { peekInto } from "../../library/node/directory/whose-directory.js";
-import type { DirectoryIdentity } from "../../library/wal/identity.js";
-import { foundersOf, type NamedMember } from "../../library/wal/ownership.js";
+import type { IdentityFile } from "../../library/wal/identity.js";
+import { foundersOf } from "../../library/wal/ownership.js";
 import { UsageError } from "../failures.js";
 import { type Peer, parsePeers, parsePeerUrls, peerAt } from "./peer-urls.js";
 import { homeOf, identityOf, type Later, quorumsOf, type ServePlan, witnessOf } from "./serve-plan.js";
@@ -15,7 +16,7 @@ import type { AllSettings } from "./settings-sources.js";
 import {
   type HostUrl,
   isLoopback,
-  isSamePlace,
+  isSameSocket,
   isWildcard,
   parseClientUrl,
   parseUrl,
@@ -28,6 +29,8 @@ export interface LaterStart extends Pick<ServePlan, "given" | "keepsUrl"> {
   /** Which settings are ignored although they differ from the data directory. */
   readonly warnings: readonly string[];
 }
+
+type NamedMember = { readonly name: string; readonly address: string };
 
 /** What the settings say about the members. What cannot be read is left out. */
 interface Said {
@@ -42,7 +45,7 @@ interface Said {
 }
 
 /** What the data directory says about them. */
-interface Known extends Pick<DirectoryIdentity, "given" | "restored"> {
+interface Known extends Pick<IdentityFile, "given" | "restored"> {
   readonly own: NamedMember;
   /** Those with a name, sorted by id. */
   readonly members: readonly NamedMember[];
@@ -69,10 +72,10 @@ export async function laterStart(settings: AllSettings): Promise<LaterStart> {
   const replica = peers.findIndex((peer) => peer.name === name) + 1;
   const token = said.token === undefined || mayHaveHadToken(said, known) ? known.token : said.token;
   // After a `member update` to its client port, the member must still start, so that this can be corrected.
-  const isTaken = said.urls.length > 0 && said.clientUrls.some((one) => isSamePlace(one, url));
+  const isTaken = said.urls.length > 0 && said.clientUrls.some((one) => isSameSocket(one, url));
   const listenUrls = isTaken ? [said.urls[0]!] : peers[replica - 1]!.peerUrls;
   // `snapshot restore` has no flags for the quorum sizes, so they are given when the new cluster is first started.
-  const isCurrent = said.members.length === members.length && said.members.every(isAmong(members));
+  const isCurrent = isDeepStrictEqual(said.members, members);
   const quorums = (isCurrent && valid(() => quorumsOf(settings, members.length))) || {};
   const witness = valid(() => witnessOf(settings.get("witness"), peers)) ?? null;
   const listened = onlyListenedAt(said, known);
@@ -184,8 +187,8 @@ function membersOf(own: NamedMember, said: Said, known: Known, isOutdated: boole
   const listed = counts ? said.members.filter((one) => known.isFormed || isKnown(one)) : [];
   const members: NamedMember[] = [];
   // Of two with the same name or address, the later one replaces the other.
-  for (const one of [own, ...listed, ...known.members.filter(isReachable).toReversed()]) {
-    if (!members.some(({ name, address }) => name === one.name || address === one.address)) members.push(one);
+  for (const { name, address } of [own, ...listed, ...known.members.filter(isReachable).toReversed()]) {
+    if (!members.some((one) => name === one.name || address === one.address)) members.push({ name, address });
   }
   return members.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -193,10 +196,6 @@ function membersOf(own: NamedMember, said: Said, known: Known, isOutdated: boole
 /** The roster may have what no setting can say, and that must not keep other members from starting. */
 function isReachable({ address }: NamedMember): boolean {
   return valid(() => isWildcard(parseUrl(`http://${address}`, ""))) === false;
-}
-
-function isAmong(members: readonly NamedMember[]): (member: NamedMember) => boolean {
-  return ({ name, address }) => members.some((one) => one.name === name && one.address === address);
 }
 
 /** Only a restore changes the token. A token that is new here, together with a new URL, is that of another cluster. */

@@ -11,7 +11,7 @@ import { lockDirectory } from "../../library/node/directory/directory-lock.js";
 import { renameFile } from "../../library/node/directory/file-names.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
 import { memberDataIn } from "../../library/node/directory/whole-directory.js";
-import { hasMember, isOfDirectory } from "../../library/node/directory/whose-directory.js";
+import { isOfDirectory } from "../../library/node/directory/whose-directory.js";
 import { askMembers } from "../../library/node/network/ask-members.js";
 import { NODE_PLATFORM } from "../../library/node/platform.js";
 import {
@@ -25,6 +25,7 @@ import { mayHaveTakenPart } from "../../library/wal/open-log.js";
 import type { Reply } from "../../library/wire/newcomer.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
 import { CommandFailed } from "../failures.js";
+import { hasData } from "./data-dir-failure.js";
 import { openTls } from "./open-tls.js";
 import type { ServePlan } from "./serve-plan.js";
 
@@ -35,7 +36,7 @@ export async function mayHaveLostDisk({ dataDir, members, isExisting }: ServePla
   // Otherwise it asks the others before it starts.
   if (isExisting || members.length === 1) return false;
   try {
-    return !((await hasMember(dataDir)) && (await mayHaveTakenPart(NodeDisk.forReading(dataDir))));
+    return !((await hasData(dataDir)) && (await mayHaveTakenPart(NodeDisk.forReading(dataDir))));
   } catch (error) {
     // The start refuses such a directory, and says why.
     if (isOfDirectory(error)) return false;

@@ -35,15 +35,15 @@ export async function checkPort(url: HostUrl, what: string): Promise<void> {
 }
 
 async function checkDataDir({ dataDir, isExisting, name, members }: ServePlan): Promise<void> {
-  let place = resolve(dataDir);
-  while (!existsSync(place)) place = dirname(place);
-  if (!statSync(place).isDirectory()) {
+  let nearest = resolve(dataDir);
+  while (!existsSync(nearest)) nearest = dirname(nearest);
+  if (!statSync(nearest).isDirectory()) {
     throw new CommandFailed(
-      `--data-dir ${dataDir}: ${place} is a file, not a directory; move it away, or correct the path`,
+      `--data-dir ${dataDir}: ${nearest} is a file, not a directory; move it away, or correct the path`,
     );
   }
-  accessSync(place, constants.R_OK | constants.W_OK | constants.X_OK);
-  if (place === resolve(dataDir) && (await memberDataIn(place)).length > 0) return;
+  accessSync(nearest, constants.R_OK | constants.W_OK | constants.X_OK);
+  if (nearest === resolve(dataDir) && (await memberDataIn(nearest)).length > 0) return;
   const other = await otherStoreIn(dataDir);
   if (other !== null) throw new CommandFailed(`--data-dir ${dataDir} ${worded(other, serverWording())}`);
   if (isExisting && members.length === 1) {

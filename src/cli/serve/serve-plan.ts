@@ -20,13 +20,13 @@ import { type Given, SETTINGS, type SettingName, type Settings } from "./setting
 import { isOn } from "./switches.js";
 import { planTls, type TlsPlan } from "./tls-plan.js";
 import {
+  distinctSockets,
   type HostUrl,
-  isSamePlace,
+  isSameSocket,
   isWildcard,
   parseClientUrl,
   parseUrl,
   parseUrls,
-  placesAmong,
   refuseWildcard,
 } from "./urls.js";
 
@@ -44,21 +44,16 @@ export interface Later extends Identity, Pick<ServePlan, "quorums" | "witness"> 
   readonly listenUrls: readonly HostUrl[];
 }
 
-export interface ServePlan {
+export interface ServePlan extends Omit<Identity, "peers"> {
   readonly given?: GivenSettings;
   /** Whether the settings say nothing new about this member's URL, so that it does not announce one. */
   readonly keepsUrl?: boolean;
-  readonly name: string;
-  /** The position of its name among all names in sorted order, from 1. */
-  readonly replica: number;
   /** Indexed by replica id, from 1. */
   readonly members: readonly Member[];
-  readonly token: string;
   /** How many members accept writes and elect a leader, if the settings say so. They count only in a new cluster. */
   readonly quorums: GivenQuorums;
   /** The name of the member that only votes in a new cluster; null if there is none. */
   readonly witness: string | null;
-  readonly dataDir: string;
   readonly listenClientUrls: readonly HostUrl[];
   readonly advertiseClientUrls: readonly HostUrl[];
   readonly listenPeerUrl: HostUrl;
@@ -243,15 +238,15 @@ function listenUrlsOf(settings: Settings, peerUrls: readonly HostUrl[]): ListenU
   const urlsOf = (name: SettingName): HostUrl[] => {
     const { text, source } = getFrom(settings, name);
     const isOff = text === "" && name !== "listen-client-urls";
-    return isOff ? [] : placesAmong(parseUrls(text, source, parseClientUrl));
+    return isOff ? [] : distinctSockets(parseUrls(text, source, parseClientUrl));
   };
   const [clients, http] = [urlsOf("listen-client-urls"), urlsOf("listen-client-http-urls")];
   // Those always serve metrics.
   const metrics = urlsOf("listen-metrics-urls").filter(
-    (url) => ![...clients, ...http].some((other) => isSamePlace(url, other)),
+    (url) => ![...clients, ...http].some((other) => isSameSocket(url, other)),
   );
   const given = settings.get("listen-peer-urls");
-  const peers = placesAmong(given === undefined ? peerUrls : parsePeerUrls(given));
+  const peers = distinctSockets(given === undefined ? peerUrls : parsePeerUrls(given));
   refuseShared(peers, clients, "clients and members", "--listen-client-urls");
   refuseShared(peers, http, "clients and members", "--listen-client-http-urls");
   refuseShared(peers, metrics, "metrics and members", "--listen-metrics-urls");
@@ -268,7 +263,7 @@ function refuseShared(
   users: string,
   setting: string,
 ): void {
-  const shared = urls.find((url) => taken.some((other) => isSamePlace(url, other)));
+  const shared = urls.find((url) => taken.some((other) => isSameSocket(url, other)));
   if (shared === undefined) return;
   throw new UsageError(`${shared.text} is set for both ${users}; use another port in ${setting}`);
 }

@@ -2,6 +2,7 @@
 
 import type { Logger } from "pino";
 import { type HostPort, hostPortText } from "../../base/host-port.js";
+import type { OwnOptions } from "../../library/create-replica.js";
 import { NODE_PLATFORM } from "../../library/node/platform.js";
 import { FaultLog } from "../../library/replica/reception.js";
 import { BackupDirectory } from "../../server/backup/backup-directory.js";
@@ -70,9 +71,7 @@ export async function startMember(
 }
 
 /** Who the settings say that this member is. */
-export function identityOptions(
-  plan: ServePlan,
-): MemberPlan["replica"] & Pick<MemberPlan["ownOptions"], "byName"> {
+export function identityOptions(plan: ServePlan): MemberPlan["replica"] & Pick<OwnOptions, "byName"> {
   const { discover, replica, witness, isExisting } = plan;
   const members = numberedPeers(plan.members);
   if (discover !== undefined) return { discover, name: plan.name, address: members[0]!.address };

@@ -33,11 +33,11 @@ export function parseClientUrl(text: string, source: string): HostUrl {
 export function parseUrl(text: string, source: string): HostUrl {
   const [, givenScheme = "", rest = ""] = /^(https?):\/\/(.*?)\/*$/i.exec(text) ?? [];
   const scheme = givenScheme.toLowerCase();
-  const place = parseHostPort(rest);
-  if (place === null || place.port === 0) {
+  const address = parseHostPort(rest);
+  if (address === null || address.port === 0) {
     throw new UsageError(`${source}: "${text}" ${wrongWith(text)}`);
   }
-  return { text: `${scheme}://${hostPortText(place)}`, ...place, isSecure: scheme === "https" };
+  return { text: `${scheme}://${hostPortText(address)}`, ...address, isSecure: scheme === "https" };
 }
 
 /** Explains common mistakes in a URL. */
@@ -68,9 +68,9 @@ export function refuseWildcard(url: HostUrl, source: string, wayOut: string): vo
 }
 
 /** Removes URLs that another one already covers, such as 127.0.0.1 next to localhost or 0.0.0.0. */
-export function placesAmong(urls: readonly HostUrl[]): HostUrl[] {
+export function distinctSockets(urls: readonly HostUrl[]): HostUrl[] {
   const serves = (one: HostUrl, other: HostUrl): boolean =>
-    isSamePlace(one, other) &&
+    isSameSocket(one, other) &&
     (listenHost(one) === listenHost(other) || (isWildcard(one) && isIP(listenHost(other)) !== 0));
   return urls.filter(
     (url, i) => !urls.some((other, j) => serves(other, url) && (serves(url, other) ? j < i : j !== i)),
@@ -83,7 +83,7 @@ export function isLoopback({ host }: HostUrl): boolean {
 }
 
 /** Whether it is impossible to listen on both. */
-export function isSamePlace(a: HostUrl, b: HostUrl): boolean {
+export function isSameSocket(a: HostUrl, b: HostUrl): boolean {
   if (a.path !== undefined || b.path !== undefined) return a.path === b.path;
   return a.port === b.port && (listenHost(a) === listenHost(b) || isWildcard(a) || isWildcard(b));
 }

@@ -8,7 +8,7 @@ import type { StateMachine } from "../machine/machine.js";
 import { diskOf, type ReplicaStorage } from "../replica/custom/storage.js";
 import { Backup } from "../replica/snapshots/backup.js";
 import { BadBackup } from "../replica/snapshots/bad-backup.js";
-import type { OpenStorage, Storage } from "../replica/startup/open-directory.js";
+import type { OpenStorage } from "../replica/startup/open-directory.js";
 import { type RestoreSource, restore } from "../replica/startup/restoring.js";
 import { WitnessMachine } from "../replica/state/witness-machine.js";
 import type { Disk, DiskFile } from "../wal/disk.js";
@@ -73,10 +73,13 @@ export function embeddedStorage<C, R, Q, A>(
     };
     try {
       const open = async () => restored ?? openMachine();
-      const storage =
-        options.storage === null
-          ? await openStorage(dataDir, open, prepareOrRestore, options.lockWait)
-          : await openOwn(options.storage, open, prepareOrRestore);
+      if (options.storage !== null) {
+        // Nothing is locked: the program sees to it that only one replica uses its storage.
+        const disk = diskOf(options.storage);
+        await prepareOrRestore(disk);
+        return { disk, machine: await open(), release: async () => releaseMachine(), faults };
+      }
+      const storage = await openStorage(dataDir, open, prepareOrRestore, options.lockWait);
       const release = () => {
         releaseMachine();
         return storage.release();
@@ -87,17 +90,6 @@ export function embeddedStorage<C, R, Q, A>(
       throw error;
     }
   };
-}
-
-/** Nothing is locked: the program sees to it that only one replica uses its storage. */
-async function openOwn<C, R, Q, A>(
-  storage: ReplicaStorage,
-  openMachine: () => Promise<StateMachine<C, R, Q, A>>,
-  prepare: (disk: Disk) => Promise<void>,
-): Promise<Storage<C, R, Q, A>> {
-  const disk = diskOf(storage);
-  await prepare(disk);
-  return { disk, machine: await openMachine(), release: async () => {} };
 }
 
 /** Opens the backup at `path` while `use` runs. Rejects with `BadBackup` if it is none. */

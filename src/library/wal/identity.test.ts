@@ -35,7 +35,7 @@ test("a new directory gets an identity, and every start durably increases the in
     const { identity, genesis } = await DataDirectory.open(disk, options);
     const { clusterId } = options;
     const mark = { format: 2, version: 4, release: "Synod 0.2.0" };
-    assert.deepEqual(identity, { ...mark, clusterId, replica: 2, diskId, incarnation });
+    assert.deepEqual(identity, { ...mark, clusterId, replica: 2, diskId, incarnation, genesisCrc: 0 });
     assert.equal(genesis, null);
     disk.crash();
   }

@@ -2,11 +2,10 @@
 // replaced atomically: temporary file, sync, rename, directory sync. If the directory is refused, nothing on disk
 // changes.
 
-import { assert } from "../../base/assert.js";
 import { bytesEqual } from "../../base/bytes.js";
 import { crc32 } from "../../base/crc32.js";
 import { PROTOCOL_VERSION } from "../../base/protocol-versions.js";
-import { decodeUtf8 } from "../../base/utf8.js";
+import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import { decodeGenesis, GENESIS_FORMAT, type Genesis, genesisFormatOf } from "../../paxos/cluster/genesis.js";
 import { versionInForce } from "../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId, Slot } from "../../paxos/terms/ballot.js";
@@ -35,7 +34,7 @@ export const LOCK_NAME = "lock";
 /** The owner of a directory whose member has not found its cluster yet. */
 export const UNASSIGNED = { clusterId: "0".repeat(16), replica: 0 } as const;
 
-export interface DirectoryIdentity {
+export interface IdentityFile {
   readonly format: number;
   /** 16 hex digits. */
   readonly clusterId: string;
@@ -55,6 +54,8 @@ export interface DirectoryIdentity {
   /** The token of the last start, and the members as last known. Version 0.1.0 did not write it. */
   readonly cluster?: KnownCluster;
   readonly given?: GivenSettings;
+  /** 0: no genesis had been saved when this was written. */
+  readonly genesisCrc: number;
 }
 
 /** What the server's settings for the first start said last. If they still say so, that is no news. */
@@ -73,11 +74,6 @@ export interface RestoredFrom {
   readonly above?: Ballot;
 }
 
-/** `genesisCrc` 0: no genesis had been saved when this was written. */
-export interface IdentityFile extends DirectoryIdentity {
-  readonly genesisCrc: number;
-}
-
 export interface DataDirectoryOptions extends Owner {
   /** Returns 32 random hex digits. Called once, when the directory is new. */
   randomHex(): string;
@@ -87,18 +83,18 @@ export interface DataDirectoryOptions extends Owner {
 
 export class DataDirectory {
   readonly #disk: Disk;
-  #identity: DirectoryIdentity;
+  #identity: IdentityFile;
   #genesis: Uint8Array | null;
   /** The files are replaced one after the other. */
   #last: Promise<unknown> = Promise.resolve();
 
-  private constructor(disk: Disk, identity: DirectoryIdentity, genesis: Uint8Array | null) {
+  private constructor(disk: Disk, identity: IdentityFile, genesis: Uint8Array | null) {
     this.#disk = disk;
     this.#identity = identity;
     this.#genesis = genesis;
   }
 
-  get identity(): DirectoryIdentity {
+  get identity(): IdentityFile {
     return this.#identity;
   }
 
@@ -148,30 +144,23 @@ export class DataDirectory {
       genesisCrc: genesis === null ? 0 : crc32(genesis),
     };
     await replaceFile(disk, IDENTITY_NAME, encodeIdentity(file));
-    const { genesisCrc: _, ...identity } = file;
-    return new DataDirectory(disk, identity, genesis);
+    return new DataDirectory(disk, file, genesis);
   }
 
   /** Saves the genesis durably. A directory never gets another one. */
   saveGenesis(bytes: Uint8Array): Promise<void> {
-    return this.#serialized(() => this.#saveGenesis(bytes));
-  }
-
-  async #saveGenesis(bytes: Uint8Array): Promise<void> {
-    if (this.#genesis !== null) {
-      if (bytesEqual(this.#genesis, bytes)) return;
-      throw new DataDirectoryError(
-        "this data directory belongs to another cluster: start this member with its own",
-      );
-    }
-    const kept = bytes.slice();
-    await replaceFile(this.#disk, GENESIS_NAME, sealed(kept));
-    await replaceFile(
-      this.#disk,
-      IDENTITY_NAME,
-      encodeIdentity({ ...this.#identity, genesisCrc: crc32(kept) }),
-    );
-    this.#genesis = kept;
+    return this.#serialized(async () => {
+      if (this.#genesis !== null) {
+        if (bytesEqual(this.#genesis, bytes)) return;
+        throw new DataDirectoryError(
+          "this data directory belongs to another cluster: start this member with its own",
+        );
+      }
+      const kept = bytes.slice();
+      await replaceFile(this.#disk, GENESIS_NAME, sealed(kept));
+      await this.#replaceIdentity({ ...this.#identity, genesisCrc: crc32(kept) });
+      this.#genesis = kept;
+    });
   }
 
   /**
@@ -195,9 +184,8 @@ export class DataDirectory {
     });
   }
 
-  async #replaceIdentity(identity: DirectoryIdentity): Promise<void> {
-    const genesisCrc = this.#genesis === null ? 0 : crc32(this.#genesis);
-    await replaceFile(this.#disk, IDENTITY_NAME, encodeIdentity({ ...identity, genesisCrc }));
+  async #replaceIdentity(identity: IdentityFile): Promise<void> {
+    await replaceFile(this.#disk, IDENTITY_NAME, encodeIdentity(identity));
     this.#identity = identity;
   }
 
@@ -224,7 +212,7 @@ export class DataDirectory {
     if (genesis === null) return repaired;
     const files: readonly (readonly [string, Uint8Array])[] = [
       [GENESIS_NAME, sealed(genesis)],
-      [IDENTITY_NAME, encodeIdentity({ ...this.#identity, genesisCrc: crc32(genesis) })],
+      [IDENTITY_NAME, encodeIdentity(this.#identity)],
     ];
     for (const [name, bytes] of files) {
       const isThere = (await this.#disk.list()).includes(name);
@@ -243,7 +231,7 @@ export class DataDirectory {
  */
 export async function makeRestored(
   disk: Disk,
-  options: Pick<DirectoryIdentity, "clusterId" | "replica" | "diskId" | "cluster"> & {
+  options: Pick<IdentityFile, "clusterId" | "replica" | "diskId" | "cluster"> & {
     readonly restored: RestoredFrom;
   },
   knownVersion: number = PROTOCOL_VERSION,
@@ -255,7 +243,7 @@ export async function makeRestored(
 }
 
 /** Who a directory belongs to from now on. */
-export interface NewOwner extends Pick<DirectoryIdentity, "clusterId" | "replica"> {
+export interface NewOwner extends Pick<IdentityFile, "clusterId" | "replica"> {
   readonly cluster: KnownCluster;
   readonly genesis: Uint8Array;
   readonly isWitness?: boolean;
@@ -290,7 +278,7 @@ export async function readIdentity(
   return file;
 }
 
-function markOf(version: number): Pick<DirectoryIdentity, "format" | "version" | "release"> {
+function markOf(version: number): Pick<IdentityFile, "format" | "version" | "release"> {
   return version === 0 ? { format: FIRST_FORMAT } : { format: FORMAT, version, release: releaseOf(version) };
 }
 
@@ -408,20 +396,11 @@ function unsealed(all: Uint8Array): Uint8Array | null {
 /** A line of JSON and a line with its checksum in hex. It is ASCII, so people can read it too. */
 function encodeIdentity(file: IdentityFile): Uint8Array {
   const line = JSON.stringify(file).replace(/[^ -~]/g, escaped);
-  return asciiBytes(`${line}\n${crc32(asciiBytes(line)).toString(16)}\n`);
+  return encodeUtf8(`${line}\n${crc32(encodeUtf8(line)).toString(16)}\n`);
 }
 
 function escaped(unit: string): string {
   return `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
-}
-
-function asciiBytes(text: string): Uint8Array {
-  const bytes = new Uint8Array(text.length);
-  for (let at = 0; at < text.length; at += 1) {
-    assert(text.charCodeAt(at) < 128, "an identity is ASCII");
-    bytes[at] = text.charCodeAt(at);
-  }
-  return bytes;
 }
 
 /** `bytes` is null if the file is unreadable. */

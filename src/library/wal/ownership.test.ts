@@ -111,8 +111,8 @@ test("settings that only name the members are matched with the ids in the direct
     members: [...known.cluster.members, { id: 4, name: "d", address: "d:1" }],
   };
   const idsOf = (own: string, names: Names, from: typeof known | null = known) => {
-    const given = names.map(([name, address]) => ({ name: name!, address }));
-    const { replica, members } = numbered(given, own, from);
+    const given = configOf("t", names).members;
+    const { replica, members } = numbered(given, given.find(({ name }) => name === own)!, from);
     return [replica, ...members.map(({ id, name, address }) => `${id} ${name} ${address}`)];
   };
   const places = ["1 a 10.0.0.1:2380", "2 b 10.0.0.2:2380"];

@@ -57,7 +57,7 @@ export function mixUpOf(claim: Claim, name: string | undefined, token: string): 
   return `this data directory belongs to member ${own}, not to member ${name}: give each member its own`;
 }
 
-export function ownNameIn(claim: Claim | null): string | undefined {
+export function ownNameIn(claim: Pick<Claim, "replica" | "cluster"> | null): string | undefined {
   return claim?.cluster?.members.find(({ id }) => id === claim.replica)?.name;
 }
 
@@ -70,43 +70,31 @@ function whoIs(claim: Claim): string {
   return name === undefined ? `replica ${claim.replica}` : `member ${name}`;
 }
 
-/** A member as the server's settings describe it. */
-export interface NamedMember {
-  readonly name: string;
-  readonly address: string;
-}
-
 /**
- * The ids of members that the settings only name: as the directory knows them, or else their positions among the sorted
- * names. `own`: the name of this member. `known`: from the directory, once its cluster is formed. Members that only the
- * settings know are left out, because the others will tell their ids. If the directory is another member's, `replica`
- * is not its replica.
+ * The server's settings only name the members: these are their ids as a directory knows them. `own` is one of `given`.
+ * Members that only the settings know are left out, because the others will tell their ids. If the directory is another
+ * member's, `replica` is not its replica.
  */
 export function numbered(
-  given: readonly NamedMember[],
-  own: string,
+  given: readonly ClusterMember[],
+  own: ClusterMember,
   known: Pick<Claim, "replica" | "cluster"> | null,
 ): { readonly replica: ReplicaId; readonly members: readonly ClusterMember[] } {
-  const all = known?.cluster?.members;
-  if (known === null || all === undefined) {
-    const members = given.map((member, i) => ({ id: i + 1, ...member }));
-    return { replica: members.find(({ name }) => name === own)!.id, members };
-  }
+  if (known?.cluster === undefined) return { replica: own.id, members: given };
+  const all = known.cluster.members;
   const named = (name: string | undefined) => given.find((member) => member.name === name);
-  const self = all.find(({ id }) => id === known.replica);
-  const isOurs = self?.name === own || named(self?.name) === undefined;
+  const isOurs = (named(ownNameIn(known)) ?? own) === own;
   const replica = isOurs
     ? known.replica
-    : (all.find(({ name }) => name === own)?.id ?? Math.max(...all.map(({ id }) => id)) + 1);
-  const here = { id: replica, ...named(own)! };
+    : (all.find(({ name }) => name === own.name)?.id ?? Math.max(...all.map(({ id }) => id)) + 1);
   const others = all
-    .filter(({ id, name }) => id !== replica && name !== own)
-    .map((member) => ({ ...member, ...(named(member.name) ?? {}) }))
-    // This member has taken the place of another one, which is not there any more.
-    .filter(({ address }) => address !== here.address)
+    .filter(({ id, name }) => id !== replica && name !== own.name)
+    .map((member) => ({ ...member, ...named(member.name), id: member.id }))
+    // This member has replaced another one, which is not there any more.
+    .filter(({ address }) => address !== own.address)
     // So has a later one at the address of another.
     .filter(({ id, address }, _, list) => !list.some((one) => one.address === address && one.id > id));
-  return { replica, members: [...others, here].sort((a, b) => a.id - b.id) };
+  return { replica, members: [...others, { ...own, id: replica }].sort((a, b) => a.id - b.id) };
 }
 
 const WAY_OUT = "or start this member with its own data directory";

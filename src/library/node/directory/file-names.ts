@@ -1,6 +1,7 @@
 // Renames and removes files, and makes that durable, on every operating system. Only Windows needs more than one call.
+
 import { closeSync, constants, fsyncSync, openSync } from "node:fs";
-import { open, rename, unlink } from "node:fs/promises";
+import { open, rename, stat, unlink } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 
 /** What Windows answers while a file is open elsewhere, and also if permission is missing. */
@@ -70,4 +71,16 @@ function flagsToFlush(): number {
 
 function isRefusedByWindows(error: unknown): boolean {
   return process.platform === "win32" && NOT_FLUSHED.includes(codeOf(error));
+}
+
+/** Rejects if that cannot be told, as without permission. */
+export async function exists(path: string): Promise<boolean> {
+  try {
+    await stat(path);
+    return true;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === "ENOENT" || code === "ENOTDIR") return false;
+    throw error;
+  }
 }

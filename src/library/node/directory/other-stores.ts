@@ -1,9 +1,9 @@
 // Detects data of other systems in Synod's data directory, usually of the etcd that it replaces, because both use the
 // same flags. Starting a new, empty cluster there would look as if all keys were lost.
 
-import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { type Sentence, say, type Words } from "../../faults/sentence.js";
+import { exists } from "./file-names.js";
 
 interface OtherStore {
   readonly name: string;
@@ -29,7 +29,8 @@ const OTHERS: readonly OtherStore[] = [
 export async function otherStoreIn(path: string): Promise<Sentence | null> {
   for (const other of OTHERS) {
     for (const mark of other.marks) {
-      if (await isThere(join(path, mark)))
+      // If the path may not be read, it exists.
+      if (await exists(join(path, mark)).catch(() => true))
         return say`contains data of ${other.name} (${mark}), ${adviceFor(other, path)}`;
     }
   }
@@ -40,15 +41,4 @@ function adviceFor(other: OtherStore, path: string): Words {
   return other === ETCD
     ? say`which Synod does not use in place: use another directory for Synod${(wording) => wording.leaveEtcd(path)}`
     : "which is not Synod's: use another directory for Synod";
-}
-
-/** If the path may not be read, it exists. */
-async function isThere(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    return code !== "ENOENT" && code !== "ENOTDIR";
-  }
 }

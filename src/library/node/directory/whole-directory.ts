@@ -11,6 +11,7 @@ import { isMemberFile } from "../../wal/member-files.js";
 import { IDENTITY_NAME, isLogBegun } from "../../wal/open-log.js";
 import { PROMISE_NAMES } from "../../wal/promise-file.js";
 import { segmentsAmong } from "../../wal/segment-files.js";
+import { exists } from "./file-names.js";
 import { otherStoreIn } from "./other-stores.js";
 
 export const STORE_NAME = "store";
@@ -58,15 +59,8 @@ export async function isHalfRestored(path: string, disk: Disk): Promise<boolean>
 }
 
 /** Whether the store has a file of records, not just an empty directory. */
-export async function hasState(path: string): Promise<boolean> {
-  try {
-    await stat(join(path, STORE_NAME, "data.mdb"));
-    return true;
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === "ENOENT" || code === "ENOTDIR") return false;
-    throw error;
-  }
+export function hasState(path: string): Promise<boolean> {
+  return exists(join(path, STORE_NAME, "data.mdb"));
 }
 
 /** Rejects if the directory has no data of a replica, and says where there is some. */

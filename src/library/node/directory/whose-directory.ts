@@ -1,23 +1,12 @@
 // Tells whose data a directory contains, without locking or changing it.
 import { existsSync } from "node:fs";
-import { readdir, stat } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { OUSTED_NAME } from "../../replica/health/ousted-file.js";
 import { DataDirectoryError, readStored, type StoredIdentity, UNASSIGNED } from "../../wal/identity.js";
 import { IDENTITY_NAME } from "../../wal/open-log.js";
 import { PROMISE_NAMES } from "../../wal/promise-file.js";
 import { NodeDisk } from "./node-disk.js";
-
-/** Whether a member was started or restored in the directory. */
-export async function hasMember(path: string): Promise<boolean> {
-  try {
-    return (await stat(join(path, IDENTITY_NAME))).isFile();
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === "ENOENT" || code === "ENOTDIR") return false;
-    throw error;
-  }
-}
 
 /** Null if it cannot be read. The start reads it again once it is locked, and reports what is wrong with it. */
 export async function peekInto(path: string): Promise<StoredIdentity | null> {

@@ -18,7 +18,7 @@ import {
   type NewOwner,
   type StoredIdentity,
 } from "../../wal/identity.js";
-import { mixUpOf, numbered, type Owner, ownershipRefusal } from "../../wal/ownership.js";
+import { type KnownCluster, mixUpOf, numbered, type Owner, ownershipRefusal } from "../../wal/ownership.js";
 import type { Assignment } from "../../wire/newcomer.js";
 import { Unavailable } from "../calls/errors.js";
 import type { ReplicaConfig } from "../replica-config.js";
@@ -133,8 +133,7 @@ function assertNotNested({ nested }: Directory): void {
 function renumbered({ id, cluster }: ReplicaConfig, stored: StoredIdentity): ReplicaConfig {
   const { identity, genesis } = stored;
   if (genesis !== null) {
-    const named = cluster.members.map(({ name, address }) => ({ name: name!, address }));
-    const { replica, members } = numbered(named, named[id - 1]!.name, identity);
+    const { replica, members } = numbered(cluster.members, cluster.members[id - 1]!, identity);
     return { id: replica, cluster: defaultConfig(cluster.token, members) };
   }
   if (identity?.restored === undefined || identity.cluster === undefined) return { id, cluster };
@@ -147,11 +146,9 @@ function renumbered({ id, cluster }: ReplicaConfig, stored: StoredIdentity): Rep
   return { id, cluster: defaultConfig(cluster.token, cluster.members, cluster.quorum, witness) };
 }
 
-/** Whether the server would start with this directory as member `id` of `members`. */
+/** Whether the server would start with these settings and this directory. */
 export function accepts(
-  id: number,
-  token: string,
-  members: ClusterConfig["members"],
+  { id, token, members }: KnownCluster & { id: number },
   stored: StoredIdentity,
 ): boolean {
   const owner = ownerOf(renumbered({ id, cluster: defaultConfig(token, members) }, stored), stored);

@@ -98,5 +98,5 @@ async function withDiskId(
   ]);
   const owner = { ...UNASSIGNED, cluster, randomHex: () => randomHex(16) };
   const { identity } = await DataDirectory.open(disk, owner, directory);
-  return { ...directory, identity: { ...identity, genesisCrc: 0 } };
+  return { ...directory, identity };
 }
