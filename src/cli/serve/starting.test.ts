@@ -1,9 +1,11 @@
 // What a start does, for each data directory, settings and reply of the other members. The words of each row are those
 // of the table in docs/starting.md.
+
 import assert from "node:assert/strict";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { readText } from "../../../test/support/checkout.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import {
   genesisOf,
@@ -168,17 +170,18 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
     [{ isOfFirstRelease: true }, LISTED, RESUMES],
     [{ isOfFirstRelease: true }, NAMED, /which consists of replicas 1, 2, 3, not of a:/],
   ],
-  "just restored | its name, with any others | not asked | founds the cluster that the restore describes": [
-    ...[NAMED, LISTED, EXISTING, DISCOVER].map((flags): Case => [RESTORED, flags, FORMS]),
-    [{ ...RESTORED, witness: 3 }, { ...LISTED, witness: "b" }, `${FORMS}; witness 3`],
-    [RESTORED, { ...LISTED, "quorum-accept": "3" }, `${FORMS}; writes need 3`],
+  "just restored | its name; the rest may be outdated | not asked | founds the cluster that the restore describes":
     [
-      RESTORED,
-      { ...MOVED, ...OTHER_TOKEN, "quorum-accept": "3" },
-      new RegExp(`^${FORMS}; this member stays .*; ignoring`),
+      ...[NAMED, LISTED, EXISTING, DISCOVER].map((flags): Case => [RESTORED, flags, FORMS]),
+      [{ ...RESTORED, witness: 3 }, { ...LISTED, witness: "b" }, `${FORMS}; witness 3`],
+      [RESTORED, { ...LISTED, "quorum-accept": "3" }, `${FORMS}; writes need 3`],
+      [
+        RESTORED,
+        { ...MOVED, ...OTHER_TOKEN, "quorum-accept": "3" },
+        new RegExp(`^${FORMS}; this member stays .*; ignoring`),
+      ],
+      [RESTORED, { ...MOVED, "listen-peer-urls": "http://x:2380" }, FORMS.replace("a:", "x:")],
     ],
-    [RESTORED, { ...MOVED, "listen-peer-urls": "http://x:2380" }, FORMS.replace("a:", "x:")],
-  ],
   "restored, then used | another token | not asked | resumes with a warning; is refused if the URL is new too":
     [
       [
@@ -220,3 +223,13 @@ for (const [row, cases] of Object.entries(TABLE)) {
     }
   });
 }
+
+test("docs/starting.md has these rows", () => {
+  const rows = readText("docs/starting.md")
+    .match(/^\| .*/gm)!
+    .slice(1);
+  assert.deepEqual(
+    rows,
+    Object.keys(TABLE).map((row) => `| ${row} |`),
+  );
+});
