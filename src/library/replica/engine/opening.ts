@@ -41,7 +41,7 @@ export interface OpenDisk<C, R, Q, A> {
 export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = EngineOptions<C, R, Q, A>>
   implements Phase<C, R, Q, A>
 {
-  readonly #context: ReplicaContext<C, R, Q, A>;
+  readonly #context: ReplicaContext<C, R, Q, A> & { readonly options: Options };
   /** As they were given, until the start has decided who this replica is. */
   options: Options;
   readonly #stopping = newAbortion();
@@ -72,7 +72,7 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
       const { signal } = this.#stopping;
       const { config, directory } = await identify({ ...given, disk, findNested, signal, onWaiting });
       this.#waitsFor = null;
-      this.options = { ...this.options, ...config };
+      this.options = { ...given, ...config };
       if (given.mode !== undefined)
         given.network.setPeers(othersThan(config.id, config.cluster.members), !config.isUnlisted);
       await checkFormats(disk);
