@@ -1,8 +1,9 @@
 // What an embedding program gets: a replica, and the features on top of it. `createReplica` uses this with sockets and
 // files.
 
-import type { ProposeOptions, ReadOptions, ReadyOptions } from "../replica/calls/call-options.js";
 /// <reference lib="esnext.disposable" preserve="true" />
+
+import type { ProposeOptions, ReadOptions, ReadyOptions } from "../replica/calls/call-options.js";
 import type { LeaderLease } from "../replica/members/leader-settings.js";
 import type { MemberStatus } from "../replica/members/member-status.js";
 import type { NewAddress, NewMember } from "../replica/members/requests.js";
