@@ -119,9 +119,9 @@ export const PLANTED_BUGS: readonly Mutant[] = [
     also: [
       {
         file: IDENTITY,
-        find: "const { genesisCrc: _, ...identity } = file;",
+        find: "return new DataDirectory(disk, file, genesis);",
         replace:
-          "if (old === null)\n            await createLog(disk);\n        const { genesisCrc: _, ...identity } = file;",
+          "if (old === null)\n            await createLog(disk);\n        return new DataDirectory(disk, file, genesis);",
       },
     ],
   },
