@@ -28,6 +28,9 @@ export const SINCE = {
   plainSqlite: 6,
   /** A step of a migration that only compacts, and is taken by a full store too. */
   compactionSteps: 6,
+  /** With discovery: the leader says when a member is ready or may stop (G9), and strangers get no link (G10). */
+  voteHandover: 6,
+  recognition: 6,
 } as const;
 
 /** The first release with each version. */

@@ -24,7 +24,7 @@ import { checkOptions } from "./node/replica-options.js";
 import { GreetingNetwork } from "./replica/custom/greeting.js";
 import type { ReplicaNetwork } from "./replica/custom/network.js";
 import type { ReplicaStorage } from "./replica/custom/storage.js";
-import { DiscoveringNetwork } from "./replica/discovery/discovering-network.js";
+import { AutoMembership } from "./replica/discovery/auto-membership.js";
 import { DiscoveryClient } from "./replica/discovery/discovery-client.js";
 import type { SearchOptions, ServerOptions } from "./replica/engine/options.js";
 import { type LeaderLease, leaderOptionsOf } from "./replica/members/leader-settings.js";
@@ -214,7 +214,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
         : askOver(checked.network, peers, inquiry, stopped),
     ),
   });
-  let finding: { mode?: StartMode; readonly network: Network } = { network };
+  let finding: { mode?: StartMode; policy?: AutoMembership; network: Network } = { network };
   if (join !== null) finding.mode = joiningAt(join.members, join, { kind: "join", ...join, token });
   if (byName !== undefined) {
     const settings = { kind: "named", id, cluster, joins: byName.join.length > 0 } as const;
@@ -230,8 +230,8 @@ export function startServerReplica<Command, Result, Query, Answer>(
       clock,
       report: (text) => replica.report(text),
     });
-    const discovering = new DiscoveringNetwork(network, () => replica, settings, ports);
-    finding = { network: discovering, mode: new DiscoveryClient(settings, ports) };
+    const policy = new AutoMembership(network, () => replica, settings, ports);
+    finding = { policy, network: policy.network, mode: new DiscoveryClient(settings, ports) };
   }
   const logSyncs = diskTimes();
   const lockWait = waitForPredecessor(

@@ -13,6 +13,8 @@ export class Operator {
   readonly #root: Client;
   /** Machines that must not start until they have a place, with the replica that each replaces; 0: none. */
   readonly waiting = new Map<Machine, number>();
+  /** The names of members whose machines are gone for good. */
+  readonly gone = new Set<string>();
   /** The machine that is being removed, with the id that it had when that was decided. */
   leaving: { readonly machine: Machine; readonly ID: bigint } | null = null;
 
@@ -42,13 +44,19 @@ export class Operator {
       await site.log.sleep(LOOK_MS);
       const hasLearner =
         !site.settings.discovers && site.machines.some(({ member }) => member?.replica.isLearner);
-      if (this.waiting.size > 0 || this.leaving !== null || hasLearner) await this.#look().catch(ifRefused);
+      if (this.waiting.size + this.gone.size > 0 || this.leaving !== null || hasLearner)
+        await this.#look().catch(ifRefused);
     }
   }
 
   async #look(): Promise<void> {
     const [site, root] = [this.#site, this.#root];
     const { members } = await root.call(CLUSTER.memberList, { linearizable: true });
+    for (const name of this.gone) {
+      const ID = members.find((member) => member.name === name)?.ID;
+      if (ID === undefined) this.gone.delete(name);
+      else await root.call(CLUSTER.memberRemove, { ID });
+    }
     if (this.leaving !== null) {
       const { machine, ID } = this.leaving;
       if (members.some((member) => member.ID === ID))

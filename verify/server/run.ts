@@ -1,15 +1,18 @@
 // One seeded run of the simulated server. A cluster with drawn features forms and serves clients under faults, twice.
 // After each period all machines must be voters of one cluster that works; or, if too many disks were lost for that,
 // those without a place must say what to do.
+
 import { Backups } from "./checks/backups.js";
 import { Truth } from "./checks/truth.js";
 import { EarlyCaller } from "./clients/early-caller.js";
 import type { Ground } from "./clients/ground.js";
 import { Workload } from "./clients/workload.js";
+import { runClone, runTwin } from "./copies.js";
 import { FAULTS_MS, Faults } from "./faults.js";
 import { checkHealed } from "./healed.js";
 import { Operator } from "./operator.js";
 import { checkOrderlyStop } from "./orderly-stop.js";
+import { replaceAll } from "./rolling-replacement.js";
 import type { Situation } from "./situations.js";
 import { Dice } from "./world/dice.js";
 import { RunLog } from "./world/run-log.js";
@@ -38,6 +41,7 @@ class Run {
   readonly #ground: Ground;
   readonly #workload: Workload;
   readonly #faults: Faults;
+  readonly #operator: Operator;
 
   constructor(log: RunLog, dice: Dice) {
     const settings = drawSettings(dice);
@@ -55,16 +59,28 @@ class Run {
     this.#ground = { site, truth, backups };
     const stranger = new EarlyCaller(this.#ground);
     this.#workload = new Workload(this.#ground);
-    this.#faults = new Faults(site, new Operator(site, this.#workload.root));
+    this.#operator = new Operator(site, this.#workload.root);
+    this.#faults = new Faults(site, this.#operator);
   }
 
   async play(): Promise<void> {
-    const { log, settings } = this.#site;
+    const site = this.#site;
+    const { log, dice, settings } = site;
     this.#faults.startMachines();
     for (let period = 0; period < 2; period += 1) {
       this.#workload.isOn = true;
+      const happens = (chance: number): boolean => period > 0 && settings.discovers && dice.chance(chance);
+      if (site.machines.length > 1 && happens(0.1)) {
+        await runTwin(site);
+        if (!(await this.#heal())) return;
+      }
+      if (happens(0.3)) {
+        await replaceAll(site, this.#operator);
+        if (!(await this.#heal())) return;
+      }
+      const clone = happens(0.3) ? runClone(site, FAULTS_MS) : null;
       this.#faults.begin();
-      await this.#watch(FAULTS_MS, () => false);
+      await Promise.all([clone, this.#watch(FAULTS_MS, () => false)]);
       if (!(await this.#heal())) return;
       this.#workload.isOn = false;
       await checkHealed(this.#ground, this.#workload);
@@ -97,6 +113,8 @@ class Run {
   #checkSuccessors(): void {
     const { leaders, log } = this.#site;
     const members = leaders[0]?.member?.replica.roster?.members ?? [];
+    if (members.some(({ wasVoter }) => wasVoter) && this.#site.isWhole)
+      log.reach("a member that had lost its vote gets it back");
     for (const { name, replaces } of members) {
       const old = members.find(({ id }) => id === replaces);
       if (name && old?.name && old.name !== name)

@@ -13,6 +13,17 @@ export const SITUATIONS = {
     "as many disks are lost as a new cluster needs",
     "twice as many machines start as a cluster needs",
   ],
+  "rolling replacement": [
+    "a new machine starts before the old one stops",
+    "a new machine starts after the old one is gone",
+    "more members stop in order than a cluster could lose",
+    "a member that had lost its vote gets it back",
+  ],
+  "copies of disks": [
+    "copies run as a cluster of their own",
+    "a copy gets the former address of an original",
+    "a member runs twice",
+  ],
   "changes of members": [
     "a cluster of listed members is whole in the end",
     "an operator replaces a member",

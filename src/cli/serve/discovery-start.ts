@@ -3,7 +3,7 @@ import { hostname } from "node:os";
 import { type HostPort, hostPortText, parseHostPort } from "../../base/host-port.js";
 import type { DiscoverOptions } from "../../library/create-replica.js";
 import { MAX_CLUSTER_SIZE } from "../../library/node/discover-options.js";
-import { listenPlaceFor, ownPlace } from "../../library/node/discovery-ports.js";
+import { advertisedAddress, listenAddressFor } from "../../library/node/discovery-ports.js";
 import { Unavailable } from "../../library/replica/calls/errors.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { parseDuration } from "../format/go-duration.js";
@@ -41,12 +41,12 @@ export async function planDiscovery(given: AllSettings): Promise<ServePlan> {
   const own = advertised ?? listen;
   const hosts = hostsOf(given.get("discover")!, own?.port ?? STANDARD_PORT);
   const everywhere = { host: "0.0.0.0", port: hosts[0]!.port };
-  const address = advertised ?? (await ownPlace(hosts, listen ?? everywhere).catch(asFailure));
+  const address = advertised ?? (await advertisedAddress(hosts, listen ?? everywhere).catch(asFailure));
   const scheme = own?.isSecure === false ? "http" : "https";
   fill("initial-advertise-peer-urls", `${scheme}://${hostPortText(address)}`);
   fill(
     "listen-peer-urls",
-    `${scheme}://${hostPortText(advertised === undefined ? everywhere : listenPlaceFor(address))}`,
+    `${scheme}://${hostPortText(advertised === undefined ? everywhere : listenAddressFor(address))}`,
   );
   // A container that is created anew has another host name, but may have the same data.
   fill("data-dir", `${given.get("name")?.text ?? "default"}.synod`);

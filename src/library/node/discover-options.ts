@@ -4,7 +4,7 @@ import { type HostPort, hostPortText, type ListenPlace } from "../../base/host-p
 import { checkKnown } from "../../base/known-options.js";
 import type { PeerTls } from "../../transport/tls/peer-tls.js";
 import type { DiscoverySettings } from "../replica/discovery/settings.js";
-import { listenPlaceFor } from "./discovery-ports.js";
+import { listenAddressFor } from "./discovery-ports.js";
 import { parseAddress, shown } from "./option-values.js";
 
 /** More voters only make a cluster slower, so a larger size is a mistake. */
@@ -54,7 +54,7 @@ export function discoveryOf(given: Given): CheckedDiscovery {
   const places = hosts.map((host) => parseAddress(host, "each of discover.hosts"));
   const address = given.address === undefined ? undefined : parseAddress(given.address, "address");
   const everywhere = { host: "0.0.0.0", port: places[0]!.port, isDualStack: true };
-  const standard = address === undefined ? everywhere : listenPlaceFor(address);
+  const standard = address === undefined ? everywhere : listenAddressFor(address);
   return {
     ...{ hosts: places, size, replaceAfterMs, hostName: hostname() },
     witness: nameIn(witness, "discover.witness"),

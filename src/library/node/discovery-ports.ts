@@ -12,7 +12,7 @@ import { isRemote, ofOneFamily, ownHostAmong } from "./network/own-host.js";
 import { lookUpPeer } from "./network/peer-names.js";
 import { randomHex } from "./random-hex.js";
 
-export interface DiscoveryPlaces extends Pick<DiscoveryPorts, "clock" | "report"> {
+export interface DiscoveryAddresses extends Pick<DiscoveryPorts, "clock" | "report"> {
   readonly hosts: readonly HostPort[];
   /** Undefined: this machine's IP address, with the port on which it listens. */
   readonly address: string | undefined;
@@ -27,12 +27,12 @@ export function discoveryPorts({
   tls,
   clock,
   report,
-}: DiscoveryPlaces): DiscoveryPorts {
+}: DiscoveryAddresses): DiscoveryPorts {
   let own: HostPort | null = null;
   return {
     ...{ clock, report, randomHex },
     ownAddress: async () => {
-      own = address === undefined ? await ownPlace(hosts, listen[0]!) : parseHostPort(address)!;
+      own = address === undefined ? await advertisedAddress(hosts, listen[0]!) : parseHostPort(address)!;
       return hostPortText(own);
     },
     lookUp: async () => (await Promise.all(hosts.map((one) => addressesOf(one, own!.host)))).flat(),
@@ -51,13 +51,16 @@ export function discoveryPorts({
 }
 
 /** Where the others reach a member that listens at `listen`, and was not given an address. */
-export async function ownPlace(hosts: readonly HostPort[], { host, port }: HostPort): Promise<HostPort> {
+export async function advertisedAddress(
+  hosts: readonly HostPort[],
+  { host, port }: HostPort,
+): Promise<HostPort> {
   const isWildcard = host === "0.0.0.0" || host === "::";
   return { host: isWildcard ? await ownHostAmong(hosts.map((one) => one.host)) : host, port };
 }
 
 /** Where a member with this address listens by default. Its name may not be in DNS until it is running. */
-export function listenPlaceFor(address: HostPort): ListenPlace {
+export function listenAddressFor(address: HostPort): ListenPlace {
   const isOwn = isIP(address.host) !== 0 || address.host === "localhost";
   return isOwn ? address : { host: "0.0.0.0", port: address.port, isDualStack: true };
 }

@@ -6,7 +6,7 @@ import type { DiscoveryPorts } from "../replica/discovery/settings.js";
 import type { Network } from "../replica/ports.js";
 import type { OpenStorage } from "../replica/startup/open-directory.js";
 import type { PeerMeasurements } from "../replica/status.js";
-import { type DiscoveryPlaces, discoveryPorts } from "./discovery-ports.js";
+import { type DiscoveryAddresses, discoveryPorts } from "./discovery-ports.js";
 import { type EmbeddedStorageOptions, embeddedStorage } from "./embedded-storage.js";
 import { askMembers } from "./network/ask-members.js";
 import type { TcpNetworkOptions } from "./network/network-options.js";
@@ -19,7 +19,7 @@ export interface Platform {
   readonly randomHex: RandomHex;
   network(options: TcpNetworkOptions): Network & { readonly measured: readonly PeerMeasurements[] };
   readonly askMembers: typeof askMembers;
-  discovery(places: DiscoveryPlaces): DiscoveryPorts;
+  discovery(places: DiscoveryAddresses): DiscoveryPorts;
   storage<C, R, Q, A>(options: EmbeddedStorageOptions<C, R, Q, A>): OpenStorage<C, R, Q, A>;
 }
 

@@ -35,6 +35,8 @@ export interface NetworkHandlers {
   readonly wording?: Wording | undefined;
   /** What to add to the hello when this replica connects to `to`. */
   caller?(to: ReplicaId): Caller | undefined;
+  /** False: `peer` may be of another cluster (G10). Its connection is closed silently, and it may try again. */
+  recognizes?(peer: Identity & Pick<Hello, "caller">): boolean;
   /** Gets every hello, before it is accepted or refused. */
   onHello?(hello: Hello): void;
   /** Why `peer` must not connect, for the logs of both sides; null if it may. */

@@ -33,6 +33,8 @@ export interface Transport<C extends Connection> {
   nameOf(replica: ReplicaId): Words | null;
   /** Why the other side cannot be `replica`, judging by its certificate; null if it can. */
   nameFault?(connection: C, replica: ReplicaId): Words | null;
+  /** Whether it has ended the connection before anything is noted of `hello`. */
+  turnsAway?(connection: C, hello: Hello): boolean;
   /** Sends a refusal, and ends the link or the attempt to make one. */
   refuse(connection: C, text: string): void;
   onBadFrame(connection: C, what: string): void;
@@ -74,6 +76,7 @@ export class Reception<C extends Connection> {
       this.#refuseRelease(connection, dialled || result.replica, result.version);
     if (result.kind !== "hello") return null;
     const { hello } = result;
+    if (this.#transport.turnsAway?.(connection, hello)) return null;
     this.handlers.onHello?.(hello);
     const refusal = this.admission.refusal(hello, dialled, address) ?? this.#nameRefusal(connection, hello);
     if (refusal !== null) {

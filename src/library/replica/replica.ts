@@ -213,17 +213,22 @@ export class Replica<C, R, Q, A> {
   /** An error if it never will be ready; null if it may. */
   #readiness(): Error | "ready" | null {
     const phase = this.#phase;
-    if (this.#stage === "running" && phase.leader !== 0 && phase.unsoundReason === null) return "ready";
+    if (this.isReadable && phase.leader !== 0 && this.unreadyReason === null) return "ready";
     if (!this.isOpen) return this.#failure ?? this.#closed();
     return phase instanceof Joining && phase.newDiskReason !== null
       ? new Unavailable(phase.newDiskReason)
       : null;
   }
 
+  /** Why it is not ready even with a leader and a sound state (G9, G11); null if nothing else is missing. */
+  get unreadyReason(): string | null {
+    return this.options.policy?.unreadyReason ?? null;
+  }
+
   /** Says what the replica is waiting for. */
   notReady(cause?: unknown): Unavailable {
-    const { unsoundReason } = this.#phase;
-    const why = unsoundReason === null ? this.#phase.explain() : `: ${unsoundReason}`;
+    const reason = this.#phase.unsoundReason ?? this.unreadyReason;
+    const why = reason === null ? this.#phase.explain() : `: ${reason}`;
     return new Unavailable(`${this.#self} is not ready yet${why}`, { cause });
   }
 
@@ -584,6 +589,8 @@ export class Replica<C, R, Q, A> {
   async #close(): Promise<void> {
     this.#phase.endWaiting();
     await this.#started;
+    const { policy } = this.options;
+    if (this.#stage === "running" && policy?.hasSpare) await policy.resign();
     const isOrderly = this.#stage === "running";
     if (this.#stage !== "crashed") {
       this.#stage = "closing";
@@ -602,6 +609,7 @@ export class Replica<C, R, Q, A> {
   }
 
   #stop(): void {
+    this.options.policy?.stop();
     this.#rosterWatch?.stop();
     this.#log?.stop();
     this.#phase.stop();

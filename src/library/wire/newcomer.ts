@@ -1,11 +1,13 @@
 // How a new member finds out who it is: it connects to the peer port of any member, asks instead of saying hello, and
 // gets one answer. Members that use discovery ask each other the same way, and answer with cards.
 // Decoding never throws; malformed bytes give null.
+
 import { ByteReader } from "../../base/bytes.js";
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import { type ClusterMember, decodeGenesis } from "../../paxos/cluster/genesis.js";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
 import { FRAME_KINDS, sealFrame, startFrame } from "./frame.js";
+import type { Hello } from "./handshake.js";
 
 /** The largest answer: a genesis and the addresses of all members. */
 export const MAX_ANSWER_BYTES = 1 << 20;
@@ -26,6 +28,10 @@ export interface Search {
   /** The id of the cluster whose leader is to admit the sender. */
   readonly enters?: string | undefined;
   readonly peerUrls?: readonly string[] | undefined;
+  /** Only these runs may admit the sender or assign it an id (G10). Release 0.3.0 has neither this nor `from`. */
+  readonly trusts?: readonly number[] | undefined;
+  /** A sender that runs in a cluster. It leaves `address` empty, because 0.3.0 would connect to a copy there. */
+  readonly from?: { readonly address: string; readonly run: number } | undefined;
 }
 
 /** What a member that uses discovery says about itself. */
@@ -36,6 +42,8 @@ export interface PeerInfo {
   readonly token: string;
   /** The addresses of other members. */
   readonly knows: readonly string[];
+  /** The addresses that its own settings named last. Release 0.3.0 does not tell them. */
+  readonly listed?: readonly string[];
   /** Of the cluster in which it runs, or that it has seen. */
   readonly clusterId?: string;
   /** `leader` is 0 if it knows none. `refusal`: why it has not admitted the member that asks. */
@@ -43,6 +51,11 @@ export interface PeerInfo {
     readonly replica: ReplicaId;
     readonly leader: ReplicaId;
     readonly refusal?: string | undefined;
+    /** The runs that it is connected to, and whether it would connect to the one that asks (G10). */
+    readonly linked?: readonly number[];
+    readonly trustsAsker?: boolean;
+    /** It has found its original running, and takes no part (G11). */
+    readonly isCopy?: boolean;
   };
   /** Until it has a place: its settings for a new cluster, in words. */
   readonly plan?: string;
@@ -73,8 +86,10 @@ export interface JoinRefusal {
 
 export type Answer = { readonly place: Assignment } | { readonly card: PeerInfo } | JoinRefusal;
 
-/** `silence`: why there was no answer, such as an error code. */
-export type Reply = Answer | { readonly silence: string };
+export type Sender = Pick<Hello, "clusterId" | "replica" | "diskId" | "run">;
+
+/** `silence`: why there was no answer, such as an error code. `sender`: a replica of any release says hello first. */
+export type Reply = (Answer | { readonly silence: string }) & { readonly sender?: Sender };
 
 export function encodeInquiry(inquiry: Inquiry): Uint8Array {
   const writer = startFrame(FRAME_KINDS.inquiry);
@@ -86,7 +101,11 @@ export function decodeInquiry(payload: Uint8Array): Inquiry | null {
   const inquiry = parsed(payload.subarray(1)) as Partial<Inquiry> | null;
   if (typeof inquiry?.address !== "string") return null;
   const { address, diskId, name, discovery } = inquiry;
-  const isSearch = typeof discovery?.token === "string" && areTexts(discovery.peerUrls ?? []);
+  const isSearch =
+    typeof discovery?.token === "string" &&
+    areTexts(discovery.peerUrls ?? []) &&
+    Array.isArray(discovery.trusts ?? []) &&
+    (discovery.from === undefined || typeof discovery.from?.address === "string");
   return {
     address,
     ...(typeof diskId === "string" && { diskId }),
@@ -118,8 +137,9 @@ export function decodeAnswer(payload: Uint8Array): Answer | null {
 }
 
 function cardOf(card: Partial<PeerInfo> | null, genesis: Uint8Array): Answer | null {
-  const { name, address, diskId, token, knows, clusterId, running, pledge } = card ?? {};
-  if (!areTexts([name, address, diskId, token]) || !areTexts(knows)) return null;
+  const { name, address, diskId, token, knows, listed = [], clusterId, running, pledge } = card ?? {};
+  if (!areTexts([name, address, diskId, token]) || !areTexts(knows) || !areTexts(listed)) return null;
+  if (!Array.isArray(running?.linked ?? [])) return null;
   if (running !== undefined && !(isClusterId(clusterId) && Number.isInteger(running?.replica))) return null;
   if (pledge === undefined) return { card: card as PeerInfo };
   const isPledge =

@@ -43,6 +43,10 @@ export interface Member {
   readonly replaces?: ReplicaId;
   /** It has no state (W1). A member that replaces a witness is one, too. */
   readonly isWitness?: boolean;
+  /** It has said that it stops in order, and has not been back since (G9). */
+  readonly isStopping?: boolean;
+  /** It has once lost its vote because it was away (G9). */
+  readonly wasVoter?: boolean;
   /** Leadership moves to the highest (E7). Missing: 0. */
   readonly priority?: number;
   /** Its options at its last start, so that a restart with the same ones undoes no later change. */

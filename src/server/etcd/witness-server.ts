@@ -16,6 +16,7 @@ import type { EtcdServer, ServerOptions } from "./server.js";
 export interface Witness {
   status(): ReplicaStatus;
   readonly isLearner: boolean;
+  readonly unreadyReason: string | null;
 }
 
 type Options = Pick<ServerOptions, "listenMetricsUrls" | "tls" | "certificates" | "onRefused">;
@@ -86,5 +87,5 @@ function problemOf(witness: Witness): string | null {
   if (isOutOfSpace) return "ALARM NOSPACE";
   if (leader === 0) return "RAFT NO LEADER";
   if (witness.isLearner) return "this member has no vote yet";
-  return waitsToVote ? WAITS_TO_VOTE : null;
+  return waitsToVote ? WAITS_TO_VOTE : witness.unreadyReason;
 }

@@ -304,7 +304,7 @@ export class SimNetwork {
     const left = this.#stations.get(a);
     const right = this.#stations.get(b);
     if (left === undefined || right === undefined || this.isLinked(a, b)) return;
-    if (!this.#isOpen(a, b) || left.life.isPaused || right.life.isPaused) {
+    if (!this.#isOpen(a, b) || left.life.isPaused || right.life.isPaused || !areAcquainted(left, right)) {
       this.#queue.after(this.#between(RECONNECT_MS), () => this.#connect(a, b));
       return;
     }
@@ -472,6 +472,13 @@ export class SimNetwork {
     this.#watch.onDeliver(from, to, message);
     target.handlers.onMessage(from, message);
   }
+}
+
+/** Both are asked, because the question makes each look for the other. */
+function areAcquainted(left: Station, right: Station): boolean {
+  const knows = (one: Station, { identity, handlers }: Station) =>
+    one.handlers.recognizes?.({ ...identity, caller: handlers.caller?.(one.identity.replica) }) ?? true;
+  return [knows(left, right), knows(right, left)].every(Boolean);
 }
 
 function sizeOf(message: PeerMessage): number {

@@ -67,6 +67,14 @@ export class Machine {
     this.medium = new MemoryMedium();
   }
 
+  /** Like a snapshot of a volume. */
+  copyDiskOf({ disk: { memory }, medium: { records, chunks, head, condemned } }: Machine): void {
+    for (const name of memory.names()) this.disk.memory.put(name, memory.bytesOf(name));
+    for (const { main, sub, sealed } of records.rows)
+      if (sealed) this.medium.records.append({ main, sub, sealed });
+    Object.assign(this.medium, { chunks: new Map(chunks), head, condemned });
+  }
+
   tell(text: string): void {
     this.#site.log.tell(`${this.name} ${this.address}`, text);
   }
@@ -90,7 +98,10 @@ export class Machine {
         process.member = this.#site.assemble?.(this, plan, host) ?? new Member(plan, host, logger);
         return (await process.member.start(stop)) ? process.member : null;
       },
-      onReady: () => this.tell("is ready"),
+      onReady: () => {
+        process.isReady = true;
+        this.tell("is ready");
+      },
       onStuck: () => log.violate(`stopsInTime: ${this.name} does not finish its shutdown`),
       // The operator starts a listed member without its disk only once it is replaced.
       mayHaveLostDisk: async () => false,

@@ -83,6 +83,7 @@ export class Process {
   /** Like SIGTERM. */
   askToStop!: (why: string) => void;
   isStopping = false;
+  isReady = false;
   member: Member | undefined;
   /** Null while nothing listens at its client port. */
   api: EtcdApi | null = null;
@@ -94,6 +95,8 @@ export class Process {
   identity: Identity | null = null;
   /** Where it tries to reach the others. */
   peers: ReadonlyMap<number, string> = new Map();
+  /** Whether it would go on with the handshake of `peer`, which calls from `address` or has been called. */
+  recognizes: (peer: Identity, address?: string) => boolean = () => false;
   isShortOfMemory = false;
   #records: MemoryRecordStore | null = null;
 
@@ -233,6 +236,8 @@ export class Process {
       start: async (identity, handlers) => {
         if (!this.life.isAlive) return;
         this.identity = identity;
+        this.recognizes = (peer, address) =>
+          handlers.recognizes?.({ ...peer, ...(address && { caller: { address, seeks: 0 } }) }) ?? true;
         this.port = { onInquiry: (inquiry) => handlers.onInquiry(inquiry), onCaller: () => {} };
         site.onPlaced(this.#machine.name, identity);
         port = site.network.port(identity.replica, this.life);

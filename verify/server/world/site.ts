@@ -1,8 +1,10 @@
 // The machines of one run, with their DNS and their network, and what must hold whatever happens to them.
 
+import { SINCE } from "../../../src/base/protocol-versions.js";
 import type { Identity } from "../../../src/library/replica/ports.js";
 import { payloadIn } from "../../../src/library/wire/frame.js";
 import {
+  type Answer,
   decodeAnswer,
   encodeAnswer,
   type Inquiry,
@@ -25,8 +27,11 @@ const HIGHEST_ID = 63;
 /** Few, so that machines often get each other's former addresses. */
 const SPARE_ADDRESSES = 2;
 
-/** `true`: every machine, running or not. `any`: any addresses. `split`: only those of the asker's side. */
-export type Dns = "true" | "any" | "split";
+/**
+ * `true`: every machine, running or not. `any`: any addresses. `split`: only those of the asker's side. `frozen`: what
+ * the asker was told first, like a list in its settings. `shared`: also the neighbour's machines.
+ */
+export type Dns = "true" | "any" | "split" | "frozen" | "shared";
 
 export class Site implements MachineContext {
   readonly log: RunLog;
@@ -48,6 +53,10 @@ export class Site implements MachineContext {
   dns: Dns = "true";
   /** Chance that an inquiry or its answer is lost, and by how much each is delayed at most. */
   noise = { loss: 0, delayMs: 1 };
+  /** Another cluster on the same network, and the disks here that have asked for a place since it came. */
+  neighbour: Site | null = null;
+  readonly newDisks = new Set<string>();
+  readonly #lookedUp = new Map<Hardware, string[]>();
   clusterId: string | null = null;
   onPledge: () => void = () => {};
   onRemoved: (machine: Machine) => void = () => {};
@@ -63,8 +72,8 @@ export class Site implements MachineContext {
   }
 
   /** `version`: the newest protocol version that its release knows. */
-  add(version: number): Machine {
-    const machine = new Machine(this, nameOf(this.#made), this.freeAddress(), version);
+  add(version: number, name = nameOf(this.#made)): Machine {
+    const machine = new Machine(this, name, this.freeAddress(), version);
     if (this.#made < this.settings.size) this.listed.push(machine.address);
     this.#made += 1;
     this.machines.push(machine);
@@ -89,22 +98,35 @@ export class Site implements MachineContext {
     });
   }
 
+  get #allMachines(): Machine[] {
+    return [...this.machines, ...(this.neighbour?.machines ?? [])];
+  }
+
   get #addresses(): string[] {
-    return Array.from({ length: this.#made + SPARE_ADDRESSES }, (_, i) => `10.0.0.${i + 1}:1`);
+    const length = this.#made + (this.neighbour ? this.neighbour.#made : 0) + SPARE_ADDRESSES;
+    return Array.from({ length }, (_, i) => `10.0.0.${i + 1}:1`);
   }
 
   freeAddress(): string {
-    const free = this.#addresses.filter((address) => !this.machines.some((one) => one.address === address));
+    const free = this.#addresses.filter(
+      (address) => !this.#allMachines.some((one) => one.address === address),
+    );
     return free[this.dice.below(free.length)]!;
   }
 
   lookUp(asker: Hardware): string[] {
     const { dns, dice, side, machines } = this;
     const isUsed = (address: string): boolean => machines.some((one) => one.address === address);
+    if (dns === "shared") return this.#allMachines.map(({ address }) => address);
+    // G10 assumes that no list names another cluster's machines.
+    const wrong = this.neighbour === null ? 0.05 : 0;
     if (dns === "any")
-      return this.#addresses.filter((address) => dice.next() < (isUsed(address) ? 0.5 : 0.05));
-    const seen = machines.filter((other) => dns === "true" || side.has(other) === side.has(asker));
-    return seen.map(({ address }) => address);
+      return this.#addresses.filter((address) => dice.next() < (isUsed(address) ? 0.5 : wrong));
+    if (dns !== "frozen") this.#lookedUp.clear();
+    const seen = machines.filter((other) => dns !== "split" || side.has(other) === side.has(asker));
+    const found = this.#lookedUp.get(asker) ?? seen.map(({ address }) => address);
+    if (dns === "frozen") this.#lookedUp.set(asker, found);
+    return found;
   }
 
   #isCut(a: Hardware, b: Hardware): boolean {
@@ -113,6 +135,7 @@ export class Site implements MachineContext {
 
   ask(asker: Hardware, life: ProcessLife, address: string, inquiry: Inquiry): Promise<Reply> {
     const { dice, noise } = this;
+    if (this.neighbour !== null && inquiry.diskId !== undefined) this.newDisks.add(inquiry.diskId);
     const travel = (to: Pick<ProcessLife, "after">, arrive: () => void): void => {
       if (dice.next() >= noise.loss) to.after(dice.next() * noise.delayMs, arrive);
     };
@@ -120,7 +143,7 @@ export class Site implements MachineContext {
       life.after(ANSWER_MS, () => resolve({ silence: "ETIMEDOUT" }));
       const reply = (answer: Reply) => travel(life, () => resolve(answer));
       travel(this.log.time, () => {
-        const target = this.machines.find((machine) => machine.address === address);
+        const target = this.#allMachines.find((machine) => machine.address === address);
         if (target === undefined || this.#isCut(asker, target)) return;
         const { process } = target;
         if (process === null) reply({ silence: "ECONNREFUSED" });
@@ -130,12 +153,9 @@ export class Site implements MachineContext {
             this.log.violate("progress: members are replaced again and again");
             return;
           }
-          if (answer !== undefined && "card" in answer) this.#onCard(answer.card);
-          reply(
-            answer
-              ? decodeAnswer(payloadIn(encodeAnswer(answer), MAX_ANSWER_BYTES)!)!
-              : { silence: "ECONNREFUSED" },
-          );
+          if (answer !== undefined && "card" in answer && this.machines.includes(target))
+            this.#onCard(answer.card);
+          reply(answer ? received(answer, process.identity) : { silence: "ECONNREFUSED" });
         });
       });
     });
@@ -179,4 +199,14 @@ export class Site implements MachineContext {
     this.#disks.set(replica, diskId);
     this.rewire();
   }
+}
+
+/** Over the wire, and without what the sender's release does not know. */
+function received(answer: Answer, sender: Identity | null): Reply {
+  const reply = decodeAnswer(payloadIn(encodeAnswer(answer), MAX_ANSWER_BYTES)!)!;
+  if (sender === null) return reply;
+  if (!("card" in reply) || sender.knownVersion >= SINCE.recognition) return { ...reply, sender };
+  const { listed: _, ...card } = reply.card;
+  const { replica, leader, refusal } = card.running!;
+  return { card: { ...card, running: { replica, leader, refusal } }, sender };
 }

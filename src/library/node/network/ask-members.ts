@@ -6,7 +6,7 @@ import { isOfTls } from "../../../transport/tls/handshake-fault.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
 import type { ReplicaNetwork } from "../../replica/custom/network.js";
 import { FRAME_KINDS, FrameParser, payloadIn } from "../../wire/frame.js";
-import { decodeRefusal } from "../../wire/handshake.js";
+import { decodeHello, decodeRefusal } from "../../wire/handshake.js";
 import {
   decodeAnswer,
   encodeInquiry,
@@ -71,13 +71,16 @@ async function askAt(
       else end({ silence: fault });
     };
     const parser = new FrameParser(MAX_ANSWER_BYTES);
+    let greeting: Pick<Reply, "sender"> = {};
     const options = { ...address, lookup: lookUpPeer };
     socket = secure?.connect(0, options, begin) ?? connect(options, begin);
     socket.on("data", (chunk: Uint8Array) => {
       parser.push(chunk);
       for (let payload = parser.next(); payload !== null; payload = parser.next()) {
         const reply = replyIn(payload);
-        if (reply !== null) end(reply);
+        if (reply !== null) end({ ...reply, ...greeting });
+        const first = decodeHello(payload);
+        if (first.kind === "hello" && inquiry.discovery !== undefined) greeting = { sender: first.hello };
       }
       if (parser.fault !== null) end({ silence: NOT_A_MEMBER });
     });

@@ -6,7 +6,7 @@ import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { replicaOf, say, type Words } from "../../faults/sentence.js";
 import type { Presence } from "../../replica/reception.js";
 import { FRAME_KINDS } from "../../wire/frame.js";
-import { decodeNumber, encodeBare, encodeNumber } from "../../wire/handshake.js";
+import { decodeNumber, encodeBare, encodeNumber, type Hello } from "../../wire/handshake.js";
 import type { Link } from "./link.js";
 
 /** If a link has lasted this long, its loss is followed by an immediate attempt to reconnect. */
@@ -41,6 +41,9 @@ export class Peer {
   /** How many links in a row were lost early. */
   #shortLives = 0;
   #stopped = false;
+  /** A later run that has called while `link` was up, and whether that link has proved to be alive since. */
+  #challenger: { readonly run: number; readonly link: Link; readonly looks: number; isCopy: boolean } | null =
+    null;
 
   constructor(id: ReplicaId, presence: Presence, host: PeerHost) {
     this.id = id;
@@ -56,6 +59,22 @@ export class Peer {
     this.#dialled = this.#host.dial();
     // After a loss, the other replica gets some time to connect again.
     if (this.#dialled === null && !this.presence.isAwaited) this.#onFailed();
+  }
+
+  /**
+   * G11: a later start of the same disk is either a restart, and then the link falls silent, or a copy. `looks` counts
+   * the checks of the links, and a silent link does not survive `patience` of them.
+   */
+  judge({ diskId, incarnation, run }: Hello, looks: number, patience: number): "free" | "undecided" | "copy" {
+    const { link } = this;
+    if (this.#challenger?.run === run && this.#challenger.isCopy) return "copy";
+    if (link?.hello?.diskId !== diskId || link.hello.incarnation >= incarnation) return "free";
+    if (this.#challenger?.run !== run || this.#challenger.link !== link)
+      this.#challenger = { run, link, looks, isCopy: false };
+    this.#challenger.isCopy = looks > this.#challenger.looks + patience;
+    // A machine that has rebooted resets the old connection.
+    link.ping();
+    return this.#challenger.isCopy ? "copy" : "undecided";
   }
 
   /** The hello of `link` was accepted. */

@@ -11,7 +11,7 @@ import type { Identity, Network, NetworkHandlers } from "../../replica/ports.js"
 import { Presence, Reception } from "../../replica/reception.js";
 import type { PeerMeasurements } from "../../replica/status.js";
 import { FRAME_KINDS } from "../../wire/frame.js";
-import { decodeSighting, encodeBare, encodeSighting } from "../../wire/handshake.js";
+import { decodeSighting, encodeBare, encodeSighting, type Hello } from "../../wire/handshake.js";
 import { frameOf } from "../../wire/message-codec.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
 import { NodeClock } from "../node-clock.js";
@@ -106,6 +106,7 @@ export class TcpNetwork implements Network {
       },
       nameFault: (link, id) =>
         link.dialled === 0 ? (this.#secure?.hostFaultOf(link, addresses.hostsOf(id)) ?? null) : null,
+      turnsAway: (link, hello) => this.#turnsAway(link, hello),
       refuse: (link, text) => {
         link.refuse(text);
         this.#peers.get(link.dialled)?.onRefusal(link);
@@ -271,6 +272,25 @@ export class TcpNetwork implements Network {
     }
     link.hello = this.#reception.admit(link, payload);
     if (link.hello !== null) (this.#peers.get(link.peer) ?? this.#addPeer(link.peer)).onHello(link);
+  }
+
+  #turnsAway(link: Link, hello: Hello): boolean {
+    const reception = this.#reception;
+    const { replica } = hello;
+    const isStranger = reception.handlers.recognizes?.(hello) === false;
+    const verdict = isStranger
+      ? "undecided"
+      : (this.#peers.get(replica)?.judge(hello, this.#looks, 2 * LOOKS) ?? "free");
+    if (verdict === "undecided") link.fail("");
+    if (verdict === "copy") {
+      const who = say`${replicaOf(reception.self)} refuses ${replicaOf(replica)} (${link.address})`;
+      reception.refuse(
+        link,
+        replica,
+        say`${who}: it was started from a copy of the data directory while the original was running: stop it, and never start that copy in this cluster`,
+      );
+    }
+    return verdict !== "free";
   }
 
   /** Tells a new link about all known runs, and all other links about the new one. */

@@ -1,55 +1,249 @@
-// The network of a member that uses discovery. It answers inquiries with a card, and connects to members where they
-// were found if that is not where the roster has them: when all addresses change at once, nobody could tell the leader.
+// The network of a member that uses discovery. It connects only to processes that it has found among its own machines,
+// and that have found it among theirs (G10). It connects where it has found them: when all addresses change at once,
+// nobody could tell the leader (G8).
+import { allKnow } from "../../../base/protocol-versions.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { Answer, Inquiry, PeerInfo } from "../../wire/newcomer.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
+import type { LocalReplica } from "../members/member-path.js";
 import type { Identity, Network, NetworkHandlers } from "../ports.js";
-import { AutoMembership, type KeptReplica } from "./auto-membership.js";
+import { FaultLog } from "../reception.js";
+import type { ReplicaConfig } from "../replica-config.js";
+import { rivalsText, unlistedText } from "./founding.js";
 import type { DiscoveryPorts, DiscoverySettings } from "./settings.js";
+import { Survey } from "./survey.js";
+import { type Answered, type Asked, infoIn } from "./trust.js";
+
+/** With a leader, the roster soon has the address of a member that has moved. */
+const TICKS_WITH_LEADER = 10;
+/** An unknown process may cause this many searches at once, and then one in each tick. */
+const SEARCHES_AT_ONCE = 3;
+const MAX_RUNS = 1024;
 
 type Addresses = ReadonlyMap<ReplicaId, string>;
+type Owner = Pick<LocalReplica, "leader" | "roster" | "members"> & { readonly options: ReplicaConfig };
+
+export interface DiscoveryEvents {
+  onListening(): void;
+  /** A member without data asks to be admitted. Returns why that was refused last time, if it was. */
+  onEntrant(inquiry: Inquiry & { readonly name: string; readonly diskId: string }): string | undefined;
+}
 
 export class DiscoveringNetwork implements Network {
   readonly #network: Network;
-  readonly #makeUpkeep: (identity: Identity) => AutoMembership;
-  #upkeep: AutoMembership | null = null;
-  #listed: Addresses = new Map();
-  #found: Addresses = new Map();
+  readonly #replica: () => Owner;
+  readonly #settings: DiscoverySettings;
+  readonly #events: DiscoveryEvents;
+  readonly #survey: Survey;
+  readonly #faults: FaultLog;
+  /** Set by `start`. */
+  #identity!: Identity;
+  /** Whether it has started at the address that its data directory has for it. A fresh copy never does. */
+  #hasStayed = false;
+  #remembered: Addresses = new Map();
+  readonly #found = new Map<ReplicaId, string>();
+  /** The runs that it trusts, and whether each trusts it too. */
+  readonly #trusted = new Map<number, boolean>();
+  /** The run of each connected replica. */
+  readonly #linked = new Map<ReplicaId, number>();
+  /** How many searches each unknown run has caused lately. */
+  readonly #searches = new Map<number, number>();
+  #hasLinked = false;
+  #ticks = 0;
+  /** Why this member takes no part; null unless it has found its original running (G11). */
+  copyReason: string | null = null;
 
   constructor(
     network: Network,
-    replica: () => KeptReplica,
+    replica: () => Owner,
     settings: DiscoverySettings,
     ports: DiscoveryPorts,
+    events: DiscoveryEvents,
   ) {
     this.#network = network;
-    this.#makeUpkeep = (identity) => {
-      return new AutoMembership({
-        replica: replica(),
-        identity,
-        settings,
-        ports,
-        onFound: (found) => this.#find(found),
-      });
-    };
+    this.#replica = replica;
+    this.#settings = settings;
+    this.#events = events;
+    this.#survey = new Survey(ports);
+    this.#faults = new FaultLog(ports.clock, ({ text }) => ports.report(String(text)));
   }
 
   async start(identity: Identity, handlers: NetworkHandlers): Promise<void> {
-    const upkeep = this.#makeUpkeep(identity);
-    this.#upkeep = upkeep;
+    this.#identity = identity;
+    this.#hasStayed = this.#fitsRoster(identity.replica, this.#info.address);
+    this.#connect();
     await this.#network.start(identity, {
       wording: handlers.wording,
       caller: (to) => handlers.caller?.(to),
+      recognizes: ({ run, caller }) => this.#recognizes(run, caller?.address ?? ""),
       onHello: (hello) => handlers.onHello?.(hello),
       refusal: (peer) => handlers.refusal(peer),
       admits: (replica) => handlers.admits(replica),
-      onLinkUp: (peer) => handlers.onLinkUp(peer),
-      onLinkDown: (peer) => handlers.onLinkDown(peer),
+      onLinkUp: (peer) => {
+        this.#hasLinked = true;
+        this.#linked.set(peer.replica, peer.run);
+        return handlers.onLinkUp(peer);
+      },
+      onLinkDown: (peer) => {
+        this.#linked.delete(peer);
+        handlers.onLinkDown(peer);
+      },
       onCarrying: (peer) => handlers.onCarrying(peer),
       onMessage: (from, message) => handlers.onMessage(from, message),
       onFault: (fault) => handlers.onFault(fault),
-      onInquiry: (inquiry) => upkeep.answer(inquiry, handlers.onInquiry(inquiry)),
+      onInquiry: (inquiry) => this.#answer(inquiry, handlers.onInquiry(inquiry)),
     });
-    upkeep.begin();
+    void this.#search();
+    this.#events.onListening();
+  }
+
+  /** Call this twice a second. */
+  tick(): void {
+    const replica = this.#replica();
+    for (const [run, count] of this.#searches) {
+      if (count > 1) this.#searches.set(run, count - 1);
+      else this.#searches.delete(run);
+    }
+    this.#ticks += 1;
+    // The members that it lacks may have been restored as clusters of their own.
+    const isIncomplete = this.#linked.size + 1 < Math.max(replica.members().length, this.#settings.size);
+    const isDue = replica.leader === 0 || (isIncomplete && this.#ticks % TICKS_WITH_LEADER === 0);
+    if (isDue && !this.#survey.isAsking) void this.#search();
+  }
+
+  get #info(): PeerInfo {
+    const { diskId, clusterId, replica } = this.#identity;
+    const { name = "", address } = this.#replica().options.cluster.members.find(({ id }) => id === replica)!;
+    return { name, address, diskId, clusterId, token: this.#settings.token, ...this.#survey.findings };
+  }
+
+  /** `usual`: what a member without discovery would answer. */
+  #answer(inquiry: Inquiry, usual: Answer): Answer {
+    const { name, diskId, discovery } = inquiry;
+    if (discovery === undefined) return usual;
+    const { token, from, trusts, enters } = discovery;
+    const [replica, identity, info] = [this.#replica(), this.#identity, this.#info];
+    const isOurs = token === info.token;
+    this.#survey.hear(inquiry.address);
+    if (isOurs && from !== undefined && from.run !== identity.run) this.#recognizes(from.run, from.address);
+    let refusal: string | undefined;
+    if (isOurs && name !== undefined && diskId !== undefined && (trusts?.includes(identity.run) ?? true)) {
+      if ("place" in usual) return usual;
+      if (enters === identity.clusterId) refusal = this.#events.onEntrant({ ...inquiry, name, diskId });
+    }
+    // Asking at a dead address takes long.
+    const here = replica.members().filter(({ id }) => this.#linked.has(id));
+    const knows = [...new Set([...here.map(({ address }) => address), ...info.knows])];
+    const running = {
+      ...{ replica: identity.replica, leader: replica.leader, refusal, linked: [...this.#linked.values()] },
+      trustsAsker: from !== undefined && this.#trusted.has(from.run),
+      isCopy: this.copyReason !== null,
+    };
+    return { card: { ...info, knows, running } };
+  }
+
+  /** If it does not, it looks for that run, which says that it has `address`. */
+  #recognizes(run: number, address: string): boolean {
+    if (this.copyReason !== null) return false;
+    if (this.#trusted.get(run) === true) return true;
+    const count = this.#searches.get(run) ?? 0;
+    this.#survey.hear(address);
+    if (count < SEARCHES_AT_ONCE) {
+      this.#searches.set(run, count + 1);
+      void this.#search();
+    }
+    return false;
+  }
+
+  async #search(): Promise<void> {
+    if (this.copyReason !== null) {
+      this.#faults.tell(0, this.copyReason);
+      return;
+    }
+    const { address, diskId, token } = this.#info;
+    for (const member of this.#replica().members())
+      if (member.address !== address) this.#survey.hear(member.address);
+    const seen = new Set<Answered["reply"]>();
+    const asked = await this.#survey.round(
+      { address: "", discovery: { token, from: { address, run: this.#identity.run } } },
+      { address, diskId, linked: () => [...this.#linked.values()], expects: (one) => this.#expects(one) },
+      (soFar) => {
+        for (const one of soFar.filter(({ standing, reply }) => standing === "trusted" && !seen.has(reply))) {
+          seen.add(one.reply);
+          this.#meet(one);
+        }
+      },
+    );
+    for (const one of asked) if (one.standing !== "trusted") this.#keepAway(one);
+    const isThere = (id: ReplicaId) =>
+      this.#linked.has(id) || [...seen].some(({ sender }) => sender?.replica === id);
+    const gone = this.#survey.isAsking ? [] : [...this.#found.keys()].filter((id) => !isThere(id));
+    for (const id of gone) this.#found.delete(id);
+    if (gone.length > 0) this.#connect();
+  }
+
+  /** Neither member has moved. Earlier releases tell no list, so they cannot have moved since this one started either. */
+  #expects(answered: Answered): boolean {
+    const [info, { sender }] = [infoIn(answered), answered.reply];
+    if (sender === undefined || !this.#fitsRoster(sender.replica, info?.address ?? answered.address))
+      return false;
+    return info?.listed === undefined
+      ? this.#hasStayed
+      : this.#fitsRoster(this.#identity.replica, this.#info.address);
+  }
+
+  #fitsRoster(replica: ReplicaId, address: string): boolean {
+    return (
+      (this.#replica()
+        .members()
+        .find(({ id }) => id === replica)?.address || address) === address
+    );
+  }
+
+  #meet(trusted: Asked): void {
+    const [info, { sender }, own] = [infoIn(trusted), trusted.reply, this.#identity];
+    if (sender === undefined || sender.run === own.run || this.copyReason !== null) return;
+    const { replica, run } = sender;
+    if (sender.clusterId !== own.clusterId || (replica === own.replica && sender.diskId !== own.diskId)) {
+      if (info?.token === this.#settings.token) this.#faults.tell(0, rivalsText(this.#info, info));
+      this.#slowDown(run);
+      return;
+    }
+    // After a restart, the old link ends soon.
+    if ((this.#linked.get(replica) ?? run) !== run) return;
+    const wasMutual = this.#trusted.get(run) === true;
+    const isMutual = wasMutual || (info?.running?.trustsAsker ?? true);
+    if (this.#trusted.size >= MAX_RUNS) this.#trusted.clear();
+    this.#trusted.set(run, isMutual && replica !== own.replica);
+    const address = info?.address ?? trusted.address;
+    if (!isMutual || (wasMutual && this.#found.get(replica) === address)) return;
+    if (replica !== own.replica) this.#found.set(replica, address);
+    else if (!this.#hasLinked && this.#replica().leader === 0) {
+      this.copyReason = `this member is running already, at ${address}, so this process takes no part: stop it, and never start this copy of the data directory in the same cluster`;
+    }
+    this.#connect();
+  }
+
+  #keepAway(stranger: Asked): void {
+    const [info, { sender }] = [infoIn(stranger), stranger.reply];
+    if (sender === undefined || this.#trusted.get(sender.run) === true) return;
+    if (stranger.standing === "foreign") {
+      this.#trusted.delete(sender.run);
+      this.#slowDown(sender.run);
+    }
+    const isMissed =
+      sender.clusterId === this.#identity.clusterId &&
+      sender.replica !== this.#identity.replica &&
+      !this.#linked.has(sender.replica);
+    // One that has just started has not looked its list up yet.
+    if (isMissed && info !== undefined && info.listed?.length !== 0 && !stranger.isListed)
+      this.#faults.tell(0, unlistedText([info]));
+  }
+
+  /** Otherwise two clusters would make each other search all the time. */
+  #slowDown(run: number): void {
+    if (this.#searches.get(run) === SEARCHES_AT_ONCE)
+      this.#searches.set(run, SEARCHES_AT_ONCE + TICKS_WITH_LEADER);
   }
 
   send(to: readonly ReplicaId[], message: PeerMessage): void {
@@ -58,25 +252,24 @@ export class DiscoveringNetwork implements Network {
 
   /** What the roster has learned of a member is newer than where it was found. */
   setPeers(peers: Addresses): void {
-    this.#found = new Map([...this.#found].filter(([id]) => peers.get(id) === this.#listed.get(id)));
-    this.#listed = peers;
-    this.#connect();
-  }
-
-  #find(found: Addresses): void {
-    if (String([...found]) === String([...this.#found])) return;
-    this.#found = found;
+    for (const id of this.#found.keys())
+      if (peers.get(id) !== this.#remembered.get(id)) this.#found.delete(id);
+    this.#remembered = peers;
     this.#connect();
   }
 
   #connect(): void {
+    // Earlier releases would take the hello of a copy for a restart of its original.
+    const mayCallAny = this.#hasStayed || allKnow(this.#replica().roster, "recognition");
     const taken = [...this.#found.values()];
-    const listed = [...this.#listed].filter(([, address]) => !taken.includes(address));
-    this.#network.setPeers(new Map([...listed, ...this.#found]));
+    const others = [...this.#remembered].filter(
+      ([id, address]) => this.#linked.has(id) || (mayCallAny && !taken.includes(address)),
+    );
+    this.#network.setPeers(new Map(this.copyReason === null ? [...others, ...this.#found] : []));
   }
 
   close(): Promise<void> {
-    this.#upkeep?.stop();
+    this.#survey.stop();
     return this.#network.close();
   }
 }

@@ -1,14 +1,16 @@
 // Asks the others for a member that uses discovery and has no id yet, and answers them meanwhile. `founding.ts` says
 // what their replies amount to. Rule: its card shows only what is on disk.
+
 import type { CancelSignal } from "../../../base/cancel.js";
 import { decodeGenesis } from "../../../paxos/cluster/genesis.js";
 import { ownNameIn } from "../../wal/ownership.js";
-import type { Inquiry, PeerInfo } from "../../wire/newcomer.js";
+import type { PeerInfo } from "../../wire/newcomer.js";
 import type { Inquirer, StartMode } from "../startup/asking.js";
 import type { Directory, Replies, StartSettings } from "../startup/decide.js";
-import { nextStep, placeIn, planOf } from "./founding.js";
+import { askerOf, assignmentIn, nextStep, planOf } from "./founding.js";
 import type { DiscoveryPorts, DiscoverySettings } from "./settings.js";
-import { peersIn, Survey } from "./survey.js";
+import { Survey } from "./survey.js";
+import { peersIn } from "./trust.js";
 
 /** Members that miss another one try its address every second. */
 const PATIENCE_MS = 1500;
@@ -45,8 +47,8 @@ export class DiscoveryClient implements StartMode {
     const close = await this.#ports.listen({
       onInquiry: ({ address, discovery }) => {
         if (discovery === undefined) return { refusal: "this member has not found its cluster yet" };
-        this.#survey.hear(address);
-        return { card: { ...this.#card, knows: this.#survey.met } };
+        this.#survey.hear(discovery.from?.address ?? address);
+        return { card: { ...this.#card, ...this.#survey.findings } };
       },
       onCaller: (address) => this.#survey.hear(address),
     });
@@ -61,14 +63,14 @@ export class DiscoveryClient implements StartMode {
     const hasWaited = waitedMs >= PATIENCE_MS;
     for (const member of this.#card.pledge?.members ?? []) this.#survey.hear(member.address);
     const discovery = { token, enters: this.#enters, peerUrls: settings.peerUrls };
-    const inquiry: Inquiry = { address, name, diskId, discovery };
-    const asked = await this.#survey.round(inquiry);
+    const inquiry = { address, name, diskId, discovery };
+    const asked = await this.#survey.round(inquiry, askerOf(this.#card));
     const running = peersIn(asked).filter((card) => card.running !== undefined && card.token === token);
     if (running.length > 0) this.#card = { ...this.#card, clusterId: running[0]!.clusterId! };
     this.#twin ??= running.find((card) => card.name === name);
     const step = nextStep({ settings, own: this.#card, asked, hasWaited, twin: this.#twin });
     if (step.kind === "start") return { kind: "assigned", assignment: step.place };
-    if (step.kind === "pledge") return { kind: "pledge", assignment: placeIn(step.pledge, diskId) };
+    if (step.kind === "pledge") return { kind: "pledge", assignment: assignmentIn(step.pledge, diskId) };
     this.#enters = step.kind === "enter" ? step.clusterId : undefined;
     if (!signal.aborted) this.#report(step.reason, waitedMs);
     return { kind: "wait", reason: step.reason };

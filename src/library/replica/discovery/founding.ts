@@ -9,7 +9,7 @@ import {
 } from "../../../paxos/cluster/genesis.js";
 import type { Assignment, PeerInfo, Pledge } from "../../wire/newcomer.js";
 import type { DiscoverySettings } from "./settings.js";
-import { type Asked, peersIn } from "./survey.js";
+import { type Asked, type Asker, infoIn, peersIn } from "./trust.js";
 
 export type Step =
   | { readonly kind: "start"; readonly place: Assignment }
@@ -42,10 +42,21 @@ const MAJORITY_LOST =
   "Only if a majority of its disks is lost for good: stop all members, restore a snapshot on one, and start the others " +
   "with empty data directories, as docs/discovery.md describes";
 
+/** Lists that overlap are enough to form a cluster together, but not to join one. */
+export function askerOf({ address, diskId, pledge }: PeerInfo): Asker {
+  return {
+    address,
+    diskId,
+    expects: ({ reply: { sender } }) => sender === undefined || sender.clusterId === pledge?.clusterId,
+  };
+}
+
 export function nextStep(view: View): Step {
   const { own, asked } = view;
   // A member that is behind may know an earlier place.
-  const places = asked.flatMap(({ reply }) => ("place" in reply ? [reply.place] : []));
+  const places = asked.flatMap(({ reply, standing }) =>
+    "place" in reply && standing === "trusted" ? [reply.place] : [],
+  );
   const [place] = places.sort((a, b) => b.replica - a.replica);
   if (place !== undefined) return { kind: "start", place };
   const all = peersIn(asked).filter(({ diskId }) => diskId !== own.diskId);
@@ -70,7 +81,7 @@ export function nextStep(view: View): Step {
 function entering(running: readonly PeerInfo[]): Step {
   const clusterId = running[0]!.clusterId!;
   for (const card of running) {
-    const rival = running.find((other) => areRivals(card, other));
+    const rival = running.find((other) => other !== card && areRivals(card, other));
     if (rival !== undefined) return wait(rivalsText(card, rival));
   }
   const leader = running.find((card) => card.running!.leader === card.running!.replica);
@@ -83,9 +94,9 @@ function entering(running: readonly PeerInfo[]): Step {
   return { kind: "enter", clusterId, reason };
 }
 
-/** Whether two running members have different clusters. Those restored from one file can have the same id. */
-export function areRivals(a: PeerInfo, b: PeerInfo): boolean {
-  return a.clusterId !== b.clusterId || (a.running?.replica === b.running?.replica && a.diskId !== b.diskId);
+/** Whether two processes run in different clusters. Copies, and those restored from one file, have the same id. */
+function areRivals(a: PeerInfo, b: PeerInfo): boolean {
+  return a.clusterId !== b.clusterId || a.running?.replica === b.running?.replica;
 }
 
 export function rivalsText(a: PeerInfo, b: PeerInfo): string {
@@ -95,12 +106,23 @@ export function rivalsText(a: PeerInfo, b: PeerInfo): string {
   );
 }
 
+export function unlistedText(peers: readonly PeerInfo[]): string {
+  return (
+    `the list for discovery does not name ${named(peers)}, so this member keeps away: add that machine to the list ` +
+    "if it belongs here; if it runs another cluster or a copy, give the two clusters lists without a common address"
+  );
+}
+
 /** Why there may be a cluster although none of its members answers with a card; null if nothing says so. */
 function clusterSign({ own, asked }: View, others: readonly PeerInfo[]): string | null {
   for (const { address, reply } of asked) {
     if ("refusal" in reply && reply.isFinal === true)
       return `the member at ${address} has a cluster, but does not use discovery: ${reply.refusal}`;
   }
+  const unlisted = asked
+    .flatMap((one) => (one.standing === "doubtful" && infoIn(one)) || [])
+    .filter(({ token }) => token === own.token);
+  if (unlisted.length > 0) return unlistedText(unlisted);
   const knowsAnother = ({ clusterId }: PeerInfo) =>
     clusterId !== undefined && clusterId !== own.pledge?.clusterId;
   const knower = [own, ...others].find((card) => card.token === own.token && knowsAnother(card));
@@ -182,11 +204,11 @@ function completing(pledge: Pledge, own: PeerInfo, others: readonly PeerInfo[]):
     );
   }
   const members = founders.map(({ id, name, address }) => ({ id, name, address }));
-  return { kind: "start", place: placeIn({ ...pledge, members }, own.diskId) };
+  return { kind: "start", place: assignmentIn({ ...pledge, members }, own.diskId) };
 }
 
 /** The place of the founder with this disk. */
-export function placeIn({ clusterId, genesis, members }: Pledge, diskId: string): Assignment {
+export function assignmentIn({ clusterId, genesis, members }: Pledge, diskId: string): Assignment {
   const decoded = decodeGenesis(genesis)!;
   const replica = decoded.members.find((member) => member.diskId === diskId)!.id;
   return { replica, clusterId, genesis, members, isWitness: replica === decoded.witness };

@@ -1,65 +1,87 @@
-// Asks everybody that a member knows of for their cards: those that the settings list, and those that others have
+// Asks everybody that a member knows of who they are: those that the settings list, and those that have called or were
 // mentioned. So members also meet if DNS gives each of them another part of the truth.
-import type { Inquiry, PeerInfo, Reply } from "../../wire/newcomer.js";
+import type { Inquiry, PeerInfo, Search } from "../../wire/newcomer.js";
 import type { DiscoveryPorts } from "./settings.js";
+import { type Answered, type Asked, type Asker, infoIn, judge, peersIn } from "./trust.js";
 
 const MAX_HEARD = 256;
-
-export interface Asked {
-  readonly address: string;
-  /** Whether the settings list it. Otherwise another member has only mentioned it. */
-  readonly isListed: boolean;
-  readonly reply: Reply;
-}
 
 export class Survey {
   readonly #ports: Pick<DiscoveryPorts, "lookUp" | "ask">;
   readonly #heard = new Set<string>();
-  /** The addresses on the cards of the last round. Only these are passed on, so dead ones are forgotten. */
-  met: readonly string[] = [];
+  #listed: readonly string[] = [];
+  /** The result of the last round. */
+  #last: readonly Asked[] = [];
   #isStopped = false;
-  #abort: () => void = () => {};
+  /** One for each round in flight. */
+  readonly #aborts = new Set<() => void>();
 
   constructor(ports: Pick<DiscoveryPorts, "lookUp" | "ask">) {
     this.#ports = ports;
   }
 
-  /** The next round asks there, too. */
-  hear(address: string): void {
-    if (this.#heard.size < MAX_HEARD) this.#heard.add(address);
+  /** For those who ask. Only addresses that have answered are passed on, so dead ones are forgotten. */
+  get findings(): Pick<PeerInfo, "knows" | "listed"> {
+    return { knows: peersIn(this.#last).map(({ address }) => address), listed: this.#listed };
   }
 
-  /** One at a time. After `stop`, the result is incomplete. */
-  async round(inquiry: Inquiry): Promise<Asked[]> {
+  get isAsking(): boolean {
+    return this.#aborts.size > 0;
+  }
+
+  /** The next round asks there, too. */
+  hear(address: string): void {
+    if (this.#heard.size < MAX_HEARD && address !== "") this.#heard.add(address);
+  }
+
+  /** `onReply` gets all replies so far, because a dead address takes long. After `stop`, the result is incomplete. */
+  async round(
+    inquiry: Inquiry & { readonly discovery: Search },
+    asker: Asker,
+    onReply?: (asked: readonly Asked[]) => void,
+  ): Promise<Asked[]> {
+    let abort = (): void => {};
     const stopped = new Promise<void>((resolve) => {
-      this.#abort = resolve;
+      abort = resolve;
     });
+    this.#aborts.add(abort);
+    const heard = [...this.#heard];
+    this.#heard.clear();
     const listed = await Promise.race([this.#ports.lookUp(), stopped.then((): string[] => [])]);
     if (this.#isStopped) return [];
-    const addresses = [...new Set([...listed, ...this.#heard])];
-    this.#heard.clear();
-    const replies = await this.#ports.ask(addresses, inquiry, stopped);
-    const asked = addresses.map((address, i) => {
-      return { address, isListed: listed.includes(address), reply: replies[i]! };
-    });
-    const cards = peersIn(asked);
-    this.met = cards.map(({ address }) => address);
-    for (const address of [...this.met, ...cards.flatMap(({ knows }) => knows)]) this.hear(address);
+    this.#listed = listed;
+    const trusted = this.#last.filter(({ standing }) => standing === "trusted");
+    const trusts = [...new Set(trusted.flatMap(({ reply }) => reply.sender?.run ?? []))];
+    const question = { ...inquiry, discovery: { ...inquiry.discovery, trusts } };
+    const early: Answered[] = [];
+    const ask = async (address: string): Promise<Answered> => {
+      const answered = { address, reply: (await this.#ports.ask([address], question, stopped))[0]! };
+      early.push(answered);
+      if (!this.#isStopped) onReply?.(judge(early, listed, asker));
+      return answered;
+    };
+    const answers = await Promise.all([...new Set([...listed, ...heard])].map(ask));
+    this.#aborts.delete(abort);
+    // An assignment says nothing about its sender, which was judged in the round before.
+    const isInvited = ({ reply }: Asked): boolean =>
+      "place" in reply && trusts.includes(reply.sender?.run ?? -1);
+    const asked = judge(answers, listed, asker).map(
+      (one): Asked => (isInvited(one) ? { ...one, standing: "trusted" } : one),
+    );
+    this.#last = asked;
     // A member that is listed under another address need not be asked twice.
-    for (const { address } of peersIn(asked.filter(({ isListed }) => isListed))) {
-      if (!listed.includes(address)) this.#heard.delete(address);
-    }
+    const covered = asked
+      .filter(({ isListed }) => isListed)
+      .map((one) => infoIn(one)?.address)
+      .filter((address) => !listed.includes(address ?? ""));
+    const met = asked.flatMap((one) => (one.standing !== "foreign" && infoIn(one)?.address) || []);
+    for (const address of [...met, ...peersIn(asked).flatMap(({ knows }) => knows)])
+      if (!covered.includes(address)) this.hear(address);
     return asked;
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#abort();
+    for (const abort of this.#aborts) abort();
   }
-}
-
-/** One for each disk: a member may answer at several addresses. */
-export function peersIn(asked: readonly Asked[]): PeerInfo[] {
-  const cards = asked.flatMap(({ reply }) => ("card" in reply ? [reply.card] : []));
-  return [...new Map(cards.map((card) => [card.diskId, card])).values()];
 }

@@ -6,6 +6,7 @@ import type { Wording } from "../../faults/wording.js";
 import type { GivenSettings } from "../../wal/identity.js";
 import type { WalOptions } from "../../wal/wal-options.js";
 import type { About, CheckAddress } from "../members/requests.js";
+import type { MembershipPolicy } from "../members/vote-handover.js";
 import type { Clock, Network } from "../ports.js";
 import type { ReplicaConfig } from "../replica-config.js";
 import type { ReplicaSizes } from "../sizes.js";
@@ -43,6 +44,8 @@ export interface EngineOptions<C, R, Q, A> extends ReplicaConfig, ServerOptions,
   /** What the other members are to know about this one, besides what `cluster` says. */
   readonly about?: About | undefined;
   readonly leaderOptions?: LeaderOptions | undefined;
+  /** Only with discovery. */
+  readonly policy?: MembershipPolicy | undefined;
   /** For addresses of new members. Default: any will do. */
   readonly checkAddress?: CheckAddress | undefined;
   /** If this is given, `id` and `cluster` are provisional: the start decides on them. */

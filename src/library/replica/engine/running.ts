@@ -177,6 +177,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
         catchUp,
       },
       settings: options.cluster.members,
+      policy: options.policy,
       areSettingsShared: options.isUnlisted !== true,
       roster: () => this.roster,
       diskOf: (replica) => opened.bootstrap.diskOf(replica),

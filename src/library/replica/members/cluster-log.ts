@@ -220,6 +220,7 @@ function changesOf(old: MemberStatus | undefined, now: MemberStatus): Sentence[]
   if (now.isVoter && old?.isVoter !== true) changes.push(say`${who} was promoted: it now votes${instead}`);
   if (old?.priority !== now.priority) changes.push(say`${who} now has priority ${now.priority ?? 0}`);
   if (old === undefined) return changes;
+  if (old.isVoter && !now.isVoter && now.goal === "voter") changes.push(say`${who} no longer votes`);
   // What was unknown before is no change.
   const differs = (then: string, since: string) => then !== "" && then !== since;
   if (differs(old.name, now.name)) changes.push(say`${who} was renamed: its name was "${old.name}"`);

@@ -24,9 +24,18 @@ export interface Outcome {
   readonly id: ReplicaId;
 }
 
+export interface SizeRule {
+  /** How many voters the cluster is meant to have. */
+  readonly size: number;
+  /** The members that have been away for longer than the operator allows. */
+  readonly overdue: readonly Pick<Member, "id">[];
+}
+
 /** What the leader knows about its cluster. */
 export interface GoalsView {
   readonly self: ReplicaId;
+  /** Only with discovery. */
+  readonly policy?: SizeRule | undefined;
   readonly roster: Roster;
   /** The newest one, and its voters. */
   readonly membership: Membership;
@@ -71,6 +80,15 @@ export function afterRequest(given: GoalsView, request: GoalRequest): Outcome {
       const { peerUrls: _, ...rest } = member;
       const urls = to.peerUrls === undefined ? {} : { peerUrls: to.peerUrls };
       return { roster: withMember(roster, { ...rest, address: to.address, ...urls }), id };
+    }
+    case "announce": {
+      const { id, isStopping } = request;
+      const { isStopping: was = false, ...member } = memberOf(roster, id);
+      return {
+        roster:
+          was === isStopping ? roster : withMember(roster, { ...member, ...(isStopping && { isStopping }) }),
+        id,
+      };
     }
     case "lease":
       return { roster: withChangedLease(roster, request.terms), id: view.self };
@@ -226,8 +244,13 @@ function removed(view: GoalsView, id: ReplicaId, again: boolean): Outcome {
   if (again && member === undefined) return { roster, id };
   if (member?.goal === "gone") return { roster, id };
   const found = memberOf(roster, id);
-  // It has never voted, so nobody needs it.
-  if (!voters.includes(id)) return { roster: without(roster, found), id };
+  if (!voters.includes(id)) {
+    // One that has voted is needed until the change is settled (V3).
+    return {
+      roster: found.wasVoter ? withMember(roster, { ...found, goal: "gone" }) : without(roster, found),
+      id,
+    };
+  }
   const goneOnes = roster.members.filter(({ goal }) => goal === "gone").map((other) => other.id);
   const left = voters.filter((voter) => voter !== id && !goneOnes.includes(voter));
   if (left.every((voter) => voter === view.membership.witness)) {

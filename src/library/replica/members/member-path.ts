@@ -204,6 +204,7 @@ export interface ReconcilerPorts {
   /** The members in the settings, and whether all members were given the same. */
   readonly settings: readonly ClusterMember[];
   readonly areSettingsShared: boolean;
+  readonly policy: GoalsView["policy"];
   readonly clock: Clock;
   readonly events: Pick<EngineEvents, "onFault" | "onWell">;
   readonly wording: Wording | undefined;
@@ -292,7 +293,7 @@ export class MembershipReconciler {
     // A new leader may not have executed the last changes yet.
     await this.#ports.catchUp();
     if (!this.#core.isLeading) throw new Unavailable("this member does not lead any more");
-    const view = this.#view();
+    const view = this.view();
     if (request.kind === "quorums") {
       // This needs no goal, because it is a single step.
       const sizes = sizesFor(view.voters.length, request.given ?? request.sizes);
@@ -306,7 +307,9 @@ export class MembershipReconciler {
     const roster = { ...view.roster, members };
     const after = afterRequest({ ...view, roster }, request);
     if (after.roster !== roster) await this.saveRoster(after.roster);
-    return after.id;
+    if (request.kind !== "announce") return after.id;
+    const { kind } = nextStep(this.view());
+    return this.isSettled && kind !== "save" && kind !== "change" ? after.id : 0;
   }
 
   /** A member has started, and says who it is (`roster-watch.ts`). The id is 0 if it has to say so again. */
@@ -343,20 +346,21 @@ export class MembershipReconciler {
     }
   }
 
-  /** Everything that the rules decide on. It also notes how far the learners have come. */
-  #view(): GoalsView {
+  /** Everything that the rules decide on. A leader also notes how far the learners have come. */
+  view(): GoalsView {
     const { identity, peers } = this.#ports;
     const core = this.#core;
     const roster = this.#ports.roster();
     const { chosenUpTo } = core;
     const { from, membership } = core.memberships.newest;
     const { voters } = membership;
-    for (const { id } of roster.members) {
+    for (const { id } of core.isLeading ? roster.members : []) {
       if (!voters.includes(id)) this.#progress.note(id, core.syncedUpTo(id), chosenUpTo, this.#clock.now());
     }
     return {
       ...{ self: identity.replica, roster, membership, voters, from, chosenUpTo },
       isSettled: this.isSettled,
+      policy: this.#ports.policy,
       linked: peers.linked,
       syncedUpTo: (id) => core.syncedUpTo(id),
       knownVersion: (id) => (id === identity.replica ? identity.knownVersion : peers.knownVersion(id)),
@@ -383,7 +387,7 @@ export class MembershipReconciler {
   /** The goals come first, then what members have said about themselves. */
   #next(): Step {
     const introductions = this.#introductions;
-    const view = this.#view();
+    const view = this.view();
     const { roster, voters } = view;
     const step = nextStep(view);
     if (step.kind === "save" || step.kind === "change") return step;
@@ -424,7 +428,7 @@ export class MembershipReconciler {
    */
   async #changeIfStillDue(): Promise<void> {
     await this.#ports.catchUp();
-    const step = nextStep(this.#view());
+    const step = nextStep(this.view());
     if (step.kind === "change") await this.changeMembers(step.voters);
   }
 

@@ -57,6 +57,8 @@ export type ChangeRequest =
   | { readonly kind: "promote"; readonly id: ReplicaId; readonly again?: ReplicaId }
   | { readonly kind: "remove"; readonly id: ReplicaId; readonly again?: ReplicaId }
   | { readonly kind: "update"; readonly id: ReplicaId; readonly to: NewAddress }
+  /** The answer is 0 until the voters fit that, and are settled (G9). Only to a leader that knows version 6. */
+  | { readonly kind: "announce"; readonly id: ReplicaId; readonly isStopping: boolean }
   | LeaderRequest
   /** `sizes` follow from `given` and the voters that the caller knows. Release 0.2.0 sends and reads only them. */
   | { readonly kind: "quorums"; readonly sizes: QuorumSizes; readonly given?: GivenQuorums };

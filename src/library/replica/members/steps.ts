@@ -4,6 +4,7 @@
 import { type Member, type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { canWork, type GoalsView, isConnected, isLeaving, isReady } from "./goals.js";
+import { dueForRemoval, isPresent, surplusOf } from "./vote-handover.js";
 
 export type Step =
   | { readonly kind: "save"; readonly roster: Roster }
@@ -22,8 +23,8 @@ export function nextStep(view: GoalsView): Step {
   const staying = voters.filter(
     (id) => !wasRemoved(roster, id) && !leaving.some((member) => member.id === id),
   );
-  if (leaving.length === 0 && coming.length === 0 && staying.length === voters.length)
-    return { kind: "done" };
+  const overdue = dueForRemoval(view, staying);
+  if (overdue !== undefined) return marking(roster, [overdue], { goal: "gone" });
   const over = leaving.filter(({ id }) => !voters.includes(id));
   // The former voters are needed until the change is settled. The next change does not wait for that: it may be the
   // one that takes the vote from a dead member.
@@ -33,17 +34,36 @@ export function nextStep(view: GoalsView): Step {
     return { kind: "save", roster: { ...roster, members } };
   }
   const ready = coming.filter((member) => {
-    return member.diskId !== undefined && view.linked.includes(member.id) && isReady(view, member);
+    return (
+      member.diskId !== undefined &&
+      view.linked.includes(member.id) &&
+      (view.policy === undefined || isPresent(view, member.id)) &&
+      isReady(view, member)
+    );
   });
   const replaced = ready.map(({ replaces }) => replaces);
   const more = [...voters, ...ready.map(({ id }) => id)].filter((id) => !replaced.includes(id));
   const left = more.filter((id) => staying.includes(id) || !voters.includes(id));
+  const surplus = surplusOf(view, left);
+  const unmarked = roster.members.filter(({ id, wasVoter }) => surplus.includes(id) && wasVoter !== true);
+  if (unmarked.length > 0) return marking(roster, unmarked, { wasVoter: true });
+  const fewer = left.filter((id) => !surplus.includes(id));
   // A member that was to be removed may have become necessary since.
-  const next = [left, more].find((set) => set.length > 0 && canWork(view, set));
+  const next = [fewer, left, more].find((set) => set.length > 0 && canWork(view, set));
   if (next !== undefined && !isSame(next, voters)) return { kind: "change", voters: next };
-  const unready = coming.filter((member) => !ready.includes(member)).map(({ id }) => id);
+  if (leaving.length === 0 && coming.length === 0 && staying.length === voters.length)
+    return { kind: "done" };
+  // Nothing waits for a member that has lost its vote because it is away.
+  const unready = coming
+    .filter((member) => !ready.includes(member) && member.wasVoter !== true)
+    .map(({ id }) => id);
   const isHeldUp = over.length > 0 || !isSame(left, voters);
   return { kind: "wait", awaited: [...(isHeldUp ? staying.filter((id) => lags(view, id)) : []), ...unready] };
+}
+
+function marking(roster: Roster, marked: readonly Member[], mark: Partial<Member>): Step {
+  const members = roster.members.map((member) => (marked.includes(member) ? { ...member, ...mark } : member));
+  return { kind: "save", roster: { ...roster, members } };
 }
 
 /** Whether a voter is down, or lacks something from before the newest voters began. */

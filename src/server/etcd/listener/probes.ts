@@ -65,6 +65,8 @@ export class Probes {
       return unhealthy("ALARM CORRUPT");
     if (!isSerializable && leader === 0) return unhealthy("RAFT NO LEADER");
     if (!isSerializable && waitsToVote) return unhealthy(WAITS_TO_VOTE);
+    const { unreadyReason } = this.#replica;
+    if (!isSerializable && unreadyReason !== null) return unhealthy(unreadyReason);
     // Not the member's own alarm CORRUPT: the read fails with an error that says more.
     const fault = await this.#read(isSerializable);
     if (fault !== null) return unhealthy(`QGET ERROR:${fault}`);
@@ -78,7 +80,7 @@ export class Probes {
 
   #lacksVote(): string | null {
     if (this.#replica.isLearner) return "not supported for learner";
-    return this.#replica.status().waitsToVote ? WAITS_TO_VOTE : null;
+    return this.#replica.status().waitsToVote ? WAITS_TO_VOTE : this.#replica.unreadyReason;
   }
 
   #corruption(): string | null {

@@ -1,0 +1,51 @@
+// The rules for a cluster that knows its size, as with discovery (G8, G9). A voter that is away makes every quorum
+// harder to reach. So while there are more voters than the size, it gives up its vote if that is what keeps the cluster
+// as tolerant as its size promises.
+import type { Member } from "../../../paxos/cluster/roster.js";
+import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { membershipAfter, spareVoters } from "../../../paxos/terms/membership.js";
+import { type GoalsView, isConnected, type SizeRule } from "./goals.js";
+
+/** Changes the members in place of an operator. */
+export interface MembershipPolicy extends SizeRule {
+  /** Why this replica must not say that it is ready; null if it may. */
+  readonly unreadyReason: string | null;
+  /** Whether another member may be able to take over the vote of this one. */
+  readonly hasSpare: boolean;
+  /** Before an orderly stop. Resolves when the others can do without its vote, or after a few seconds. */
+  resign(): Promise<void>;
+  stop(): void;
+}
+
+/** Whether the member is connected, and has not said that it is about to stop. */
+export function isPresent(view: GoalsView, id: ReplicaId): boolean {
+  return (
+    isConnected(view, id) && !view.roster.members.some((member) => member.id === id && member.isStopping)
+  );
+}
+
+/** Whether `voters` would survive fewer failures now than a healthy cluster of the size does. */
+export function lacksTolerance(view: GoalsView, voters: readonly ReplicaId[]): boolean {
+  const healthy = voters.slice(0, view.policy?.size);
+  const present = voters.filter((id) => isPresent(view, id));
+  const promised = spareVoters(membershipAfter(view.membership, healthy), healthy);
+  return spareVoters(membershipAfter(view.membership, voters), present) < promised;
+}
+
+/** Those of `voters` that are to lose their votes: first those that are down, then those that are stopping. */
+export function surplusOf(view: GoalsView, voters: readonly ReplicaId[]): ReplicaId[] {
+  const surplus = voters.length - (view.policy?.size ?? voters.length);
+  if (surplus <= 0 || !lacksTolerance(view, voters)) return [];
+  const absent = voters.filter((id) => !isPresent(view, id));
+  return absent.sort((a, b) => Number(isConnected(view, a)) - Number(isConnected(view, b))).slice(0, surplus);
+}
+
+/** A member that has stayed away too long. A voter goes only when another has come, so the cluster keeps its size. */
+export function dueForRemoval(view: GoalsView, voters: readonly ReplicaId[]): Member | undefined {
+  const { roster, policy } = view;
+  return roster.members.find(({ id, goal }) => {
+    if (goal === "gone" || isConnected(view, id) || !policy?.overdue.some((one) => one.id === id))
+      return false;
+    return !voters.includes(id) || voters.length > policy.size;
+  });
+}
