@@ -1,9 +1,11 @@
-// Wrong readings of the rules of discovery (G5 to G8).
+// Wrong readings of the rules of discovery (G5 to G11).
 import type { Mutant } from "./mutant.js";
 
 const FOUNDING = "src/library/replica/discovery/founding.ts";
 const CLIENT = "src/library/replica/discovery/discovery-client.ts";
 const AUTO_MEMBERSHIP = "src/library/replica/discovery/auto-membership.ts";
+const NETWORK = "src/library/replica/discovery/discovering-network.ts";
+const HANDOVER = "src/library/replica/members/vote-handover.ts";
 const GOALS = "src/library/replica/members/goals.ts";
 
 const BUGS: readonly Mutant[] = [
@@ -66,16 +68,44 @@ const BUGS: readonly Mutant[] = [
   {
     name: "G8 moved",
     what: "members are looked for only where the roster has them",
-    file: AUTO_MEMBERSHIP,
-    find: "void this.#search();",
+    file: NETWORK,
+    find: "this.#found.set(replica, address);",
     replace: ";",
   },
   {
     name: "G8 size",
     what: "a member that stays away is removed before another one has come",
+    file: HANDOVER,
+    find: "voters.length > policy.size",
+    replace: "true",
+  },
+  {
+    name: "G9 absent",
+    what: "voters that are away keep their votes",
+    file: HANDOVER,
+    find: "surplus <= 0 ||",
+    replace: "true ||",
+  },
+  {
+    name: "G9 ready",
+    what: "a new member is ready before it has a vote",
     file: AUTO_MEMBERSHIP,
-    find: "isVoter ? hasSpare :",
-    replace: "isVoter ? true :",
+    find: "if (!this.#isNew ||",
+    replace: "if (true ||",
+  },
+  {
+    name: "G9 resign",
+    what: "a member that stops in order keeps its vote",
+    file: AUTO_MEMBERSHIP,
+    find: "this.#announce(true)",
+    replace: "this.#announce(false)",
+  },
+  {
+    name: "G10 anyone",
+    what: "a member connects to any process with its cluster id",
+    file: NETWORK,
+    find: "if (this.#trusted.get(run) === true)",
+    replace: "if (true)",
   },
 ];
 

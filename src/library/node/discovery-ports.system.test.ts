@@ -1,5 +1,7 @@
 // Replicas with the option `discover`, over TCP and TLS.
+
 import assert from "node:assert/strict";
+import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { freePorts } from "../../../test/support/free-port.js";
@@ -99,4 +101,38 @@ test("replicas that each have a cluster of their own say so, and a new one joins
     replicaIn(t, join(scratch, `${i}`), { ...shared, address, name: `n${i}` }),
   );
   for (const { says } of all) await says(/have the same settings, but belong to different clusters/);
+});
+
+test("copies with the same secret and token become a cluster of their own, beside one whose members list only a seed", async (t) => {
+  const scratch = scratchFolder();
+  const port = await freePorts([0, 1, 2, 3, 4, 5]);
+  const at = (i: number) => `127.0.0.1:${port + i}`;
+  const start = (i: number, hosts: number[]) =>
+    replicaIn(t, join(scratch, `${i}`), {
+      name: "abc"[i % 3],
+      address: at(i),
+      secret: "the secret of this year",
+      discover: { hosts: hosts.map(at), size: 3 },
+    }).replica;
+  const ready = async (ids: number[], hosts: number[]) => {
+    const replicas = ids.map((i) => start(i, hosts));
+    await Promise.all(replicas.map((replica) => replica.ready({ signal: AbortSignal.timeout(60_000) })));
+    return replicas;
+  };
+  const first = await ready([0, 1, 2], [0]);
+  await first[0]!.commands.add(1);
+  await Promise.all(first.map((replica) => replica.close()));
+  for (const i of [0, 1]) cpSync(join(scratch, `${i}`), join(scratch, `${i + 3}`), { recursive: true });
+  // The seed is down, and each side misses a member that the other side runs.
+  const [originals, copies] = await Promise.all([ready([1, 2], [0]), ready([3, 4], [3, 4, 5])]);
+  assert.equal(await copies[0]!.commands.add(100), 101);
+  assert.equal(await originals[1]!.commands.add(1), 2);
+  assert.deepEqual(
+    [...originals, ...copies].map((replica) => replica.status().connected),
+    [[3], [2], [2], [1]],
+  );
+  assert.deepEqual(
+    originals[0]!.members().map(({ address }) => address),
+    [0, 1, 2].map(at),
+  );
 });

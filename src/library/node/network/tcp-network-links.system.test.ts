@@ -1,5 +1,6 @@
 // There is only one link for each pair, whoever connects first and whatever is lost. Also tests which outages are
 // reported, starting and closing.
+
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { createServer } from "node:net";
@@ -8,6 +9,7 @@ import { setTimeout as after } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { TcpLab } from "../../../../test/support/tcp-lab.js";
+import { until } from "../../../../test/support/until.js";
 import { numbered, startRecorder } from "../../replica/network-contract.js";
 import { FRAME_KINDS } from "../../wire/frame.js";
 import { decodeNumber, encodeBare } from "../../wire/handshake.js";
@@ -53,11 +55,35 @@ describe("one link per pair", () => {
     assert.equal(one.count("down 2"), 1, "only at the start");
   });
 
-  test("a newer run replaces a half-open link at once", async () => {
+  test("a newer run is refused as a copy if the link stays alive, even after that link has ended", async () => {
+    lab = await TcpLab.open({ silenceMs: 500 });
+    const one = await lab.startOne();
+    const first = await lab.linked(2);
+    first.socket.on("data", () => first.write(encodeBare(FRAME_KINDS.pong)));
+    const call = async () => {
+      const copy = lab.raw().hello(2, { incarnation: 2, run: 20 });
+      await lab.until("it is closed", () => copy.isClosed);
+      return copy.has("refusal") ? copy.refusal : null;
+    };
+    assert.match(
+      await until(call, () => "the copy is not refused"),
+      /started from a copy of the data directory/,
+    );
+    assert.deepEqual([one.count("up 2"), first.isClosed], [1, false]);
+    first.socket.destroy();
+    await lab.until("the original is down", () => !one.isUp(2));
+    assert.match((await call()) ?? "", /started from a copy/);
+    await lab.linked(2, { incarnation: 2, run: 21 });
+  });
+
+  test("a newer run replaces a half-open link once that has failed", async () => {
     lab = await TcpLab.open();
     const one = await lab.startOne();
     const first = await lab.linked(2);
-    first.socket.pause();
+    const early = lab.raw().hello(2, { incarnation: 2, run: 20 });
+    await lab.until("the old link is probed", () => early.isClosed && first.has("ping"));
+    first.socket.resetAndDestroy();
+    await lab.until("the old link has failed", () => !one.isUp(2));
     const second = await lab.linked(2, { incarnation: 2, run: 20 });
     second.message(numbered(1));
     await lab.until("it is the link", () => one.messages.includes("2:1"));

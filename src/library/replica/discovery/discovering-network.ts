@@ -182,7 +182,7 @@ export class DiscoveringNetwork implements Network {
     if (gone.length > 0) this.#connect();
   }
 
-  /** Neither member has moved. Earlier releases tell no list, so they cannot have moved since this one started either. */
+  /** Whether neither has moved. For a release that tells no list, this one must not have moved at its start. */
   #expects(answered: Answered): boolean {
     const [info, { sender }] = [infoIn(answered), answered.reply];
     if (sender === undefined || !this.#fitsRoster(sender.replica, info?.address ?? answered.address))

@@ -142,6 +142,9 @@ export class ClusterLog {
     }
     for (const member of members) {
       const old = before.find(({ id }) => id === member.id);
+      const isAway = member.goal === "voter" && !members.some(({ replaces }) => replaces === member.id);
+      if (old?.isVoter && !member.isVoter && isAway)
+        this.#log("info", { peer: member.id }, say`${replicaOf(member.id)} has no vote while it is away`);
       for (const text of changesOf(old, member)) this.#log("info", { peer: member.id }, text);
     }
     // This replica reports its own removal when it stops.
@@ -220,7 +223,6 @@ function changesOf(old: MemberStatus | undefined, now: MemberStatus): Sentence[]
   if (now.isVoter && old?.isVoter !== true) changes.push(say`${who} was promoted: it now votes${instead}`);
   if (old?.priority !== now.priority) changes.push(say`${who} now has priority ${now.priority ?? 0}`);
   if (old === undefined) return changes;
-  if (old.isVoter && !now.isVoter && now.goal === "voter") changes.push(say`${who} no longer votes`);
   // What was unknown before is no change.
   const differs = (then: string, since: string) => then !== "" && then !== since;
   if (differs(old.name, now.name)) changes.push(say`${who} was renamed: its name was "${old.name}"`);

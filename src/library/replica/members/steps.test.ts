@@ -174,3 +174,24 @@ test("who replaces a witness is one, too, and votes without the data; there is o
   const started = view(members, [1, 2, 3], { linked: [2, 9], hasCaughtUp: () => false });
   assert.deepEqual(nextStep(started), { kind: "change", voters: [1, 2, 9] });
 });
+
+test("with a size, absent voters beyond it lose their votes, but only if the cluster needs that", () => {
+  const policy = { size: 3, overdue: [] };
+  const four = [member(1), member(2), member(3, { wasVoter: true }), member(4)];
+  const swap = { kind: "change", voters: [1, 2, 4] };
+  for (const voters of [
+    [1, 2, 3],
+    [1, 2, 3, 4],
+  ])
+    assert.deepEqual(nextStep(view(four, voters, { policy, linked: [2, 4] })), swap);
+  const stopping = four.with(2, { ...four[2]!, isStopping: true });
+  assert.deepEqual(nextStep(view(stopping, [1, 2, 3, 4], { policy })), swap);
+  assert.deepEqual(nextStep(view(stopping, [1, 2, 4], { policy })), { kind: "wait", awaited: [] });
+  assert.deepEqual(nextStep(view(four, [1, 2, 4], { policy })), { kind: "change", voters: [1, 2, 4, 3] });
+  for (const untouched of [
+    view(three, [1, 2, 3], { policy, linked: [2] }),
+    view(four, [1, 2, 3, 4], { linked: [2, 4] }),
+    view([...four, member(5)], [1, 2, 3, 4, 5], { policy, linked: [2, 4, 5] }),
+  ])
+    assert.deepEqual(nextStep(untouched), { kind: "done" });
+});
