@@ -10,10 +10,12 @@ const NONE: readonly Promise<unknown>[] = [];
 /** Returns the result of `run`. With `refuses`, it throws if an `async` function has failed, unhandled. */
 export function withoutStrayPromises(run: () => unknown, refuses: boolean): unknown {
   let stray: Set<Promise<unknown>> | undefined;
+  let parents: Promise<unknown>[] | undefined;
   const stop = promiseHooks?.onInit?.((promise, parent) => {
     stray ??= new Set();
     // `then`, `catch` and `await` handle the parent.
-    stray.add(promise).delete(parent);
+    parents ??= [];
+    if (stray.add(promise).delete(parent)) parents.push(parent);
   });
   let result: unknown;
   try {
@@ -21,6 +23,8 @@ export function withoutStrayPromises(run: () => unknown, refuses: boolean): unkn
   } finally {
     stop?.();
     for (const promise of stray ?? NONE) promise.catch(warn);
+    // A function that awaits anything but a promise counts as a parent too, although nothing handles its own promise.
+    for (const promise of parents ?? NONE) if (!isRejected(promise)) promise.catch(warn);
   }
   // Whether one is still pending decides nothing: a logger may have made it, on this replica alone.
   if (refuses && stray !== undefined && [...stray].some(isRejected))
