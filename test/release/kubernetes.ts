@@ -101,10 +101,12 @@ describe("installed", () => {
     const expected = pods.map((pod) => `synod-${pod} false`).join();
     await kubelet.runUntil(async () => {
       const { members } = JSON.parse(await synod(0, "member list -w json")) as {
-        members: { name: string; isLearner?: boolean }[];
+        members: { name: string; isLearner?: boolean; isDisconnected?: boolean }[];
       };
       return (
         members
+          // A member is ready with a quorum, which may be before it has all its connections.
+          .filter(({ isDisconnected }) => !isDisconnected)
           .map(({ name, isLearner = false }) => `${name} ${isLearner}`)
           .sort()
           .join() === expected

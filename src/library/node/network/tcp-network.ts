@@ -278,11 +278,10 @@ export class TcpNetwork implements Network {
     const reception = this.#reception;
     const { replica } = hello;
     const isStranger = reception.handlers.recognizes?.(hello) === false;
-    const verdict = isStranger
-      ? "undecided"
-      : (this.#peers.get(replica)?.judge(hello, this.#looks, 2 * LOOKS) ?? "free");
-    if (verdict === "undecided") link.fail("");
-    if (verdict === "copy") {
+    // A stranger is judged too, because discovery would recognize a copy as soon as its original is away.
+    const verdict = this.#peers.get(replica)?.judge(hello, this.#looks, 2 * LOOKS) ?? "free";
+    if (isStranger || verdict === "undecided") link.fail("");
+    else if (verdict === "copy") {
       const who = say`${replicaOf(reception.self)} refuses ${replicaOf(replica)} (${link.address})`;
       reception.refuse(
         link,
@@ -290,7 +289,7 @@ export class TcpNetwork implements Network {
         say`${who}: it was started from a copy of the data directory while the original was running: stop it, and never start that copy in this cluster`,
       );
     }
-    return verdict !== "free";
+    return isStranger || verdict !== "free";
   }
 
   /** Tells a new link about all known runs, and all other links about the new one. */

@@ -81,7 +81,7 @@ export class AutoMembership implements MembershipPolicy {
   get unreadyReason(): string | null {
     if (this.network.copyReason !== null) return this.network.copyReason;
     if (!this.#isNew || this.#own?.goal === "learner") return null;
-    return "a new member waits for its vote, and until the cluster tolerates as many failures as its size promises: start or replace the members that are down";
+    return "a new member waits for its vote, and until the cluster tolerates as many failures as its size promises: start the members that are down, or remove those that are gone";
   }
 
   /** The new member asks again and again, so nothing is repeated here. */

@@ -3,7 +3,7 @@
 // nobody could tell the leader (G8).
 import { allKnow } from "../../../base/protocol-versions.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import type { Answer, Inquiry, PeerInfo } from "../../wire/newcomer.js";
+import type { Answer, Inquiry, PeerInfo, Search } from "../../wire/newcomer.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
 import type { LocalReplica } from "../members/member-path.js";
 import type { Identity, Network, NetworkHandlers } from "../ports.js";
@@ -12,12 +12,12 @@ import type { ReplicaConfig } from "../replica-config.js";
 import { rivalsText, unlistedText } from "./founding.js";
 import type { DiscoveryPorts, DiscoverySettings } from "./settings.js";
 import { Survey } from "./survey.js";
-import { type Answered, type Asked, infoIn } from "./trust.js";
+import { type Answered, type Asked, type Asker, infoIn } from "./trust.js";
 
 /** With a leader, the roster soon has the address of a member that has moved. */
 const TICKS_WITH_LEADER = 10;
-/** An unknown process may cause this many searches at once, and then one in each tick. */
-const SEARCHES_AT_ONCE = 3;
+/** An unknown process is asked this many times at once, and then once in each tick. */
+const ASKS_AT_ONCE = 3;
 const MAX_RUNS = 1024;
 
 type Addresses = ReadonlyMap<ReplicaId, string>;
@@ -46,9 +46,10 @@ export class DiscoveringNetwork implements Network {
   readonly #trusted = new Map<number, boolean>();
   /** The run of each connected replica. */
   readonly #linked = new Map<ReplicaId, number>();
-  /** How many searches each unknown run has caused lately. */
-  readonly #searches = new Map<number, number>();
+  /** How often each unknown run has been asked lately. */
+  readonly #asks = new Map<number, number>();
   #hasLinked = false;
+  #isSearching = false;
   #ticks = 0;
   /** Why this member takes no part; null unless it has found its original running (G11). */
   copyReason: string | null = null;
@@ -75,7 +76,11 @@ export class DiscoveringNetwork implements Network {
     await this.#network.start(identity, {
       wording: handlers.wording,
       caller: (to) => handlers.caller?.(to),
-      recognizes: ({ run, caller }) => this.#recognizes(run, caller?.address ?? ""),
+      recognizes: ({ replica, run, caller }) =>
+        this.#recognizes(
+          run,
+          caller?.address ?? this.#found.get(replica) ?? this.#remembered.get(replica) ?? "",
+        ),
       onHello: (hello) => handlers.onHello?.(hello),
       refusal: (peer) => handlers.refusal(peer),
       admits: (replica) => handlers.admits(replica),
@@ -100,15 +105,20 @@ export class DiscoveringNetwork implements Network {
   /** Call this twice a second. */
   tick(): void {
     const replica = this.#replica();
-    for (const [run, count] of this.#searches) {
-      if (count > 1) this.#searches.set(run, count - 1);
-      else this.#searches.delete(run);
+    // Another member may be able to vouch for it.
+    const hasCaller = [...this.#asks].some(
+      ([run, count]) => count <= ASKS_AT_ONCE && !this.#trusted.get(run),
+    );
+    for (const [run, count] of this.#asks) {
+      if (count > 1) this.#asks.set(run, count - 1);
+      else this.#asks.delete(run);
     }
     this.#ticks += 1;
     // The members that it lacks may have been restored as clusters of their own.
     const isIncomplete = this.#linked.size + 1 < Math.max(replica.members().length, this.#settings.size);
-    const isDue = replica.leader === 0 || (isIncomplete && this.#ticks % TICKS_WITH_LEADER === 0);
-    if (isDue && !this.#survey.isAsking) void this.#search();
+    const isDue =
+      hasCaller || replica.leader === 0 || (isIncomplete && this.#ticks % TICKS_WITH_LEADER === 0);
+    if (isDue && !this.#isSearching) void this.#search();
   }
 
   get #info(): PeerInfo {
@@ -146,13 +156,30 @@ export class DiscoveringNetwork implements Network {
   #recognizes(run: number, address: string): boolean {
     if (this.copyReason !== null) return false;
     if (this.#trusted.get(run) === true) return true;
-    const count = this.#searches.get(run) ?? 0;
+    const count = this.#asks.get(run) ?? 0;
     this.#survey.hear(address);
-    if (count < SEARCHES_AT_ONCE) {
-      this.#searches.set(run, count + 1);
-      void this.#search();
+    if (count < ASKS_AT_ONCE) {
+      this.#asks.set(run, count + 1);
+      void this.#survey.askOne(address, this.#inquiry, this.#asker).then((one) => {
+        if (one?.standing === "trusted") this.#meet(one);
+      });
     }
     return false;
+  }
+
+  get #inquiry(): Inquiry & { readonly discovery: Search } {
+    const { address, token } = this.#info;
+    return { address: "", discovery: { token, from: { address, run: this.#identity.run } } };
+  }
+
+  get #asker(): Asker {
+    const { address, diskId } = this.#info;
+    return {
+      address,
+      diskId,
+      linked: () => [...this.#linked.values()],
+      expects: (one) => this.#expects(one),
+    };
   }
 
   async #search(): Promise<void> {
@@ -160,24 +187,23 @@ export class DiscoveringNetwork implements Network {
       this.#faults.tell(0, this.copyReason);
       return;
     }
-    const { address, diskId, token } = this.#info;
+    const { address } = this.#info;
+    const foundBefore = [...this.#found.keys()];
+    this.#isSearching = true;
     for (const member of this.#replica().members())
       if (member.address !== address) this.#survey.hear(member.address);
     const seen = new Set<Answered["reply"]>();
-    const asked = await this.#survey.round(
-      { address: "", discovery: { token, from: { address, run: this.#identity.run } } },
-      { address, diskId, linked: () => [...this.#linked.values()], expects: (one) => this.#expects(one) },
-      (soFar) => {
-        for (const one of soFar.filter(({ standing, reply }) => standing === "trusted" && !seen.has(reply))) {
-          seen.add(one.reply);
-          this.#meet(one);
-        }
-      },
-    );
+    const asked = await this.#survey.round(this.#inquiry, this.#asker, (soFar) => {
+      for (const one of soFar.filter(({ standing, reply }) => standing === "trusted" && !seen.has(reply))) {
+        seen.add(one.reply);
+        this.#meet(one);
+      }
+    });
+    this.#isSearching = false;
     for (const one of asked) if (one.standing !== "trusted") this.#keepAway(one);
     const isThere = (id: ReplicaId) =>
       this.#linked.has(id) || [...seen].some(({ sender }) => sender?.replica === id);
-    const gone = this.#survey.isAsking ? [] : [...this.#found.keys()].filter((id) => !isThere(id));
+    const gone = foundBefore.filter((id) => !isThere(id));
     for (const id of gone) this.#found.delete(id);
     if (gone.length > 0) this.#connect();
   }
@@ -242,8 +268,8 @@ export class DiscoveringNetwork implements Network {
 
   /** Otherwise two clusters would make each other search all the time. */
   #slowDown(run: number): void {
-    if (this.#searches.get(run) === SEARCHES_AT_ONCE)
-      this.#searches.set(run, SEARCHES_AT_ONCE + TICKS_WITH_LEADER);
+    if ((this.#asks.get(run) ?? Number.POSITIVE_INFINITY) <= ASKS_AT_ONCE)
+      this.#asks.set(run, ASKS_AT_ONCE + TICKS_WITH_LEADER);
   }
 
   send(to: readonly ReplicaId[], message: PeerMessage): void {

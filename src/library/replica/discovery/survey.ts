@@ -25,10 +25,6 @@ export class Survey {
     return { knows: peersIn(this.#last).map(({ address }) => address), listed: this.#listed };
   }
 
-  get isAsking(): boolean {
-    return this.#aborts.size > 0;
-  }
-
   /** The next round asks there, too. */
   hear(address: string): void {
     if (this.#heard.size < MAX_HEARD && address !== "") this.#heard.add(address);
@@ -40,16 +36,10 @@ export class Survey {
     asker: Asker,
     onReply?: (asked: readonly Asked[]) => void,
   ): Promise<Asked[]> {
-    let abort = (): void => {};
-    const stopped = new Promise<void>((resolve) => {
-      abort = resolve;
-    });
-    this.#aborts.add(abort);
     const heard = [...this.#heard];
     this.#heard.clear();
-    const listed = await Promise.race([this.#ports.lookUp(), stopped.then((): string[] => [])]);
+    const { listed, stopped, end } = await this.#begin();
     if (this.#isStopped) return [];
-    this.#listed = listed;
     const trusted = this.#last.filter(({ standing }) => standing === "trusted");
     const trusts = [...new Set(trusted.flatMap(({ reply }) => reply.sender?.run ?? []))];
     const question = { ...inquiry, discovery: { ...inquiry.discovery, trusts } };
@@ -61,7 +51,7 @@ export class Survey {
       return answered;
     };
     const answers = await Promise.all([...new Set([...listed, ...heard])].map(ask));
-    this.#aborts.delete(abort);
+    end();
     // An assignment says nothing about its sender, which was judged in the round before.
     const isInvited = ({ reply }: Asked): boolean =>
       "place" in reply && trusts.includes(reply.sender?.run ?? -1);
@@ -78,6 +68,25 @@ export class Survey {
     for (const address of [...met, ...peersIn(asked).flatMap(({ knows }) => knows)])
       if (!covered.includes(address)) this.hear(address);
     return asked;
+  }
+
+  /** Asks at one address, which is much cheaper than a round. Null after `stop`. */
+  async askOne(address: string, inquiry: Inquiry, asker: Asker): Promise<Asked | null> {
+    const { listed, stopped, end } = await this.#begin();
+    const [reply] = this.#isStopped ? [] : await this.#ports.ask([address], inquiry, stopped);
+    end();
+    return this.#isStopped ? null : judge([{ address, reply: reply! }], listed, asker)[0]!;
+  }
+
+  /** Looks the list up. `stopped` resolves at a `stop` that comes before `end`. */
+  async #begin(): Promise<{ listed: readonly string[]; stopped: Promise<void>; end(): void }> {
+    let abort = (): void => {};
+    const stopped = new Promise<void>((resolve) => {
+      abort = resolve;
+    });
+    this.#aborts.add(abort);
+    this.#listed = await Promise.race([this.#ports.lookUp(), stopped.then((): string[] => [])]);
+    return { listed: this.#listed, stopped, end: () => void this.#aborts.delete(abort) };
   }
 
   stop(): void {
