@@ -74,7 +74,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
     [EMPTY, DISCOVER, /^waits: waiting for an answer from b:2380/, SILENT],
     [EMPTY, DISCOVER, /^waits: the member at b:2380 has a cluster/, REFUSED],
   ],
-  "empty, directly above or below a member's | any that found a cluster | have no cluster | is refused, and names that directory":
+  "empty, directly above or below a member's | any but `existing` | not asked, or with `--discover` have no cluster | is refused, and names that directory":
     [
       ...[{}, LISTED, DISCOVER_ONE].flatMap((flags): Case[] => [
         [near("..", RESTORED), flags, /has no data, but \S+synod-test-\w+ has that of a member/],
