@@ -170,6 +170,11 @@ test("an async callback does not end the process", async () => {
   warning = once(process, "warning");
   inCommand((db) => void ["tea"].map(async (item) => insert(db, await item)));
   assert.match((await warning)[0].message, /only while a command or query runs/);
+  warning = once(process, "warning");
+  inCommand(
+    (db) => void [["tea"]].map(async (items) => (await items).map(async (item) => insert(db, await item))),
+  );
+  assert.match((await warning)[0].message, /only while a command or query runs/);
   inCommand((db) => void (async () => insert(db, null))().catch(() => "handled"));
   assert.throws(() => inCommand((db) => db.transaction(async () => {})), /must be synchronous/);
 });

@@ -25,6 +25,7 @@ export function withoutStrayPromises(run: () => unknown, refuses: boolean): unkn
     for (const promise of stray ?? NONE) promise.catch(warn);
     // A function that awaits anything but a promise counts as a parent too, although nothing handles its own promise.
     for (const promise of parents ?? NONE) if (!isRejected(promise)) promise.catch(warn);
+    if (stray !== undefined) follow([...stray, ...parents!]);
   }
   // Whether one is still pending decides nothing: a logger may have made it, on this replica alone.
   if (refuses && stray !== undefined && [...stray].some(isRejected))
@@ -32,7 +33,42 @@ export function withoutStrayPromises(run: () => unknown, refuses: boolean): unkn
   return result;
 }
 
+/** The promises of callbacks in this turn of the event loop; null if there are none. */
+let followed: Set<Promise<unknown>> | null = null;
+
+/** After an `await`, a callback may start others. Hooks slow every promise down, so they last only for this turn. */
+function follow(promises: readonly Promise<unknown>[]): void {
+  if (followed === null) {
+    let made: Promise<unknown>[] | null = null;
+    const stop = promiseHooks.createHook({
+      before: (promise) => {
+        made = followed?.has(promise) ? [] : null;
+      },
+      init: (promise) => void made?.push(promise),
+      after: () => {
+        const fresh = made ?? NONE;
+        made = null;
+        for (const promise of fresh) {
+          followed?.add(promise);
+          promise.catch(warn);
+        }
+      },
+    });
+    followed = new Set();
+    setImmediate(() => {
+      followed = null;
+      stop();
+    });
+  }
+  for (const promise of promises) followed.add(promise);
+}
+
+/** An error passes through every promise of a chain. */
+let lastError: unknown = NONE;
+
 function warn(error: unknown): void {
+  if (error === lastError) return;
+  lastError = error;
   process.emitWarning(`an async callback has failed (${messageOf(error)}): ${ADVICE}`);
 }
 
