@@ -11,6 +11,7 @@ import type { Link } from "./link.js";
 
 /** If a link has lasted this long, its loss is followed by an immediate attempt to reconnect. */
 const SOUND_AFTER_MS = 1000;
+const MAX_CHALLENGERS = 64;
 const FIRST_BACKOFF_MS = 20;
 const LONGEST_BACKOFF_MS = 1000;
 
@@ -41,9 +42,8 @@ export class Peer {
   /** How many links in a row were lost early. */
   #shortLives = 0;
   #stopped = false;
-  /** A later run that has called while `link` was up, and whether that link has proved to be alive since. */
-  #challenger: { readonly run: number; readonly link: Link; readonly looks: number; isCopy: boolean } | null =
-    null;
+  /** Later runs that have called while a link was up, and whether that link has proved to be alive since. */
+  readonly #challengers = new Map<number, { readonly link: Link; readonly looks: number; isCopy: boolean }>();
 
   constructor(id: ReplicaId, presence: Presence, host: PeerHost) {
     this.id = id;
@@ -67,14 +67,16 @@ export class Peer {
    */
   judge({ diskId, incarnation, run }: Hello, looks: number, patience: number): "free" | "undecided" | "copy" {
     const { link } = this;
-    if (this.#challenger?.run === run && this.#challenger.isCopy) return "copy";
+    const known = this.#challengers.get(run);
+    if (known?.isCopy) return "copy";
     if (link?.hello?.diskId !== diskId || link.hello.incarnation >= incarnation) return "free";
-    if (this.#challenger?.run !== run || this.#challenger.link !== link)
-      this.#challenger = { run, link, looks, isCopy: false };
-    this.#challenger.isCopy = looks > this.#challenger.looks + patience;
+    const challenger = known?.link === link ? known : { link, looks, isCopy: false };
+    challenger.isCopy = looks > challenger.looks + patience;
+    if (this.#challengers.size >= MAX_CHALLENGERS) this.#challengers.clear();
+    this.#challengers.set(run, challenger);
     // A machine that has rebooted resets the old connection.
     link.ping();
-    return this.#challenger.isCopy ? "copy" : "undecided";
+    return challenger.isCopy ? "copy" : "undecided";
   }
 
   /** The hello of `link` was accepted. */

@@ -60,8 +60,8 @@ describe("one link per pair", () => {
     const one = await lab.startOne();
     const first = await lab.linked(2);
     first.socket.on("data", () => first.write(encodeBare(FRAME_KINDS.pong)));
-    const call = async () => {
-      const copy = lab.raw().hello(2, { incarnation: 2, run: 20 });
+    const call = async (run = 20) => {
+      const copy = lab.raw().hello(2, { incarnation: 2, run });
       await lab.until("it is closed", () => copy.isClosed);
       return copy.has("refusal") ? copy.refusal : null;
     };
@@ -69,6 +69,7 @@ describe("one link per pair", () => {
       await until(call, () => "the copy is not refused"),
       /started from a copy of the data directory/,
     );
+    assert.equal(await call(30), null, "another copy does not make it forget the first");
     assert.deepEqual([one.count("up 2"), first.isClosed], [1, false]);
     first.socket.destroy();
     await lab.until("the original is down", () => !one.isUp(2));
