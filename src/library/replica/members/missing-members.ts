@@ -12,6 +12,8 @@ export interface MissingMembersPorts {
   readonly events: Pick<EngineEvents, "onFault" | "onWell">;
   /** How long they may be missing before that is reported. */
   readonly graceMs: number;
+  /** Otherwise there is one report until all are back. */
+  readonly reportsEachChange?: boolean;
   /** The replicas without a connection; empty if that does not matter. */
   missing(): readonly ReplicaId[];
   /** The report, for example about "replica 3 (host:port)". */
@@ -32,31 +34,34 @@ export class MissingMembers {
   readonly #ports: MissingMembersPorts;
   /** Runs while some are missing, until that is reported. */
   #timer: unknown = null;
-  #isTold = false;
+  /** The ids in the last report; empty if there is none. */
+  #told = "";
 
   constructor(ports: MissingMembersPorts) {
     this.#ports = ports;
   }
 
+  /** Null if nobody is missing. */
+  get reason(): Sentence | null {
+    const { members, missing, reason } = this.#ports;
+    return missing().length === 0 ? null : fault("MEMBERS_MISSING", reason(named(members(), missing())));
+  }
+
   get alarms(): readonly Sentence[] {
-    return this.#isTold && this.#ports.missing().length > 0 ? [this.#reason] : [];
+    const reason = this.#told === "" ? null : this.reason;
+    return reason === null ? [] : [reason];
   }
 
   /** Call this at the start, and when a connection was opened or lost. */
   changed(): void {
-    const { clock, events, missing, graceMs, relief } = this.#ports;
+    const { clock, events, missing, graceMs, relief, reportsEachChange } = this.#ports;
     if (missing().length === 0) {
       this.stop();
-      const text = this.#isTold ? relief() : null;
-      this.#isTold = false;
+      const text = this.#told === "" ? null : relief();
+      this.#told = "";
       if (text !== null) events.onWell(text);
-    } else if (!this.#isTold && this.#timer === null) {
-      this.#timer = clock.at(clock.now() + graceMs, () => {
-        this.#timer = null;
-        this.#isTold = true;
-        events.onFault(this.#reason);
-      });
-    }
+    } else if (this.#told === "") this.#timer ??= clock.at(clock.now() + graceMs, () => this.#report());
+    else if (reportsEachChange && this.#told !== missing().join()) this.#report();
   }
 
   stop(): void {
@@ -64,8 +69,9 @@ export class MissingMembers {
     this.#timer = null;
   }
 
-  get #reason(): Sentence {
-    const { members, missing, reason } = this.#ports;
-    return fault("MEMBERS_MISSING", reason(named(members(), missing())));
+  #report(): void {
+    this.#timer = null;
+    this.#told = this.#ports.missing().join();
+    for (const alarm of this.alarms) this.#ports.events.onFault(alarm);
   }
 }

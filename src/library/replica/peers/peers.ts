@@ -25,7 +25,6 @@ import { listMembers } from "../members/member-status.js";
 import { MissingMembers, named } from "../members/missing-members.js";
 import type { Clock, EngineEvents, Identity, LinkFault, Network, NetworkHandlers } from "../ports.js";
 import { type Bootstrap, type BootstrapStep, newDiskFault } from "./bootstrap.js";
-import { Forming } from "./forming.js";
 import { answerTo } from "./newcomers.js";
 import { Rivals, type RivalsOptions } from "./rivals.js";
 
@@ -33,6 +32,8 @@ import { Rivals, type RivalsOptions } from "./rivals.js";
 const RESTART_MS = 3000;
 /** The cluster still works, so this can wait for a replica with much data, or for a reboot. */
 const LONG_RESTART_MS = 30_000;
+/** The members of a new cluster that are started together connect within this time. */
+const FIRST_START_MS = 3000;
 
 export interface PeersOptions extends Pick<RivalsOptions, "isRestored" | "onOusted"> {
   readonly self: ReplicaId;
@@ -63,7 +64,7 @@ export interface Participant {
 export class Peers implements NetworkHandlers {
   readonly wording: Wording | undefined;
   readonly #options: PeersOptions;
-  readonly #forming: Forming;
+  readonly #forming: MissingMembers;
   readonly #rivals: Rivals;
   readonly #majority: MissingMembers;
   readonly #reserve: MissingMembers;
@@ -85,8 +86,13 @@ export class Peers implements NetworkHandlers {
     this.#options = options;
     this.wording = options.wording;
     const { members, clock, events, bootstrap } = options;
-    const awaited = () => bootstrap.awaited;
-    this.#forming = new Forming({ members, clock, events, awaited, isFormed: () => bootstrap.isComplete });
+    this.#forming = new MissingMembers({
+      ...{ members: () => members, clock, events, graceMs: FIRST_START_MS, reportsEachChange: true },
+      missing: () => bootstrap.awaited,
+      reason: (names) =>
+        say`waiting for ${names}: all members must be running when a cluster starts for the first time`,
+      relief: () => (bootstrap.isDiskUnknown ? null : "all members are connected, and form the cluster"),
+    });
     this.#rivals = new Rivals(options);
     this.#majority = new MissingMembers({
       ...{ members: () => this.members, clock, events, graceMs: RESTART_MS },
@@ -190,7 +196,6 @@ export class Peers implements NetworkHandlers {
 
   begin(): void {
     this.#do(this.#options.bootstrap.form());
-    this.#forming.begin();
   }
 
   /** Whether another replica could lead: a connected voter has a state, and with this one they are a quorum. */
