@@ -14,15 +14,11 @@ import { memberDataIn } from "../../library/node/directory/whole-directory.js";
 import { isOfDirectory } from "../../library/node/directory/whose-directory.js";
 import { askMembers } from "../../library/node/network/ask-members.js";
 import { NODE_PLATFORM } from "../../library/node/platform.js";
-import {
-  OUSTED_NAME,
-  type Ousted,
-  type Ousting,
-  readOusting,
-} from "../../library/replica/health/ousted-file.js";
+import { OUSTED_NAME, type Ousted, readOusting } from "../../library/replica/health/ousted-file.js";
 import { keepAsking } from "../../library/replica/startup/asking.js";
 import { mayHaveTakenPart } from "../../library/wal/open-log.js";
 import type { Reply } from "../../library/wire/newcomer.js";
+import type { LostDisk } from "../../server/member/restarts.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
 import { CommandFailed } from "../failures.js";
 import { hasData } from "./data-dir-failure.js";
@@ -31,16 +27,70 @@ import type { ServePlan } from "./serve-plan.js";
 
 const ASK_MS = 1000;
 
-/** Whether this may be the first start after the loss. Then the member in the directory has certainly never voted. */
-export async function mayHaveLostDisk({ dataDir, members, isExisting }: ServePlan): Promise<boolean> {
-  // Otherwise it asks the others before it starts.
-  if (isExisting || members.length === 1) return false;
-  try {
-    return !((await hasData(dataDir)) && (await mayHaveTakenPart(NodeDisk.forReading(dataDir))));
-  } catch (error) {
-    // The start refuses such a directory, and says why.
-    if (isOfDirectory(error)) return false;
-    throw error;
+export class DiskReplacement implements LostDisk {
+  /** For the next start. */
+  plan: ServePlan;
+  readonly #logger: Logger;
+  readonly #stopping = new AbortController();
+
+  constructor(plan: ServePlan, logger: Logger, stop: Promise<unknown>) {
+    this.plan = plan;
+    this.#logger = logger;
+    void stop.then(() => this.#stopping.abort());
+  }
+
+  /** If so, the member in the directory has certainly never voted. */
+  async isPossible(): Promise<boolean> {
+    const { dataDir, members, isExisting } = this.plan;
+    // Otherwise it asks the others before it starts.
+    if (isExisting || members.length === 1) return false;
+    try {
+      return !((await hasData(dataDir)) && (await mayHaveTakenPart(NodeDisk.forReading(dataDir))));
+    } catch (error) {
+      // The start refuses such a directory, and says why.
+      if (isOfDirectory(error)) return false;
+      throw error;
+    }
+  }
+
+  async untilReplaced(signal: AbortSignal): Promise<boolean> {
+    const { plan } = this;
+    const inquiry = { address: hostPortText(plan.members[plan.replica - 1]!.peerUrl) };
+    // Most members are ready by then.
+    await sleep(NODE_PLATFORM.clock, ASK_MS, signal);
+    if (signal.aborted) return false;
+    const { peers } = await openTls({ ...plan.tls, clients: null }, { info() {}, warn() {} });
+    const round = async (): Promise<Reply | null> => {
+      const replies = await askMembers(joinAddresses(plan), inquiry, peers).catch(noReply);
+      return replies.find((reply) => "place" in reply) ?? null;
+    };
+    return (await keepAsking(NODE_PLATFORM.clock, signal, round, ASK_MS)) !== null && !signal.aborted;
+  }
+
+  async rejoin(sign: Ousted | "replaced"): Promise<boolean> {
+    this.plan = { ...this.plan, isExisting: true };
+    if (sign !== "replaced") return this.#outlast(sign);
+    this.#logger.info({}, "this member has lost its data directory: it joins its cluster as a new member");
+    return true;
+  }
+
+  async #outlast({ message }: Ousted): Promise<boolean> {
+    const { dataDir, members, replica } = this.plan;
+    const ousting = await readOusting(NodeDisk.forReading(dataDir));
+    // The log has the reason why it could not be written.
+    if (ousting === null) throw new CommandFailed(message);
+    const joinAt = ousting.addresses.filter((address) => parseHostPort(address) !== null);
+    this.plan = { ...this.plan, keepsUrl: false, joinAt };
+    const byHand = 'After "synod member replace", start this member with the flags that it prints';
+    if (joinAddresses(this.plan).length === 0) throw new CommandFailed(`${message}. ${byHand}`);
+    const byItself = `once it is replaced at ${members[replica - 1]!.peerUrl.text}, it joins by itself`;
+    this.#logger.error({}, `${message}. Until then it waits; ${byItself}`);
+    if (!(await this.untilReplaced(this.#stopping.signal))) return false;
+    const folder = await setAside(resolve(dataDir));
+    const text = `this member was replaced, and joins its cluster. The data that it had alone is now in ${folder}`;
+    const rescue = `with ${ousting.acknowledged}. To get at them: synod snapshot save FILE --data-dir ${folder}`;
+    this.#logger.warn({}, ousting.acknowledged === null ? text : `${text}, ${rescue}`);
+    return true;
   }
 }
 
@@ -51,60 +101,10 @@ export function joinAddresses({ replica, members, joinAt = [] }: ServePlan): str
   return [...all].filter((address) => !own.includes(address));
 }
 
-/** Resolves with true when the others have reserved an id for this member's address, or with false after the signal. */
-export async function untilReplaced(plan: ServePlan, signal: AbortSignal): Promise<boolean> {
-  const { clock } = NODE_PLATFORM;
-  const inquiry = { address: hostPortText(plan.members[plan.replica - 1]!.peerUrl) };
-  // Most members are ready by then.
-  await sleep(clock, ASK_MS, signal);
-  if (signal.aborted) return false;
-  const { peers } = await openTls({ ...plan.tls, clients: null }, { info() {}, warn() {} });
-  const round = async (): Promise<Reply | null> => {
-    const replies = await askMembers(joinAddresses(plan), inquiry, peers).catch(noReply);
-    return replies.find((reply) => "place" in reply) ?? null;
-  };
-  return (await keepAsking(clock, signal, round, ASK_MS)) !== null;
-}
-
 /** The files may just be being replaced. The network of the member reports it if they do not fit. */
 function noReply(error: unknown): Reply[] {
   if (error instanceof CertificateError) return [];
   throw error;
-}
-
-/** Resolves with the plan for joining, or with null if the member is stopped first. Throws `CommandFailed`. */
-export async function outlastOusting(
-  { message }: Ousted,
-  plan: ServePlan,
-  logger: Logger,
-  stop: Promise<unknown>,
-): Promise<ServePlan | null> {
-  const ousting = await readOusting(NodeDisk.forReading(plan.dataDir));
-  // The log has the reason why it could not be written.
-  if (ousting === null) throw new CommandFailed(message);
-  const joinAt = ousting.addresses.filter((address) => parseHostPort(address) !== null);
-  const joining = { ...plan, isExisting: true, keepsUrl: false, joinAt };
-  if (joinAddresses(joining).length === 0) {
-    throw new CommandFailed(
-      `${message}. After "synod member replace", start this member with the flags that it prints`,
-    );
-  }
-  const { peerUrl } = plan.members.find(({ name }) => name === plan.name)!;
-  logger.error(
-    {},
-    `${message}. Until then it waits; once it is replaced at ${peerUrl.text}, it joins by itself`,
-  );
-  const search = new AbortController();
-  void stop.then(() => search.abort());
-  if (!(await untilReplaced(joining, search.signal)) || search.signal.aborted) return null;
-  logger.warn({}, setAsideText(ousting, await setAside(resolve(plan.dataDir))));
-  return joining;
-}
-
-function setAsideText({ acknowledged }: Ousting, folder: string): string {
-  const text = `this member was replaced, and joins its cluster. The data that it had alone is now in ${folder}`;
-  if (acknowledged === null) return text;
-  return `${text}, with ${acknowledged}. To get at them: synod snapshot save FILE --data-dir ${folder}`;
 }
 
 /** Returns the folder. The mark is moved last, so after an interruption the next start continues with the same one. */

@@ -17,7 +17,7 @@ import { useFastChecksums } from "./fast-checksums.js";
 import type { Note } from "./foreign-settings.js";
 import { keepReturningFreedMemory } from "./freed-memory.js";
 import { isJsonLog, relayNativeText } from "./log-output.js";
-import { mayHaveLostDisk, outlastOusting, untilReplaced } from "./lost-disk.js";
+import { DiskReplacement } from "./lost-disk.js";
 import { memoryLimit } from "./process-memory.js";
 import type { ServePlan } from "./serve-plan.js";
 import { stopAsked } from "./signals.js";
@@ -51,24 +51,15 @@ export async function runMember(plan: ServePlan, logger: Logger, notes: readonly
   }
   const systemd = new Systemd(process.env.NOTIFY_SOCKET, (text) => logger.warn({}, text));
   void stop.then(() => systemd.stopping());
-  let current = plan;
+  const lostDisk = new DiskReplacement(plan, logger, stop);
   await keepRunning({
     ...{ clock: NODE_PLATFORM.clock, logger, stop, onReady: announcement(plan, logger, systemd) },
-    start: () => startMember(current, logger, stop),
+    start: () => startMember(lostDisk.plan, logger, stop),
     onStuck: () => {
       logger.error({}, `shutdown took more than ${STOP_MS / 1000} s; exiting without finishing it`);
       process.exit(1);
     },
-    mayHaveLostDisk: () => mayHaveLostDisk(current),
-    untilReplaced: (signal) => untilReplaced(current, signal),
-    joinNext: () => {
-      current = { ...current, isExisting: true };
-    },
-    outlastOusting: async (ousted) => {
-      const joining = await outlastOusting(ousted, current, logger, stop);
-      current = joining ?? current;
-      return joining !== null;
-    },
+    lostDisk,
   }).catch((error: unknown) => {
     throw failureOf(error, plan);
   });

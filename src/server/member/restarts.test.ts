@@ -27,15 +27,8 @@ for (const [how, shutdown] of Object.entries(SHUTDOWNS)) {
       const unused = () => assert.fail();
       const running = keepRunning({
         ...{ clock: new InstantClock(), logger: { info: unused, warn, error: unused }, stop: never },
-        ...{
-          onReady: unused,
-          onStuck: unused,
-          untilReplaced: unused,
-          joinNext: unused,
-          outlastOusting: unused,
-        },
+        ...{ onReady: unused, onStuck: unused },
         start: async () => member as unknown as Member,
-        mayHaveLostDisk: async () => false,
       });
       await assert.rejects(running, { cause });
       assert.deepEqual([close.mock.callCount(), warn.mock.callCount()], [1, how === "fails" ? 1 : 0]);

@@ -29,14 +29,17 @@ export interface RestartPorts {
   onReady(member: Member): void;
   /** Called after `STOP_MS` of a shutdown. */
   onStuck(): void;
-  /** Whether the next start may be the first after the loss of the disk. */
-  mayHaveLostDisk(): Promise<boolean>;
+  /** Without this, the loss of the disk is a crash. */
+  readonly lostDisk?: LostDisk;
+}
+
+export interface LostDisk {
+  /** Whether the next start may be the first after the loss. */
+  isPossible(): Promise<boolean>;
   /** True once the others have reserved an id for this member's address; false after the signal. */
   untilReplaced(signal: AbortSignal): Promise<boolean>;
-  /** From now on the member joins the cluster that exists. */
-  joinNext(): void;
-  /** Resolves with true when the member can join its cluster, or with false if it is stopped first. */
-  outlastOusting(ousted: Ousted): Promise<boolean>;
+  /** Resolves with true when the next start can join the cluster, or with false if the member is stopped first. */
+  rejoin(sign: Ousted | "replaced"): Promise<boolean>;
 }
 
 /** Resolves after an orderly stop. Rejects with the error of a start, `MemberCrashed` or `DamagedAgain`. */
@@ -44,11 +47,8 @@ export async function keepRunning(ports: RestartPorts): Promise<void> {
   const { clock, logger } = ports;
   let repairs: number[] = [];
   for (let end = await runOnce(ports); end !== "stopped"; end = await runOnce(ports)) {
-    if (end instanceof Ousted) {
-      if (!(await ports.outlastOusting(end))) return;
-    } else if (end === "lost disk") {
-      logger.info({}, "this member has lost its data directory: it joins its cluster as a new member");
-      ports.joinNext();
+    if (!(end instanceof StateCorrupt)) {
+      if (!(await ports.lostDisk!.rejoin(end))) return;
     } else {
       repairs = [...repairs.filter((at) => at > clock.now() - REPAIRS_WITHIN_MS), clock.now()];
       if (repairs.length > MOST_REPAIRS) {
@@ -62,15 +62,15 @@ export async function keepRunning(ports: RestartPorts): Promise<void> {
   }
 }
 
-type End = StateCorrupt | Ousted | "lost disk" | "stopped";
+type End = StateCorrupt | Ousted | "replaced" | "stopped";
 
 async function runOnce(ports: RestartPorts): Promise<End> {
-  const { clock, logger, stop } = ports;
-  const mayBeReplaced = await ports.mayHaveLostDisk();
+  const { clock, logger, stop, lostDisk } = ports;
+  const mayBeReplaced = await lostDisk?.isPossible();
   const mendable = (error: unknown, otherwise = error): End => {
-    if (error instanceof StateCorrupt || error instanceof Ousted) return error;
+    if (error instanceof StateCorrupt || (error instanceof Ousted && lostDisk)) return error;
     // Without its data, it may have started with the id of an earlier member. Then it never gets as far as a roster.
-    if (error instanceof MemberRemoved && mayBeReplaced && !member?.replica.roster) return "lost disk";
+    if (error instanceof MemberRemoved && mayBeReplaced && !member?.replica.roster) return "replaced";
     throw otherwise;
   };
   let member: Member | null = null;
@@ -89,7 +89,7 @@ async function runOnce(ports: RestartPorts): Promise<End> {
     member.replica.crashed.then((cause) => mendable(cause, new MemberCrashed(cause.message, { cause }))),
   ]);
   const replaced = async () =>
-    mayBeReplaced && (await ports.untilReplaced(search.signal)) ? ("lost disk" as const) : stopped;
+    mayBeReplaced && (await lostDisk?.untilReplaced(search.signal)) ? ("replaced" as const) : stopped;
   const ended = Promise.race([stopped, replaced()]).finally(() => search.abort());
   // If the member stops before it is ready, `crashed` has the reason.
   const ready = member.ready().then(

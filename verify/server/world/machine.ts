@@ -85,9 +85,6 @@ export class Machine {
     const process = new Process(this.#site, this);
     const { life, stopAsked: stop } = process;
     const [plan, logger] = [this.#plan(), this.#logger()];
-    const never = (what: string) => (): never => {
-      throw new Error(`${this.name} ${what}`);
-    };
     this.process = process;
     this.tell(`* starts with protocol version ${this.version}`);
     keepRunning({
@@ -103,11 +100,6 @@ export class Machine {
         this.tell("is ready");
       },
       onStuck: () => log.violate(`stopsInTime: ${this.name} does not finish its shutdown`),
-      // The operator starts a listed member without its disk only once it is replaced.
-      mayHaveLostDisk: async () => false,
-      untilReplaced: never("waits to be replaced"),
-      joinNext: never("has lost its disk unnoticed"),
-      outlastOusting: never("is ousted"),
     }).then(
       () => this.#exit(process, EXIT_MS),
       (error: Error) => this.#onFailed(process, error),
