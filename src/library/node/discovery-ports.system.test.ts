@@ -136,3 +136,26 @@ test("copies with the same secret and token become a cluster of their own, besid
     [0, 1, 2].map(at),
   );
 });
+
+test("a member that has announced its stop and returns without discovery is counted on again", async (t) => {
+  const scratch = scratchFolder();
+  const port = await freePorts([0, 1]);
+  const hosts = [0, 1].map((i) => `127.0.0.1:${port + i}`);
+  const start = async (i: number, options: object) => {
+    const own = { name: `n${i}`, address: hosts[i], secret: "the secret of this year" };
+    const { replica } = replicaIn(t, join(scratch, `${i}`), { ...own, ...options });
+    await replica.ready({ signal: AbortSignal.timeout(60_000) });
+    return replica;
+  };
+  const discover = { hosts: [hosts[0]], size: 1 };
+  const first = await start(0, { discover });
+  const voters = () => first.members().filter(({ isVoter }) => isVoter).length;
+  await (await start(1, { discover })).close();
+  assert.equal(voters(), 1);
+  await start(1, { join: [hosts[0]] });
+  await until(
+    () => voters() === 2,
+    () => JSON.stringify(first.members()),
+    { timeoutMs: 40_000 },
+  );
+});

@@ -1,6 +1,7 @@
 // Connects discovery with DNS and the sockets of Node.js.
-import type { LookupAddress } from "node:dns";
+
 import { isIP } from "node:net";
+import type { Timers } from "../../base/clock.js";
 import { type HostPort, hostPortText, type ListenPlace, parseHostPort } from "../../base/host-port.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
 import type { PeerTls } from "../../transport/tls/peer-tls.js";
@@ -9,7 +10,7 @@ import type { Reply } from "../wire/newcomer.js";
 import { askMembers } from "./network/ask-members.js";
 import { openInquiryPort } from "./network/inquiry-port.js";
 import { isRemote, ofOneFamily, ownHostAmong } from "./network/own-host.js";
-import { lookUpPeer } from "./network/peer-names.js";
+import { peerNames } from "./network/peer-names.js";
 import { randomHex } from "./random-hex.js";
 
 export interface DiscoveryAddresses extends Pick<DiscoveryPorts, "clock" | "report"> {
@@ -35,7 +36,7 @@ export function discoveryPorts({
       own = address === undefined ? await advertisedAddress(hosts, listen[0]!) : parseHostPort(address)!;
       return hostPortText(own);
     },
-    lookUp: async () => (await Promise.all(hosts.map((one) => addressesOf(one, own!.host)))).flat(),
+    lookUp: async () => (await Promise.all(hosts.map((one) => addressesOf(one, own!.host, clock)))).flat(),
     listen: async (handlers) => openInquiryPort(listen, await tls, handlers),
     ask: async (addresses, inquiry, stopped) => {
       // The roster has no address for a member that has not told it yet.
@@ -66,16 +67,10 @@ export function listenAddressFor(address: HostPort): ListenPlace {
 }
 
 /** Debian gives a machine's own name a loopback address, at which a member with a real one may not listen. */
-function addressesOf({ host, port }: HostPort, own: string): Promise<string[]> {
-  if (isIP(host) !== 0) return Promise.resolve([hostPortText({ host, port })]);
-  return new Promise((resolve) => {
-    lookUpPeer(host, { all: true }, (error, found) => {
-      const all = error === null ? ofOneFamily(found as LookupAddress[]).map((one) => one.address) : [host];
-      resolve(
-        all.map((one) =>
-          hostPortText({ host: isRemote(own) && isIP(one) !== 0 && !isRemote(one) ? own : one, port }),
-        ),
-      );
-    });
-  });
+async function addressesOf({ host, port }: HostPort, own: string, clock: Timers): Promise<string[]> {
+  const found = isIP(host) === 0 ? await peerNames.findCurrent(host, clock) : null;
+  if (!Array.isArray(found)) return [hostPortText({ host, port })];
+  return ofOneFamily(found).map(({ address }) =>
+    hostPortText({ host: isRemote(own) && !isRemote(address) ? own : address, port }),
+  );
 }

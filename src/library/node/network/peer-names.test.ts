@@ -46,3 +46,20 @@ test("the last address is used at once, until the name has another one or none",
   await answer("ENOTFOUND");
   assert.equal(await gone, "ENOTFOUND");
 });
+
+test("the list for discovery is the current one, unless the name servers are slow or down", async (t) => {
+  const { names, asked } = make(t);
+  let giveUp = () => {};
+  const clock = { now: () => 0, at: (_: number, task: () => void) => (giveUp = task), cancel() {} };
+  const listed = (answer: Found | null) => {
+    const found = names.findCurrent("a", clock);
+    if (answer === null) giveUp();
+    else asked.shift()!.resolve(answer);
+    return found;
+  };
+  assert.deepEqual(await listed(at("127.0.0.1")), at("127.0.0.1"));
+  assert.deepEqual(await listed(at("127.0.0.2")), at("127.0.0.2"));
+  assert.deepEqual(await listed("EAI_AGAIN"), at("127.0.0.2"));
+  assert.deepEqual(await listed(null), at("127.0.0.2"));
+  assert.equal(await listed("ENOTFOUND"), "ENOTFOUND");
+});

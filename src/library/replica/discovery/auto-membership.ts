@@ -20,6 +20,8 @@ const TICK_MS = 500;
 const ASK_AGAIN_MS = 50;
 /** How long an orderly stop waits until the others can do without this member's vote. */
 const RESIGN_MS = 3000;
+/** A member that is still connected this long after it has resigned has started again. */
+const RETURNED_MS = 4 * RESIGN_MS;
 /** A member that was just admitted has this long to connect. */
 const ARRIVAL_MS = 60_000;
 /** Long enough to restart all members with a larger size. */
@@ -40,6 +42,8 @@ export class AutoMembership implements MembershipPolicy {
   readonly #ports: DiscoveryPorts;
   /** For how long each member has had no connection to this one, counting only time with a leader. */
   #awayMs = new Map<ReplicaId, number>();
+  /** For how long each member that has resigned has been connected since. */
+  #resignedMs = new Map<ReplicaId, number>();
   /** Why the last member that asked to be admitted was refused. */
   #refused: { readonly diskId: string; readonly text: string } | null = null;
   #outgrownMs = 0;
@@ -130,7 +134,14 @@ export class AutoMembership implements MembershipPolicy {
     });
     if (this.overdue.length > 0) reconciler.reconcile();
     this.#checkSize(voters.filter((id) => !this.#awayMs.has(id)).length);
+    this.#reinstate(roster.members.filter(({ id, isStopping }) => isStopping && linked.includes(id)));
     void this.#arrive();
+  }
+
+  /** One that has returned without discovery, or with an earlier release, does not take its resignation back. */
+  #reinstate(resigned: readonly Member[]): void {
+    this.#resignedMs = new Map(resigned.map(({ id }) => [id, (this.#resignedMs.get(id) ?? 0) + TICK_MS]));
+    for (const [id, ms] of this.#resignedMs) if (ms % RETURNED_MS === 0) void this.#announce(false, id);
   }
 
   /** Ends the wait of a new member, and takes back the resignation of an earlier run. */
@@ -164,10 +175,9 @@ export class AutoMembership implements MembershipPolicy {
   }
 
   /** Resolves with whether the leader has drawn the consequences. An older release draws none. */
-  async #announce(isStopping: boolean): Promise<boolean> {
+  async #announce(isStopping: boolean, id = this.#replica().options.id): Promise<boolean> {
     const replica = this.#replica();
-    const { self: id, knownVersion } = replica.reconciler!.view();
-    const version = knownVersion(replica.leader);
+    const version = replica.reconciler!.view().knownVersion(replica.leader);
     if (version > 0 && version < SINCE.voteHandover) return true;
     try {
       const question = encodeRequest({ kind: "announce", id, isStopping });

@@ -188,7 +188,7 @@ export class DiscoveringNetwork implements Network {
       return;
     }
     const { address } = this.#info;
-    const foundBefore = [...this.#found.keys()];
+    const foundBefore = [...this.#found];
     this.#isSearching = true;
     for (const member of this.#replica().members())
       if (member.address !== address) this.#survey.hear(member.address);
@@ -203,8 +203,9 @@ export class DiscoveringNetwork implements Network {
     for (const one of asked) if (one.standing !== "trusted") this.#keepAway(one);
     const isThere = (id: ReplicaId) =>
       this.#linked.has(id) || [...seen].some(({ sender }) => sender?.replica === id);
-    const gone = foundBefore.filter((id) => !isThere(id));
-    for (const id of gone) this.#found.delete(id);
+    // One that has called from another address meanwhile was not asked there.
+    const gone = foundBefore.filter(([id, at]) => !isThere(id) && this.#found.get(id) === at);
+    for (const [id] of gone) this.#found.delete(id);
     if (gone.length > 0) this.#connect();
   }
 
