@@ -20,6 +20,8 @@ import { SecureLinks } from "./secure-links.js";
 /** How long to wait for the answer. */
 const ANSWER_MS = 2000;
 const NOT_A_MEMBER = "it is not the peer port of a member with this release";
+/** Parsing the certificates again for each inquiry would cost as much as its handshake. */
+const dialers = new WeakMap<PeerTls, SecureLinks>();
 
 /** `members` are given as `host:port`. Rejects with a `CertificateError`. `stopped` ends the waiting. */
 export async function askMembers(
@@ -28,16 +30,17 @@ export async function askMembers(
   tls: PeerTls | undefined,
   stopped?: Promise<void>,
 ): Promise<Reply[]> {
-  // For outgoing connections only. What it would report is reported by the network, which uses the same files.
-  const unused = { handshakeMs: ANSWER_MS, tell: () => {}, onConnection: () => {} };
-  const secure = tls === undefined ? null : await SecureLinks.open({ tls, ...unused });
-  try {
-    return await Promise.all(
-      members.map((member) => askAt(parseHostPort(member)!, inquiry, secure, stopped)),
-    );
-  } finally {
-    secure?.close();
-  }
+  const secure = tls === undefined ? null : (dialers.get(tls) ?? (await openDialer(tls)));
+  return Promise.all(members.map((member) => askAt(parseHostPort(member)!, inquiry, secure, stopped)));
+}
+
+/** What it would report is reported by the network, which uses the same files. */
+async function openDialer(tls: PeerTls): Promise<SecureLinks> {
+  const secure = await SecureLinks.open({ tls, handshakeMs: ANSWER_MS, tell() {}, onConnection() {} });
+  // Outgoing connections need none of its timers.
+  secure.close();
+  dialers.set(tls, secure);
+  return secure;
 }
 
 /** The network has the method `ask`. */
