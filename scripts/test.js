@@ -1,5 +1,5 @@
-// Runs the compiled tests of a suite: `--quick` (the default), `--system` or `--search`. With words, it runs the tests
-// whose path contains one of them, from any suite unless one is named.
+// Runs the compiled tests of a suite: `--quick` (the default), `--system`, `--search` or `--tools`. With words, it runs
+// the tests whose path contains one of them, from any suite unless one is named.
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join, sep } from "node:path";
@@ -7,7 +7,7 @@ import { run } from "node:test";
 import { spec } from "node:test/reporters";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
-const SUITES = ["system", "search", "quick"];
+const SUITES = ["system", "search", "tools", "quick"];
 /** These start first, in this order, so that no core is idle while a long one finishes. */
 const LONGEST = [
   "system/package.",
@@ -19,7 +19,6 @@ const LONGEST = [
   "system/cli/snapshot.",
   "system/cli/joining.",
   "system/cluster/",
-  "sim/cli/",
   "crash-states/",
   "explore/",
   "test/cluster/",
@@ -89,7 +88,7 @@ if (files.length < chosen.length) {
 }
 if (files.length === 0) {
   console.error(
-    `no test matches ${args.join(" ")}: give --system, --search, or words from the paths of tests`,
+    `no test matches ${args.join(" ")}: give --system, --search, --tools, or words from the paths of tests`,
   );
   process.exit(2);
 }

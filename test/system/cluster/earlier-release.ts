@@ -1,7 +1,16 @@
 // Builds an earlier release from the history of this repository, with its own lock file and build script.
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "../../support/checkout.js";
@@ -50,6 +59,11 @@ function build(commit: string, folder: string): void {
   const run = (program: string, ...args: string[]) =>
     execFileSync(program, args, { cwd: folder, encoding: "utf8" });
   run("tar", "-xf", archive);
+  // Checking its types again would take longer than all the rest, and does not change the output.
+  const config = join(folder, "tsconfig.json");
+  const { compilerOptions, ...files } = JSON.parse(readFileSync(config, "utf8"));
+  const unchecked = { ...compilerOptions, noCheck: true };
+  writeFileSync(config, JSON.stringify({ ...files, compilerOptions: unchecked }));
   run("npm", "run", "build", "--prefer-offline");
   run("npm", "prune", "--omit=dev", "--ignore-scripts", "--no-audit", "--no-fund");
 }

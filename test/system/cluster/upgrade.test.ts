@@ -31,7 +31,7 @@ const OFTEN: Edit = {
 };
 
 /** The usual interval takes long on a busy machine. */
-const WAIT = { timeoutMs: 300_000, everyMs: 50 };
+const WAIT = { timeoutMs: 300_000, everyMs: 250 };
 
 const IS_RAISED = `globalThis.versionInForce() > ${NOW}`;
 const NEWER: readonly Edit[] = [

@@ -2,8 +2,10 @@
 // are told is recorded and must be linearizable, and afterwards the cluster must have all of it. Each replica has one
 // writer with its own keys and increasing numbers, and one client that shares a few keys with those of the other
 // replicas.
+
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
+import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Etcd3 } from "etcd3";
 import type { Request } from "../../../verify/sim/history/operation.js";
@@ -38,8 +40,6 @@ export class Workload {
   #isStopped = false;
   readonly #loops: Promise<void>[] = [];
   readonly calls = new RecordedCalls();
-  /** The longest time between two acknowledgements, for each writer, in milliseconds. */
-  readonly longestStall: number[];
   /** The errors that each writer got. */
   readonly failures: string[][];
   /** How many puts were acknowledged, for each writer. */
@@ -57,7 +57,6 @@ export class Workload {
       };
     });
     this.#served = cluster.members.map(() => 0);
-    this.longestStall = cluster.members.map(() => 0);
     this.failures = cluster.members.map(() => []);
     for (const i of cluster.members.keys()) this.#loops.push(this.#write(i), this.#read(i), this.#share(i));
     this.#loops.push(this.#tick());
@@ -70,13 +69,10 @@ export class Workload {
   }
 
   async #write(writer: number): Promise<void> {
-    let lastAt = performance.now();
     for (let number = 1; !this.#isStopped; number += 1) {
       const key = `w${writer}/${number % KEYS_PER_WRITER}`;
       if (await this.#put("write", writer, key, number)) this.#served[writer]! += 1;
-      const now = performance.now();
-      this.longestStall[writer] = Math.max(this.longestStall[writer]!, now - lastAt);
-      lastAt = now;
+      else await this.#untilListening(writer);
     }
   }
 
@@ -116,6 +112,20 @@ export class Workload {
     this.#clients[client]![loop] = this.#connect(client);
   }
 
+  /** A call to a closed port tests nothing, and the new client for each would starve the member that is starting. */
+  async #untilListening(client: number): Promise<void> {
+    const { hostname, port } = new URL(`http://${this.#cluster.endpoint(client)}`);
+    const isListening = () =>
+      new Promise<boolean>((resolve) => {
+        const socket = connect(Number(port), hostname, () => {
+          socket.destroy();
+          resolve(true);
+        });
+        socket.on("error", () => resolve(false));
+      });
+    while (!this.#isStopped && !(await isListening())) await sleep(20);
+  }
+
   #connect(client: number): Etcd3 {
     return new Etcd3({
       hosts: `http://${this.#cluster.endpoint(client)}`,
@@ -152,6 +162,7 @@ export class Workload {
         if (error instanceof assert.AssertionError) throw error;
         this.#reconnect("read", client);
         await sleep(20); // The replica is down or has no quorum: a read that fails says nothing.
+        await this.#untilListening(client);
       }
       await sleep(1);
     }
@@ -165,6 +176,7 @@ export class Workload {
       } catch {
         this.#reconnect("share", client);
         await sleep(20); // Down, or without a quorum: the outcome was recorded as unknown.
+        await this.#untilListening(client);
       }
       await sleep(5);
     }
