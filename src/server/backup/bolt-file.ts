@@ -2,17 +2,17 @@
 // a tree is in memory. Rule: the pages have no checksums, so no number in them is used before it is checked.
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 
-const MAGIC = 0xed0cdaed;
-const FORMAT = 2;
+export const MAGIC = 0xed0cdaed;
+export const FORMAT = 2;
 /** A page begins with its number, its kind, how many elements it has, and over how many more pages it runs. */
-const PAGE_HEAD = 16;
-const ELEMENT = 16;
-const BRANCH = 1;
-const LEAF = 2;
+export const PAGE_HEAD = 16;
+export const ELEMENT = 16;
+export const BRANCH = 1;
+export const LEAF = 2;
 /** A meta page has this much after its head, and then the checksum of that. */
-const META_BYTES = 56;
+export const META_BYTES = 56;
 /** What a bucket's entry has before its page, if it is small enough to be kept in the entry. */
-const BUCKET_HEAD = 16;
+export const BUCKET_HEAD = 16;
 const MAX_DEPTH = 64;
 const MAX_NODE_BYTES = 1 << 30;
 
@@ -177,7 +177,7 @@ function truncated(): BoltDamage {
 }
 
 /** FNV-1a, with 64 bits. */
-function fnv(bytes: Uint8Array): bigint {
+export function fnv(bytes: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
   return hash;
