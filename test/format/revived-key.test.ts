@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { checkBackup, withState } from "../../src/server/backup/backup-file.js";
+import { extractSnapshot } from "../../src/server/backup/extract-snapshot.js";
 import { restoreBackup } from "../../src/server/backup/restore-backup.js";
+import { checkSource } from "../../src/server/backup/restore-source.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { MemoryMedium, MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
 import { compact, del, put, range } from "../../src/server/kv/requests/requests-for-tests.js";
@@ -65,4 +67,12 @@ test("in a backup that is restored", async () => {
     replica: 1,
   });
   await assertRight(await KvMachine.open(await LmdbRecordStore.open(join(dataDir, "store"))));
+});
+
+test("in a backup that is extracted for etcd", async () => {
+  const extracted = join(folder, "etcd.db");
+  await extractSnapshot(file, extracted);
+  const machine = await KvMachine.open(new MemoryRecordStore());
+  await (await checkSource({ file: extracted })).fill(machine, async () => {});
+  await assertRight(machine);
 });

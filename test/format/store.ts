@@ -58,10 +58,14 @@ export async function writeStore(directory: string, isPacked = false): Promise<v
 /** A backup of that store's state. */
 export async function writeBackup(directory: string, protocolVersion?: number): Promise<Uint8Array> {
   const machine = await KvMachine.open(await LmdbRecordStore.open(directory));
+  return backupOf(machine, protocolVersion).finally(() => machine.close());
+}
+
+/** The machine must have been committed. */
+export async function backupOf(machine: KvMachine, protocolVersion?: number): Promise<Uint8Array> {
   const { slot, meta } = machine.held();
   const files = await SnapshotFiles.open(new MemoryDisk());
   const info = await files.write(slot, meta, machine.snapshot(protocolVersion));
-  await machine.close();
   const trailer = { clusterId: "00000000deadbeef", slot, snapshotBytes: info.bytes };
   return buffer(backupPieces(trailer, files.pieces(info, 4096), createHash("sha256")));
 }

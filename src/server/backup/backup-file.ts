@@ -26,6 +26,7 @@ import {
 } from "../kv/persistence/backup-format.js";
 import { loadSnapshot } from "../kv/persistence/loader.js";
 import { BadSnapshot, framesOf as stateFramesOf } from "../kv/persistence/snapshot.js";
+import { KeptRevisions } from "../kv/reads/kept-revisions.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";
 import { recordsIn } from "../kv/records/pack.js";
 import { recordName, SEAL_BYTES, type StoredEntry, unseal } from "../kv/records/record-store.js";
@@ -182,27 +183,39 @@ export function withState(
   return withFile(path, (file) => use(framesOf(path, file, snapshot)));
 }
 
-/** Also has the limits that an operator has set. */
-export async function historyOf(backup: Backup): Promise<History & { readonly overrides: LimitValues }> {
+interface BackupHistory extends History {
+  /** The limits that an operator has set, and those in effect. */
+  readonly overrides: LimitValues;
+  readonly limits: Required<LimitValues>;
+  /** About how many changes it has. */
+  readonly records: number;
+}
+
+export async function historyOf(backup: Backup): Promise<BackupHistory> {
   const { path, snapshot } = backup;
   const store = await withFile(path, (file) => checkState(path, file, snapshot));
+  // A backup of 0.3.0 may have a compacted put without its delete, and only the index is repaired (`revived-keys.ts`).
+  const kept = await KeptRevisions.of(store, store.revision, store.compactRevision, async () => {});
   return {
     revision: store.revision,
     compactRevision: store.compactRevision,
     leases: [...store.leases.values()],
     accounts: store.accounts.all(),
     overrides: store.limits.state.overrides,
-    changes: () => changesOf(backup),
+    limits: store.limits.values,
+    records: store.indexed,
+    changes: () => changesOf(backup, kept),
   };
 }
 
-async function* changesOf({ path, snapshot }: Backup): AsyncGenerator<KeyValue> {
+async function* changesOf({ path, snapshot }: Backup, kept: KeptRevisions): AsyncGenerator<KeyValue> {
   const file = await openFile(path);
   try {
     for await (const frame of stateFramesOf(framesOf(path, file, snapshot))) {
       if (frame.kind !== "records" && frame.kind !== "entries") continue;
       const records = frame.kind === "records" ? frame.records : frame.entries.flatMap(recordsIn);
       for (const { main, sub, sealed } of records) {
+        if (!kept.has(main, sub)) continue;
         // A copy, because the frame's memory is used again.
         const body = new Uint8Array(sealed.subarray(SEAL_BYTES));
         if (!isTombstone(body)) yield decodePut(body, main, sub);

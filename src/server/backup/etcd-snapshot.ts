@@ -17,8 +17,8 @@ import type { History } from "./history.js";
 const SECTOR = 512;
 const HASH_BYTES = 32;
 /** A change is stored under its main revision, an underscore and its sub revision. A deletion has one more letter. */
-const REVISION_BYTES = 17;
-const DELETION = "t".charCodeAt(0);
+export const REVISION_BYTES = 17;
+export const DELETION: number = "t".charCodeAt(0);
 
 export interface EtcdSnapshot extends History {
   /** SHA-256 of the file, without the one at its end, as 64 hex digits. */
