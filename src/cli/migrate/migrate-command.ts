@@ -4,6 +4,7 @@ import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
 import { type ClientFlags, withConnection } from "../client/session.js";
 import { StageLine } from "../client/stage-line.js";
 import { CommandFailed, explained, UsageError } from "../failures.js";
+import { counted } from "../format/counted.js";
 import { splitList } from "../format/lists.js";
 import { Cutover } from "./cutover.js";
 import { EtcdSide } from "./etcd-side.js";
@@ -158,8 +159,4 @@ async function follow(migration: Migration, say: (text: string) => void): Promis
     migration.ports.show({ text: `following etcd: at revision ${revision}, ${behind} behind` });
     return false;
   });
-}
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

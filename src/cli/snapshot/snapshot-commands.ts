@@ -1,5 +1,5 @@
 // `snapshot save`, `snapshot status` and `snapshot restore`, with etcdctl's flags and output, for Synod's backups and
-// etcd's snapshots; and `snapshot extract` for the backups of `synod/sqlite`.
+// etcd's snapshots; and `snapshot extract`, which writes the formats of etcd and SQLite.
 
 import { existsSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -17,7 +17,6 @@ import { isOfEtcd } from "../../server/backup/etcd-snapshot.js";
 import { restoreBackup } from "../../server/backup/restore-backup.js";
 import { checkSource, type RestoreSource } from "../../server/backup/restore-source.js";
 import { messageForOperator } from "../../server/wording.js";
-import { extractDatabase } from "../../sqlite/extract-database.js";
 import { integerFlag } from "../client/request-commands.js";
 import { type ClientFlags, print } from "../client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
@@ -26,6 +25,7 @@ import type { Format } from "../print/formats.js";
 import { numberedPeers } from "../serve/peer-urls.js";
 import { type Identity, identityOf, witnessOf } from "../serve/serve-plan.js";
 import type { Given, SettingName, Settings } from "../serve/settings.js";
+import { EXTRACT_HELP, extractBackup } from "./extract-backup.js";
 import { saveFromDirectory, saveFromServer } from "./save-backup.js";
 
 export function snapshot(): Command {
@@ -236,18 +236,18 @@ function restore(): Command {
 
 function extract(): Command {
   const command = new Command("extract")
-    .description("Writes the database in a backup of synod/sqlite to an ordinary SQLite file")
-    .usage("<backup> <database>")
-    .argument("[files...]");
+    .description("Turns a backup into a snapshot for etcd, or one of synod/sqlite into an SQLite file")
+    .usage("<backup> <file>")
+    .argument("[files...]")
+    .addHelpText("after", EXTRACT_HELP);
   return command.action(async () => {
     const [backup, path, ...more] = command.args;
     if (!backup || !path || more.length > 0)
       throw new UsageError(
-        "snapshot extract requires two arguments: the backup, and a name for the database",
+        "snapshot extract requires two arguments: the backup, and a name for the new file",
       );
     if (existsSync(path)) throw new CommandFailed(`${path} exists: remove it, or choose another name`);
-    await mended(path, () => extractDatabase(backup, path));
-    console.log(`Database saved at ${path}`);
+    await mended(path, () => extractBackup(orEtcdFile(backup), path));
   });
 }
 
