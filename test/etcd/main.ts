@@ -10,6 +10,8 @@ import { compareClients, compareServers } from "./compare.js";
 import { runEtcd3Cases } from "./etcd3.js";
 import { compareGateways } from "./gateway.js";
 import { testMigration } from "./migration.js";
+import { releases } from "./releases.js";
+import { testRoundTrips } from "./round-trip.js";
 import { Tally } from "./tally.js";
 import { testTools } from "./tools.js";
 import { compareUsers } from "./users.js";
@@ -43,8 +45,13 @@ const PARTS: readonly Part[] = [
   },
   {
     name: "migration",
-    what: "`synod migrate` and `synod snapshot restore` with the data of etcd",
+    what: "`synod migrate`, `snapshot restore` and `snapshot extract` with the data of etcd",
     run: testMigration,
+  },
+  {
+    name: "back",
+    what: "random histories, moved from etcd to Synod and back; SEED chooses others",
+    run: testRoundTrips,
   },
   { name: "client", what: "`synod/client` with etcd", run: runClientCases },
   { name: "etcdctl", what: "etcdctl against Synod, compared with etcd", run: compareServers },
@@ -90,7 +97,9 @@ Runs these parts, or only the given ones:
 ${PARTS.map(({ name, what }) => `  ${name.padEnd(10)}${what}`).join("\n")}
 
 Options:
-  --quick   send fewer requests to the gateway, and leave out ${PARTS.filter(({ isSlow }) => isSlow)
+  --quick   send fewer requests, use no earlier releases of etcd, and leave out ${PARTS.filter(
+    ({ isSlow }) => isSlow,
+  )
     .map(({ name }) => name)
     .join(", ")}`;
 
@@ -122,6 +131,7 @@ async function run({ parts, isQuick }: Choice): Promise<number> {
   etcdProgram("etcd");
   etcdProgram("etcdctl");
   etcdProgram("etcdutl");
+  if (parts.some(({ run }) => run === testMigration || run === testRoundTrips)) releases(isQuick);
   const all = new Tally();
   const waiting = [...parts];
   const work = async (): Promise<void> => {

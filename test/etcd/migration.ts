@@ -8,111 +8,14 @@ import { withConnection } from "../../src/cli/client/session.js";
 import { EtcdSide } from "../../src/cli/migrate/etcd-side.js";
 import { SynodSide } from "../../src/cli/migrate/synod-side.js";
 import { stepWith } from "../../src/server/backup/history.js";
-import { addUser, callGateway, enableAuth, logIn, postToGateway, ROOT } from "../support/gateway-calls.js";
+import { addUser, enableAuth, logIn, ROOT } from "../support/gateway-calls.js";
 import { etcdProgram } from "../support/go-programs.js";
 import { type Running, start, startSynod } from "../support/process.js";
-import { type ClusterOptions, RealCluster } from "../support/real-cluster.js";
+import { RealCluster } from "../support/real-cluster.js";
 import { until } from "../support/until.js";
+import { type Release, releases } from "./releases.js";
+import { ALL, APP, Store, withCluster, withEtcd, withRestoredEtcd } from "./stores.js";
 import { Tally } from "./tally.js";
-
-const APP = { name: "app", password: "first" };
-const ALL = { key: btoa("\0"), range_end: btoa("\0") };
-const FLAGS = ["--bcrypt-cost=4"];
-
-/** One member of either system, through its JSON gateway. */
-class Store {
-  readonly endpoint: string;
-  token = "";
-
-  constructor(endpoint: string) {
-    this.endpoint = endpoint;
-  }
-
-  async logIn(): Promise<this> {
-    this.token = await logIn(this.endpoint, ROOT);
-    return this;
-  }
-
-  /** Returns the revision. */
-  async call(method: string, request: object = {}): Promise<number> {
-    return Number((await callGateway(this.endpoint, method, request, this.token)).header.revision);
-  }
-
-  put(key: string, value = "", lease = "0"): Promise<number> {
-    return this.call("kv/put", { key: btoa(key), value: btoa(value), lease });
-  }
-
-  delete(prefix: string): Promise<number> {
-    return this.call("kv/deleterange", { key: btoa(prefix), range_end: btoa(`${prefix}\xff`) });
-  }
-
-  /** In one revision, and in this order. */
-  putAll(keys: readonly string[], value = ""): Promise<number> {
-    const success = keys.map((key) => ({ request_put: { key: btoa(key), value: btoa(value) } }));
-    return this.call("kv/txn", { success });
-  }
-
-  /** The response without its header, or the text of the error. */
-  async answer(method: string, request: object = {}): Promise<Record<string, unknown>> {
-    const response = await postToGateway(this.endpoint, method, request, this.token);
-    const { header: _, message, ...rest } = (await response.json()) as Record<string, unknown>;
-    return response.ok ? rest : { message };
-  }
-
-  /** The events of all keys from one revision up to another. */
-  async events(from: number, to: number): Promise<unknown[]> {
-    const request = { create_request: { ...ALL, start_revision: from } };
-    const events: { kv: { mod_revision: string } }[] = [];
-    let text = "";
-    for await (const piece of (await postToGateway(this.endpoint, "watch", request, this.token)).body!) {
-      const lines = (text + Buffer.from(piece).toString()).split("\n");
-      text = lines.pop()!;
-      for (const { result } of lines.map((line) => JSON.parse(line))) {
-        assert.ok(!result.canceled, JSON.stringify(result));
-        events.push(...(result.events ?? []));
-      }
-      if (Number(events.at(-1)?.kv.mod_revision) >= to) break;
-    }
-    return events;
-  }
-
-  /** All that a client can see of the data, which is compacted at `compacted`. */
-  async contents(compacted: number): Promise<unknown> {
-    const revision = await this.call("kv/range", { key: btoa("a") });
-    const { leases = [] } = (await this.answer("lease/leases")) as { leases?: { ID: string }[] };
-    const ids = leases.map(({ ID }) => ID).sort();
-    const leaseOf = async (ID: string): Promise<unknown> => {
-      const { grantedTTL, keys = [] } = await this.answer("lease/timetolive", { ID, keys: true });
-      return [ID, grantedTTL, (keys as string[]).sort()];
-    };
-    const revisions = [compacted - 1, compacted, compacted + 1, revision];
-    return {
-      revision,
-      keys: await Promise.all(revisions.map((revision) => this.answer("kv/range", { ...ALL, revision }))),
-      events: await this.events(compacted + 1, revision),
-      leases: await Promise.all(ids.map(leaseOf)),
-      users: [await this.answer("auth/user/list"), await this.answer("auth/user/get", { name: APP.name })],
-      roles: [await this.answer("auth/role/list"), await this.answer("auth/role/get", { role: APP.name })],
-    };
-  }
-}
-
-async function withCluster(
-  count: number,
-  options: ClusterOptions,
-  use: (cluster: RealCluster) => Promise<void>,
-): Promise<void> {
-  const cluster = await RealCluster.start(count, { flags: FLAGS, ...options });
-  try {
-    await use(cluster);
-  } finally {
-    await cluster.close();
-  }
-}
-
-function withEtcd(use: (cluster: RealCluster) => Promise<void>): Promise<void> {
-  return withCluster(1, { command: [etcdProgram("etcd")] }, use);
-}
 
 /** Returns the compacted revision. It has only deletions, which older releases of etcd drop. */
 async function fill(etcd: Store): Promise<number> {
@@ -132,7 +35,10 @@ async function fill(etcd: Store): Promise<number> {
 }
 
 /** Restores one member, and runs `check` with it. Returns what the restore has printed. */
-async function restored(args: readonly string[], check: (synod: Store) => Promise<void>): Promise<string> {
+async function restored(
+  args: readonly string[],
+  check: (synod: Store, cluster: RealCluster) => Promise<void>,
+): Promise<string> {
   const cluster = await RealCluster.create(1);
   try {
     const place = [
@@ -143,14 +49,71 @@ async function restored(args: readonly string[], check: (synod: Store) => Promis
     const output = await startSynod(["snapshot", "restore", ...args, ...place]).succeeded();
     cluster.launch(0);
     await cluster.ready();
-    await check(await new Store(cluster.endpoint(0)).logIn());
+    await check(await new Store(cluster.endpoint(0)).logIn(), cluster);
     return output;
   } finally {
     await cluster.close();
   }
 }
 
-async function restoresSnapshots(cluster: RealCluster): Promise<void> {
+/** From the data directory, with one password that etcd has hashed and one that Synod has. */
+async function goesBack(
+  synod: Store,
+  cluster: RealCluster,
+  compacted: number,
+  targets: readonly Release[],
+): Promise<void> {
+  const app = { ...APP, password: "sécond" };
+  await synod.call("auth/user/changepw", app);
+  await synod.call("auth/user/add", { name: "certified", options: { no_password: true } });
+  const contents = await synod.contents(compacted);
+  const deletions = await synod.events(compacted, compacted + 4);
+  const file = join(cluster.folder, "back.db");
+  await cluster.signal(0, "SIGTERM");
+  assert.match(
+    await startSynod(["snapshot", "extract", cluster.dataDir(0), file]).succeeded(),
+    /back.db: 13 keys, 3 leases and 3 users at revision 26,/,
+  );
+  for (const release of targets) {
+    await withRestoredEtcd(release, [file], async (etcd) => {
+      assert.match(String((await etcd.answer("kv/range", ALL)).message), /user name is empty/);
+      await etcd.logIn();
+      assert.deepEqual(await etcd.contents(compacted), contents);
+      assert.deepEqual(await etcd.events(compacted, compacted + 4), deletions);
+      for (const user of [APP, { name: "certified", password: "" }])
+        await assert.rejects(logIn(etcd.endpoint, user), /authentication failed/);
+      etcd.token = await logIn(etcd.endpoint, app);
+      assert.equal(await etcd.put("app/next"), 27);
+      await assert.rejects(etcd.put("other"), /permission denied/);
+    });
+  }
+}
+
+/** The backup has no change at its revision. */
+async function keepsBump(
+  backup: string,
+  revision: number,
+  keys: unknown,
+  targets: readonly Release[],
+): Promise<void> {
+  const file = `${backup}.db`;
+  await startSynod(["snapshot", "extract", backup, file]).succeeded();
+  for (const release of targets) {
+    for (const bump of [0, 5]) {
+      const flags = bump === 0 ? [] : [`--bump-revision=${bump}`, "--mark-compacted"];
+      await withRestoredEtcd(release, [file, ...flags], async (etcd) => {
+        await etcd.logIn();
+        const next = await etcd.put("next");
+        assert.equal(next, revision + bump + 1);
+        assert.equal((await etcd.events(next - 1, next)).length, 1);
+        await etcd.call("kv/compaction", { revision: await etcd.delete("next"), physical: true });
+        assert.deepEqual(await etcd.answer("kv/range", ALL), keys);
+      });
+    }
+  }
+}
+
+async function restoresSnapshots(cluster: RealCluster, targets: readonly Release[]): Promise<void> {
   const etcd = new Store(cluster.endpoint(0));
   const compacted = await fill(etcd);
   const [file, backup] = [join(cluster.folder, "etcd.db"), join(cluster.folder, "synod.snap")];
@@ -166,9 +129,10 @@ async function restoresSnapshots(cluster: RealCluster): Promise<void> {
   const earlier = await etcd.answer("kv/range", { ...ALL, revision: last - 1 });
   await cluster.signal(0, "SIGTERM");
 
-  const output = await restored([cluster.dataDir(0)], async (synod) => {
+  const output = await restored([cluster.dataDir(0)], async (synod, member) => {
     assert.deepEqual(await synod.contents(compacted), contents);
     await startSynod([...save(synod), backup]).succeeded();
+    await goesBack(synod, member, compacted, targets);
   });
   assert.match(
     output,
@@ -186,12 +150,14 @@ async function restoresSnapshots(cluster: RealCluster): Promise<void> {
     [backup, `--revision=${last - 1}`, "--bump-revision=1000", "--mark-compacted"],
     async (synod) => {
       assert.deepEqual(await synod.answer("kv/range", ALL), earlier);
+      await startSynod([...save(synod), backup]).succeeded();
       assert.equal(await synod.put("next"), last + 1001);
       // The lease of this key had been revoked, and exists again.
       await synod.call("lease/revoke", { ID: "2" });
       assert.deepEqual(await synod.answer("kv/range", { key: btoa("brief") }), {});
     },
   );
+  await keepsBump(backup, last + 1000, earlier, targets);
 }
 
 function migrate(from: RealCluster, to: RealCluster, ...more: string[]): Running {
@@ -398,9 +364,11 @@ async function outlastsQuota(from: RealCluster, to: RealCluster): Promise<void> 
   assert.deepEqual(await synod.contents(7), contents);
 }
 
-export async function testMigration(): Promise<Tally> {
+export async function testMigration(isQuick: boolean): Promise<Tally> {
   const tally = new Tally();
-  await tally.run("snapshots are restored, also to an earlier revision", () => withEtcd(restoresSnapshots));
+  await tally.run("snapshots are restored, also to an earlier revision, and go back to etcd", () =>
+    withEtcd((cluster) => restoresSnapshots(cluster, releases(isQuick))),
+  );
   await tally.run("a migration outlasts an interruption, compactions, and restarts of both clusters", () =>
     withEtcd((from) => withCluster(3, { witness: 2 }, (to) => movesThroughFaults(from, to))),
   );

@@ -1,6 +1,7 @@
 // `npm run test:programs [-- PROGRAM...]`: runs programs that were written for etcd against three real members, and
 // kills and pauses the members. All run at the same time, each on its own cluster, because they mostly wait.
 import { parseArgs } from "node:util";
+import { currentRelease } from "../etcd/releases.js";
 import { etcdProgram } from "../support/go-programs.js";
 import { helpIfAsked } from "../support/help.js";
 import { haproxy } from "./haproxy.js";
@@ -90,7 +91,7 @@ helpIfAsked(USAGE);
 const { programs, isQuick, isControl } = readArguments();
 const etcd = isControl ? etcdProgram("etcd") : null;
 // A build would hold up the programs that are running.
-if (programs.some(({ hasNoControl }) => hasNoControl)) etcdProgram("etcd");
+if (programs.some(({ hasNoControl }) => hasNoControl)) currentRelease();
 const results = await Promise.all(programs.map((program) => tryProgram(program, { etcd, isQuick })));
 const passed = results.reduce((sum, result) => sum + result.passed, 0);
 const failed = results.reduce((sum, result) => sum + result.failed, 0);

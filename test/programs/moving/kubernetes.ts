@@ -1,4 +1,4 @@
-// A kube-apiserver is moved from etcd to Synod while objects are created, and neither it nor kubectl is restarted.
+// A kube-apiserver moves from etcd to Synod while objects are created, and back. Neither it nor kubectl is restarted.
 import assert from "node:assert/strict";
 import { callGateway } from "../../support/gateway-calls.js";
 import { until } from "../../support/until.js";
@@ -64,7 +64,7 @@ async function run(trial: Trial): Promise<void> {
     await trial.step("the cutover, while a proxy holds the apiserver's connections", async () => {
       move.hold();
       await move.migrate("--cutover").succeeded();
-      move.routeToSynod();
+      move.routeTo(move.synod);
       await follower.succeeded();
       const enough = workload.created + 4 * ROUND;
       await until(() => workload.created >= enough);
@@ -93,11 +93,24 @@ async function run(trial: Trial): Promise<void> {
       );
     },
   );
+
+  await trial.step("back on etcd, every object has its version, and the watches go on", async () => {
+    move.hold();
+    const etcd = await move.back();
+    assert.deepEqual(await versionsIn(etcd.endpoint(0)), watched.sort());
+    move.routeTo(etcd);
+    await workload.create(ROUND);
+    await hasWatched(workload.created);
+    await workload.checkWatch();
+    await workload.checkList(server);
+    assert.ok(kubectl.isRunning, kubectl.lines.at(-1));
+    assert.deepEqual(await versionsIn(etcd.endpoint(0)), watched.sort());
+  });
 }
 
 export const moveKubernetes: Program = {
   name: "move-kubernetes",
-  what: "kube-apiserver, moved from etcd under load",
+  what: "kube-apiserver, moved from etcd under load, and back",
   hasNoControl: true,
   run,
 };

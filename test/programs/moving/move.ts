@@ -1,6 +1,9 @@
 // A real etcd, an empty Synod cluster, and a proxy through which a program reaches first one and then the other.
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { join } from "node:path";
+import { currentRelease, restoreEtcd } from "../../etcd/releases.js";
+import { callGateway } from "../../support/gateway-calls.js";
 import { etcdProgram } from "../../support/go-programs.js";
 import { type Running, startSynod } from "../../support/process.js";
 import type { RealCluster } from "../../support/real-cluster.js";
@@ -49,6 +52,27 @@ export class Move {
     return running;
   }
 
+  /** After `hold`: stops both clusters, and returns a new one of etcd with Synod's data. */
+  async back(): Promise<RealCluster> {
+    const { synod } = this;
+    const [backup, file] = [join(synod.folder, "last.snap"), join(synod.folder, "etcd.db")];
+    await this.etcd.close();
+    // After a linearizable read, this member has every write.
+    await callGateway(synod.endpoint(0), "kv/range", { key: btoa("any") });
+    await startSynod([
+      "snapshot",
+      "save",
+      backup,
+      `--endpoints=${synod.endpoint(0)}`,
+      "--dial-timeout=20s",
+    ]).succeeded();
+    await Promise.all(synod.members.map((_, i) => synod.signal(i, "SIGTERM")));
+    await startSynod(["snapshot", "extract", backup, file]).succeeded();
+    const etcd = await restoreEtcd(currentRelease(), [file], synod.members.length);
+    this.#trial.atEnd(() => etcd.close());
+    return etcd;
+  }
+
   /** Closes all connections, and lets new ones wait. */
   hold(): void {
     this.#target = null;
@@ -56,8 +80,8 @@ export class Move {
   }
 
   /** After `hold`. */
-  routeToSynod(): void {
-    this.#target = this.synod;
+  routeTo(cluster: RealCluster): void {
+    this.#target = cluster;
     for (const client of this.#clients) if (!client.destroyed) this.#forward(client);
   }
 

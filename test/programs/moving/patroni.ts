@@ -53,7 +53,7 @@ async function run(trial: Trial): Promise<void> {
     await follower.line("Caught up");
     await move.migrate(login, "--cutover", "--force").succeeded();
     move.hold();
-    move.routeToSynod();
+    move.routeTo(move.synod);
     await follower.succeeded();
     await sleep((TTL + 2) * 1000);
   };
