@@ -9,6 +9,7 @@ export type { Leadership, LeaderWork } from "./library/api/lead.js";
 export type { Methods, NamedReplica, ReplicaOf } from "./library/api/named.js";
 export type { WatchOptions } from "./library/api/watch.js";
 export {
+  type BackupOptions,
   type CreateReplicaOptions,
   createReplica,
   type DiscoverOptions,

@@ -7,12 +7,15 @@ import { Paxos } from "../paxos/paxos.js";
 import type { GivenQuorums } from "../paxos/terms/quorum-sizes.js";
 import type { PeerTls } from "../transport/tls/peer-tls.js";
 import { tlsFromSecrets } from "../transport/tls/shared-secret.js";
-import { type EmbeddedParts, type EmbeddedReplica, embed } from "./api/embed.js";
+import { type EmbeddedParts, type EmbeddedReplica, embed, statusWith } from "./api/embed.js";
 import { checkRegistry, fillRegistry, type MetricsRegistry } from "./api/fill-registry.js";
 import type { ReplicaOf } from "./api/named.js";
 import type { StateMachine } from "./machine/machine.js";
+import { assignBackupTurns } from "./node/backup/backup-turns.js";
+import { backupPlanOf } from "./node/backup-options.js";
 import { diskTimes, timingInto } from "./node/directory/disk-times.js";
 import { ofDataDirectory } from "./node/directory/file-errors.js";
+import { embeddedBackups } from "./node/embedded-backups.js";
 import type { MachineSource } from "./node/embedded-storage.js";
 import { askOver } from "./node/network/ask-members.js";
 import { networkCounters } from "./node/network/network-options.js";
@@ -45,6 +48,18 @@ export interface DiscoverOptions {
   readonly witness?: string | undefined;
   /** Milliseconds after which a replica that stays away is removed, once a new one has joined. Default: never. */
   readonly replaceAfterMs?: number | undefined;
+}
+
+/** Backups that one replica at a time takes for the cluster. */
+export interface BackupOptions {
+  /** A directory, or `s3://bucket/prefix` with the endpoint and the credentials in the usual `AWS_*` variables. */
+  readonly to: string;
+  /** Milliseconds between backups, at least 1000. Default: an hour. */
+  readonly everyMs?: number | undefined;
+  /** How many to keep. Default: 24. */
+  readonly keep?: number | undefined;
+  /** Public keys of age (`age1...`) for which backups are encrypted. Default: no encryption. */
+  readonly recipients?: readonly string[] | undefined;
 }
 
 /** The options of `createReplica`. */
@@ -94,8 +109,20 @@ export interface ReplicaOptions<Machine> {
    *
    * With `sqliteMachine` it can also be an SQLite file, which is not changed. `migrations` says how many of the
    * program's it has already, unless Drizzle, Prisma or Synod has noted that in the file.
+   *
+   * The path can be `s3://bucket/key`, or `s3://bucket/prefix/` for the newest backup there; a prefix has no effect on
+   * any directory that was restored. An encrypted backup needs `identity`, the path of a file from `age-keygen`.
    */
-  readonly restore?: string | { readonly path: string; readonly migrations?: number | undefined } | undefined;
+  readonly restore?:
+    | string
+    | {
+        readonly path: string;
+        readonly migrations?: number | undefined;
+        readonly identity?: string | undefined;
+      }
+    | undefined;
+  /** Scheduled backups. A failure is a `fault`, and an alarm in `status()`. Default: none. */
+  readonly backups?: BackupOptions | undefined;
   /** A name for the cluster: replicas with different tokens refuse each other. Default: `synod`. */
   readonly token?: string | undefined;
   /**
@@ -165,7 +192,7 @@ export function createReplica<Command, Result, Query, Answer>(
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
   const replica = startServerReplica({ waitsForLock: true }, options);
-  return embed(replica, { measurements: replica.measurements });
+  return embed(replica, { measurements: replica.measurements, backups: replica.backups });
 }
 
 export interface OwnOptions extends ServerOptions, SearchOptions {
@@ -189,6 +216,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
   const tls =
     secrets === null ? sharing(options.tls ?? undefined, discovery?.hosts) : tlsFromSecrets(secrets);
   const leaderOptions = leaderOptionsOf(options);
+  const backupPlan = backupPlanOf(options.backups, checked.dataDir);
   if (metrics) checkRegistry(metrics);
   const cluster = defaultConfig(token, members, quorum, witness);
   const counters = networkCounters();
@@ -267,12 +295,14 @@ export function startServerReplica<Command, Result, Query, Answer>(
     timeSync: timingInto(logSyncs),
   });
   const measurements = () => ({ logSyncs: logSyncs.copy(), peers: network.measured });
+  assignBackupTurns(replica, clock);
+  const backups = backupPlan === null ? undefined : embeddedBackups(replica, backupPlan, checked.dataDir);
   if (metrics) {
-    const status = () => replica.status();
+    const status = () => statusWith(replica.status(), backups);
     fillRegistry(metrics, { isOpen: () => replica.isOpen, status, measurements });
   }
   replica.start();
-  return Object.assign(replica, { measurements });
+  return Object.assign(replica, { measurements, backups });
 }
 
 /** Replicas that are found under a name connect by IP address, which their certificates need not have. */

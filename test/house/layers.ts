@@ -49,7 +49,7 @@ export const LAYOUT: Layout = {
     "src/server/kv": words("machine.ts watch expiry requests persistence reads state records sizes.ts"),
     "src/client": words("coordination store calls connection api"),
     "src/library": words("api node replica wal wire faults machine"),
-    "src/library/node": words("directory network node-clock.ts"),
+    "src/library/node": words("backup s3 directory network node-clock.ts"),
     "src/library/replica": words(
       "discovery custom reception.ts replica.ts engine startup peers leadership members snapshots health state calls status.ts ports.ts replica-config.ts sizes.ts",
     ),
@@ -74,6 +74,8 @@ export const LAYOUT: Layout = {
     ws: "src/server/etcd",
     preact: "src/playground/page",
     "@preact/signals": "src/playground/page",
+    "age-encryption": "src/library/node/backup",
+    aws4fetch: "src/library/node/s3",
     asn1js: "src/transport/tls",
     pkijs: "src/transport/tls",
     "@bufbuild/protobuf": "src/transport/proto",

@@ -33,8 +33,8 @@ const BUGS: readonly Mutant[] = [
   {
     name: "M83 stale",
     what: "a scheduled backup is saved without catching up first",
-    file: "src/server/backup/scheduled-backups.ts",
-    find: 'await replica.read({ kind: "revision" });',
+    file: "src/library/node/backup/scheduled-backups.ts",
+    find: "await replica.catchUp();",
     replace: "",
   },
   {

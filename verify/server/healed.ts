@@ -69,7 +69,21 @@ export async function checkHealed(ground: Ground, { root, admin, watcher }: Work
     log.reach("the live bytes are counted");
     return liveBytes === truth.liveBytes;
   });
-  if (settings.backupMs > 0) await soon("no backup is saved", () => backups.savedAt > since);
+  const wasOut = backups.isOutForGood;
+  if (wasOut) {
+    await soon(
+      "no member has an alarm about backups",
+      async () => {
+        const all = await Promise.all(servers.map((at) => root.call(MAINTENANCE.status, {}, { at })));
+        return all.some(({ alarms }) => alarms.some((text) => text.includes("backup")));
+      },
+      2 * SOON_MS,
+    );
+    log.reach("a cluster serves with an alarm while it cannot save backups");
+  }
+  backups.mend();
+  const dueSince = wasOut ? log.now : since;
+  if (settings.backupMs > 0) await soon("no backup is saved", () => backups.savedAt > dueSince);
   if (!settings.hasPriorities) return;
   let hasWaited = false;
   const isPreferred = async (): Promise<boolean> => {

@@ -32,7 +32,7 @@ export interface Outcome {
 
 export async function runServer(seed: number, trace?: (line: string) => void): Promise<Outcome> {
   const log = new RunLog(trace);
-  await log.play(() => new Run(log, new Dice(seed)).play());
+  await log.play(() => new Run(log, seed).play());
   return { violation: log.violation, reached: [...log.reached] };
 }
 
@@ -43,11 +43,13 @@ class Run {
   readonly #faults: Faults;
   readonly #operator: Operator;
 
-  constructor(log: RunLog, dice: Dice) {
+  constructor(log: RunLog, seed: number) {
+    const dice = new Dice(seed);
     const settings = drawSettings(dice);
     log.tell("-", JSON.stringify(settings));
     const truth = new Truth(log, settings);
-    const backups = new Backups(log, truth);
+    // With dice of their own, outages change only the runs that have one.
+    const backups = new Backups(log, truth, new Dice(~seed >>> 0));
     const site = new Site(log, dice, settings, {
       follow: (name, store) => {
         truth.follow(name, store);

@@ -47,7 +47,12 @@ export const SITUATIONS = {
   ],
   quota: ["a write is refused by the quota", "a full store takes writes again", "the live bytes are counted"],
   "limits of users": ["a user has too many leases"],
-  "scheduled backups": ["a scheduled backup is restored", "a client's backup is restored"],
+  "scheduled backups": [
+    "a scheduled backup is restored",
+    "a client's backup is restored",
+    "a member stops while the store of backups hangs",
+    "a cluster serves with an alarm while it cannot save backups",
+  ],
   "automatic compaction": [
     "the history is compacted automatically",
     "a read of a compacted revision is refused",

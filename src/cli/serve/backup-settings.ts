@@ -1,6 +1,7 @@
 // The settings for scheduled backups.
-import { resolve, sep } from "node:path";
-import type { BackupPlan } from "../../server/backup/scheduled-backups.js";
+import { recipientsRefusal } from "../../library/node/backup/recipients.js";
+import type { BackupPlan } from "../../library/node/backup/series.js";
+import { destinationRefusal } from "../../library/node/backup-options.js";
 import { UsageError } from "../failures.js";
 import { parseDuration } from "../format/go-duration.js";
 import type { Given, SettingName, Settings } from "./settings.js";
@@ -24,15 +25,28 @@ export function planBackups(
     throw new UsageError(`${keep.source}: "${keep.text}" is not a valid number of backups; use 1 or more`);
   }
   if (directory.text === "") {
-    // An empty --backup-dir turns backups off on purpose, and may override a file with all three settings.
-    const given = settings.get("backup-interval") ?? settings.get("backup-keep");
+    // An empty --backup-dir turns backups off on purpose, and may override a file with all these settings.
+    const given =
+      settings.get("backup-interval") ?? settings.get("backup-keep") ?? settings.get("backup-recipient");
     if (given === undefined || settings.has("backup-dir")) return null;
     throw new UsageError(`${given.source} requires --backup-dir; without it, no backups are taken`);
   }
-  if ((resolve(directory.text) + sep).startsWith(resolve(dataDir) + sep)) {
-    throw new UsageError(
-      `${directory.source}: ${directory.text} is in the data directory, and would be lost with it; use another directory`,
-    );
-  }
-  return { directory: directory.text, intervalMs, keep: Number(keep.text) };
+  const refusal = destinationRefusal(directory.text, dataDir);
+  if (refusal !== null) throw new UsageError(`${directory.source}: ${refusal}`);
+  const recipients = recipientsOf(settings.get("backup-recipient"));
+  return { directory: directory.text, intervalMs, keep: Number(keep.text), recipients };
+}
+
+/** As with `age -r`, the flag can be repeated. If the last one counted, a key would turn out useless in a restore. */
+export function joinRecipients(keys: string, earlier?: string): string {
+  return earlier === undefined ? keys : `${earlier},${keys}`;
+}
+
+/** An empty text is refused too: a variable that a script has not set must not turn encryption off. */
+export function recipientsOf(given: Given | undefined): string[] {
+  if (given === undefined) return [];
+  const recipients = given.text.trim().split(/[\s,]+/);
+  const refusal = recipientsRefusal(recipients);
+  if (refusal !== null) throw new UsageError(`${given.source}: ${refusal}`);
+  return recipients;
 }

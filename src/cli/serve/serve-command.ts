@@ -1,7 +1,9 @@
 // `synod serve`: parses its flags, and checks them before anything runs.
+
 import { Command } from "commander";
 import { explained } from "../failures.js";
 import { CLIENT_SETTINGS, type Environment, strayVariables } from "../variables.js";
+import { joinRecipients } from "./backup-settings.js";
 import { chooseSettings } from "./choose-settings.js";
 import { planDiscovery, usesDiscovery } from "./discovery-start.js";
 import { ETCD_SETTINGS, isSwitch } from "./etcd-settings.js";
@@ -59,6 +61,7 @@ export function serveCommand(): Command {
     const value = "isSwitch" in setting ? `[${placeholder}]` : `<${placeholder}>`;
     command.optionsGroup(GROUPS[groupOf(setting)]![0]).option(`--${name} ${value}`, description + suffix);
   }
+  command.options.find(({ long }) => long === "--backup-recipient")!.argParser<string>(joinRecipients);
   for (const [name, setting] of ETCD_SETTINGS) {
     const value = isSwitch(setting) ? "[value]" : "<value>";
     command.addOption(command.createOption(`--${name} ${value}`).hideHelp());

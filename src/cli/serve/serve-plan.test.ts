@@ -314,9 +314,12 @@ test("limits that ask for nothing in etcd are like no flag, and others must be w
 });
 
 test("scheduled backups need a directory outside the data directory, an interval and a number", () => {
-  const hourly = { directory: "data-backups", intervalMs: 3_600_000, keep: 24 };
+  const hourly = { directory: "data-backups", intervalMs: 3_600_000, keep: 24, recipients: [] };
   assert.deepEqual(plan({ "data-dir": "data", "backup-dir": "data-backups" }).backups, hourly);
   assert.equal(plan({ "backup-dir": "", "backup-keep": "3" }).backups, null);
+  assert.equal(plan({ "data-dir": ".", "backup-dir": "s3://b/p" }).backups?.directory, "s3://b/p");
+  assert.throws(() => plan({ "backup-dir": "gs://b/p" }), /must have the form s3:/);
+  assert.throws(() => plan({ "backup-dir": "b", "backup-recipient": "" }), /not a public key of age/);
   assert.throws(() => plan({ "backup-keep": "3" }), /--backup-keep requires --backup-dir/);
   assert.throws(() => plan({ "data-dir": "data", "backup-dir": "./data/b" }), /is in the data directory/);
   for (const text of ["0", "60", "-1h", "500ms"])

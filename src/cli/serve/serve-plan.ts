@@ -2,9 +2,9 @@
 // them changes nothing on disk.
 
 import type { DiscoverOptions } from "../../library/create-replica.js";
+import type { BackupPlan } from "../../library/node/backup/series.js";
 import { type GivenQuorums, quorumsRefusal } from "../../library/node/quorum-options.js";
 import type { GivenSettings } from "../../library/wal/identity.js";
-import type { BackupPlan } from "../../server/backup/scheduled-backups.js";
 import { LIMIT_NAMES, type LimitValues } from "../../server/kv/state/cluster-limits.js";
 import type { CompactionRule } from "../../server/member/compaction-schedule.js";
 import { parseInteger } from "../client/go-numbers.js";

@@ -168,7 +168,8 @@ export const SETTINGS = [
   {
     name: "backup-dir",
     placeholder: "dir",
-    description: "directory for scheduled backups, which one member takes for the cluster (default: none)",
+    description:
+      "directory or s3://bucket/prefix for scheduled backups, which one member takes for the cluster (default: none)",
     standard: "",
   },
   {
@@ -183,6 +184,13 @@ export const SETTINGS = [
     description: "how many scheduled backups to keep in the directory",
     standard: "24",
     isNumber: true,
+  },
+  {
+    name: "backup-recipient",
+    placeholder: "keys",
+    description:
+      "public keys of age, separated by commas, for which scheduled backups are encrypted (default: none)",
+    standard: "",
   },
   {
     name: "listen-metrics-urls",

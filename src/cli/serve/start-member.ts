@@ -5,7 +5,7 @@ import { type HostPort, hostPortText } from "../../base/host-port.js";
 import type { OwnOptions } from "../../library/create-replica.js";
 import { NODE_PLATFORM } from "../../library/node/platform.js";
 import { FaultLog } from "../../library/replica/reception.js";
-import { BackupDirectory } from "../../server/backup/backup-directory.js";
+import { backupDirectory } from "../../server/backup/backup-directory.js";
 import { Passwords } from "../../server/etcd/auth/passwords.js";
 import { type ListenAddress, type ServerOptions, startEtcdServer } from "../../server/etcd/server.js";
 import { parsePeerUrl } from "../../server/etcd/services/peer-url.js";
@@ -109,7 +109,7 @@ async function hostOf(
     openStore: (dataDir, options) => openKv(dataDir, { ...options, allocate, deallocate }),
     storeRoom: () => storeRoom(plan.dataDir),
     storeBytesOnDisk: () => storeBytesOnDisk(plan.dataDir),
-    backupDirectory: ({ directory, keep }, owner) => new BackupDirectory(directory, keep, owner, warn),
+    backupDirectory: (backups, owner) => backupDirectory(backups, owner, warn),
     listen: (api, maxBytes) =>
       startEtcdServer(api, {
         ...{ ...ofBoth, hasGateway: plan.hasGateway, pings: plan.pings, limits: { maxBytes } },

@@ -135,6 +135,11 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
 /** What the platform provides beside the replica. */
 export interface EmbeddedParts {
   readonly measurements: () => ReplicaMeasurements;
+  readonly backups?: { alarms(): string[]; stop(): Promise<void> } | undefined;
+}
+
+export function statusWith(status: ReplicaStatus, backups: EmbeddedParts["backups"]): ReplicaStatus {
+  return backups === undefined ? status : { ...status, alarms: [...status.alarms, ...backups.alarms()] };
 }
 
 /**
@@ -143,12 +148,15 @@ export interface EmbeddedParts {
  */
 export function embed<Command, Result, Query, Answer>(
   replica: Replica<Command, Result, Query, Answer>,
-  { measurements }: EmbeddedParts,
+  { measurements, backups }: EmbeddedParts,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
   let history: History<Result> | null = null;
   const start = new ClusterStart(replica);
   void keepVersion(replica);
   void start.keepFirstState();
+  const close = async (): Promise<void> => {
+    await Promise.all([backups?.stop(), replica.close()]);
+  };
   const embedded: EmbeddedReplica<Command, Result, Query, Answer> = {
     started: () => replica.started(),
     ready: (options) => start.ready(options),
@@ -166,7 +174,7 @@ export function embed<Command, Result, Query, Answer>(
       return applied(replica, history, options);
     },
     lead: (work) => lead(replica, work),
-    status: () => replica.status(),
+    status: () => statusWith(replica.status(), backups),
     measurements,
     transferLeadership: (to) => replica.transferLeadership(to),
     members: () => replica.members(),
@@ -177,8 +185,8 @@ export function embed<Command, Result, Query, Answer>(
     changeQuorums: (quorums) => replica.changeQuorums(quorums),
     changeLeaderLease: (lease) => replica.changeLeaderLease(lease),
     changePriority: (id, priority) => replica.changePriority(id, priority),
-    close: () => replica.close(),
-    [Symbol.asyncDispose]: () => replica.close(),
+    close,
+    [Symbol.asyncDispose]: close,
     on: (name, listener) => {
       replica.on(name, listener);
       return embedded;

@@ -9,9 +9,10 @@ import { diskOf, type ReplicaStorage } from "../replica/custom/storage.js";
 import { Backup } from "../replica/snapshots/backup.js";
 import { BadBackup } from "../replica/snapshots/bad-backup.js";
 import type { OpenStorage } from "../replica/startup/open-directory.js";
-import { type RestoreSource, restore } from "../replica/startup/restoring.js";
+import { type RestoreSource, restore, wasRestored } from "../replica/startup/restoring.js";
 import { WitnessMachine } from "../replica/state/witness-machine.js";
 import type { Disk, DiskFile } from "../wal/disk.js";
+import { isPrefix, withPlainFile } from "./backup/places.js";
 import { databaseFile, isDatabase } from "./database-file.js";
 import type { LockWait } from "./directory/directory-lock.js";
 import { fileSentence } from "./directory/file-errors.js";
@@ -63,7 +64,11 @@ export function embeddedStorage<C, R, Q, A>(
     let restored: StateMachine<C, R, Q, A> | null = null;
     const prepareOrRestore = async (disk: Disk) => {
       if (options.storage === null) await assertUsable(resolve(dataDir));
-      if (options.restore !== null) {
+      // The newest backup under a prefix keeps changing, so a later start cannot compare with it.
+      if (
+        options.restore !== null &&
+        !((await wasRestored(disk)) && (await isPrefix(options.restore.path)))
+      ) {
         restored = await withSource(options.restore, (backup) =>
           restore(disk, backup, { id, cluster, now: Date.now(), randomHex, openMachine }),
         );
@@ -97,16 +102,19 @@ export function withBackup<T>(path: string, use: (backup: Backup) => Promise<T>)
   return withFile(path, async (full, file) => use(await Backup.open(full, file)));
 }
 
-/** Like `withBackup`, but it may also be an SQLite file. */
+/** Like `withBackup`, but it may also be an SQLite file, encrypted, or in an object store. */
 function withSource<T>(
-  { path, migrations }: RestoredFile,
+  { path, migrations, identity }: RestoredFile,
   use: (source: RestoreSource) => Promise<T>,
 ): Promise<T> {
-  return withFile(path, async (full, file) => {
+  const open = async (full: string, file: DiskFile): Promise<T> => {
     if (await isDatabase(file)) return use(await databaseFile(full, file, migrations));
     if (migrations === undefined) return use(await Backup.open(full, file));
     throw new BadBackup(`${full} is not an SQLite database: if it is a backup, leave out restore.migrations`);
-  });
+  };
+  return withPlainFile(path, { path: identity, option: "restore.identity" }, (plain) =>
+    withFile(plain, open),
+  );
 }
 
 async function withFile<T>(path: string, use: (full: string, file: DiskFile) => Promise<T>): Promise<T> {

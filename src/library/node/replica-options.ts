@@ -14,6 +14,7 @@ import type { About } from "../replica/members/requests.js";
 import { type CheckedDiscovery, discoveryOf } from "./discover-options.js";
 import { parseAddress, shown } from "./option-values.js";
 import { quorumRuleOf } from "./quorum-options.js";
+import { placeRefusal } from "./s3/url.js";
 
 const METHODS = ["encode", "decode", "apply", "query", "snapshot", "restore"] as const;
 const LOG_METHODS = ["info", "warn", "error"] as const;
@@ -28,6 +29,7 @@ const OPTIONS = [
   "dataDir",
   "machine",
   "restore",
+  "backups",
   "storage",
   "network",
   "token",
@@ -357,19 +359,26 @@ function timesOf(given: Given): Pick<CheckedOptions, "heartbeatMs" | "electionMs
 export interface RestoredFile {
   readonly path: string;
   readonly migrations?: number | undefined;
+  readonly identity?: string | undefined;
 }
 
 function restoredFileOf(restore: unknown): RestoredFile | null {
   if (restore === null) return null;
   const isObject = typeof restore === "object" && !Array.isArray(restore) && isPlain(restore);
-  if (isObject) checkKnown("restore", restore, ["path", "migrations"]);
-  const { path, migrations } = (isObject ? restore : { path: restore }) as RestoredFile;
+  if (isObject) checkKnown("restore", restore, ["path", "migrations", "identity"]);
+  const { path, migrations, identity } = (isObject ? restore : { path: restore }) as RestoredFile;
   if (typeof path !== "string" || path === "") {
     const name = isObject ? "restore.path" : "restore";
     throw new TypeError(`${name} must be the path of a backup or an SQLite file, not ${shown(path)}`);
   }
+  const refusal = placeRefusal(path);
+  if (refusal !== null) throw new TypeError(`restore: ${refusal}`);
+  if (identity !== undefined && typeof identity !== "string")
+    throw new TypeError(
+      `restore.identity must be the path of a file from age-keygen, not ${shown(identity)}`,
+    );
   if (migrations === undefined || (Number.isSafeInteger(migrations) && migrations > 0))
-    return { path, migrations };
+    return { path, migrations, ...(identity && { identity }) };
   throw new TypeError(
     `restore.migrations must be the number of migrations that the file has, at least 1, not ${shown(migrations)}`,
   );

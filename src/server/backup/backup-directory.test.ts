@@ -2,12 +2,15 @@
 import assert from "node:assert/strict";
 import { mkdirSync, promises, readdirSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
+import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { test } from "node:test";
+import { generateIdentity, identityToRecipient } from "age-encryption";
 import { kvCluster } from "../../../test/support/kv-cluster.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
+import type { BackupOwner } from "../../library/node/backup/series.js";
 import type { StateSnapshot } from "../../library/replica/status.js";
-import { BackupDirectory, type BackupOwner } from "./backup-directory.js";
+import { backupDirectory } from "./backup-directory.js";
 import { checkBackup } from "./backup-file.js";
 import { stepWith } from "./history.js";
 import { checkSource } from "./restore-source.js";
@@ -33,10 +36,19 @@ function snapshotOf(content: Uint8Array, bytes = content.length, slot = SLOT): (
 
 const hour = (number: number): number => Date.UTC(2030, 0, 1, number);
 
-function directoryIn(folder: string, keep: number, changes: Partial<BackupOwner> = {}) {
+function directoryIn(
+  folder: string,
+  keep: number,
+  changes: Partial<BackupOwner> = {},
+  recipients: string[] = [],
+) {
   const owner = { clusterId: "0123456789abcdef", diskIds: ["a"], replica: 1, dataDir: folder, ...changes };
   const warnings: string[] = [];
-  const directory = new BackupDirectory(folder, keep, owner, (text) => warnings.push(text));
+  const directory = backupDirectory(
+    { directory: folder, intervalMs: 1000, keep, recipients },
+    owner,
+    (text) => warnings.push(text),
+  );
   const save = async (at: number, snapshot = snapshotOf(STATE), signal = new AbortController().signal) =>
     basename((await directory.save(hour(at), snapshot, signal)).path);
   return { directory, save, warnings };
@@ -91,10 +103,26 @@ test("a new backup stays although others are dated later, and a start deletes on
   const ofOther = `${newest.replace("-1.snap", "-2.snap")}.part`;
   for (const name of [`${newest}.part`, ofOther]) writeFileSync(join(folder, name), "");
   assert.deepEqual(
-    (await directory.open()).map(({ at }) => at),
+    (await directory.open(new AbortController().signal)).map(({ at }) => at),
     [hour(1)],
   );
   assert.deepEqual(readdirSync(folder).sort(), [newest, ofOther]);
+});
+
+test("encrypted backups are verified and counted like others, and leave no plain copy, even after a crash", async () => {
+  const folder = scratchFolder();
+  const owner = { diskIds: [folder] };
+  const plain = await directoryIn(folder, 1, owner).save(1);
+  const { directory, save } = directoryIn(folder, 1, owner, [
+    await identityToRecipient(await generateIdentity()),
+  ]);
+  const prefix = `synod-backup-${plain.split("-")[2]}-1-`;
+  mkdirSync(join(tmpdir(), `${prefix}left`));
+  await directory.open(new AbortController().signal);
+  await save(2);
+  await assert.rejects(save(3, snapshotOf(STATE.with(600, ~STATE[600]!))), /is damaged/);
+  assert.deepEqual(readdirSync(folder), [`${plain.replace("T01", "T02")}.age`]);
+  assert.ok(!readdirSync(tmpdir()).some((name) => name.startsWith(prefix)));
 });
 
 test("a file that cannot be deleted causes a warning, and stops neither backups nor other deletions", async (t) => {

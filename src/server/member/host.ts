@@ -1,8 +1,9 @@
 // What a member gets from the machine on which it runs. Between these ports, nothing reads a clock, keeps a timer,
 // draws a random number or touches a file of its own, so the simulated server runs the member that we ship.
+
+import type { Directory } from "../../library/node/backup/scheduled-backups.js";
+import type { BackupOwner, BackupPlan } from "../../library/node/backup/series.js";
 import type { Platform } from "../../library/node/platform.js";
-import type { BackupOwner } from "../backup/backup-directory.js";
-import type { BackupPlan, Directory } from "../backup/scheduled-backups.js";
 import type { EtcdApi } from "../etcd/api.js";
 import type { PasswordHasher } from "../etcd/auth/passwords.js";
 import type { StoreDisk } from "../etcd/calls/store-status.js";

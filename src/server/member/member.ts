@@ -3,10 +3,10 @@
 
 import { isForeseen } from "../../base/thrown.js";
 import { type OwnOptions, type ReplicaOptions, startServerReplica } from "../../library/create-replica.js";
+import { ScheduledBackups } from "../../library/node/backup/scheduled-backups.js";
+import type { BackupPlan } from "../../library/node/backup/series.js";
 import { diskTimes } from "../../library/node/directory/disk-times.js";
 import type { Logger } from "../../library/replica/status.js";
-import { assignBackupTurns } from "../backup/backup-turns.js";
-import { type BackupPlan, ScheduledBackups } from "../backup/scheduled-backups.js";
 import { type ApiOptions, type AuthOptions, type EtcdApi, startEtcdApi } from "../etcd/api.js";
 import { AlarmBoard } from "../etcd/services/alarm-board.js";
 import { LeaseTimes } from "../kv/expiry/lease-times.js";
@@ -140,7 +140,6 @@ export class Member {
     const { clock, randomHex } = host.platform;
     const { id, clusterId } = replica.status();
     const ids = { clusterId, memberId: this.#names.idOf(id) };
-    assignBackupTurns(replica, clock);
     if (store === undefined) {
       this.keep(new AlarmBoard(replica, clock));
       this.#listener = await host.listenAsWitness?.(replica);

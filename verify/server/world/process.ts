@@ -3,12 +3,12 @@
 import { hostPortText } from "../../../src/base/host-port.js";
 import { sleep } from "../../../src/base/wait.js";
 import { StateCorrupt } from "../../../src/library/machine/machine.js";
+import type { Directory } from "../../../src/library/node/backup/scheduled-backups.js";
 import type { Platform } from "../../../src/library/node/platform.js";
 import type { PortHandlers } from "../../../src/library/replica/discovery/settings.js";
 import type { Identity, Network } from "../../../src/library/replica/ports.js";
 import { WitnessMachine } from "../../../src/library/replica/state/witness-machine.js";
 import type { Inquiry, Reply } from "../../../src/library/wire/newcomer.js";
-import type { Directory } from "../../../src/server/backup/scheduled-backups.js";
 import type { EtcdApi } from "../../../src/server/etcd/api.js";
 import { DEFAULT_LIMITS } from "../../../src/server/etcd/calls/limits.js";
 import { KvMachine } from "../../../src/server/kv/machine.js";

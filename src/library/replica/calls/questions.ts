@@ -25,7 +25,7 @@ export const Topic = {
   leadership: 5,
   /** From here on, those of the server, which also uses `program` for leases. See `alarm-board.ts`. */
   alarms: 64,
-  /** See `backup-turns.ts`. */
+  /** The library uses this one too: see `backup-turns.ts`. */
   backups: 70,
 } as const;
 

@@ -173,6 +173,11 @@ export function aboveOldBallots(id: ReplicaId, now: number): Ballot {
   return ballotOf(Math.floor(now / 100), id);
 }
 
+/** Whether a restore into `disk` has finished, from whatever backup. */
+export async function wasRestored(disk: Disk): Promise<boolean> {
+  return !(await disk.list()).includes(MARK) && (await readIdentity(disk))?.restored !== undefined;
+}
+
 /** Throws if a restore into `disk` was interrupted, or has failed. */
 export async function assertRestored(disk: Disk): Promise<void> {
   if (!(await disk.list()).includes(MARK)) return;

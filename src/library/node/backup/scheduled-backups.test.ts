@@ -1,7 +1,7 @@
 // Who takes scheduled backups and when, on whole replicas in virtual time. The directories are lists in memory.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kvCluster } from "../../../test/support/kv-cluster.js";
+import { kvCluster } from "../../../../test/support/kv-cluster.js";
 import { assignBackupTurns } from "./backup-turns.js";
 import { ScheduledBackups } from "./scheduled-backups.js";
 

@@ -1,10 +1,10 @@
 // Decides which member takes the scheduled backups. Each one with a directory for them reports to the leader every
 // second. Nothing of this is in the log: if two members ever have the turn at once, there is one backup too many.
 
-import { ByteReader, ByteWriter } from "../../base/bytes.js";
-import { hearReports, type Reporter } from "../../library/replica/calls/leader-reports.js";
-import { Topic } from "../../library/replica/calls/questions.js";
-import type { Clock } from "../../library/replica/ports.js";
+import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import { hearReports, type Reporter } from "../../replica/calls/leader-reports.js";
+import { Topic } from "../../replica/calls/questions.js";
+import type { Clock } from "../../replica/ports.js";
 
 /** A member that is silent for `keptMs` loses its turn. */
 export const BACKUPS = { topic: Topic.backups, keptMs: 5_000, decode: decodeReport };

@@ -1,13 +1,12 @@
 // Takes a backup when one is due and it is this member's turn, and keeps track of the age of the cluster's last one.
 // The schedule is stored only in the names of the files, so it survives restarts and needs nothing in the log.
-import { every } from "../../base/wait.js";
-import { causeAndWayOut, fileErrorIn } from "../../library/node/directory/file-errors.js";
-import { REPORT_MS, reportToLeader } from "../../library/replica/calls/leader-reports.js";
-import type { Clock } from "../../library/replica/ports.js";
-import type { Logger, StateSnapshot } from "../../library/replica/status.js";
-import type { Migration } from "../kv/state/cluster-limits.js";
-import type { BackupDirectory } from "./backup-directory.js";
+import { every } from "../../../base/wait.js";
+import { REPORT_MS, reportToLeader } from "../../replica/calls/leader-reports.js";
+import type { Clock } from "../../replica/ports.js";
+import type { Logger, StateSnapshot } from "../../replica/status.js";
+import { causeAndWayOut, fileErrorIn } from "../directory/file-errors.js";
 import { Activity, BACKUPS, decodeTurn, encodeReport } from "./backup-turns.js";
+import type { BackupPlan, BackupSeries } from "./series.js";
 
 /** After a failure a member pauses for this long, or for the interval if that is shorter. */
 const RETRY_MS = 60_000;
@@ -18,26 +17,20 @@ const GRACE_MS = 15_000;
 /** A backup that is further in the future was dated by a wrong clock, and must not postpone the next one. */
 const SKEW_MS = 60_000;
 
-export interface BackupPlan {
-  readonly directory: string;
-  readonly intervalMs: number;
-  readonly keep: number;
-}
-
-export type Directory = Pick<BackupDirectory, "open" | "save">;
+export type Directory = Pick<BackupSeries, "open" | "save">;
 
 export interface BackupPorts {
   readonly replica: {
     readonly isLearner: boolean;
     status(): { readonly id: number; readonly isServing: boolean };
-    read(query: { readonly kind: "revision" }): Promise<unknown>;
+    catchUp(): Promise<void>;
     snapshot(): Promise<StateSnapshot>;
     askLeader(question: Uint8Array, options: { readonly topic: number }): Promise<Uint8Array>;
   };
   /** Null until the member has joined its cluster. */
   readonly directory: () => Directory | null;
-  /** Undefined if none has begun. */
-  readonly migration: () => Pick<Migration, "isDone"> | undefined;
+  /** The server's migration from etcd; undefined if none has begun. */
+  readonly migration: () => { readonly isDone: boolean } | undefined;
   readonly clock: Clock;
   readonly logger: Pick<Logger, "info" | "warn">;
 }
@@ -159,7 +152,7 @@ export class ScheduledBackups {
   }
 
   async #open(directory: Directory): Promise<void> {
-    const files = await directory.open();
+    const files = await directory.open(this.#stopping.signal);
     this.#ownAt = this.#latest(files.filter(({ isOwn }) => isOwn).map(({ at }) => at));
     this.#learn(files.map(({ at }) => at));
   }
@@ -167,8 +160,8 @@ export class ScheduledBackups {
   async #save(directory: Directory): Promise<void> {
     const { replica, clock, logger } = this.#ports;
     const at = Math.floor(clock.wallNow() / 1000) * 1000;
-    // After a linearizable read, the state has every write that was acknowledged before the time in the name.
-    await replica.read({ kind: "revision" });
+    // After this, the state has every write that was acknowledged before the time in the name.
+    await replica.catchUp();
     const saved = await directory.save(at, () => replica.snapshot(), this.#stopping.signal);
     this.#ownAt = at;
     this.#failure = null;

@@ -1,0 +1,53 @@
+// Backups on this machine. Rule: only their owner can read them, and a file gets its name only when it is complete,
+// synced to disk and verified.
+import { createReadStream } from "node:fs";
+import { mkdtemp, open, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { renameFile, syncDirectory } from "../directory/file-names.js";
+
+/** Passes the content to `write`, piece by piece. */
+export type Fill = (write: (piece: Uint8Array) => Promise<void>) => Promise<void>;
+
+export async function writeChecked<T>(
+  path: string,
+  fill: Fill,
+  check: (path: string) => Promise<T>,
+): Promise<T> {
+  const part = `${path}.part`;
+  const file = await open(part, "w", 0o600);
+  let result: T;
+  try {
+    try {
+      await fill((piece) => file.writeFile(piece));
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    result = await check(part);
+    await renameFile(part, path);
+  } catch (error) {
+    await rm(part, { force: true });
+    throw error;
+  }
+  await syncDirectory(dirname(path));
+  return result;
+}
+
+/** Unlike a stream, it opens the file only if somebody reads it. */
+export async function* chunksOf(path: string, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+  yield* createReadStream(path, { signal });
+}
+
+/** Calls `use` with a path in a private folder, which is deleted afterwards. */
+export async function withTemporaryFile<T>(
+  use: (path: string) => Promise<T>,
+  prefix = "synod-backup-",
+): Promise<T> {
+  const folder = await mkdtemp(join(tmpdir(), prefix));
+  try {
+    return await use(join(folder, "backup"));
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}

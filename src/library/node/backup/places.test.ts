@@ -1,0 +1,84 @@
+// Encrypted backups in local files: who can read them, and what is refused.
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import { generateHybridIdentity, generateX25519Identity, identityToRecipient } from "age-encryption";
+import { scratchFolder } from "../../../../test/support/scratch-folder.js";
+import { backupPlanOf } from "../backup-options.js";
+import { saveAt, withPlainFile } from "./places.js";
+
+const CONTENT = randomBytes(200_000);
+const KEYS = [await generateX25519Identity(), await generateHybridIdentity()] as const;
+const RECIPIENTS = await Promise.all(KEYS.map(identityToRecipient));
+
+async function saved(): Promise<string> {
+  return (await saveAt(join(scratchFolder(), "backup"), RECIPIENTS, (file) => writeFile(file, CONTENT)))
+    .place;
+}
+
+async function opened(place: string, keys: string): Promise<{ file: string; content: Buffer }> {
+  const path = `${place}.key`;
+  await writeFile(path, `# a comment\n${keys}\n`);
+  return withPlainFile(place, { path, option: "" }, async (file) => ({
+    file,
+    content: await readFile(file),
+  }));
+}
+
+test("each recipient can read an encrypted backup, and nobody else", async () => {
+  const [place, stranger] = [await saved(), await generateX25519Identity()];
+  assert.ok(!(await readFile(place)).includes(CONTENT.subarray(0, 16)));
+  for (const key of KEYS) {
+    const { file, content } = await opened(place, `${stranger}\n${key}`);
+    assert.ok(content.equals(CONTENT));
+    assert.ok(!existsSync(file));
+  }
+  await assert.rejects(opened(place, stranger), /was not encrypted for a key in/);
+  await assert.rejects(opened(place, RECIPIENTS[0]!), /has no secret key/);
+  await assert.rejects(
+    opened(place, KEYS[0].slice(0, -1)),
+    /^BadBackup: a secret key in \S+ is damaged[a-z :]+$/,
+  );
+  const open = (path?: string) => withPlainFile(place, { path, option: "--identity" }, async () => {});
+  await assert.rejects(open(), /is encrypted: .* --identity/);
+  await assert.rejects(open(KEYS[0]), /^BadBackup: the identity is a secret key[a-z :,]+$/);
+  await assert.rejects(open(`${place}.absent`), /absent: no such file/);
+});
+
+test("an encrypted backup that is changed or cut off is refused", async () => {
+  const place = await saved();
+  const whole = await readFile(place);
+  const lastChunkBytes = (CONTENT.length % 65_536) + 16;
+  for (const bad of [
+    whole.subarray(0, 30),
+    whole.subarray(0, -lastChunkBytes),
+    whole.with(9000, ~whole[9000]!),
+  ]) {
+    await writeFile(place, bad);
+    await assert.rejects(opened(place, KEYS[0]), /is damaged: use another copy/);
+  }
+});
+
+test("wrong settings are refused at once, without repeating a secret", () => {
+  assert.deepEqual(backupPlanOf({ to: "s3://b", recipients: RECIPIENTS }, ".")?.recipients, RECIPIENTS);
+  const mistyped = RECIPIENTS[0]!.replace(/.$/, (last) => (last === "q" ? "p" : "q"));
+  for (const [options, expected] of [
+    [{ recipients: [RECIPIENTS[0], mistyped] }, /key 2 is not a public key/],
+    [{ recipients: [KEYS[0]] }, /key 1 is not a public key/],
+    [{ recipients: KEYS[0] }, /must be an array/],
+    [{ recipient: RECIPIENTS[0] }, /has no option "recipient"/],
+    [{ to: "s3://id:SECRET@b/p" }, /must have the form/],
+    [{ to: "s3://b/../c" }, /remove/],
+    [{ to: "data/backups" }, /in the data directory/],
+    [{ everyMs: 60 }, /at least 1000/],
+    [{ keep: 0 }, /at least 1/],
+  ] as const) {
+    assert.throws(
+      () => backupPlanOf({ to: "b", ...options }, "data"),
+      ({ message }: Error) => expected.test(message) && !message.includes("SECRET"),
+    );
+  }
+});

@@ -1,0 +1,55 @@
+// The scheduled backups of a replica in an embedding program. They are plain snapshots, and their problems are faults.
+import type { Replica } from "../replica/replica.js";
+import { ScheduledBackups } from "./backup/scheduled-backups.js";
+import { type BackupFormat, type BackupPlan, BackupSeries } from "./backup/series.js";
+import { withBackup } from "./embedded-storage.js";
+
+const SNAPSHOTS: BackupFormat = {
+  piecesOf: ({ lentPieces }) => lentPieces,
+  check: (path, signal) =>
+    withBackup(path, async (backup) => {
+      for await (const _ of backup.state()) signal.throwIfAborted();
+      return { slot: backup.slot };
+    }),
+};
+
+export function embeddedBackups<C, R, Q, A>(
+  replica: Replica<C, R, Q, A>,
+  plan: BackupPlan,
+  dataDir: string,
+): Pick<ScheduledBackups, "alarms" | "stop"> {
+  let backups: ScheduledBackups | undefined;
+  let isStopped = false;
+  const warn = (text: string): void => replica.report(text);
+  const isWitness = (): boolean =>
+    replica.members().some((one) => one.id === replica.options.id && one.isWitness);
+  // Before the first command there is no snapshot, and no backup is overdue.
+  const hasState = (): boolean => replica.firstDiskIds !== null && replica.status().appliedUpTo > 0;
+  const begin = (): void => {
+    const { id, clusterId } = replica.status();
+    if (isStopped || !replica.isOpen || isWitness()) return;
+    const series = new BackupSeries(
+      plan,
+      { clusterId, diskIds: replica.firstDiskIds!, replica: id, dataDir },
+      SNAPSHOTS,
+      warn,
+    );
+    backups = new ScheduledBackups(plan, {
+      replica,
+      clock: replica.clock,
+      directory: () => series,
+      migration: () => undefined,
+      logger: {
+        info: (fields, text) => replica.options.logger?.info({ replica: id, ...fields }, text),
+        warn: (_, text) => warn(text),
+      },
+    });
+  };
+  const stop = async (): Promise<void> => {
+    isStopped = true;
+    await backups?.stop();
+  };
+  void replica.waiters.until(() => !replica.isOpen || isWitness() || hasState()).then(begin);
+  void replica.crashed.then(stop);
+  return { alarms: () => backups?.alarms() ?? [], stop };
+}

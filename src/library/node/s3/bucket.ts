@@ -1,0 +1,172 @@
+// Lists, reads, writes and deletes the objects of a bucket. Rule: data moves in parts, each of which is retried on its
+// own, and is hashed in small steps, because a member serves its clients on the same thread.
+import { createHash } from "node:crypto";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { AwsV4Signer } from "aws4fetch";
+import { Credentials } from "./credentials.js";
+import { type Answer, lacking, PATIENCE, type Patience, required, send, withRetries } from "./request.js";
+import { type AwsSettings, amazonHost, readSettings, type Values } from "./settings.js";
+import { StoreError } from "./store-error.js";
+import { textsOf } from "./xml.js";
+
+/** S3 takes up to 10,000 parts of at least 5 MiB. */
+export const PART_BYTES: number = 8 << 20;
+const HASH_STEP_BYTES = 256 << 10;
+/** With 1,000 keys each. */
+const MAX_PAGES = 1000;
+/** Cancelling an upload must not hold up a member that stops. */
+const CANCEL_MS = 2000;
+
+interface Call {
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: Uint8Array;
+  readonly signal: AbortSignal | undefined;
+}
+
+export class Bucket {
+  readonly #name: string;
+  readonly #env: Values;
+  readonly #patience: Patience;
+  readonly #credentials = new Credentials();
+
+  constructor(name: string, env: Values = process.env, patience: Patience = PATIENCE) {
+    this.#name = name;
+    this.#env = env;
+    this.#patience = patience;
+  }
+
+  /** The keys that begin with `prefix` and have no further slash. */
+  async list(prefix: string, signal?: AbortSignal): Promise<string[]> {
+    const keys: string[] = [];
+    const query: Record<string, string> = { "list-type": "2", prefix, delimiter: "/" };
+    for (let page = 0; page < MAX_PAGES; page += 1) {
+      const xml = (await this.#call("GET", "", { query, signal })).text();
+      keys.push(...textsOf(xml, "Key"));
+      if (required(xml, "IsTruncated") !== "true") return keys;
+      query["continuation-token"] = required(xml, "NextContinuationToken");
+    }
+    throw new StoreError(`the list of objects has more than ${MAX_PAGES} pages; use another prefix`);
+  }
+
+  async delete(key: string, signal?: AbortSignal): Promise<void> {
+    await this.#call("DELETE", key, { signal });
+  }
+
+  async *read(key: string, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+    const headers: Record<string, string> = {};
+    for (let at = 0, size = 1; at < size; ) {
+      headers.range = `bytes=${at}-${at + PART_BYTES - 1}`;
+      const answer = await this.#call("GET", key, { headers, signal });
+      const { etag, "content-range": range, "content-length": length } = answer.headers;
+      // A server may ignore a range that covers everything.
+      const [, from = 0, total = length] = /^bytes (\d+)-\d+\/(\d+)$/.exec(range ?? "") ?? [];
+      if (Number(from) !== at || total === undefined || answer.chunks.length === 0)
+        throw lacking("Content-Range");
+      size = Number(total);
+      if (etag !== undefined) headers["if-match"] = etag;
+      for (const chunk of answer.chunks) {
+        at += chunk.length;
+        yield chunk;
+        await nextTurn();
+      }
+    }
+  }
+
+  /** The object appears whole or not at all. Only reading it proves that it is there. */
+  async write(key: string, chunks: AsyncIterable<Uint8Array>, signal?: AbortSignal): Promise<void> {
+    const begun = await this.#call("POST", key, { query: { uploads: "" }, signal });
+    const query = { uploadId: required(begun.text(), "UploadId") };
+    try {
+      const parts: string[] = [];
+      for await (const body of partsOf(chunks)) {
+        const partNumber = String(parts.length + 1);
+        // Buckets with Object Lock require it.
+        const headers = { "content-md5": (await hashOf("md5", body)).toString("base64") };
+        const answer = await this.#call("PUT", key, {
+          query: { partNumber, ...query },
+          headers,
+          body,
+          signal,
+        });
+        if (answer.headers.etag === undefined) throw lacking("ETag");
+        parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${answer.headers.etag}</ETag></Part>`);
+      }
+      const body = Buffer.from(`<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`);
+      const headers = { "content-type": "application/xml" };
+      await this.#call("POST", key, { query, headers, body, signal }).catch((error: StoreError) => {
+        // An earlier try may have succeeded, although its answer was lost.
+        if (error.code !== "NoSuchUpload") throw error;
+      });
+    } catch (error) {
+      await this.#call("DELETE", key, { query, signal: AbortSignal.timeout(CANCEL_MS) }).catch(() => {
+        if (error instanceof StoreError) error.message += " (the unfinished upload could not be removed)";
+      });
+      throw error;
+    }
+  }
+
+  async #call(method: string, key: string, call: Call): Promise<Answer> {
+    const { query = {}, body = new Uint8Array(0), signal } = call;
+    const limits = { idleMs: this.#patience.idleMs, signal };
+    const headers = {
+      ...call.headers,
+      "x-amz-content-sha256": (await hashOf("sha256", body)).toString("hex"),
+    };
+    // Read each time, so that keys in a file can be replaced without a restart.
+    const settings = await readSettings(this.#env);
+    const { region, ca } = settings;
+    const url = objectUrl(settings, this.#name, key);
+    url.search = Object.entries(query)
+      .map(([name, value]) => `${name}=${encoded(value)}`)
+      .join("&");
+    return withRetries(this.#patience, signal, async () => {
+      const keys = await this.#credentials.keys(settings, limits);
+      const signer = new AwsV4Signer({ ...keys, method, url: url.href, headers, service: "s3", region });
+      const signed = Object.fromEntries((await signer.sign()).headers);
+      return send({ ...limits, method, url, headers: signed, body, ca });
+    });
+  }
+}
+
+/** Amazon prefers the bucket in the host name, unless it has dots. Other stores take it in the path. */
+export function objectUrl({ endpoint, region }: AwsSettings, bucket: string, key: string): URL {
+  const path = key.split("/").map(encoded).join("/");
+  const [own, host] = [endpoint("s3"), amazonHost("s3", region)];
+  if (own === null && /^[a-z\d-]+$/.test(bucket)) return new URL(`https://${bucket}.${host}/${path}`);
+  return new URL(`${own?.href.replace(/\/$/, "") ?? `https://${host}`}/${bucket}${path && `/${path}`}`);
+}
+
+/** Exactly as in the signature. */
+function encoded(text: string): string {
+  return encodeURIComponent(text).replace(
+    /[!'()*]/g,
+    (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+}
+
+async function hashOf(algorithm: string, bytes: Uint8Array): Promise<Buffer> {
+  const hash = createHash(algorithm);
+  for (let at = 0; at < bytes.length; at += HASH_STEP_BYTES) {
+    hash.update(bytes.subarray(at, at + HASH_STEP_BYTES));
+    await nextTurn();
+  }
+  return hash.digest();
+}
+
+/** The memory of a part is reused for the next one. */
+async function* partsOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const part = new Uint8Array(PART_BYTES);
+  let filled = 0;
+  for await (let chunk of chunks) {
+    while (filled + chunk.length > PART_BYTES) {
+      part.set(chunk.subarray(0, PART_BYTES - filled), filled);
+      chunk = chunk.subarray(PART_BYTES - filled);
+      yield part;
+      filled = 0;
+    }
+    part.set(chunk, filled);
+    filled += chunk.length;
+  }
+  yield part.subarray(0, filled);
+}
