@@ -8,13 +8,14 @@ import { unreachable } from "../../base/assert.js";
 import { formatSize } from "../../base/byte-size.js";
 import { isNoSpace } from "../../base/no-space.js";
 import { shellWord } from "../../base/shell-words.js";
+import { isPrefix, saveAt } from "../../library/node/backup/places.js";
 import { fileErrorIn, fileSentence } from "../../library/node/directory/file-errors.js";
 import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type MemberBackup, withMemberBackup } from "../../server/backup/back-up-member.js";
 import { checkBackup } from "../../server/backup/backup-file.js";
 import { isOfEtcd } from "../../server/backup/etcd-snapshot.js";
-import { restoreBackup } from "../../server/backup/restore-backup.js";
+import { restoreBackup, restoredSumOf } from "../../server/backup/restore-backup.js";
 import { checkSource, type RestoreSource } from "../../server/backup/restore-source.js";
 import { messageForOperator } from "../../server/wording.js";
 import { integerFlag } from "../client/request-commands.js";
@@ -22,9 +23,11 @@ import { type ClientFlags, print } from "../client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { renderTable } from "../format/text-table.js";
 import type { Format } from "../print/formats.js";
+import { joinRecipients, recipientsOf } from "../serve/backup-settings.js";
 import { numberedPeers } from "../serve/peer-urls.js";
 import { type Identity, identityOf, witnessOf } from "../serve/serve-plan.js";
 import type { Given, SettingName, Settings } from "../serve/settings.js";
+import { checkedPlace, identityOption, SOURCE_HELP, withSource } from "./backup-source.js";
 import { EXTRACT_HELP, extractBackup } from "./extract-backup.js";
 import { saveFromDirectory, saveFromServer } from "./save-backup.js";
 
@@ -38,6 +41,9 @@ export function snapshot(): Command {
 }
 
 const SAVE_HELP = `
+The file can also be s3://bucket/key, or s3://bucket/prefix/ for a name with the time. The endpoint and the
+credentials come from the usual AWS_* variables and files.
+
 With --data-dir, no member has to run. The backup then also has the writes that the member had accepted without
 knowing whether a majority had. Use this as a last resort, when a majority of the members is lost for good.`;
 
@@ -51,20 +57,29 @@ function save(): Command {
       "--data-dir <dir>",
       "data directory of a stopped member from which to save, instead of an endpoint",
     )
+    .option(
+      "--recipient <keys>",
+      "public keys of age, separated by commas, for which to encrypt the backup",
+      joinRecipients,
+    )
     .addHelpText("after", SAVE_HELP);
   return command.action(async () => {
     const path = oneFile("snapshot save", command.args);
     const { dataDir, ...flags } = command.optsWithGlobals<ClientFlags & { dataDir?: string }>();
+    const { recipient: text } = command.opts<{ recipient?: string }>();
+    const recipients = recipientsOf(text === undefined ? undefined : { text, source: "--recipient" });
+    const saveWith = <T>(make: (file: string) => Promise<T>) =>
+      mended(path, () => saveAt(path, recipients, make));
     const isGiven = (name: string) => command.parent?.parent?.getOptionValueSource(name) === "cli";
     if (dataDir !== undefined) {
       if (isGiven("endpoints")) throw new UsageError("specify either --data-dir or --endpoints");
-      const backup = await mended(path, () => saveFromDirectory(path, dataDir));
-      console.log(`Snapshot saved at ${path}${acceptedText(backup)}`);
+      const { place, made } = await saveWith((file) => saveFromDirectory(file, dataDir));
+      console.log(`Snapshot saved at ${place}${acceptedText(made)}`);
       return;
     }
     const isLimited = command.parent?.parent?.getOptionValueSource("commandTimeout") !== "default";
-    await mended(path, () => saveFromServer(path, flags, isLimited));
-    console.log(`Snapshot saved at ${path}`);
+    const { place } = await saveWith((file) => saveFromServer(file, flags, isLimited));
+    console.log(`Snapshot saved at ${place}`);
   });
 }
 
@@ -80,11 +95,13 @@ function status(): Command {
     .description("Verifies a backup file, or a snapshot of etcd, and summarizes its contents")
     .usage("<filename>")
     .argument("[filename]")
-    .allowExcessArguments();
+    .allowExcessArguments()
+    .addOption(identityOption())
+    .addHelpText("after", SOURCE_HELP);
   return command.action(async () => {
     const path = orEtcdFile(oneFile("snapshot status", command.args));
     const { writeOut } = command.optsWithGlobals<ClientFlags>();
-    print([backupText(writeOut, await mended(path, () => summaryOf(path)))]);
+    print([backupText(writeOut, await mended(path, () => withSource(command, path, summaryOf)))]);
   });
 }
 
@@ -155,7 +172,8 @@ revisions that clients have seen since the backup, and their watches are told to
 Instead of a file, you can give the data directory of a stopped member, as with snapshot save --data-dir.
 A snapshot of etcd 3.4 to 3.7, or the data directory of a stopped etcd, is restored in the same way.
 
-With --revision, the keys are as they were then. Leases, users and roles are those of the backup.`;
+With --revision, the keys are as they were then. Leases, users and roles are those of the backup.
+${SOURCE_HELP}`;
 
 function restore(): Command {
   const command = new Command("restore")
@@ -182,8 +200,9 @@ function restore(): Command {
     )
     .option(
       "--skip-if-restored",
-      "do nothing if --data-dir was restored with the same file, revision and bump",
+      "do nothing if --data-dir was restored with the same file, revision and bump; with a prefix, from any backup",
     )
+    .addOption(identityOption())
     .option("--skip-hash-check", "accept a file whose SHA-256 checksum is missing or wrong");
   return command.action(async () => {
     const path = orEtcdFile(oneFile("snapshot restore", command.args));
@@ -217,12 +236,16 @@ function restore(): Command {
         skipsHashCheck,
         skipsIfRestored,
       });
+    // By now, the newest backup may be one of the restored cluster itself.
+    const isDone = async () => (await restoredSumOf(resolve(dataDir))) !== undefined && isPrefix(path);
+    if (skipsIfRestored && (await mended(dataDir, isDone)))
+      return console.log(`${dataDir} was restored before, and stays as it is`);
     const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
     const { backup, clusterId, isSkipped } = await mended(dataDir, () =>
-      isDirectory ? withMemberBackup(path, restore) : restore(path),
+      isDirectory ? withMemberBackup(path, restore) : withSource(command, path, restore),
     );
     if (isSkipped) return console.log(`${dataDir} was restored from this backup before, and stays as it is`);
-    warnOfFlaws(backup);
+    warnOfFlaws({ ...backup, path });
     if (bumpRevision === 0) console.error(repeatWarning(backup));
     const who = `member ${name}`;
     console.log(
@@ -239,6 +262,7 @@ function extract(): Command {
     .description("Turns a backup into a snapshot for etcd, or one of synod/sqlite into an SQLite file")
     .usage("<backup> <file>")
     .argument("[files...]")
+    .addOption(identityOption())
     .addHelpText("after", EXTRACT_HELP);
   return command.action(async () => {
     const [backup, path, ...more] = command.args;
@@ -247,7 +271,7 @@ function extract(): Command {
         "snapshot extract requires two arguments: the backup, and a name for the new file",
       );
     if (existsSync(path)) throw new CommandFailed(`${path} exists: remove it, or choose another name`);
-    await mended(path, () => extractBackup(orEtcdFile(backup), path));
+    await mended(path, () => withSource(command, orEtcdFile(backup), (file) => extractBackup(file, path)));
   });
 }
 
@@ -299,7 +323,7 @@ function givenSettings(command: Command): Map<SettingName, Given> {
 
 function oneFile(command: string, args: readonly string[]): string {
   const [path] = args;
-  if (args.length === 1 && path) return path;
+  if (args.length === 1 && path) return checkedPlace(path);
   throw new UsageError(`${command} requires one argument, a file name`);
 }
 

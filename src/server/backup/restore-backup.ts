@@ -81,7 +81,7 @@ export async function restoreBackup(
   // The backup's checksum covers the id of its cluster, so the new id differs even with the same token and members.
   const clusterId = clusterIdOf(restoredConfig(cluster, source.sum));
   const path = resolve(options.dataDir);
-  if (options.skipsIfRestored && (await isRestoredFrom(path, source)))
+  if (options.skipsIfRestored && (await restoredSumOf(path)) === source.sum)
     return { backup, clusterId, isSkipped: true };
   await refuseUsed(path);
   const lock = await lockDirectory(path);
@@ -97,10 +97,11 @@ export async function restoreBackup(
   return { backup, clusterId, isSkipped: false };
 }
 
-async function isRestoredFrom(path: string, { sum }: RestoredFrom): Promise<boolean> {
-  if (!existsSync(join(path, IDENTITY_NAME))) return false;
+/** Identifies what the directory was restored from; undefined if it was not, or not to the end. */
+export async function restoredSumOf(path: string): Promise<string | undefined> {
+  if (!existsSync(join(path, IDENTITY_NAME))) return undefined;
   const disk = NodeDisk.forReading(path);
-  return !(await isHalfRestored(path, disk)) && (await readIdentity(disk))?.restored?.sum === sum;
+  return (await isHalfRestored(path, disk)) ? undefined : (await readIdentity(disk))?.restored?.sum;
 }
 
 function sourceOf({ path, sum, lastRevision: revision, slot }: RestoreSource, by: number): RestoredFrom {
