@@ -65,6 +65,28 @@ test("each release has a token of its own, and compacts", async () => {
   assert.match(await render("synod"), /ETCD_AUTO_COMPACTION_RETENTION, value: "1h"/);
 });
 
+test("backups go to an object store, and only the restore gets the secret key", async () => {
+  const backups = ["backup.url=s3://b/new/", "backup.envSecret=s3", "backup.recipients={age1a,age1b}"];
+  const render = async (file: string, ...values: string[]) => {
+    const all = [IMAGE, "peers.sharedSecret=shared", "serviceAccountName=own", ...backups, ...values];
+    return parse(await helm("template", CHART, "--show-only", `templates/${file}.yaml`, ...set(all))).spec;
+  };
+  const pod = (await render("statefulset", "restore.file=s3://b/old/", "restore.identitySecret=key")).template
+    .spec;
+  const rescue = await render("rescue", "replicas=0", "rescueClaim=c");
+  for (const [{ args, envFrom, volumeMounts }, expected, hasKey] of [
+    [pod.initContainers[0], "restore s3://b/old/ --identity=/etc/synod/restore/identity", true],
+    [pod.containers[0], "--backup-dir=s3://b/new --backup-recipient=age1a,age1b", false],
+    [rescue.containers[0], "save s3://b/new/c.snap.age --recipient=age1a,age1b", false],
+  ]) {
+    assert.ok(args.join(" ").includes(expected), args.join(" "));
+    assert.deepEqual(envFrom, [{ secretRef: { name: "s3" } }]);
+    assert.equal(JSON.stringify(volumeMounts).includes("/etc/synod/restore"), hasKey);
+  }
+  assert.deepEqual(pod.volumes.at(-1), { name: "identity", secret: { secretName: "key" } });
+  assert.deepEqual([pod.serviceAccountName, rescue.serviceAccountName], ["own", "own"]);
+});
+
 describe("installed", () => {
   let store: RealCluster;
   let api: Apiserver;

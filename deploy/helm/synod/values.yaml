@@ -42,20 +42,29 @@ persistence:
   whenScaled: Retain
 
 backup:
+  # Such as s3://bucket/prefix/. If it is set, backups go there instead of to the volume.
+  url: ""
+  # A secret whose keys become variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL.
+  envSecret: ""
+  # Public keys of age, for which backups are encrypted.
+  recipients: []
   # A volume that all members can write to, such as {persistentVolumeClaim: {claimName: backups}} with ReadWriteMany.
-  # User 10001 must be able to write there. Without it, there are no backups.
+  # User 10001 must be able to write there. Without it or a URL, there are no backups.
   volume: {}
   interval: 1h
   keep: 24
 
-# With replicas=0: the claim of a surviving member. A pod saves its data to backup.volume, as CLAIM.snap.
+# With replicas=0: the claim of a surviving member. A pod saves its data beside the backups, as CLAIM.snap, or as
+# CLAIM.snap.age with backup.recipients.
 rescueClaim: ""
 
 # Creates the cluster from a backup, on empty volumes. Volumes that were restored from it stay as they are, and those with
 # other data are refused. Clear it when the pods are ready: while it is set, no member can be added or replaced.
 restore:
-  # The name of a file in backup.volume.
+  # The name of a file in backup.volume, s3://bucket/key, or s3://bucket/prefix/ for the newest backup there.
   file: ""
+  # For an encrypted backup: a secret whose key `identity` has the file from age-keygen. The members do not see it.
+  identitySecret: ""
   # An earlier revision in that backup; empty for its newest.
   revision: ""
   bumpRevision: "1000000000"
@@ -73,6 +82,8 @@ resources:
 # A member answers no probe while it opens its store or waits for the others, and a restart would help with neither.
 startupSeconds: 86400
 
+# An existing account, for platforms that give its pods a web identity for the object store.
+serviceAccountName: ""
 podAnnotations: {}
 podLabels: {}
 priorityClassName: ""

@@ -32,6 +32,11 @@ set none. Without access to the cluster, as in `helm template`, `lookup` finds n
 {{ .Values.persistence.name | default "data" }}
 {{- end -}}
 
+{{/* Where backups go, without a slash at the end. Empty if there are none. */}}
+{{- define "synod.backups" -}}
+{{ .Values.backup.url | default (ternary "" "/var/backups/synod" (empty .Values.backup.volume)) | trimSuffix "/" }}
+{{- end -}}
+
 {{- define "synod.selector" -}}
 app.kubernetes.io/name: synod
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
@@ -63,6 +68,13 @@ volumeMounts:
   {{- if .Values.backup.volume }}
   - { name: backups, mountPath: /var/backups/synod }
   {{- end }}
+  {{- if and .isRestore .Values.restore.identitySecret }}
+  - { name: identity, mountPath: /etc/synod/restore, readOnly: true }
+  {{- end }}
+{{- with .Values.backup.envSecret }}
+envFrom:
+  - secretRef: { name: {{ quote . }} }
+{{- end }}
 env:
   - name: POD_NAME
     valueFrom:
@@ -80,6 +92,11 @@ env:
 - name: clients
   secret:
     secretName: {{ . }}
+{{- end }}
+{{- if and .Values.restore.file .Values.restore.identitySecret }}
+- name: identity
+  secret:
+    secretName: {{ .Values.restore.identitySecret }}
 {{- end }}
 {{- with .Values.backup.volume }}
 - name: backups
@@ -100,10 +117,13 @@ env:
 {{- if and (lt (int .Values.replicas) 1) (eq .Values.persistence.whenScaled "Delete") -}}
 {{- fail "replicas=0 would delete all data: first upgrade with persistence.whenScaled=Retain" -}}
 {{- end -}}
-{{- if and .Values.rescueClaim (or (not .Values.backup.volume) (gt (int .Values.replicas) 0)) -}}
-{{- fail "rescueClaim needs backup.volume, to which it saves, and replicas=0" -}}
+{{- if and .Values.backup.url (not (hasPrefix "s3://" .Values.backup.url)) -}}
+{{- fail "backup.url must have the form s3://bucket/prefix/" -}}
 {{- end -}}
-{{- if and .Values.restore.file (not .Values.backup.volume) -}}
-{{- fail "restore.file needs backup.volume, which has that file" -}}
+{{- if and .Values.rescueClaim (or (not (include "synod.backups" .)) (gt (int .Values.replicas) 0)) -}}
+{{- fail "rescueClaim needs backup.url or backup.volume, to which it saves, and replicas=0" -}}
+{{- end -}}
+{{- if and .Values.restore.file (not .Values.backup.volume) (not (hasPrefix "s3://" .Values.restore.file)) -}}
+{{- fail "restore.file needs backup.volume, which has that file, or must be an s3:// URL" -}}
 {{- end -}}
 {{- end -}}

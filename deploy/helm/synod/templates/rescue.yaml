@@ -12,7 +12,7 @@ spec:
   {{- with .Values.image.pullSecrets }}
   imagePullSecrets: {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- range $key := list "nodeSelector" "tolerations" }}
+  {{- range $key := list "serviceAccountName" "nodeSelector" "tolerations" }}
   {{- with get $.Values $key }}
   {{ $key }}: {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -23,7 +23,10 @@ spec:
       args:
         - snapshot
         - save
-        - {{ printf "/var/backups/synod/%s.snap" .Values.rescueClaim | quote }}
+        - "{{ include "synod.backups" . }}/{{ .Values.rescueClaim }}.snap{{ if .Values.backup.recipients }}.age{{ end }}"
+        {{- with .Values.backup.recipients }}
+        - --recipient={{ join "," . }}
+        {{- end }}
         - --data-dir=/var/lib/synod/data
   volumes:
     - name: {{ include "synod.claim" . }}

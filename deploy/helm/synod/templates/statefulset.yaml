@@ -37,7 +37,7 @@ spec:
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- range $key := list "priorityClassName" "nodeSelector" "tolerations" "topologySpreadConstraints" "affinity" }}
+      {{- range $key := list "serviceAccountName" "priorityClassName" "nodeSelector" "tolerations" "topologySpreadConstraints" "affinity" }}
       {{- with get $.Values $key }}
       {{ $key }}: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -59,11 +59,18 @@ spec:
       {{- end }}
       initContainers:
         - name: restore
-          {{- include "synod.container" . | nindent 10 }}
+          {{- include "synod.container" (dict "Values" .Values "Chart" .Chart "isRestore" true) | nindent 10 }}
           args:
             - snapshot
             - restore
+            {{- if hasPrefix "s3://" .Values.restore.file }}
+            - {{ quote .Values.restore.file }}
+            {{- else }}
             - {{ printf "/var/backups/synod/%s" .Values.restore.file | quote }}
+            {{- end }}
+            {{- if .Values.restore.identitySecret }}
+            - --identity=/etc/synod/restore/identity
+            {{- end }}
             - --name=$(POD_NAME)
             - --data-dir=/var/lib/synod/data
             - {{ $token }}
@@ -119,8 +126,11 @@ spec:
             - --client-cert-auth
             - --trusted-ca-file=/etc/synod/clients/ca.crt
             {{- end }}
-            {{- if .Values.backup.volume }}
-            - --backup-dir=/var/backups/synod
+            {{- if include "synod.backups" . }}
+            - {{ printf "--backup-dir=%s" (include "synod.backups" .) | quote }}
+            {{- with .Values.backup.recipients }}
+            - --backup-recipient={{ join "," . }}
+            {{- end }}
             - --backup-interval={{ .Values.backup.interval }}
             - --backup-keep={{ .Values.backup.keep }}
             {{- end }}
