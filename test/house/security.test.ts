@@ -83,6 +83,7 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   "Whoever can read": [snapshot("a stopped member can be saved")],
   "They are not encrypted": [model("a backup shows keys")],
   "auth disable and auth enable": [model("a backup shows keys"), logins("a token ends with its user")],
+  "Reading an": [inFile("src/library/node/backup/places")("each recipient can read")],
   "The backup that you restore": [
     inFile("test/format/released.system")("a backup of * keeps its keys, its users"),
   ],
