@@ -26,6 +26,7 @@ install_for() {
   # From 1.21 on, Go fetches the version that test/go/go.mod asks for.
   if wants 'etcd|programs|release'; then need go golang-go; fi
   if wants programs; then
+    need age age
     need haproxy haproxy
     need zsh zsh
     need fish fish
@@ -46,6 +47,10 @@ install_for() {
   if wants 'programs|release' && [ -z "${TEST_KUBERNETES_DIR:-}" ] && ! command -v kube-apiserver >/dev/null; then
     conda kubernetes kubernetes-server=1.34.3 kubernetes-client=1.34.3
     export TEST_KUBERNETES_DIR="$scratch/kubernetes/bin"
+  fi
+  if wants programs && ! command -v weed >/dev/null; then
+    conda seaweedfs seaweedfs=4.18
+    PATH=$PATH:$scratch/seaweedfs/bin
   fi
   if wants release && ! type helm actionlint docker-compose >/dev/null 2>&1; then
     conda tools kubernetes-helm=4.2.0 actionlint=1.7.12 docker-compose

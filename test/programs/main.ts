@@ -4,6 +4,7 @@ import { parseArgs } from "node:util";
 import { currentRelease } from "../etcd/releases.js";
 import { etcdProgram } from "../support/go-programs.js";
 import { helpIfAsked } from "../support/help.js";
+import { backups } from "./backups/backups.js";
 import { haproxy } from "./haproxy.js";
 import { jetcd } from "./jetcd/jetcd.js";
 import { kubernetes } from "./kubernetes/kubernetes.js";
@@ -27,6 +28,7 @@ const PROGRAMS: readonly Program[] = [
   haproxy,
   jetcd,
   seaweedfs,
+  backups,
   shells,
   moveKubernetes,
   movePatroni,
@@ -92,6 +94,7 @@ const { programs, isQuick, isControl } = readArguments();
 const etcd = isControl ? etcdProgram("etcd") : null;
 // A build would hold up the programs that are running.
 if (programs.some(({ hasNoControl }) => hasNoControl)) currentRelease();
+if (programs.some((program) => program.hasNoControl && program !== backups)) etcdProgram("etcd");
 const results = await Promise.all(programs.map((program) => tryProgram(program, { etcd, isQuick })));
 const passed = results.reduce((sum, result) => sum + result.passed, 0);
 const failed = results.reduce((sum, result) => sum + result.failed, 0);

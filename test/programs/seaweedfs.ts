@@ -1,13 +1,10 @@
 // SeaweedFS, whose filer keeps its directories in the cluster.
 import assert from "node:assert/strict";
-import { rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { freePorts } from "../support/free-port.js";
 import { callGateway, logIn } from "../support/gateway-calls.js";
-import { start } from "../support/process.js";
 import { get } from "../support/real-cluster.js";
 import { until } from "../support/until.js";
-import { findProgram } from "./find-program.js";
 import { type SecuredCluster, startSecuredCluster } from "./secured-cluster.js";
 import {
   duringRollingRestart,
@@ -17,9 +14,8 @@ import {
   type Trial,
   whileMemberIs,
 } from "./trial.js";
+import { startWeed } from "./weed.js";
 
-const PARTS = ["filer", "master", "volume"];
-const PORT_FLAGS = PARTS.flatMap((part) => [`-${part}.port`, `-${part}.port.grpc`]);
 const AT_ONCE = 8;
 
 const configuration = ({ urls, user, files }: SecuredCluster): string => `
@@ -36,32 +32,12 @@ tls_client_key_file = "${files.key}"
 `;
 
 async function run(trial: Trial): Promise<void> {
-  const program = findProgram("weed", "install conda-forge's seaweedfs");
   const secured = await startSecuredCluster(trial, "weed");
   const { cluster, user } = secured;
   await writeFile(join(cluster.folder, "filer.toml"), configuration(secured));
-  const port = await freePorts([...PORT_FLAGS.keys()]);
-  const args = [
-    ...["-logtostderr", "server", "-ip=127.0.0.1", "-dir=.", "-filer", "-filer.localSocket=filer.sock"],
-    ...[
-      "-master.peers=none",
-      "-master.telemetry=false",
-      "-master.volumeSizeLimitMB=64",
-      "-volume.minFreeSpace=0",
-    ],
-    // Small files are kept in their entries, so their content is in the cluster too.
-    "-filer.saveToFilerLimit=1024",
-    ...PORT_FLAGS.map((flag, i) => `${flag}=${port + i}`),
-  ];
-  const weed = start(program, args, { cwd: cluster.folder });
-  trial.atEnd(async () => {
-    await weed.stop();
-    // No flag moves these.
-    for (const [i, part] of PARTS.entries())
-      await rm(`/tmp/seaweedfs-${part}-grpc-${port + 2 * i + 1}.sock`, { force: true });
-  });
+  // Small files are kept in their entries, so their content is in the cluster too.
+  const { weed, filerUrl: url } = await startWeed(trial, cluster.folder, ["-filer.saveToFilerLimit=1024"]);
 
-  const url = `http://127.0.0.1:${port}`;
   const ask = async (method: string, path: string, body: string | null = null): Promise<string> => {
     const headers = { accept: "application/json" };
     const response = await fetch(url + path, { method, body, headers, signal: AbortSignal.timeout(60_000) });
