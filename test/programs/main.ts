@@ -93,8 +93,7 @@ helpIfAsked(USAGE);
 const { programs, isQuick, isControl } = readArguments();
 const etcd = isControl ? etcdProgram("etcd") : null;
 // A build would hold up the programs that are running.
-if (programs.some(({ hasNoControl }) => hasNoControl)) currentRelease();
-if (programs.some((program) => program.hasNoControl && program !== backups)) etcdProgram("etcd");
+if (programs.some((program) => program.hasNoControl && program !== backups)) currentRelease();
 const results = await Promise.all(programs.map((program) => tryProgram(program, { etcd, isQuick })));
 const passed = results.reduce((sum, result) => sum + result.passed, 0);
 const failed = results.reduce((sum, result) => sum + result.failed, 0);
