@@ -35,6 +35,10 @@ export async function runTwin(original: Site): Promise<void> {
   const machine = original.dice.pick(original.machines);
   const twin = copyOf(original, [machine]);
   original.dns = twin.dns = "shared";
+  // One that restarts has no link that would show it which of the two is the original.
+  const other = original.dice.pick(original.machines);
+  if (other !== machine) other.stop(false);
+  other.start();
   twin.machines[0]!.start();
   await watch(twin, TWIN_MS);
   machine.stop(false);

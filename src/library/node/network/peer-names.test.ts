@@ -61,5 +61,5 @@ test("the list for discovery is the current one, unless the name servers are slo
   assert.deepEqual(await listed(at("127.0.0.2")), at("127.0.0.2"));
   assert.deepEqual(await listed("EAI_AGAIN"), at("127.0.0.2"));
   assert.deepEqual(await listed(null), at("127.0.0.2"));
-  assert.equal(await listed("ENOTFOUND"), "ENOTFOUND");
+  assert.deepEqual(await names.findCurrent("a", clock), at("127.0.0.2"), "nobody waits for it again");
 });

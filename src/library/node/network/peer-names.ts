@@ -1,4 +1,4 @@
-// Turns the names of peers into IP addresses. Rules: a name has one lookup at a time, and no link waits for it if the
+// Turns the names of peers into IP addresses. Rules: a name has one lookup at a time, and no dial waits for it if the
 // name has had an address before. So replicas reconnect at once (F31), even while the name servers are slow or down. An
 // outdated address costs one attempt, and the handshake tells who is there.
 
@@ -16,6 +16,8 @@ export class PeerNames {
   readonly #lookUp: (name: string, hints: number) => Promise<Found>;
   readonly #known = new Map<string, LookupAddress[]>();
   readonly #inFlight = new Map<string, Promise<Found>>();
+  /** A lookup that hangs is waited for only once. */
+  readonly #waits = new WeakMap<Promise<Found>, Promise<unknown>>();
 
   constructor(lookUp: (name: string, hints: number) => Promise<Found>) {
     this.#lookUp = lookUp;
@@ -31,7 +33,8 @@ export class PeerNames {
   /** For a list that says whom to trust. The last addresses count only if the name servers are slow or down. */
   async findCurrent(name: string, clock: Timers): Promise<Found> {
     const lookup = this.#refresh(name, 0);
-    await inTime(clock, CURRENT_WITHIN_MS, lookup);
+    if (!this.#waits.has(lookup)) this.#waits.set(lookup, inTime(clock, CURRENT_WITHIN_MS, lookup));
+    await this.#waits.get(lookup);
     return this.#known.get(name) ?? lookup;
   }
 

@@ -72,8 +72,10 @@ export class Peer {
     if (link?.hello?.diskId !== diskId || link.hello.incarnation >= incarnation) return "free";
     const challenger = known?.link === link ? known : { link, looks, isCopy: false };
     challenger.isCopy = looks > challenger.looks + patience;
-    if (this.#challengers.size >= MAX_CHALLENGERS) this.#challengers.clear();
-    this.#challengers.set(run, challenger);
+    if (this.#challengers.set(run, challenger).size > MAX_CHALLENGERS) {
+      const older = [...this.#challengers].slice(0, -1);
+      this.#challengers.delete((older.find(([, { isCopy }]) => !isCopy) ?? older[0]!)[0]);
+    }
     // A machine that has rebooted resets the old connection.
     link.ping();
     return challenger.isCopy ? "copy" : "undecided";

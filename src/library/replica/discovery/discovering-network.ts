@@ -40,6 +40,8 @@ export class DiscoveringNetwork implements Network {
   #identity!: Identity;
   /** Whether it has started at the address that its data directory has for it. A fresh copy never does. */
   #hasStayed = false;
+  /** It has moved, and no whole round has shown yet that its original is not running (G11). */
+  #mayBeCopy = false;
   #remembered: Addresses = new Map();
   readonly #found = new Map<ReplicaId, string>();
   /** The runs that it trusts, and whether each trusts it too. */
@@ -72,6 +74,7 @@ export class DiscoveringNetwork implements Network {
   async start(identity: Identity, handlers: NetworkHandlers): Promise<void> {
     this.#identity = identity;
     this.#hasStayed = this.#fitsRoster(identity.replica, this.#info.address);
+    this.#mayBeCopy = !this.#hasStayed;
     this.#connect();
     await this.#network.start(identity, {
       wording: handlers.wording,
@@ -207,6 +210,12 @@ export class DiscoveringNetwork implements Network {
     const gone = foundBefore.filter(([id, at]) => !isThere(id) && this.#found.get(id) === at);
     for (const [id] of gone) this.#found.delete(id);
     if (gone.length > 0) this.#connect();
+    const { diskId, run } = this.#identity;
+    const hasTwin = [...seen].some(({ sender }) => sender?.diskId === diskId && sender.run !== run);
+    if (!this.#mayBeCopy || hasTwin || asked.length === 0) return;
+    this.#mayBeCopy = false;
+    for (const one of asked) if (one.standing === "trusted") this.#meet(one);
+    void this.#search();
   }
 
   /** Whether neither has moved. For a release that tells no list, this one must not have moved at its start. */
@@ -236,6 +245,8 @@ export class DiscoveringNetwork implements Network {
       this.#slowDown(run);
       return;
     }
+    // A member that has no link to the original just now would take the copy for it.
+    if (this.#mayBeCopy && replica !== own.replica) return;
     // After a restart, the old link ends soon.
     if ((this.#linked.get(replica) ?? run) !== run) return;
     const wasMutual = this.#trusted.get(run) === true;

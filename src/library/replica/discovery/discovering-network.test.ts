@@ -1,0 +1,58 @@
+// G11, with replies in an order that the simulated server draws only rarely.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Reply } from "../../wire/newcomer.js";
+import type { Identity, NetworkHandlers } from "../ports.js";
+import { DiscoveringNetwork } from "./discovering-network.js";
+
+const listed = ["old:1", "new:1", "other:1"];
+const runOf = (replica: number, run: number) =>
+  ({ clusterId: "c", replica, diskId: `disk ${replica}`, run }) as Identity;
+const [original, moved, other] = [runOf(1, 10), runOf(1, 11), runOf(2, 20)] as const;
+
+function replyOf(sender: Identity, address: string): Reply {
+  const running = { replica: sender.replica, leader: 0, linked: [], trustsAsker: true };
+  return { sender, card: { ...sender, name: "", address, token: "t", knows: [], listed, running } };
+}
+
+for (const [outcome, lateReply, isCopy] of [
+  ["stays out if its original answers", replyOf(original, "old:1"), true],
+  ["connects if that is silent", { silence: "ETIMEDOUT" }, false],
+] as const) {
+  test(`a member that has moved waits for its old address, and ${outcome}`, async () => {
+    let answer!: (reply: Reply) => void;
+    let handlers!: NetworkHandlers;
+    const replies: Record<string, unknown> = {
+      "old:1": new Promise((resolve) => (answer = resolve)),
+      "new:1": replyOf(moved, "new:1"),
+      "other:1": replyOf(other, "other:1"),
+    };
+    const members = (address: string) => [
+      { id: 1, address },
+      { id: 2, address: "other:1" },
+    ];
+    const options = { cluster: { members: members("new:1") } };
+    const network = new DiscoveringNetwork(
+      {
+        start: async (_, given) => {
+          handlers = given;
+        },
+        setPeers() {},
+        send() {},
+        async close() {},
+      },
+      () => ({ leader: 0, roster: null, members: () => members("old:1"), options }) as never,
+      { token: "t", size: 2 } as never,
+      { lookUp: async () => listed, ask: async ([at]: [string]) => [await replies[at]] } as never,
+      { onListening() {}, onEntrant: () => undefined },
+    );
+    await network.start(moved, {} as never);
+    await nextTurn();
+    const calling = { ...other, caller: { address: "other:1", seeks: 0 } };
+    assert.equal(handlers.recognizes!(calling), false);
+    answer(lateReply);
+    await nextTurn();
+    assert.deepEqual([handlers.recognizes!(calling), network.copyReason !== null], [!isCopy, isCopy]);
+  });
+}
