@@ -14,8 +14,6 @@ import { CommandFailed } from "../failures.js";
 import { counted } from "../format/counted.js";
 import { etcdNeeds } from "./etcd-needs.js";
 
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-
 export const EXTRACT_HELP = `
 A backup of the key-value store becomes a snapshot for etcdutl snapshot restore of etcd 3.5 to 3.7, with keys,
 revisions, history, leases, users and roles. If etcd needs flags to hold it, a warning names them. Instead of a backup,
@@ -61,26 +59,17 @@ async function kindOf(source: string): Promise<"member" | "store" | "embedded"> 
   return stats.size > first.bytes ? "store" : "embedded";
 }
 
-/** A signal ends it at the next report of progress, so that it can remove its files. A second one does not wait. */
 async function extractStore(source: string, path: string, isMember: boolean): Promise<Extracted> {
   const line = new StageLine(process.stderr);
-  let isInterrupted = false;
-  const interrupt = (): void => {
-    isInterrupted = true;
-    line.show({ text: "stopping after this step" });
-  };
   const extract = (backup: string): Promise<Extracted> =>
     extractSnapshot(backup, path, (text, percent) => {
-      if (isInterrupted) throw new CommandFailed(`interrupted; ${path} was not written`);
       line.show(percent === undefined ? { text } : { text, percent });
     });
-  for (const name of SIGNALS) process.once(name, interrupt);
   try {
     if (!isMember) return await extract(source);
     line.show({ text: "reading the data directory" });
     return await withMemberBackup(source, extract);
   } finally {
-    for (const name of SIGNALS) process.off(name, interrupt);
     line.end();
   }
 }

@@ -2,6 +2,7 @@
 // etcd's snapshots; and `snapshot extract`, which writes the formats of etcd and SQLite.
 
 import { existsSync, statSync } from "node:fs";
+import { constants } from "node:os";
 import { join, resolve } from "node:path";
 import { Command } from "commander";
 import { unreachable } from "../../base/assert.js";
@@ -37,7 +38,14 @@ export function snapshot(): Command {
     .addCommand(save())
     .addCommand(status())
     .addCommand(restore())
-    .addCommand(extract());
+    .addCommand(extract())
+    .hook("preAction", exitAtSignals);
+}
+
+/** Unlike the default, an exit deletes temporary files, such as a decrypted backup. */
+function exitAtSignals(): void {
+  for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
+    process.once(name, () => process.exit(128 + constants.signals[name]));
 }
 
 const SAVE_HELP = `

@@ -3,10 +3,9 @@
 // always gives the same backup, so that members can be restored from either.
 
 import { createHash } from "node:crypto";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { isNoSpace } from "../../base/no-space.js";
+import { withTemporaryFile } from "../../library/node/backup/local-files.js";
 import { lockForReading } from "../../library/node/directory/directory-lock.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
 import {
@@ -66,17 +65,11 @@ export async function backUpMember(dataDir: string, file: string): Promise<Membe
 }
 
 /** Calls `use` with a temporary backup file. */
-export async function withMemberBackup<T>(
+export function withMemberBackup<T>(
   dataDir: string,
   use: (file: string, backup: MemberBackup) => Promise<T>,
 ): Promise<T> {
-  const scratch = await mkdtemp(join(tmpdir(), "synod-backup-"));
-  const file = join(scratch, "backup");
-  try {
-    return await use(file, await backUpMember(dataDir, file));
-  } finally {
-    await rm(scratch, { recursive: true });
-  }
+  return withTemporaryFile(async (file) => use(file, await backUpMember(dataDir, file)));
 }
 
 function unusable(path: string, reason: string): DataDirectoryError {

@@ -1,7 +1,9 @@
 // Turns a backup into a snapshot of etcd. Rule: the file gets its name only when it is complete, read back and synced
 // to disk, and it replaces no other.
-import { type FileHandle, open, rm } from "node:fs/promises";
+
+import { type FileHandle, open } from "node:fs/promises";
 import { dirname } from "node:path";
+import { deletingAfter } from "../../library/node/backup/leftovers.js";
 import { exists, renameFile, syncDirectory } from "../../library/node/directory/file-names.js";
 import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
 import type { LimitValues } from "../kv/state/cluster-limits.js";
@@ -34,17 +36,13 @@ export async function extractSnapshot(
 ): Promise<Extracted> {
   const part = `${path}.part`;
   const file = await open(part, "wx", 0o600);
-  let extracted: Extracted;
-  try {
-    extracted = await convert(backup, part, file, progress).finally(() => file.close());
+  return deletingAfter(part, async () => {
+    const extracted = await convert(backup, part, file, progress).finally(() => file.close());
     if (await exists(path)) throw new BadBackup(`${path} exists: remove it, or choose another name`);
     await renameFile(part, path);
-  } catch (error) {
-    await rm(part, { force: true });
-    throw error;
-  }
-  await syncDirectory(dirname(path));
-  return extracted;
+    await syncDirectory(dirname(path));
+    return extracted;
+  });
 }
 
 async function convert(from: string, to: string, file: FileHandle, progress: Progress): Promise<Extracted> {

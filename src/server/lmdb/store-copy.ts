@@ -1,8 +1,10 @@
 // A temporary copy of a store, for those who only want to read it: lmdb writes even then.
-import { access, constants, copyFile, type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
+
+import { access, constants, copyFile, type FileHandle, mkdtemp, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isIoError, readAgain } from "../../base/io-error.js";
+import { deletingAfter } from "../../library/node/backup/leftovers.js";
 import { STORE_NAME } from "../../library/node/directory/whole-directory.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 
@@ -20,12 +22,10 @@ export async function withStoreCopy<T>(
   const scratch = await mkdtemp(join(tmpdir(), "synod-store-")).catch((error) => {
     throw notCopied(error);
   });
-  try {
+  return deletingAfter(scratch, async () => {
     const isWhole = await copy(join(dataDir, STORE_NAME, FILE), join(scratch, FILE));
-    return await use(isWhole ? scratch : null);
-  } finally {
-    await rm(scratch, { recursive: true });
-  }
+    return use(isWhole ? scratch : null);
+  });
 }
 
 /** An error while copying says nothing about the store itself. */

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { once } from "node:events";
 import {
   copyFileSync,
   existsSync,
@@ -13,10 +14,12 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { generateIdentity, identityToRecipient } from "age-encryption";
 import { PROGRAM } from "../../support/checkout.js";
-import { freePorts } from "../../support/free-port.js";
+import { freePort, freePorts } from "../../support/free-port.js";
 import { type Running, startSynod, stopAll } from "../../support/process.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 
@@ -275,4 +278,18 @@ test("three members restored from one backup serve its data, and keep out a memb
   const again = CLIENTS.map((i) => serve(i, `r${i}`, ...flags(i)));
   for (const one of again) await one.line("ready");
   assert.equal(done("get", "d"), "d\n5\n");
+});
+
+test("an interrupted command leaves no unfinished or unencrypted file", async (t) => {
+  const [folder, silentPort] = [scratchFolder(), await freePort()];
+  const silent = createServer((socket) => socket.resume()).listen(silentPort, "127.0.0.1");
+  t.after(() => silent.close());
+  const save = ["snapshot", "save", "a", "--endpoints", `127.0.0.1:${silentPort}`, "--dial-timeout", "60s"];
+  for (const flags of [[], ["--recipient", await identityToRecipient(await generateIdentity())]]) {
+    const saving = startSynod([...save, ...flags], { cwd: folder, env: { TMPDIR: folder } });
+    await once(silent, "connection");
+    assert.equal(readdirSync(folder).length, 1);
+    assert.equal(await saving.stop("SIGINT"), 130);
+    assert.deepEqual(readdirSync(folder), []);
+  }
 });

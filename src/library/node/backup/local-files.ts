@@ -1,10 +1,12 @@
 // Backups on this machine. Rule: only their owner can read them, and a file gets its name only when it is complete,
 // synced to disk and verified.
+
 import { createReadStream } from "node:fs";
-import { mkdtemp, open, rm } from "node:fs/promises";
+import { mkdtemp, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { renameFile, syncDirectory } from "../directory/file-names.js";
+import { deletingAfter } from "./leftovers.js";
 
 /** Passes the content to `write`, piece by piece. */
 export type Fill = (write: (piece: Uint8Array) => Promise<void>) => Promise<void>;
@@ -16,22 +18,18 @@ export async function writeChecked<T>(
 ): Promise<T> {
   const part = `${path}.part`;
   const file = await open(part, "w", 0o600);
-  let result: T;
-  try {
+  return deletingAfter(part, async () => {
     try {
       await fill((piece) => file.writeFile(piece));
       await file.sync();
     } finally {
       await file.close();
     }
-    result = await check(part);
+    const result = await check(part);
     await renameFile(part, path);
-  } catch (error) {
-    await rm(part, { force: true });
-    throw error;
-  }
-  await syncDirectory(dirname(path));
-  return result;
+    await syncDirectory(dirname(path));
+    return result;
+  });
 }
 
 /** Unlike a stream, it opens the file only if somebody reads it. */
@@ -45,9 +43,5 @@ export async function withTemporaryFile<T>(
   prefix = "synod-backup-",
 ): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), prefix));
-  try {
-    return await use(join(folder, "backup"));
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  return deletingAfter(folder, () => use(join(folder, "backup")));
 }
