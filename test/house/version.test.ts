@@ -16,7 +16,7 @@ test("the lock file and the top section of the changelog have the version of pac
 });
 
 test("the documents name the archives of this version", () => {
-  const text = ["deploying", "getting-started"].map((name) => readText(`docs/${name}.md`)).join("");
+  const text = ["deploying", "disaster-drill"].map((name) => readText(`docs/${name}.md`)).join("");
   assert.deepEqual([...new Set(text.match(/\b\d+\.\d+\.\d+(?=-linux|\.tgz|`)/g))], [version]);
 });
 

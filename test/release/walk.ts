@@ -1,4 +1,4 @@
-// Runs the commands of docs/getting-started.md as they are, as a user without rights who has only a release.
+// Runs the commands of docs/disaster-drill.md as they are, as a user without rights who has only a release.
 import { chmodSync, chownSync, copyFileSync, cpSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { scratchFolder } from "../support/scratch-folder.js";
 import { followPage } from "../support/shell-page.js";
 import { NOBODY, RELEASE } from "./support/release.js";
 
-test("Getting started can be followed to the end", { timeout: 400_000 }, async (t) => {
+test("The disaster drill can be followed to the end", { timeout: 400_000 }, async (t) => {
   const [home, programs] = [scratchFolder(), scratchFolder()];
   cpSync(RELEASE, home, { recursive: true });
   chownSync(home, NOBODY.uid, NOBODY.gid);
@@ -25,6 +25,6 @@ test("Getting started can be followed to the end", { timeout: 400_000 }, async (
   t.after(() => {
     for (const name of isDone ? [] : logs()) t.diagnostic(`${name}:\n${readFileSync(join(home, name))}`);
   });
-  await followPage(t, blocksOf("docs/getting-started.md", "sh").join(""), { cwd: home, env, user: NOBODY });
+  await followPage(t, blocksOf("docs/disaster-drill.md", "sh").join(""), { cwd: home, env, user: NOBODY });
   isDone = true;
 });
