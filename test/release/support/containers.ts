@@ -1,6 +1,8 @@
 // Containers without an engine. Each has an address on a bridge in this test's own network, a host name, an /etc/hosts
 // that the test writes, a read-only root and no privileges. A memory limit is shown to it, but not enforced.
+
 import { chmodSync, chownSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { type Running, start } from "../../support/process.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
@@ -46,6 +48,10 @@ export class Network {
   #last = 1;
 
   static async create(): Promise<Network> {
+    if (Object.keys(networkInterfaces()).some((name) => name !== "lo"))
+      throw new Error(
+        "this would change the machine's network: use `npm run test:release`, which isolates it",
+      );
     await ip(`link add bridge0 type bridge\naddress add ${SUBNET}.1/24 dev bridge0\nlink set bridge0 up\n`);
     const network = new Network();
     chmodSync(network.etc, 0o755);
