@@ -53,7 +53,7 @@ export class Unavailable extends Error {
   readonly code = "UNAVAILABLE";
 }
 
-/** The machine's `apply` threw; `cause` is what it threw. Changes that it made before remain in the state. */
+/** The command threw `cause`. Named commands are rolled back; what your own `apply` has changed stays changed. */
 export class CommandRefused extends Error {
   override readonly name = "CommandRefused";
   readonly code = "COMMAND_REFUSED";
