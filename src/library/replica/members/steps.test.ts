@@ -188,6 +188,11 @@ test("with a size, absent voters beyond it lose their votes, but only if the clu
   assert.deepEqual(nextStep(view(stopping, [1, 2, 3, 4], { policy })), swap);
   assert.deepEqual(nextStep(view(stopping, [1, 2, 4], { policy })), { kind: "wait", awaited: [] });
   assert.deepEqual(nextStep(view(four, [1, 2, 4], { policy })), { kind: "change", voters: [1, 2, 4, 3] });
+  const shrinking = four.with(3, member(4, { goal: "gone" }));
+  assert.deepEqual(nextStep(view(shrinking, [1, 2, 4], { policy, linked: [2, 4] })), {
+    kind: "change",
+    voters: [1, 2, 3],
+  });
   for (const untouched of [
     view(three, [1, 2, 3], { policy, linked: [2] }),
     view(four, [1, 2, 3, 4], { linked: [2, 4] }),
