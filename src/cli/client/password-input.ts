@@ -8,13 +8,18 @@ import { UsageError } from "../failures.js";
 const NEWLINE = 0x0a;
 const MAX_LINE_BYTES = 64 << 10;
 const RETRY_MS = 20;
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /** As in etcdctl, the prompt goes to standard output. */
 export async function askPassword(prompt: string): Promise<string> {
+  // A command's own handlers could not run while this waits, so nothing would interrupt it.
+  const suspended = SIGNALS.map((name) => ({ name, handlers: process.rawListeners(name) as (() => void)[] }));
+  for (const name of SIGNALS) process.removeAllListeners(name);
   // The terminal stops showing what is typed before the prompt invites it.
   const typed = isatty(0) ? readHidden() : null;
   process.stdout.write(prompt);
   const password = await (typed ?? readLine());
+  for (const { name, handlers } of suspended) for (const handler of handlers) process.on(name, handler);
   process.stdout.write("\n");
   return password;
 }

@@ -292,4 +292,7 @@ test("an interrupted command leaves no unfinished or unencrypted file", async (t
     assert.equal(await saving.stop("SIGINT"), 130);
     assert.deepEqual(readdirSync(folder), []);
   }
+  const asking = startSynod([...save, "--user", "root"], { cwd: folder, input: "" });
+  await once(asking.process.stdout!, "data");
+  assert.equal(await asking.stop("SIGTERM"), "SIGTERM");
 });

@@ -18,7 +18,7 @@ export async function writeChecked<T>(
 ): Promise<T> {
   const part = `${path}.part`;
   const file = await open(part, "w", 0o600);
-  return deletingAfter(part, async () => {
+  const checked = await deletingAfter(part, async () => {
     try {
       await fill((piece) => file.writeFile(piece));
       await file.sync();
@@ -27,9 +27,10 @@ export async function writeChecked<T>(
     }
     const result = await check(part);
     await renameFile(part, path);
-    await syncDirectory(dirname(path));
     return result;
   });
+  await syncDirectory(dirname(path));
+  return checked;
 }
 
 /** Unlike a stream, it opens the file only if somebody reads it. */
