@@ -62,4 +62,7 @@ test("the list for discovery is the current one, unless the name servers are slo
   assert.deepEqual(await listed("EAI_AGAIN"), at("127.0.0.2"));
   assert.deepEqual(await listed(null), at("127.0.0.2"));
   assert.deepEqual(await names.findCurrent("a", clock), at("127.0.0.2"), "nobody waits for it again");
+  asked.shift()!.resolve("ENOTFOUND");
+  await new Promise(setImmediate);
+  assert.equal(await listed("ENOTFOUND"), "ENOTFOUND");
 });

@@ -11,14 +11,20 @@ const runOf = (replica: number, run: number) =>
   ({ clusterId: "c", replica, diskId: `disk ${replica}`, run }) as Identity;
 const [original, moved, other] = [runOf(1, 10), runOf(1, 11), runOf(2, 20)] as const;
 
-function replyOf(sender: Identity, address: string): Reply {
+function replyOf(sender: Identity, address: string, theirs = listed): Reply {
   const running = { replica: sender.replica, leader: 0, linked: [], trustsAsker: true };
-  return { sender, card: { ...sender, name: "", address, token: "t", knows: [], listed, running } };
+  return { sender, card: { ...sender, name: "", address, token: "t", knows: [], listed: theirs, running } };
 }
 
-for (const [outcome, lateReply, isCopy] of [
-  ["stays out if its original answers", replyOf(original, "old:1"), true],
-  ["connects if that is silent", { silence: "ETIMEDOUT" }, false],
+for (const [outcome, lateReply, connects, isCopy] of [
+  ["stays out if its original answers", replyOf(original, "old:1"), false, true],
+  [
+    "goes on waiting if its original does not list it yet",
+    replyOf(original, "old:1", ["other:1"]),
+    false,
+    false,
+  ],
+  ["connects if that is silent", { silence: "ETIMEDOUT" }, true, false],
 ] as const) {
   test(`a member that has moved waits for its old address, and ${outcome}`, async () => {
     let answer!: (reply: Reply) => void;
@@ -53,6 +59,6 @@ for (const [outcome, lateReply, isCopy] of [
     assert.equal(handlers.recognizes!(calling), false);
     answer(lateReply);
     await nextTurn();
-    assert.deepEqual([handlers.recognizes!(calling), network.copyReason !== null], [!isCopy, isCopy]);
+    assert.deepEqual([handlers.recognizes!(calling), network.copyReason !== null], [connects, isCopy]);
   });
 }

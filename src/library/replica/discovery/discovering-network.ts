@@ -18,6 +18,8 @@ import { type Answered, type Asked, type Asker, infoIn } from "./trust.js";
 const TICKS_WITH_LEADER = 10;
 /** An unknown process is asked this many times at once, and then once in each tick. */
 const ASKS_AT_ONCE = 3;
+/** DNS often caches an answer for 30 seconds. */
+const DOUBT_TICKS = 70;
 const MAX_RUNS = 1024;
 
 type Addresses = ReadonlyMap<ReplicaId, string>;
@@ -210,12 +212,16 @@ export class DiscoveringNetwork implements Network {
     const gone = foundBefore.filter(([id, at]) => !isThere(id) && this.#found.get(id) === at);
     for (const [id] of gone) this.#found.delete(id);
     if (gone.length > 0) this.#connect();
-    const { diskId, run } = this.#identity;
-    const hasTwin = [...seen].some(({ sender }) => sender?.diskId === diskId && sender.run !== run);
-    if (!this.#mayBeCopy || hasTwin || asked.length === 0) return;
+    if (!this.#mayBeCopy || asked.length === 0 || asked.some((one) => this.#mayBeOriginal(one))) return;
     this.#mayBeCopy = false;
     for (const one of asked) if (one.standing === "trusted") this.#meet(one);
     void this.#search();
+  }
+
+  /** The original's list may not name this machine yet. If that lasts, the two are in different clusters. */
+  #mayBeOriginal({ reply: { sender }, standing }: Asked): boolean {
+    if (sender?.diskId !== this.#identity.diskId || sender.run === this.#identity.run) return false;
+    return standing === "trusted" || (standing === "doubtful" && this.#ticks < DOUBT_TICKS);
   }
 
   /** Whether neither has moved. For a release that tells no list, this one must not have moved at its start. */
@@ -257,7 +263,7 @@ export class DiscoveringNetwork implements Network {
     if (!isMutual || (wasMutual && this.#found.get(replica) === address)) return;
     if (replica !== own.replica) this.#found.set(replica, address);
     else if (!this.#hasLinked && this.#replica().leader === 0) {
-      this.copyReason = `this member is running already, at ${address}, so this process takes no part: stop it, and never start this copy of the data directory in the same cluster`;
+      this.copyReason = `this member is running already, at ${address}, so this process takes no part: stop it, and never start this copy of the data directory in the same cluster. If both processes say this, stop both, and start the original`;
     }
     this.#connect();
   }

@@ -193,6 +193,11 @@ test("with a size, absent voters beyond it lose their votes, but only if the clu
     kind: "change",
     voters: [1, 2, 3],
   });
+  const even = view([...shrinking, member(5)], [1, 2, 4, 5], {
+    policy: { ...policy, size: 4 },
+    linked: [2, 4, 5],
+  });
+  assert.deepEqual(nextStep(even), { kind: "change", voters: [1, 2, 5] });
   for (const untouched of [
     view(three, [1, 2, 3], { policy, linked: [2] }),
     view(four, [1, 2, 3, 4], { linked: [2, 4] }),

@@ -4,7 +4,7 @@
 import { type Member, type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { canWork, type GoalsView, isConnected, isLeaving, isReady } from "./goals.js";
-import { dueForRemoval, isPresent, surplusOf } from "./vote-handover.js";
+import { dueForRemoval, isPresent, refilled, surplusOf } from "./vote-handover.js";
 
 export type Step =
   | { readonly kind: "save"; readonly roster: Roster }
@@ -48,12 +48,11 @@ export function nextStep(view: GoalsView): Step {
   const unmarked = roster.members.filter(({ id, wasVoter }) => surplus.includes(id) && wasVoter !== true);
   if (unmarked.length > 0) return marking(roster, unmarked, { wasVoter: true });
   const fewer = left.filter((id) => !surplus.includes(id));
-  // One that has lost its vote as surplus is no surplus any more when another voter leaves.
   const away = coming.filter(({ id, wasVoter }) => wasVoter && !fewer.includes(id) && !replaced.includes(id));
-  const vacant = Math.max(0, Math.min(view.policy?.size ?? 0, voters.length) - fewer.length);
-  const refilled = [...fewer, ...away.slice(0, vacant).map(({ id }) => id)];
   // A member that was to be removed may have become necessary since.
-  const next = [refilled, fewer, left, more].find((set) => set.length > 0 && canWork(view, set));
+  const next = [refilled(view, fewer, away), fewer, left, more].find(
+    (set) => set.length > 0 && canWork(view, set),
+  );
   if (next !== undefined && !isSame(next, voters)) return { kind: "change", voters: next };
   if (leaving.length === 0 && coming.length === 0 && staying.length === voters.length)
     return { kind: "done" };

@@ -27,9 +27,25 @@ export function isPresent(view: GoalsView, id: ReplicaId): boolean {
 /** Whether `voters` would survive fewer failures now than a healthy cluster of the size does. */
 export function lacksTolerance(view: GoalsView, voters: readonly ReplicaId[]): boolean {
   const healthy = voters.slice(0, view.policy?.size);
-  const present = voters.filter((id) => isPresent(view, id));
   const promised = spareVoters(membershipAfter(view.membership, healthy), healthy);
-  return spareVoters(membershipAfter(view.membership, voters), present) < promised;
+  return toleranceOf(view, voters) < promised;
+}
+
+function toleranceOf(view: GoalsView, voters: readonly ReplicaId[]): number {
+  const present = voters.filter((id) => isPresent(view, id));
+  return spareVoters(membershipAfter(view.membership, voters), present);
+}
+
+/** When voters leave, those that are `away` are no surplus any more. They vote again if that costs no tolerance. */
+export function refilled(
+  view: GoalsView,
+  voters: readonly ReplicaId[],
+  away: readonly Member[],
+): readonly ReplicaId[] {
+  const vacant = Math.min(view.policy?.size ?? 0, view.voters.length) - voters.length;
+  if (vacant <= 0 || voters.length === 0) return voters;
+  const more = [...voters, ...away.slice(0, vacant).map(({ id }) => id)];
+  return toleranceOf(view, more) >= Math.max(0, toleranceOf(view, voters)) ? more : voters;
 }
 
 /** Those of `voters` that are to lose their votes: first those that are down, then those that are stopping. */
