@@ -263,7 +263,9 @@ export class DiscoveringNetwork implements Network {
     if (!isMutual || (wasMutual && this.#found.get(replica) === address)) return;
     if (replica !== own.replica) this.#found.set(replica, address);
     else if (!this.#hasLinked && this.#replica().leader === 0) {
-      this.copyReason = `this member is running already, at ${address}, so this process takes no part: stop it, and never start this copy of the data directory in the same cluster. If both processes say this, stop both, and start the original`;
+      this.copyReason =
+        `this member is running already, at ${address}, so this process takes no part: stop it, and never ` +
+        "start this copy of the data directory in the same cluster. If both processes say this, stop both, and start the original";
     }
     this.#connect();
   }
