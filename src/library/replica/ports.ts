@@ -5,7 +5,7 @@ import type { Words } from "../faults/sentence.js";
 import type { Wording } from "../faults/wording.js";
 import type { Caller, Hello } from "../wire/handshake.js";
 import type { Answer, Inquiry } from "../wire/newcomer.js";
-import type { PeerMessage } from "../wire/peer-message.js";
+import type { BundleMessage, PeerMessage } from "../wire/peer-message.js";
 
 export type { Clock } from "../../base/clock.js";
 
@@ -69,6 +69,15 @@ export interface Network {
    */
   setPeers(peers: ReadonlyMap<ReplicaId, string>, areSettings?: boolean): void;
   close(): Promise<void>;
+}
+
+/** Shares the connections of a replica. It hears only of the peers that the replica itself listens to (G2). */
+export interface Tunnel {
+  /** The replica takes part in its cluster. Called before the other methods. */
+  open(identity: Identity, network: Pick<Network, "send">): void;
+  onLink(peer: ReplicaId, isUp: boolean): void;
+  onCarrying(peer: ReplicaId): void;
+  onBundle(from: ReplicaId, bundle: BundleMessage): void;
 }
 
 export interface FaultEvents {

@@ -49,12 +49,17 @@ const KINDS: Readonly<Record<PeerMessage["kind"], number>> = {
   snapshotChunk: 20,
   question: 21,
   answer: 22,
+  bundle: 23,
 };
 const KIND_OF = new Map(Object.entries(KINDS).map(([kind, code]) => [code, kind as PeerMessage["kind"]]));
 
 export function encodeMessage(message: PeerMessage, writer: ByteWriter): void {
   writer.u8(KINDS[message.kind]);
   switch (message.kind) {
+    case "bundle":
+      writer.u8(Number(message.isBulk));
+      writer.bytes(message.bytes);
+      break;
     case "genesis":
       writer.bytes(message.bytes);
       break;
@@ -232,6 +237,8 @@ function withLeaseFields(message: PeerMessage, r: ByteReader): PeerMessage | nul
 
 function decodeFields(kind: PeerMessage["kind"], reader: ByteReader): PeerMessage {
   switch (kind) {
+    case "bundle":
+      return { kind, isBulk: readBoolean(reader), bytes: reader.bytes() };
     case "genesis":
       return { kind, bytes: reader.bytes() };
     case "snapshotOffer":

@@ -10,4 +10,12 @@ export interface GenesisMessage {
   readonly bytes: Uint8Array;
 }
 
-export type PeerMessage = Message | GenesisMessage | SnapshotMessage | ProgramMessage;
+/** Traffic of other Paxos groups that share the connection. Only the nodes of a cluster with shards send it. */
+export interface BundleMessage {
+  readonly kind: "bundle";
+  /** A piece of a snapshot, which may take another connection and arrive out of order. */
+  readonly isBulk: boolean;
+  readonly bytes: Uint8Array;
+}
+
+export type PeerMessage = Message | GenesisMessage | BundleMessage | SnapshotMessage | ProgramMessage;

@@ -7,6 +7,8 @@ export interface DiscoverySettings {
   readonly token: string;
   /** How many members form a new cluster. */
   readonly size: number;
+  /** As in `SizeRule`. */
+  readonly mostVoters?: number | undefined;
   /** For a new cluster, like the name of its witness. */
   readonly quorum: QuorumRule;
   readonly witness: string | undefined;

@@ -7,7 +7,7 @@ import type { GivenSettings } from "../../wal/identity.js";
 import type { WalOptions } from "../../wal/wal-options.js";
 import type { About, CheckAddress } from "../members/requests.js";
 import type { MembershipPolicy } from "../members/vote-handover.js";
-import type { Clock, Network } from "../ports.js";
+import type { Clock, Network, Tunnel } from "../ports.js";
 import type { ReplicaConfig } from "../replica-config.js";
 import type { ReplicaSizes } from "../sizes.js";
 import type { StartMode } from "../startup/asking.js";
@@ -53,6 +53,7 @@ export interface EngineOptions<C, R, Q, A> extends ReplicaConfig, ServerOptions,
   /** Called at the start. */
   readonly openStorage: OpenStorage<C, R, Q, A>;
   readonly network: Network;
+  readonly tunnel?: Tunnel | undefined;
   readonly clock: Clock;
   /** Random bytes as hex digits, two for each. */
   readonly randomHex: (bytes: number) => string;

@@ -60,7 +60,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   constructor(joined: Joining<C, R, Q, A>) {
     const { context, machine, opened, lostData, space, peers } = joined;
     const { options, proposals, reads, timer, events } = context;
-    const { clock, network } = options;
+    const { clock, network, tunnel } = options;
     const { wal, executor } = opened;
     this.#joined = joined;
     this.genesis = opened.bootstrap.genesis!;
@@ -213,9 +213,13 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     space.watch((isFull) => path.post({ kind: "room", isFull }));
     this.#divergence.start();
     peers.know(core.memberships);
+    tunnel?.open(opened.identity, network);
     peers.attach({
       post: (event) => {
-        if (event.kind === "linkUp" || event.kind === "linkDown") context.questions.onLink(event.peer);
+        if (event.kind === "linkUp" || event.kind === "linkDown") {
+          context.questions.onLink(event.peer);
+          tunnel?.onLink(event.peer, event.kind === "linkUp");
+        } else if (event.kind === "carrying") tunnel?.onCarrying(event.peer);
         const left = admitted(event, { machine, space, wal, core });
         if (left !== null) path.post(left);
       },
@@ -223,6 +227,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
         this.#transfer.onMessage(from, message);
         timer.rearm();
       },
+      onBundle: (from, message) => tunnel?.onBundle(from, message),
       onProgram: (from, message) => context.questions.onMessage(from, message, clock.now()),
     });
     path.wake();

@@ -27,6 +27,8 @@ export interface Outcome {
 export interface SizeRule {
   /** How many voters the cluster is meant to have. */
   readonly size: number;
+  /** Members that enter when there are this many voters become learners. Default: no limit. */
+  readonly mostVoters?: number | undefined;
   /** The members that have been away for longer than the operator allows. */
   readonly overdue: readonly Pick<Member, "id">[];
 }
@@ -158,8 +160,10 @@ function entered(view: GoalsView, entrant: Entrant): Outcome {
     old === undefined ? entrant.isWitness && !kept.some((one) => one.isWitness) : old.isWitness;
   if (isWitness && voters.length < 2)
     throw refusedChange("MEMBER_NEEDED", "a witness can join only when two other members have a vote");
+  const isFull = kept.filter(({ goal }) => goal === "voter").length >= (view.policy?.mostVoters ?? NEVER);
+  const usualGoal = isFull && old === undefined ? "learner" : "voter";
   const member: Member = {
-    ...{ id: roster.nextId, diskId, name, address, goal: dropped.at(-1)?.goal ?? "voter" },
+    ...{ id: roster.nextId, diskId, name, address, goal: dropped.at(-1)?.goal ?? usualGoal },
     ...(old === undefined ? {} : { replaces: old.id }),
     ...(isWitness ? { isWitness } : {}),
     ...(peerUrls === undefined ? {} : { peerUrls }),

@@ -17,7 +17,7 @@ import { errorOf, say, type Words, worded } from "../../faults/sentence.js";
 import type { Wording } from "../../faults/wording.js";
 import { type Caller, type Hello, tooOldText } from "../../wire/handshake.js";
 import type { Answer, Inquiry } from "../../wire/newcomer.js";
-import type { PeerMessage } from "../../wire/peer-message.js";
+import type { BundleMessage, PeerMessage } from "../../wire/peer-message.js";
 import { isProgramMessage, type ProgramMessage } from "../../wire/question-messages.js";
 import { isSnapshotMessage, type SnapshotMessage } from "../../wire/snapshot-messages.js";
 import { MemberRemoved } from "../members/member-error.js";
@@ -59,6 +59,7 @@ export interface Participant {
   post(event: Event): void;
   onSnapshot(from: ReplicaId, message: SnapshotMessage): void;
   onProgram(from: ReplicaId, message: ProgramMessage): void;
+  onBundle(from: ReplicaId, message: BundleMessage): void;
 }
 
 export class Peers implements NetworkHandlers {
@@ -291,6 +292,8 @@ export class Peers implements NetworkHandlers {
       if (!this.#isStopped) this.#do(bootstrap.hear(from, message.bytes));
     } else if (this.#participant === null) {
       this.ignored += 1;
+    } else if (message.kind === "bundle") {
+      this.#participant.onBundle(from, message);
     } else if (isSnapshotMessage(message)) {
       this.#participant.onSnapshot(from, message);
     } else if (isProgramMessage(message)) {
