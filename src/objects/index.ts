@@ -14,4 +14,6 @@ export {
 export { ObjectFailed } from "./machine/object-failed.js";
 export type { ObjectOptions } from "./machine/object-machine.js";
 export type { CommandOptions, KeysOptions, ObjectCollection, ObjectHandle } from "./node/handles.js";
+export type { NodeStatus, PlacedNode, PlacedShard, Placement } from "./node/node-status.js";
 export type { ObjectNode } from "./node/object-node.js";
+export type { ShardOptions } from "./shards/shard-options.js";

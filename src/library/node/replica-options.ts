@@ -335,7 +335,9 @@ function checkLogger(logger: unknown): void {
   );
 }
 
-function timesOf(given: Given): Pick<CheckedOptions, "heartbeatMs" | "electionMs" | "requestTimeoutMs"> {
+export function timesOf(
+  given: Given,
+): Pick<CheckedOptions, "heartbeatMs" | "electionMs" | "requestTimeoutMs"> {
   const millisecondsOf = (name: string, byDefault: number): number => {
     const value = given[name] ?? byDefault;
     if (typeof value === "number" && value >= 1 && Number.isFinite(value)) return value;

@@ -1,4 +1,5 @@
 // The id of an object is its type, a slash and its key.
+import { EMPTY_DIGEST, mixByte } from "../../base/digest.js";
 import { shown } from "../../library/node/option-values.js";
 
 const MOST_KEY_BYTES = 1024;
@@ -17,6 +18,13 @@ export function typeIn(id: string): string {
 
 export function keyIn(id: string): string {
   return id.slice(id.indexOf("/") + 1);
+}
+
+/** A stored format: FNV-1a over the UTF-16 units, mixed once more so that similar keys spread evenly. */
+export function shardOf(id: string, shards: number): number {
+  let hash = EMPTY_DIGEST;
+  for (let i = 0; i < id.length; i += 1) hash = mixByte(hash, id.charCodeAt(i));
+  return Math.floor(((Math.imul(hash ^ (hash >>> 16), 0x9e3779b1) >>> 0) * shards) / 2 ** 32);
 }
 
 /** For messages: `cart "ada"`. */

@@ -1,6 +1,7 @@
 // The state machine of all objects of one replica. The commands here are those of the log: their names and arguments
 // are a stored format. A program's own commands are arguments of `call`.
 
+import type { Packed } from "./outcomes.js";
 import { crc32 } from "../../base/crc32.js";
 import { mixNumber } from "../../base/digest.js";
 import type { DurableState, StateMachine } from "../../library/machine/machine.js";
@@ -10,13 +11,14 @@ import { shown } from "../../library/node/option-values.js";
 import { builtInDriver, checkDriver, type SqliteDriver } from "../../sqlite/driver.js";
 import type { Effect } from "../store/store.js";
 import type { DueRow } from "../store/table.js";
-import type { Entries } from "./catalog.js";
+import type { Ticket } from "./call-sessions.js";
+import type { Catalog, Entries } from "./catalog.js";
 import { typeIn } from "./ids.js";
 import type { ObjectTypes } from "./json-object.js";
 import { typesOf } from "./object-type.js";
 import { type AtTime, type Call, type Migrated, Objects } from "./objects.js";
 import { answer, migrationOf } from "./reading.js";
-import { SavedObjects } from "./saved-objects.js";
+import { SavedObjects, type Share } from "./saved-objects.js";
 
 export interface ObjectOptions<Types extends ObjectTypes> {
   /** The types of objects, by name. The names are stored. */
@@ -32,6 +34,8 @@ export type Queue = "objects" | "effects";
 
 const COMMANDS = {
   call: (objects: Objects, call: Call, context: CommandContext) => objects.call(call, context),
+  routed: (objects: Objects, [ticket, call]: readonly [Ticket, Call], context: CommandContext): Packed =>
+    objects.routed(ticket, call, context),
   alarm: (objects: Objects, at: AtTime, context: CommandContext) => objects.alarm(at, context),
   postpone: (objects: Objects, at: AtTime) => objects.postpone(at),
   migrate: (objects: Objects, migrated: Migrated) => objects.migrate(migrated),
@@ -39,6 +43,7 @@ const COMMANDS = {
   effectFailed: (objects: Objects, at: AtTime) => objects.retryEffect(at),
   define: (objects: Objects, given: readonly [generation: number, entries: Entries]) =>
     objects.define(...given),
+  adopt: (objects: Objects, catalog: Catalog) => objects.adopt(catalog),
 };
 
 const QUERIES = {
@@ -61,9 +66,12 @@ export interface ObjectMachine extends StateMachine<LogCommand, unknown, LogQuer
 }
 
 /** Throws a `TypeError` that names an invalid option. */
-export function objectMachine(options: ObjectOptions<ObjectTypes>, caller = "createNode"): ObjectMachine {
+export function objectMachine(
+  options: ObjectOptions<ObjectTypes> & { readonly share?: Share },
+  caller = "createNode",
+): ObjectMachine {
   const objects = new Objects(typesOf(options.objects));
-  const { cacheSize = 20_000, driver = builtInDriver(caller) } = options;
+  const { cacheSize = 20_000, driver = builtInDriver(caller), share = { copies: 1 } } = options;
   checkDriver(driver);
   if (!Number.isInteger(cacheSize) || cacheSize < 0 || cacheSize > 5_000_000)
     throw new TypeError(`cacheSize must be a number of objects from 0 to 5,000,000, not ${shown(cacheSize)}`);
@@ -81,7 +89,7 @@ export function objectMachine(options: ObjectOptions<ObjectTypes>, caller = "cre
       read: direct,
     },
   );
-  const durable = new SavedObjects(objects, { driver, cacheSize, progress, resume });
+  const durable = new SavedObjects(objects, { driver, cacheSize, share, progress, resume });
   return {
     ...machine,
     control: { ...machine.control!, first: undefined },
@@ -90,7 +98,7 @@ export function objectMachine(options: ObjectOptions<ObjectTypes>, caller = "cre
     digest: () =>
       [objects.store.digest >>> 0, objects.catalog.sum ?? 0, objects.effectCount].reduce(
         mixNumber,
-        crc32(progress()),
+        objects.sessions.mixInto(crc32(progress())),
       ),
     durable,
     objects,
@@ -99,7 +107,8 @@ export function objectMachine(options: ObjectOptions<ObjectTypes>, caller = "cre
 
 /** Alarms wait for space, but an effect that has run should not run again because of a full disk. */
 function grows({ types }: Objects, command: LogCommand): boolean {
-  if (!("call" in command)) return "alarm" in command;
-  const [id, name, , argument] = command.call;
+  const call = "call" in command ? command.call : "routed" in command ? command.routed[1] : null;
+  if (call === null) return "alarm" in command;
+  const [id, name, , argument] = call;
   return types.get(typeIn(id))?.grows?.({ [name]: argument }) ?? true;
 }

@@ -1,6 +1,7 @@
 // The replicated state of all objects, and what each command of the log does to it.
 // Rule: the log has the results of migrations, so no replica runs one here. A program with a corrected migration
 // therefore gets the same state as one in which it fails.
+
 import { copyOf } from "../../library/machine/copy.js";
 import { stateBytes, stateIn } from "../../library/machine/json-state.js";
 import { MachineMismatch, StateClosed, StateCorrupt } from "../../library/machine/machine.js";
@@ -15,6 +16,7 @@ import {
   type ObjectStore,
   type StoredObject,
 } from "../store/store.js";
+import { CallSessions, type Ticket } from "./call-sessions.js";
 import {
   type Catalog,
   catalogAfter,
@@ -28,7 +30,7 @@ import { checkName, contextFor, type Draft, withAlarm } from "./draft.js";
 import { typeIn } from "./ids.js";
 import { ObjectFailed } from "./object-failed.js";
 import type { Types } from "./object-type.js";
-import { refusalRecord, repeatOutcome, resultRecord } from "./outcomes.js";
+import { type Packed, pack, refusalRecord, resultRecord, unpack } from "./outcomes.js";
 
 const FIRST_RETRY_MS = 1000;
 const LONGEST_RETRY_MS = 3_600_000;
@@ -57,6 +59,8 @@ interface Run {
   readonly argument: unknown;
   /** Under which its result is kept, if it is. */
   readonly resultId: string | null;
+  /** Its result is returned packed. */
+  readonly isRouted?: boolean;
   /** The leader's time, if it is an alarm. */
   readonly time?: number;
 }
@@ -66,6 +70,7 @@ export class Objects {
   /** What this program would put into the catalog. */
   readonly ownEntries: Entries;
   readonly ownSum: number;
+  readonly sessions = new CallSessions();
   readonly recording = new Recording();
   catalog: Catalog = EMPTY_CATALOG;
   /** How many effects there have ever been. */
@@ -92,23 +97,39 @@ export class Objects {
 
   /** `generation` is the one that the leader knew, so that a delayed command undoes no later one. */
   define(generation: number, entries: Entries): void {
-    if (generation !== this.catalog.generation) return;
-    const catalog = catalogAfter(this.catalog, entries);
+    if (generation === this.catalog.generation) this.adopt(catalogAfter(this.catalog, entries));
+  }
+
+  /** With shards, the directory decides on the catalog. */
+  adopt(catalog: Catalog): void {
+    if (catalog.generation <= this.catalog.generation) return;
     checkCatalog(catalog, this.ownEntries);
     this.catalog = catalog;
     this.onChange(null);
   }
 
-  call([id, command, once, argument]: Call, context: CommandContext): unknown {
+  /** A call that may arrive several times, through any member. A refusal is an outcome like any other. */
+  routed(ticket: Ticket, call: Call, context: CommandContext): Packed {
+    return this.sessions.once(ticket, context.now, () => {
+      try {
+        return this.call(call, context, true) as Packed;
+      } catch (error) {
+        if (error instanceof Outdated || isFatal(error)) throw error;
+        return refusalRecord(error);
+      }
+    });
+  }
+
+  call([id, command, once, argument]: Call, context: CommandContext, isRouted = false): unknown {
     const { store } = this;
     const resultId = once === "" ? null : JSON.stringify([id, command, once]);
     const first = resultId === null ? null : store.result(resultId, context.now);
-    if (first !== null) return repeatOutcome(first);
+    if (first !== null) return isRouted ? first.slice() : unpack(first);
     const object = store.get(id);
     if (this.#isOutdated(id, object)) throw new Outdated();
     try {
       return this.#run(
-        { id, object, alarms: object?.alarms ?? NO_ALARMS, command, argument, resultId },
+        { id, object, alarms: object?.alarms ?? NO_ALARMS, command, argument, resultId, isRouted },
         context,
       );
     } catch (error) {
@@ -168,7 +189,10 @@ export class Objects {
   }
 
   /** If it throws, nothing has changed. */
-  #run({ id, object, alarms, command, argument, resultId, time = 0 }: Run, context: CommandContext): unknown {
+  #run(
+    { id, object, alarms, command, argument, resultId, isRouted, time = 0 }: Run,
+    context: CommandContext,
+  ): unknown {
     const { store } = this;
     const type = typeIn(id);
     const entry = this.catalog.entries.get(type)!;
@@ -188,9 +212,12 @@ export class Objects {
     });
     const value = { shape: shapeOf(entry), alarms: draft.alarms, state };
     let record: Uint8Array | null;
+    let returned: unknown;
     try {
       record = draft.isRemoved ? null : limitedBytes(fieldsOf(value), "the object");
-      if (resultId !== null) this.#keep(id, resultId, resultRecord(result), context);
+      returned = isRouted ? pack(result, "the result of a command", limitedBytes) : result;
+      if (resultId !== null)
+        this.#keep(id, resultId, resultRecord(result, "the result of a call with once"), context);
     } catch (error) {
       store.reload(id);
       throw error;
@@ -199,7 +226,7 @@ export class Objects {
     else store.put(id, object, value, record);
     for (const effect of draft.effects) store.putEffect(this.#effectId(context), 0, effect);
     this.onChange(id);
-    return result;
+    return returned;
   }
 
   #keep(id: string, resultId: string, record: Uint8Array, { now }: CommandContext): void {

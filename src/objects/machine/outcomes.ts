@@ -1,25 +1,40 @@
-// How a call with `once` has ended, as a record. Refusals are kept too: otherwise a delayed first attempt could succeed
-// after the caller was told that the second was refused.
+// How a call has ended, as a record: to keep it for a repetition, or to send it to another node. Refusals are kept too:
+// otherwise a delayed first attempt could succeed after the caller was told that the second was refused.
 import { messageOf } from "../../base/thrown.js";
 import { stateBytes, stateIn } from "../../library/machine/json-state.js";
 import { StateNotWritable } from "../../library/machine/machine.js";
 import { limitedBytes } from "../store/store.js";
 
 const MOST_TEXT = 4096;
+/** About what a waiting call takes in memory, apart from its argument. */
+const CALL_BYTES = 1024;
 
 type Outcome = readonly [isRefusal: false, result: unknown] | readonly [isRefusal: true, error: object];
 
-/** Throws if the result cannot be kept. */
-export function resultRecord(result: unknown): Uint8Array {
+/** A record, or else a simple value, which stands for itself and needs no encoding. */
+export type Packed = Uint8Array | string | number | boolean | null | undefined;
+
+/** Throws if the result cannot be kept. `what` begins the message. */
+export function resultRecord(result: unknown, what: string, encode = limitedBytes): Uint8Array {
   try {
-    return limitedBytes([false, result] satisfies Outcome, "the result of a call with once");
+    return encode([false, result] satisfies Outcome, what);
   } catch (cause) {
     if (!(cause instanceof StateNotWritable)) throw cause;
-    throw new TypeError(
-      "the result of a call with once can have only what a state can: no functions or classes",
-      { cause },
-    );
+    throw new TypeError(`${what} can have only what a state can: no functions or classes`, { cause });
   }
+}
+
+/** Throws like `resultRecord`, but has no limit by default. */
+export function pack(value: unknown, what: string, encode: typeof limitedBytes = stateBytes): Packed {
+  if (value === undefined || value === null || typeof value === "number" || typeof value === "boolean")
+    return value;
+  return typeof value === "string" && value.length <= MOST_TEXT
+    ? value
+    : resultRecord(value, `with shards, ${what}`, encode);
+}
+
+export function packedBytes(packed: Packed): number {
+  return CALL_BYTES + (typeof packed === "string" || packed instanceof Uint8Array ? packed.length : 0);
 }
 
 /** Keeps the message, the name, and the fields that are not objects, such as `code`. Never throws. */
@@ -36,9 +51,16 @@ export function refusalRecord(thrown: unknown): Uint8Array {
   return stateBytes([true, error] satisfies Outcome);
 }
 
-/** Returns the result, or throws the refusal. */
-export function repeatOutcome(record: Uint8Array): unknown {
-  const [isRefusal, value] = stateIn(record) as Outcome;
-  if (isRefusal) throw Object.assign(new Error(), value);
-  return value;
+/** Returns the result, or throws what `wrap` makes of the refusal. */
+export function unpack(packed: Packed, wrap?: (refusal: Error) => Error): unknown {
+  if (!(packed instanceof Uint8Array)) return packed;
+  const [isRefusal, value] = stateIn(packed) as Outcome;
+  if (!isRefusal) return value;
+  const refusal = Object.assign(new Error(), value);
+  throw wrap?.(refusal) ?? refusal;
+}
+
+/** The inverse of `refusalRecord`. */
+export function refusalIn(record: Uint8Array): Error {
+  return Object.assign(new Error(), (stateIn(record) as Outcome)[1]);
 }

@@ -1,4 +1,5 @@
 // Opens, commits and replaces the database of the objects, together with the rest of the replicated state.
+
 import { assert } from "../../base/assert.js";
 import { stateBytes, stateIn } from "../../library/machine/json-state.js";
 import type { DurableState, ScrubStep, StatePlace } from "../../library/machine/machine.js";
@@ -7,6 +8,7 @@ import { DatabaseFiles } from "../../sqlite/database-files.js";
 import type { SqliteDriver } from "../../sqlite/driver.js";
 import { ObjectDatabase } from "../store/database.js";
 import { ObjectStore } from "../store/store.js";
+import type { SavedSessions } from "./call-sessions.js";
 import { type Catalog, checkCatalog, EMPTY_CATALOG } from "./catalog.js";
 import type { Objects } from "./objects.js";
 
@@ -19,6 +21,12 @@ interface Head {
   readonly catalog: Catalog;
   readonly effectCount: number;
   readonly digest: number;
+  readonly sessions?: SavedSessions;
+}
+
+/** How many copies of shards share the memory of the node. It changes as they move. */
+export interface Share {
+  readonly copies: number;
 }
 
 const NOTHING = new Uint8Array(0);
@@ -40,13 +48,14 @@ interface Opened {
 interface SavedObjectsOptions {
   readonly driver: SqliteDriver;
   readonly cacheSize: number;
+  readonly share: Share;
   progress(): Uint8Array;
   resume(progress: Uint8Array): void;
 }
 
 export class SavedObjects implements DurableState {
   /** A commit blocks the process, so it is small. The longer it waits, the more commands share a row's write. */
-  readonly commitAfter = { bytes: 8 << 20, ms: 3000 };
+  readonly commitAfter: { readonly bytes: number; readonly ms: number };
   readonly snapshotsLastCommit = true;
   readonly #objects: Objects;
   readonly #options: SavedObjectsOptions;
@@ -56,6 +65,7 @@ export class SavedObjects implements DurableState {
   constructor(objects: Objects, options: SavedObjectsOptions) {
     this.#objects = objects;
     this.#options = options;
+    this.commitAfter = { bytes: Math.max(1 << 20, (8 << 20) / options.share.copies), ms: 3000 };
   }
 
   get #files(): DatabaseFiles {
@@ -72,7 +82,7 @@ export class SavedObjects implements DurableState {
   }
 
   #open(path: string, mustSync: boolean): Opened {
-    const database = new ObjectDatabase(this.#options.driver, path, mustSync);
+    const database = new ObjectDatabase(this.#options.driver, path, mustSync, this.#options.share.copies);
     try {
       const record = database.head();
       const head = record === null ? EMPTY : (stateIn(record) as Head);
@@ -86,8 +96,10 @@ export class SavedObjects implements DurableState {
 
   #use({ database, head }: Opened): void {
     const objects = this.#objects;
+    const { cacheSize, share } = this.#options;
     objects.openStore?.database.close();
-    objects.openStore = new ObjectStore(database, this.#options.cacheSize, head.digest);
+    objects.openStore = new ObjectStore(database, () => cacheSize / share.copies, head.digest);
+    objects.sessions.saved = head.sessions;
     objects.catalog = head.catalog;
     objects.effectCount = head.effectCount;
     this.#options.resume(head.progress);
@@ -104,7 +116,7 @@ export class SavedObjects implements DurableState {
   }
 
   async commit(slot: number, meta: Uint8Array): Promise<void> {
-    const { store, catalog, effectCount } = this.#objects;
+    const { store, catalog, effectCount, sessions } = this.#objects;
     const progress = this.#options.progress();
     const head: Head = {
       slot,
@@ -113,6 +125,7 @@ export class SavedObjects implements DurableState {
       catalog,
       effectCount,
       digest: store.digest,
+      ...(sessions.saved && { sessions: sessions.saved }),
     };
     this.#files.commit((onLogged) =>
       store.database.commit(stateBytes(head), decodeProgress(progress).now, () => {

@@ -3,6 +3,8 @@
 import { setMaxListeners } from "node:events";
 import { type PlatformSignal, untilCanceled } from "../../base/cancel.js";
 import { TimeIsUp } from "../../base/wait.js";
+import { lead } from "../../library/api/lead.js";
+import { waitUntil } from "../../library/api/waiting.js";
 import { CommandRefused } from "../../library/replica/calls/errors.js";
 import { keyIn, typeIn } from "../machine/ids.js";
 import type { EffectContext } from "../machine/json-object.js";
@@ -12,16 +14,25 @@ import type { Effect } from "../store/store.js";
 import { workOff } from "./due-work.js";
 import type { Group } from "./group.js";
 
+/** How long a new program waits after its start to come into force. In a rolling upgrade, it waits in vain. */
+const ALARMS_WAIT_MS = 5000;
 const EFFECT_TIMEOUT_MS = 60_000;
 const REMOVED = "the program no longer has it: put it back, or an empty function of that name";
 
-/** Resolves when `signal` is aborted. */
-export async function runAlarmsAndEffects(group: Group, signal: PlatformSignal): Promise<void> {
-  setMaxListeners(0, signal);
-  await Promise.all([
-    workOff(group, "objects", (id) => runAlarm(group, id), signal),
-    workOff(group, "effects", (id) => runEffect(group, id, signal), signal),
-  ]);
+/** Runs them whenever this node leads the group. */
+export function leadAlarmsAndEffects(group: Group): void {
+  const { replica, objects } = group;
+  const hasJoined = (): boolean =>
+    replica.isReadable && replica.leader !== 0 && objects.catalog.generation > 0;
+  const mayBegin = waitUntil(replica, hasJoined).then(() => group.untilOwnInForce(ALARMS_WAIT_MS));
+  lead(replica, async ({ signal }) => {
+    await untilCanceled(mayBegin, signal);
+    setMaxListeners(0, signal);
+    await Promise.all([
+      workOff(group, "objects", (id) => runAlarm(group, id), signal),
+      workOff(group, "effects", (id) => runEffect(group, id, signal), signal),
+    ]);
+  });
 }
 
 /** If an earlier leader has proposed it too, the second command finds nothing due. */

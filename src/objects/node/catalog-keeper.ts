@@ -38,26 +38,6 @@ export class CatalogKeeper {
     return this.#group.objects.isOwnInForce || this.#group.isWitness;
   }
 
-  /** Waits up to `ms` for this program to come into force, so that it is if all nodes were restarted together. */
-  settled(ms: number): Promise<void> {
-    const { replica } = this.#group;
-    return waitUntil(replica, () => this.#isInForce, { at: replica.clock.now() + ms });
-  }
-
-  /** Call this when the node has caught up. Warns of commands in force that this program does not have. */
-  reportMissingCommands(): void {
-    const { replica, objects } = this.#group;
-    for (const [type, { commands }] of objects.catalog.entries) {
-      const missing = commands.filter(
-        (name) => objects.ownEntries.get(type)?.commands.includes(name) !== true,
-      );
-      if (missing.length === 0) continue;
-      replica.report(
-        `this program lacks ${missing.join(", ")} of ${type}, and stops if another node or an alarm runs that: keep commands until nothing uses them`,
-      );
-    }
-  }
-
   /** Resolves when the replica is closed. */
   async run(): Promise<void> {
     const { replica, objects } = this.#group;
@@ -114,5 +94,14 @@ export function missingMigrations(before: Entries, after: Entries): string[] {
     );
     if (added.length === 0) return [];
     return `the initial of ${name} now has ${added.join(", ")}, but existing objects do not: add a migration`;
+  });
+}
+
+/** A sentence for each type with commands in force that this program does not have. */
+export function missingCommands(inForce: Entries, own: Entries): string[] {
+  return [...inForce].flatMap(([type, { commands }]) => {
+    const missing = commands.filter((name) => own.get(type)?.commands.includes(name) !== true);
+    if (missing.length === 0) return [];
+    return `this program lacks ${missing.join(", ")} of ${type}, and stops if another node or an alarm runs that: keep commands until nothing uses them`;
   });
 }

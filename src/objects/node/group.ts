@@ -16,6 +16,13 @@ export type ObjectReplica = Replica<LogCommand, unknown, LogQuery, unknown>;
 /** A mistake in a program can make a million objects fail. */
 const REPORT_PAUSE_MS = 1000;
 
+export function notInForce(type: string, command: string, cause: unknown): Unavailable {
+  return new Unavailable(
+    `the command ${command} of ${type} is not in force yet: for that, all nodes must be running, with the same objects`,
+    { cause },
+  );
+}
+
 export class Group {
   readonly replica: ObjectReplica;
   readonly objects: Objects;
@@ -33,19 +40,25 @@ export class Group {
     return this.replica.hasMachine && this.replica.control === undefined;
   }
 
+  /** Waits up to `ms` for this program to come into force, so that it is if all nodes were restarted together. */
+  untilOwnInForce(ms: number): Promise<void> {
+    const { replica, objects } = this;
+    return waitUntil(replica, () => objects.isOwnInForce || this.isWitness, { at: replica.clock.now() + ms });
+  }
+
   call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
-    if (this.#isInForce(type, call[1])) return this.propose(call[0], { call }, signal);
+    if (this.isInForce(type, call[1])) return this.propose(call[0], { call }, signal);
     return this.#untilInForce(type, call[1], signal).then(() => this.propose(call[0], { call }, signal));
   }
 
-  #isInForce(type: string, command: string): boolean {
+  isInForce(type: string, command: string): boolean {
     return this.objects.catalog.entries.get(type)?.commands.includes(command) === true;
   }
 
   async #untilInForce(type: string, command: string, signal: CancelSignal | undefined): Promise<void> {
     const { replica } = this;
     // A witness refuses with its own reason.
-    const mayPropose = (): boolean => this.#isInForce(type, command) || this.isWitness;
+    const mayPropose = (): boolean => this.isInForce(type, command) || this.isWitness;
     await waitUntil(replica, mayPropose, {
       at: replica.clock.now() + replica.options.requestTimeoutMs,
       signal,
@@ -53,10 +66,7 @@ export class Group {
     replica.checkOpen();
     if (mayPropose()) return;
     if (replica.leader === 0 || !replica.isReadable) throw replica.notReady(signal?.reason);
-    throw new Unavailable(
-      `the command ${command} of ${type} is not in force yet: for that, all nodes must be running, with the same objects`,
-      { cause: signal?.reason },
-    );
+    throw notInForce(type, command, signal?.reason);
   }
 
   /** Proposes a command that needs object `id` in the current shape. */

@@ -1,4 +1,5 @@
 // What a program calls: `node.objects.cart.get(key)`, and the commands, queries and watches of that object.
+
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import type { Methods } from "../../library/api/named.js";
@@ -10,8 +11,8 @@ import { shown } from "../../library/node/option-values.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import { checkKey, idOf, keyIn } from "../machine/ids.js";
 import type { ObjectType } from "../machine/object-type.js";
-import type { Group } from "./group.js";
-import type { Watches } from "./watches.js";
+import type { Call } from "../machine/objects.js";
+import type { Question } from "../machine/reading.js";
 
 export interface CommandOptions {
   /**
@@ -60,12 +61,33 @@ export interface ObjectCollection<Commands extends AnyFunctions, Queries extends
   keys(options?: KeysOptions): AsyncIterableIterator<string>;
 }
 
+export type Page = readonly [prefix: string, after: string, limit: number];
+
+/** Where the objects are: in this node's replica, or in shards. */
+export interface Backend {
+  call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown>;
+  read(question: Question, options?: ReadOptions): Promise<unknown>;
+  ids(first: Page, options: ReadOptions): AsyncIterable<string>;
+  answers(question: Question, options: WatchOptions): AsyncIterableIterator<unknown>;
+}
+
+export async function* paged(
+  [prefix, after, limit]: Page,
+  read: (page: Page) => Promise<string[]>,
+): AsyncGenerator<string> {
+  for (let last = after; ; ) {
+    const ids = await read([prefix, last, limit]);
+    yield* ids;
+    if (ids.length < limit) return;
+    last = ids.at(-1)!;
+  }
+}
+
 type Method<Options> = (argument?: unknown, options?: Options) => Promise<unknown>;
 
 export function collectionOf(
   type: ObjectType,
-  group: Group,
-  watches: Watches,
+  backend: Backend,
 ): ObjectCollection<AnyFunctions, AnyFunctions> {
   const call = async (
     id: string,
@@ -77,7 +99,7 @@ export function collectionOf(
     if (options?.once !== undefined) checkKey(options.once, "once");
     const { once = "", signal } = options ?? {};
     checkSignal(signal);
-    if (argument === undefined) return await group.call(type.name, [id, name, once], signal);
+    if (argument === undefined) return await backend.call(type.name, [id, name, once], signal);
     if (
       typeof (argument as CommandOptions | null)?.once === "string" &&
       type.commands.get(name)!.length < 2 &&
@@ -86,7 +108,7 @@ export function collectionOf(
       throw new TypeError(`once belongs in the options, after the argument: ${name}(undefined, { once })`);
     checkData(argument, `the argument of ${name}`);
     // The caller may change it before the command is proposed again.
-    return await group.call(type.name, [id, name, once, copyOf(argument)], signal);
+    return await backend.call(type.name, [id, name, once, copyOf(argument)], signal);
   };
 
   async function* keys({
@@ -95,12 +117,8 @@ export function collectionOf(
     pageSize = 1000,
     ...read
   }: KeysOptions): AsyncGenerator<string> {
-    for (let last = idOf(type.name, after); ; ) {
-      const ids = await group.read<string[]>({ ids: [idOf(type.name, prefix), last, pageSize] }, read);
-      for (const id of ids) yield keyIn(id);
-      if (ids.length < pageSize) return;
-      last = ids.at(-1)!;
-    }
+    for await (const id of backend.ids([idOf(type.name, prefix), idOf(type.name, after), pageSize], read))
+      yield keyIn(id);
   }
 
   return {
@@ -112,10 +130,10 @@ export function collectionOf(
         commands[name] = (argument, options) => call(id, name, argument, options);
       const queries: Record<string, Method<ReadOptions>> = {};
       for (const name of type.queryNames)
-        queries[name] = (argument, options) => group.read({ answer: [id, name, argument] }, options);
+        queries[name] = (argument, options) => backend.read([id, name, argument], options);
       const watch = (query: unknown, options: WatchOptions = {}): AsyncGenerator<never> => {
         checkWatchOptions(options);
-        return watches.answers([id, ...type.queries.parse(copyOf(query))], options) as AsyncGenerator<never>;
+        return backend.answers([id, ...type.queries.parse(copyOf(query))], options) as AsyncGenerator<never>;
       };
       return { key, commands, queries, watch };
     },

@@ -3,14 +3,16 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { type EmbeddedParts, type EmbeddedReplica, embed } from "../../library/api/embed.js";
-import { waitUntil } from "../../library/api/waiting.js";
+import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import type { ReplicaEvents } from "../../library/replica/status.js";
 import type { ObjectTypes } from "../machine/json-object.js";
+import type { Types as CheckedTypes } from "../machine/object-type.js";
 import type { Objects } from "../machine/objects.js";
-import { runAlarmsAndEffects } from "./alarms-and-effects.js";
-import { CatalogKeeper } from "./catalog-keeper.js";
+import { leadAlarmsAndEffects } from "./alarms-and-effects.js";
+import { CatalogKeeper, missingCommands } from "./catalog-keeper.js";
 import { Group, type ObjectReplica } from "./group.js";
-import { collectionOf, type ObjectCollection } from "./handles.js";
+import { type Backend, collectionOf, type ObjectCollection, paged } from "./handles.js";
+import type { NodeStatus } from "./node-status.js";
 import { Watches } from "./watches.js";
 
 /** One process of a cluster of objects. It is started, observed, changed and closed like a replica. */
@@ -22,6 +24,13 @@ export interface ObjectNode<Types extends ObjectTypes>
   readonly objects: {
     readonly [Name in keyof Types]: ObjectCollection<Types[Name]["commands"], Types[Name]["queries"]>;
   };
+  /** The leader, current problems and, with shards, where those are. */
+  status(): NodeStatus;
+  /**
+   * Moves this node's shards to the others, removes it from the cluster for good, and closes it. It serves until then,
+   * however long that takes. With shards, `removeMember` does the same for any node. Rejects like that.
+   */
+  drain(): Promise<void>;
   /** Calls `listener` for each event: `leader` when the leader changes, `fault` for problems that need attention. */
   on<Name extends keyof ReplicaEvents>(name: Name, listener: (event: ReplicaEvents[Name]) => void): this;
   once<Name extends keyof ReplicaEvents>(name: Name, listener: (event: ReplicaEvents[Name]) => void): this;
@@ -30,11 +39,62 @@ export interface ObjectNode<Types extends ObjectTypes>
 
 /** How long a new program waits after its start to come into force. In a rolling upgrade, it waits in vain. */
 const READY_WAIT_MS = 1000;
-const ALARMS_WAIT_MS = 5000;
 
 const NOT_FOR_OBJECTS = ["propose", "proposeAll", "read", "watch", "applied", "lead", "commands", "queries"];
 
-/** Call this once for a replica, in place of `embed`. */
+type Listen = <Name extends keyof ReplicaEvents>(
+  name: Name,
+  listener: (event: ReplicaEvents[Name]) => void,
+) => unknown;
+
+/** The methods that operate the cluster. */
+export type Control = Omit<ObjectNode<ObjectTypes>, "objects" | "drain" | "on" | "once" | "off" | symbol> &
+  Record<"on" | "once" | "off", Listen>;
+
+export function controlOf<C, R, Q, A>(embedded: EmbeddedReplica<C, R, Q, A>): Control {
+  return Object.fromEntries(
+    Object.entries(embedded).filter(([name]) => !NOT_FOR_OBJECTS.includes(name)),
+  ) as Control;
+}
+
+export function withObjects<Types extends ObjectTypes>(
+  control: Control,
+  types: CheckedTypes,
+  backend: Backend,
+): ObjectNode<Types> {
+  const chained =
+    (listen: Listen): ObjectNode<Types>["on"] =>
+    (name, listener) => {
+      listen(name, listener);
+      return node;
+    };
+  let isDraining = false;
+  const node: ObjectNode<Types> = {
+    ...control,
+    ...{ on: chained(control.on), once: chained(control.once), off: chained(control.off) },
+    objects: Object.fromEntries(
+      Array.from(types, ([name, type]) => [name, collectionOf(type, backend)]),
+    ) as ObjectNode<Types>["objects"],
+    crashed: new Promise((resolve) => {
+      void control.crashed.then((error) => (isDraining && error instanceof MemberRemoved) || resolve(error));
+    }),
+    async drain() {
+      await control.started();
+      isDraining = true;
+      try {
+        await control.removeMember(control.status().id);
+      } catch (error) {
+        isDraining = false;
+        throw error;
+      }
+      await control.close();
+    },
+    [Symbol.asyncDispose]: control.close,
+  };
+  return node;
+}
+
+/** A node with one shard. Call this once for a replica, in place of `embed`. */
 export function nodeOf<Types extends ObjectTypes>(
   replica: ObjectReplica,
   objects: Objects,
@@ -42,24 +102,21 @@ export function nodeOf<Types extends ObjectTypes>(
 ): ObjectNode<Types> {
   const group = new Group(replica, objects);
   const watches = new Watches(group);
-  const catalog = new CatalogKeeper(group);
-  void catalog.run();
-  const node = embed(replica, parts);
-  const mayRunAlarms = waitUntil(replica, () => replica.isReadable && replica.leader !== 0).then(() =>
-    catalog.settled(ALARMS_WAIT_MS),
-  );
-  node.lead(async ({ signal }) => {
-    await mayRunAlarms;
-    await runAlarmsAndEffects(group, signal);
-  });
-  const { ready } = node;
+  void new CatalogKeeper(group).run();
+  const control = controlOf(embed(replica, parts));
+  leadAlarmsAndEffects(group);
   let settled: Promise<void> | undefined;
-  node.ready = async (options) => {
-    await ready(options);
-    settled ??= catalog.settled(READY_WAIT_MS).then(() => catalog.reportMissingCommands());
+  const ready: Control["ready"] = async (options) => {
+    await control.ready(options);
+    settled ??= group.untilOwnInForce(READY_WAIT_MS).then(() => {
+      for (const text of missingCommands(objects.catalog.entries, objects.ownEntries)) replica.report(text);
+    });
     await settled;
   };
-  for (const name of NOT_FOR_OBJECTS) Reflect.deleteProperty(node, name);
-  const collections = Array.from(objects.types, ([name, type]) => [name, collectionOf(type, group, watches)]);
-  return Object.assign(node, { objects: Object.fromEntries(collections) as ObjectNode<Types>["objects"] });
+  return withObjects({ ...control, ready }, objects.types, {
+    call: (type, call, signal) => group.call(type, call, signal),
+    read: (answer, options) => group.read({ answer }, options),
+    ids: (first, options) => paged(first, (ids) => group.read({ ids }, options)),
+    answers: (question, options) => watches.answers(question, options),
+  });
 }

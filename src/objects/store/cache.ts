@@ -8,13 +8,13 @@ interface Entry<Value> {
 }
 
 export class Cache<Value> {
-  readonly #capacity: number;
+  readonly #capacity: () => number;
   readonly #entries = new Map<string, Entry<Value>>();
   /** Kept, because a new iterator would first have to skip every deleted entry. */
   #oldest: Iterator<[string, Entry<Value>]> | undefined;
   #weight = 0;
 
-  constructor(capacity: number) {
+  constructor(capacity: () => number) {
     this.#capacity = capacity;
   }
 
@@ -33,7 +33,7 @@ export class Cache<Value> {
       entry.value = value;
       entry.weight = weight;
     }
-    while (this.#weight > this.#capacity) this.#evict();
+    while (this.#weight > this.#capacity()) this.#evict();
   }
 
   #evict(): void {

@@ -32,12 +32,12 @@ export class ObjectDatabase implements Transaction {
   /** Once it is set, the transaction may be lost, and everything throws it. */
   #failure: StateCorrupt | null = null;
 
-  /** Throws the driver's errors, and `MachineMismatch`. */
-  constructor(driver: SqliteDriver, path: string, mustSync: boolean) {
+  /** `sharers`: how many databases share the memory of one. Throws the driver's errors, and `MachineMismatch`. */
+  constructor(driver: SqliteDriver, path: string, mustSync: boolean, sharers = 1) {
     this.#path = path;
     this.#connection = new Connection(driver, path);
     try {
-      this.#connection.configure(mustSync, CACHE_KIB);
+      this.#connection.configure(mustSync, Math.ceil(CACHE_KIB / sharers));
       if (this.#pragma("schema_version") === 0) {
         this.#connection.exec(`BEGIN; ${TABLES.map(schemaOf).join("")}
           PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${FORMAT}; COMMIT`);

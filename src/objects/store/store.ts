@@ -54,7 +54,7 @@ export class ObjectStore {
   /** The sum of the checksums of all objects and effects, and of the ids of all results that were ever kept. */
   digest: number;
 
-  constructor(database: ObjectDatabase, cacheSize: number, digest: number) {
+  constructor(database: ObjectDatabase, cacheSize: () => number, digest: number) {
     this.database = database;
     this.#cache = new Cache(cacheSize);
     this.digest = digest;

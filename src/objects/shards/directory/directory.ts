@@ -1,0 +1,41 @@
+// The directory: a Paxos group of which every node is a member, and whose state is the plan. Its roster is the list of
+// nodes and its connections are theirs, so a node joins, is recognized and leaves exactly as a replica does.
+import { type EmbeddedReplica, embed } from "../../../library/api/embed.js";
+import { type OwnOptions, type ReplicaOptions, startServerReplica } from "../../../library/create-replica.js";
+import { jsonMachine } from "../../../library/machine/json-machine.js";
+import type { StateMachine } from "../../../library/machine/machine.js";
+import type { Replica } from "../../../library/replica/replica.js";
+import type { Plan } from "../mesh/view.js";
+import { DIRECTORY_VOTERS } from "./next-step.js";
+
+/** A stored format. It has an effect only on the plan with this revision, and returns whether it had. */
+type Command = { readonly planShards: readonly [revision: number, changes: Partial<Plan>] };
+
+export interface Directory {
+  readonly replica: Replica<Command, boolean, "plan", Plan | null>;
+  readonly embedded: EmbeddedReplica<Command, boolean, "plan", Plan | null>;
+}
+
+/** The log is short, and leaves the node's disk to the shards. */
+const LOG = { segmentBytes: 256 << 10, snapshotBytes: 256 << 10 };
+
+export function startDirectory(own: OwnOptions, options: Omit<ReplicaOptions<never>, "machine">): Directory {
+  const machine = jsonMachine({
+    initial: { plan: null as Plan | null },
+    commands: {
+      planShards(state, [revision, changes]: Command["planShards"]) {
+        if (revision !== (state.plan?.revision ?? 0)) return false;
+        state.plan = { ...state.plan, ...changes, revision: revision + 1 } as Plan;
+        return true;
+      },
+    },
+    queries: { plan: (state) => state.plan },
+    // Moving shards away is the way out of a full disk.
+    grows: () => false,
+  }) as unknown as StateMachine<Command, boolean, "plan", Plan | null>;
+  const replica = startServerReplica(
+    { ...LOG, ...own, mostVoters: DIRECTORY_VOTERS },
+    { ...options, machine },
+  );
+  return { replica, embedded: embed(replica, replica) };
+}

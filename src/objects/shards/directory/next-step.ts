@@ -1,0 +1,165 @@
+// What the directory's leader does next, from the present state alone. Repairs come first, and each node receives one
+// at a time. Drains follow, and then, only while all is well, balancing: one move at a time in the whole cluster.
+import { isDeepStrictEqual } from "node:util";
+import type { MemberStatus } from "../../../library/replica/members/member-status.js";
+import { catalogAfter, EMPTY_CATALOG, type Entries } from "../../machine/catalog.js";
+import {
+  isFormed,
+  isSettled,
+  leaderAmong,
+  type NodeFacts,
+  type NodeId,
+  type Plan,
+  type View,
+} from "../mesh/view.js";
+import { afterMove, firstPlacement, improvement, type Move, spreadLeaders, targetsFor } from "./placement.js";
+
+/** The other nodes are learners of the directory. */
+export const DIRECTORY_VOTERS = 5;
+
+export interface Situation {
+  readonly view: View;
+  /** Those of the directory that have started, and are not being removed. */
+  readonly members: readonly MemberStatus[];
+  /** Those that have been away for longer than `replaceAfterMs`. */
+  readonly overdue: readonly NodeId[];
+  /** Of this node's program. */
+  readonly entries: Entries;
+  /** The directory's own. */
+  readonly lease: Plan["lease"];
+  newToken(): string;
+}
+
+export type Step =
+  | { readonly kind: "revise"; readonly changes: Partial<Plan> }
+  | { readonly kind: "promote" | "remove"; readonly node: NodeId };
+
+export function nextStep(situation: Situation): Step | null {
+  const { plan } = situation.view;
+  const changes =
+    plan === null
+      ? firstPlan(situation)
+      : (newSettings(situation, plan) ?? (isFormed(plan) ? newPlaces(situation, plan) : null));
+  if (changes !== null) return { kind: "revise", changes };
+  return isFormed(plan) ? memberChange(situation, plan!) : null;
+}
+
+/** The value on which all nodes agree; undefined if one is away or differs. */
+function agreed<Name extends keyof NodeFacts>(
+  { view, members }: Situation,
+  name: Name,
+): NodeFacts[Name] | undefined {
+  const own = view.nodes.get(view.self)!.facts[name];
+  return members.every(({ id }) => view.nodes.get(id)?.facts[name] === own) ? own : undefined;
+}
+
+function zonesOf({ view, members }: Situation): Plan["zones"] {
+  return Object.fromEntries(
+    members.map(({ id }) => [id, view.nodes.get(id)?.facts.zone ?? view.plan?.zones[id] ?? ""]),
+  );
+}
+
+function firstPlan(situation: Situation): Omit<Plan, "revision"> | null {
+  const [shards, copies, zones] = [
+    agreed(situation, "shards"),
+    agreed(situation, "copies"),
+    zonesOf(situation),
+  ];
+  if (shards === undefined || copies === undefined) return null;
+  const wanted = firstPlacement(
+    shards,
+    { copies, zones },
+    situation.members.map(({ id }) => id),
+  );
+  return {
+    ...{ token: situation.newToken(), copies, zones, lease: situation.lease, catalog: EMPTY_CATALOG },
+    ...{ founders: wanted, wanted, leaders: wanted.map(([first]) => first!), draining: [] },
+  };
+}
+
+function newSettings(situation: Situation, plan: Plan): Partial<Plan> | null {
+  const { view, members, entries, lease } = situation;
+  const isProgramDue = isFormed(plan)
+    ? (agreed(situation, "sum") ?? plan.catalog.sum) !== plan.catalog.sum
+    : view.copies.every((copies) => leaderAmong(copies) !== undefined);
+  if (isProgramDue) return { catalog: catalogAfter(plan.catalog, entries) };
+  const settings = {
+    lease,
+    zones: zonesOf(situation),
+    copies: agreed(situation, "copies") ?? plan.copies,
+    draining: plan.draining.filter((node) => members.some(({ id }) => id === node)),
+  };
+  return isDeepStrictEqual({ ...plan, ...settings }, plan) ? null : settings;
+}
+
+/** Nobody waits for it to come back. */
+function isLost({ view, members, overdue }: Situation, node: NodeId): boolean {
+  const isExpected = !overdue.includes(node) && (view.nodes.has(node) || !view.plan!.draining.includes(node));
+  return !isExpected || members.every(({ id }) => id !== node);
+}
+
+function newPlaces(situation: Situation, plan: Plan): Partial<Plan> | null {
+  const { view, members } = situation;
+  const { wanted, draining } = plan;
+  const open = members.map(({ id }) => id).filter((node) => view.nodes.has(node) && !draining.includes(node));
+  // Nothing can be done for a shard without a leader.
+  const led = wanted.flatMap((nodes, shard) => {
+    const roster = leaderAmong(view.copies[shard])?.members;
+    if (roster === undefined) return [];
+    const arriving = nodes.filter((node) => !roster.some((member) => member.node === node && member.isVoter));
+    return { shard, nodes, arriving, isAtRest: isSettled(roster, nodes) };
+  });
+  const making = (move: Move): Partial<Plan> => ({ wanted: afterMove(wanted, move) });
+
+  const receiving = led.flatMap(({ arriving }) => arriving);
+  for (const { shard, nodes } of led) {
+    const from = nodes.find((node) => isLost(situation, node));
+    if (from === undefined && nodes.length >= plan.copies) continue;
+    if (nodes.length > plan.copies) return making({ shard, from });
+    const to = targetsFor(plan, open, shard, from).find((node) => !receiving.includes(node));
+    if (to !== undefined) return making({ shard, from, to });
+  }
+
+  // A move that waits for an absent node must not hold up the others.
+  if (led.some(({ isAtRest, nodes }) => !isAtRest && nodes.every((node) => view.nodes.has(node))))
+    return null;
+  for (const { shard, nodes, isAtRest } of led) {
+    const from = nodes.find((node) => draining.includes(node));
+    if (from === undefined || !isAtRest) continue;
+    if (nodes.length > plan.copies) return making({ shard, from });
+    const [to] = targetsFor(plan, open, shard, from);
+    if (to !== undefined) return making({ shard, from, to });
+  }
+
+  const isWell = wanted.every((nodes, shard) =>
+    nodes.every((node) => view.copies[shard]!.some((copy) => copy.node === node && copy.isServing)),
+  );
+  if (!isWell || led.length < wanted.length) return null;
+  const move = improvement(plan, open);
+  if (move !== null) return making(move);
+  const leaders = spreadLeaders(wanted, plan.leaders);
+  return isDeepStrictEqual(leaders, plan.leaders) ? null : { leaders };
+}
+
+/** A node is cut off when it leaves the directory, so it stays as long as any shard may need it. */
+function memberChange(situation: Situation, { wanted, draining }: Plan): Step | null {
+  const { view, members } = situation;
+  const leaving = members.filter(({ id }) => draining.includes(id) || isLost(situation, id));
+  const staying = members.filter((member) => !leaving.includes(member));
+  const learner = staying.find(({ id, goal }) => goal === "learner" && view.nodes.has(id));
+  if (learner !== undefined && staying.filter(({ goal }) => goal === "voter").length < DIRECTORY_VOTERS)
+    return { kind: "promote", node: learner.id };
+  const isNeeded = (node: NodeId): boolean =>
+    view.copies.some((copies, shard) => {
+      const roster = leaderAmong(copies)?.members;
+      return (
+        roster === undefined ||
+        wanted[shard]!.includes(node) ||
+        [...roster, ...copies].some((one) => one.node === node)
+      );
+    });
+  // Those that are down go first, or the directory might be left without a majority.
+  const idle = leaving.filter(({ id }) => !isNeeded(id));
+  const next = idle.find(({ id }) => !view.nodes.has(id)) ?? idle[0];
+  return next === undefined ? null : { kind: "remove", node: next.id };
+}

@@ -1,0 +1,100 @@
+// The Network port of a copy. It needs no handshake, because nodes report who their copies are: two copies are linked
+// while their nodes are connected and both are running.
+import { ByteWriter } from "../../../base/bytes.js";
+import type { Identity, Network, NetworkHandlers } from "../../../library/replica/ports.js";
+import { decodeMessage, encodeMessage } from "../../../library/wire/message-codec.js";
+import type { PeerMessage } from "../../../library/wire/peer-message.js";
+import type { Frame, HubPort } from "../mesh/messages.js";
+import type { NodeId, View } from "../mesh/view.js";
+
+interface Peer {
+  readonly id: number;
+  readonly node: NodeId;
+  readonly run: number;
+  readonly link: number;
+  isUp: boolean;
+}
+
+export class CopyNetwork implements Network {
+  readonly #shard: number;
+  readonly #hub: HubPort;
+  readonly #onChange: () => void;
+  #peers: Peer[] = [];
+  /** Set by `start`. */
+  #handlers!: NetworkHandlers;
+  /** Null unless it is open. */
+  identity: Identity | null = null;
+
+  /** `onChange` must publish the identity at once, so that it reaches the others before the first frame. */
+  constructor(shard: number, hub: HubPort, onChange: () => void) {
+    this.#shard = shard;
+    this.#hub = hub;
+    this.#onChange = onChange;
+  }
+
+  async start(identity: Identity, handlers: NetworkHandlers): Promise<void> {
+    this.identity = identity;
+    this.#handlers = handlers;
+    this.#onChange();
+  }
+
+  know({ self, copies, nodes }: View): void {
+    if (this.identity === null) return;
+    const others = copies[this.#shard]!.filter(
+      ({ node, identity }) => node !== self && identity?.clusterId === this.identity!.clusterId,
+    );
+    const before = this.#peers;
+    this.#peers = before.filter(({ run }) => others.some(({ identity }) => identity!.run === run));
+    for (const peer of before)
+      if (peer.isUp && !this.#peers.includes(peer)) this.#handlers.onLinkDown(peer.id);
+    for (const { node, identity } of others) this.#meet(node, nodes.get(node)!.link, identity!);
+  }
+
+  #meet(node: NodeId, link: number, identity: Identity): void {
+    const { replica: id, run } = identity;
+    if (this.#peers.some((peer) => peer.id === id && peer.link === link)) return;
+    const peer: Peer = { id, node, run, link, isUp: true };
+    this.#peers = [...this.#peers.filter((other) => other.id !== id), peer];
+    const refusal = this.#handlers.refusal(identity);
+    if (refusal !== null)
+      this.#handlers.onFault({ peer: id, text: `the copy on node ${node} is refused: ${refusal}` });
+    peer.isUp = refusal === null && this.#handlers.onLinkUp(identity);
+  }
+
+  receive(from: NodeId, [, , fromRun, toRun, bytes]: Frame): void {
+    const peer = this.#peers.find(({ node, run }) => run === fromRun && node === from);
+    if (peer?.isUp !== true || toRun !== this.identity?.run) return;
+    const message = decodeMessage(bytes);
+    if (message !== null) this.#handlers.onMessage(peer.id, message);
+    else this.#handlers.onFault({ peer: peer.id, text: `node ${from} has sent a malformed message` });
+  }
+
+  carrying(node: NodeId): void {
+    for (const peer of this.#peers) if (peer.node === node && peer.isUp) this.#handlers.onCarrying(peer.id);
+  }
+
+  send(to: readonly number[], message: PeerMessage): void {
+    const kind = message.kind === "snapshotChunk" ? "bulk" : "frame";
+    let bytes: Uint8Array | undefined;
+    for (const { id, node, run, isUp } of this.#peers) {
+      if (!isUp || !to.includes(id)) continue;
+      bytes ??= bytesOf(message);
+      this.#hub.send(node, [kind, this.#shard, this.identity!.run, run, bytes]);
+    }
+  }
+
+  /** Every copy of the shard may connect. The replica itself dismisses those that were removed. */
+  setPeers(): void {}
+
+  async close(): Promise<void> {
+    this.identity = null;
+    this.#peers = [];
+    this.#onChange();
+  }
+}
+
+function bytesOf(message: PeerMessage): Uint8Array {
+  const writer = ByteWriter.forShort();
+  encodeMessage(message, writer);
+  return writer.take();
+}

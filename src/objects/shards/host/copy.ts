@@ -1,0 +1,226 @@
+// One run of a copy: an ordinary replica of the objects of a shard. While it leads, it carries out the plan.
+import { failsUnlessBusy } from "../../../library/api/busy.js";
+import { pause, waitUntil } from "../../../library/api/waiting.js";
+import { ofDataDirectory } from "../../../library/node/directory/file-errors.js";
+import type { Platform } from "../../../library/node/platform.js";
+import type { SearchOptions } from "../../../library/replica/engine/options.js";
+import { MemberError } from "../../../library/replica/members/member-error.js";
+import { Replica } from "../../../library/replica/replica.js";
+import { REPLICA_SIZES } from "../../../library/replica/sizes.js";
+import { SEGMENT_BYTES } from "../../../library/wal/wal.js";
+import { defaultConfig } from "../../../paxos/cluster/genesis.js";
+import { Paxos } from "../../../paxos/paxos.js";
+import type { ObjectTypes } from "../../machine/json-object.js";
+import { type ObjectOptions, objectMachine } from "../../machine/object-machine.js";
+import type { Share } from "../../machine/saved-objects.js";
+import { leadAlarmsAndEffects } from "../../node/alarms-and-effects.js";
+import { Group, type ObjectReplica } from "../../node/group.js";
+import { Watches } from "../../node/watches.js";
+import type { HubPort } from "../mesh/messages.js";
+import { type CopyReport, isFormed, type NodeId, type ShardMember, type View } from "../mesh/view.js";
+import { type Folders, folderOf } from "./copy-folders.js";
+import { CopyNetwork } from "./copy-network.js";
+import { type Change, nextChange } from "./next-change.js";
+
+const RETRY_MS = 200;
+const ADDRESS = "node ";
+
+/** What the copies of a host have in common. */
+export interface HostOptions {
+  readonly platform: Pick<Platform, "clock" | "randomHex" | "storage">;
+  readonly folders: Folders;
+  readonly hub: HubPort;
+  readonly program: ObjectOptions<ObjectTypes>;
+  readonly dataDir: string;
+  readonly times: Readonly<Record<"heartbeatMs" | "electionMs" | "requestTimeoutMs", number>>;
+  readonly search: SearchOptions;
+}
+
+/** The logs of all shards together take as much of a node's disk and memory as that of one replica. */
+export function logShare(shards: number): SearchOptions {
+  const part = 2 ** -Math.ceil(Math.log2(shards));
+  return {
+    segmentBytes: part * SEGMENT_BYTES,
+    sizes: { ...REPLICA_SIZES, queuedBytes: part * REPLICA_SIZES.queuedBytes },
+  };
+}
+
+export function idleReport(shard: number, node: NodeId, id: number, phase: CopyReport["phase"]): CopyReport {
+  return {
+    shard,
+    node,
+    id,
+    phase,
+    identity: null,
+    isServing: false,
+    leader: 0,
+    ballot: 0,
+    members: [],
+    nextId: 0,
+    generation: 0,
+    alarms: [],
+  };
+}
+
+export class Copy {
+  readonly replica: ObjectReplica;
+  readonly group: Group;
+  readonly watches: Watches;
+  readonly network: CopyNetwork;
+  readonly #shard: number;
+  readonly #hub: HubPort;
+  #view: View;
+  /** The last report, as text. */
+  #published = "";
+  /** The view or the replica has changed since the leader last compared them. */
+  #hasNews = true;
+
+  /** `view` has a plan. Every copy has the founders as its settings; a later one learns the rest from the log. */
+  constructor(shard: number, id: number, view: View, share: Share, options: HostOptions) {
+    const { platform, hub } = options;
+    const { token, founders } = view.plan!;
+    const members = founders[shard]!.map((node, i) => ({ id: i + 1, address: ADDRESS + node }));
+    const cluster = defaultConfig(`${token}/${shard}`, members);
+    const dataDir = folderOf(options.dataDir, shard, id);
+    const machine = objectMachine({ ...options.program, share });
+    this.#shard = shard;
+    this.#hub = hub;
+    this.#view = view;
+    this.network = new CopyNetwork(shard, hub, () => this.publish());
+    this.replica = new Replica({
+      ...logShare(founders.length),
+      ...options.search,
+      ...options.times,
+      ...{ id, cluster, network: this.network, clock: platform.clock, randomHex: platform.randomHex },
+      openStorage: platform.storage({
+        id,
+        cluster,
+        dataDir,
+        machine,
+        storage: null,
+        restore: null,
+        faults: [],
+      }),
+      makeCore: (core) => new Paxos(core),
+      explainFailure: (error) => ofDataDirectory(error, dataDir),
+    });
+    this.group = new Group(this.replica, machine.objects);
+    this.watches = new Watches(this.group);
+  }
+
+  start(): void {
+    this.replica.on("fault", ({ text, code, error }) => {
+      // The node reports these itself, and not once for each shard.
+      if (code !== "MEMBERS_MISSING" && code !== "STOPPED")
+        this.#hub.warn({ text: `shard ${this.#shard}: ${text}`, error });
+    });
+    this.replica.start();
+    this.#publishChanges();
+    leadAlarmsAndEffects(this.group);
+    void this.#followPlan();
+  }
+
+  know(view: View): void {
+    this.#view = view;
+    this.#hasNews = true;
+    this.network.know(view);
+    this.replica.waiters.wake();
+  }
+
+  #publishChanges(): void {
+    const { replica, objects } = this.group;
+    let seen: readonly unknown[] = [];
+    replica.waiters.observe(() => {
+      const now = [replica.roster, replica.voters, replica.leader, replica.isReadable, objects.catalog];
+      if (now.every((value, i) => value === seen[i])) return;
+      seen = now;
+      replica.clock.soon(() => this.publish());
+    });
+    // The same leader may have a new ballot.
+    replica.on("leader", () => this.publish());
+  }
+
+  /** Tells the hub if anything has changed. Call it now and then, too, for the alarms. */
+  publish(): void {
+    const { replica, objects } = this.group;
+    const { id, leader, ballot, alarms } = replica.status();
+    const { identity } = this.network;
+    const idle = idleReport(this.#shard, this.#view.self, id, "starting");
+    const report: CopyReport =
+      identity === null
+        ? idle
+        : {
+            ...idle,
+            ...{ phase: "running", identity, leader, ballot, alarms, members: this.#members },
+            isServing: replica.isReadable && replica.voters.includes(id),
+            nextId: replica.roster?.nextId ?? 0,
+            generation: objects.catalog.generation,
+          };
+    const text = JSON.stringify(report);
+    if (text === this.#published) return;
+    this.#published = text;
+    this.#hub.publish(this.#shard, report);
+  }
+
+  get #members(): ShardMember[] {
+    if (this.replica.roster === null) return [];
+    return this.replica
+      .members()
+      .map(({ id, address, isVoter, goal, hasStarted, replaces, priority = 0 }) => ({
+        ...{ id, isVoter, goal, hasStarted, replaces, priority },
+        node: Number(address.slice(ADDRESS.length)),
+      }));
+  }
+
+  async #followPlan(): Promise<void> {
+    const { replica } = this;
+    while (replica.isOpen) {
+      await waitUntil(replica, () => this.#hasNews && replica.leadingBallot !== 0);
+      this.#hasNews = false;
+      if (this.#nextStep() === null) continue;
+      let isDone = false;
+      await failsUnlessBusy(replica, "follow the directory's plan", async () => {
+        // A new leader may not have executed the last changes yet.
+        await replica.catchUp();
+        await this.#nextStep()?.();
+        isDone = true;
+      });
+      if (!isDone) await pause(replica, RETRY_MS);
+      this.#hasNews = true;
+    }
+  }
+
+  #nextStep(): (() => Promise<unknown>) | null {
+    const { replica, objects } = this.group;
+    const { plan, nodes, copies } = this.#view;
+    const { catalog, revision, wanted, leaders, lease } = plan!;
+    if (!isFormed(plan) || replica.leadingBallot === 0) return null;
+    if (objects.catalog.generation < catalog.generation) return () => replica.propose({ adopt: catalog });
+    // With an old plan, it would undo a move.
+    if ([...nodes.values()].some((node) => node.revision > revision)) return null;
+    const shard = this.#shard;
+    const change = nextChange(this.#members, wanted[shard]!, leaders[shard]!, copies[shard]!);
+    if (change !== null) return () => this.#patiently(this.#make(change));
+    const own = replica.roster!.lease;
+    if (own?.ms === lease?.ms && own?.drift === lease?.drift) return null;
+    return () => this.#patiently(replica.changeLeaderLease(lease ?? { ms: 0 }));
+  }
+
+  #make(change: Change): Promise<unknown> {
+    if (change.kind === "add")
+      return this.replica.addMember({ address: ADDRESS + change.node, replaces: change.replaces });
+    return change.kind === "remove"
+      ? this.replica.removeMember(change.id)
+      : this.replica.changePriority(change.id, change.priority);
+  }
+
+  /** A change is refused while members are missing. The node's status shows that, and the move that waits. */
+  async #patiently(change: Promise<unknown>): Promise<void> {
+    try {
+      await change;
+    } catch (error) {
+      if (!(error instanceof MemberError)) throw error;
+      await pause(this.replica, RETRY_MS);
+    }
+  }
+}

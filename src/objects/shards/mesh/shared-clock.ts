@@ -1,0 +1,97 @@
+// The clock of all replicas in a thread. Their heartbeats fall together, so that they share a wake-up and a write, and
+// their turns share one budget of time, so that sockets are read however many of them are busy.
+import type { Clock } from "../../../base/clock.js";
+
+/** After this long, the remaining tasks wait for the next turn of the event loop. */
+const TURN_MS = 10;
+/** A replica takes a turn that is 20 ms late for a pause of its process. */
+const MOST_DELAY_MS = 10;
+
+class SharedTimer {
+  readonly beat: number;
+  readonly task: () => void;
+
+  constructor(beat: number, task: () => void) {
+    this.beat = beat;
+    this.task = task;
+  }
+}
+
+export class SharedClock implements Clock {
+  /**
+   * For the replicas. It is a little shorter than the beat, so a heartbeat comes earlier each time until it falls just
+   * before a beat. From then on, it is always delayed until one.
+   */
+  readonly heartbeatMs: number;
+  readonly #clock: Clock;
+  readonly #beatMs: number;
+  readonly #delayMs: number;
+  readonly #beats = new Map<number, { readonly timers: Set<SharedTimer>; readonly handle: unknown }>();
+  #tasks: (() => void)[] = [];
+  #isTurnScheduled = false;
+
+  constructor(clock: Clock, beatMs: number) {
+    this.#clock = clock;
+    this.#beatMs = beatMs;
+    this.#delayMs = Math.min(MOST_DELAY_MS, beatMs / 5);
+    this.heartbeatMs = Math.ceil(beatMs - 0.8 * this.#delayMs);
+  }
+
+  now(): number {
+    return this.#clock.now();
+  }
+
+  wallNow(): number {
+    return this.#clock.wallNow();
+  }
+
+  at(at: number, task: () => void): unknown {
+    const beat = Math.ceil(at / this.#beatMs) * this.#beatMs;
+    // A short wait is on the path of a command.
+    const mayWait = beat - at <= this.#delayMs && at - this.now() > this.#delayMs;
+    if (!mayWait) return this.#clock.at(at, task);
+    if (!this.#beats.has(beat))
+      this.#beats.set(beat, { timers: new Set(), handle: this.#clock.at(beat, () => this.#onBeat(beat)) });
+    const timer = new SharedTimer(beat, task);
+    this.#beats.get(beat)!.timers.add(timer);
+    return timer;
+  }
+
+  #onBeat(beat: number): void {
+    for (const { task } of this.#beats.get(beat)!.timers) task();
+    this.#beats.delete(beat);
+  }
+
+  cancel(handle: unknown): void {
+    if (!(handle instanceof SharedTimer)) {
+      this.#clock.cancel(handle);
+      return;
+    }
+    const shared = this.#beats.get(handle.beat);
+    if (!shared?.timers.delete(handle) || shared.timers.size > 0) return;
+    this.#clock.cancel(shared.handle);
+    this.#beats.delete(handle.beat);
+  }
+
+  soon(task: () => void): void {
+    this.#tasks.push(task);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isTurnScheduled || this.#tasks.length === 0) return;
+    this.#isTurnScheduled = true;
+    this.#clock.soon(this.#turn);
+  }
+
+  readonly #turn = (): void => {
+    const end = this.now() + TURN_MS;
+    try {
+      for (let left = this.#tasks.length; left > 0 && this.now() < end; left -= 1) this.#tasks.shift()!();
+    } finally {
+      // A listener of the program may throw.
+      this.#isTurnScheduled = false;
+      this.#schedule();
+    }
+  };
+}

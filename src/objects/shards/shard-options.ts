@@ -1,0 +1,64 @@
+// The options of `createNode` for shards, and their checks.
+import type { ReplicaOptions } from "../../library/create-replica.js";
+import { shown } from "../../library/node/option-values.js";
+
+export interface ShardOptions {
+  /** How many Paxos groups share the objects, up to 64. Only a restore changes it. Default: 1. */
+  readonly shards?: number | undefined;
+  /** With shards: how many nodes have each one, up to 7. A new value applies once all nodes have it. Default: 3. */
+  readonly copies?: number | undefined;
+  /** With shards: this node's rack or data center. The copies of a shard are in different zones where possible. */
+  readonly zone?: string | undefined;
+  /**
+   * With shards: the milliseconds after which the copies of an absent node are made again elsewhere, and it is removed.
+   * `Infinity` means never. Default: that of `discover`, or ten minutes.
+   */
+  readonly replaceAfterMs?: number | undefined;
+}
+
+export const SHARD_OPTIONS = ["shards", "copies", "zone", "replaceAfterMs"] as const;
+
+export type ShardSettings = { readonly [Name in keyof ShardOptions]-?: NonNullable<ShardOptions[Name]> };
+
+const EXCLUDED = {
+  witness: "every copy of a shard has its data",
+  quorums: "every shard uses majorities",
+  priority: "the leaders are spread over all nodes",
+};
+
+/** Null for one shard. Throws a `TypeError`. */
+export function shardSettingsOf(
+  options: ShardOptions & Omit<ReplicaOptions<never>, "machine">,
+): ShardSettings | null {
+  const {
+    discover,
+    shards = 1,
+    copies = 3,
+    zone = "",
+    replaceAfterMs = discover?.replaceAfterMs ?? 600_000,
+  } = options;
+  checkCount("shards", shards, 64);
+  if (shards === 1) {
+    const unused = SHARD_OPTIONS.find((name) => name !== "shards" && options[name] !== undefined);
+    if (unused === undefined) return null;
+    throw new TypeError(
+      `${unused} needs at least two shards: remove it, or add an option such as shards: 12`,
+    );
+  }
+  checkCount("copies", copies, 7);
+  if (typeof zone !== "string") throw new TypeError(`zone must be a string, not ${shown(zone)}`);
+  if (typeof replaceAfterMs !== "number" || !(replaceAfterMs >= 1000))
+    throw new TypeError(
+      `replaceAfterMs must be a number of milliseconds, at least 1000, not ${shown(replaceAfterMs)}`,
+    );
+  const given = { ...options, witness: options.witness ?? discover?.witness };
+  for (const [name, reason] of Object.entries(EXCLUDED))
+    if (given[name as keyof typeof EXCLUDED] !== undefined)
+      throw new TypeError(`with shards, ${reason}: remove ${name}`);
+  return { shards, copies, zone, replaceAfterMs };
+}
+
+function checkCount(name: string, value: number, most: number): void {
+  if (!Number.isInteger(value) || value < 1 || value > most)
+    throw new TypeError(`${name} must be a whole number from 1 to ${most}, not ${shown(value)}`);
+}
