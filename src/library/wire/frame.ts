@@ -16,7 +16,7 @@ export const MAX_HELLO_FRAME_BYTES = 4096;
 
 /**
  * The first byte of a payload. `hello` keeps its number and position in every version of the protocol. `inquiry` comes
- * in place of a hello, see `newcomer.ts`.
+ * in place of a hello, see `newcomer.ts`. So does `bulk`, which opens a connection for pieces of snapshots.
  */
 export const FRAME_KINDS = {
   hello: 1,
@@ -31,6 +31,7 @@ export const FRAME_KINDS = {
   pong: 10,
   inquiry: 11,
   answer: 12,
+  bulk: 13,
 } as const;
 
 export type FrameKind = (typeof FRAME_KINDS)[keyof typeof FRAME_KINDS];

@@ -104,8 +104,9 @@ function readCaller(reader: ByteReader): Pick<Hello, "caller"> {
   return reader.failed || address === "" ? {} : { caller: { address, seeks } };
 }
 
-export function encodeSighting(sighting: Sighting): Uint8Array {
-  const writer = startFrame(FRAME_KINDS.sighting, 64);
+/** `bulk` has the same fields, for the sender's own run. */
+export function encodeSighting(sighting: Sighting, kind: FrameKind = FRAME_KINDS.sighting): Uint8Array {
+  const writer = startFrame(kind, 64);
   writeRun(writer, sighting);
   return sealFrame(writer);
 }

@@ -16,6 +16,7 @@ import { frameOf } from "../../wire/message-codec.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
 import { NodeClock } from "../node-clock.js";
 import { AddressBook } from "./address-book.js";
+import { BulkLinks } from "./bulk-links.js";
 import { Link, type LinkEvents } from "./link.js";
 import { listenAt } from "./listen.js";
 import type { TcpNetworkOptions } from "./network-options.js";
@@ -59,6 +60,7 @@ export class TcpNetwork implements Network {
   #looks = 0;
   /** Set by `start`, before there are any connections. */
   #reception!: Reception<Link>;
+  #bulk!: BulkLinks;
   /** Set by `start` if TLS is used. */
   #secure: SecureLinks | null = null;
   /** Set when `start` has succeeded. */
@@ -70,7 +72,8 @@ export class TcpNetwork implements Network {
     this.#options = { stallMs: 10_000, silenceMs: 5000, ...options };
     this.#addresses = new AddressBook(options.members, options.several?.othersOf);
     this.#events = {
-      onPayload: (link, payload) => this.#onPayload(link, payload),
+      onPayload: (link, payload) =>
+        this.#bulk.has(link) ? this.#bulk.onPayload(link, payload) : this.#onPayload(link, payload),
       onBadFrame: (link, fault) => this.#onBadFrame(link, `${fault} frame`),
       onTls: (link) => this.#onTls(link),
       onClosed: (link, code) => this.#onClosed(link, code),
@@ -111,6 +114,13 @@ export class TcpNetwork implements Network {
         link.refuse(text);
         this.#peers.get(link.dialled)?.onRefusal(link);
       },
+      onBadFrame: (link, what) => this.#onBadFrame(link, what),
+    });
+    this.#bulk = new BulkLinks({
+      mainOf: (id) => this.#peers.get(id)?.link ?? null,
+      dial: (main) => this.#dialBulk(main, encodeSighting(identity, FRAME_KINDS.bulk)),
+      fitsCertificate: (link, id) => !this.#secure?.hostFaultOf(link, addresses.hostsOf(id)),
+      onBundle: (id, bundle) => handlers.onMessage(id, bundle),
       onBadFrame: (link, what) => this.#onBadFrame(link, what),
     });
     const secure = await this.#openSecure();
@@ -209,6 +219,19 @@ export class TcpNetwork implements Network {
     return link;
   }
 
+  #dialBulk({ peer, secureSocket }: Link, greeting: Uint8Array): Link | null {
+    const address = this.#addresses.current(peer);
+    if (address === undefined || !this.#addresses.has(peer)) return null;
+    const options = { ...address, ...SOCKET_OPTIONS, lookup: lookUpPeer };
+    const secure = secureSocket === null ? null : this.#secure;
+    const greet = (fault: string | null): void =>
+      fault === null || secure?.allowsPlaintext ? link.tell(greeting) : link.drop();
+    // Not under the peer's id, because a failure here must not make its next main link go without TLS.
+    const link = this.#open(secure?.connect(0, options, greet) ?? connect(options), peer);
+    if (secure === null) greet(null);
+    return link;
+  }
+
   /** Takes a connection to the peer port. Only after `start`. */
   accept(socket: Socket): void {
     let strangers = 0;
@@ -268,6 +291,10 @@ export class TcpNetwork implements Network {
       const answer = this.#reception.answer(payload);
       if (answer === null) this.#onBadFrame(link, "malformed inquiry");
       else link.finish(answer);
+      return;
+    }
+    if (link.dialled === 0 && payload[0] === FRAME_KINDS.bulk) {
+      this.#bulk.accept(link, payload);
       return;
     }
     link.hello = this.#reception.admit(link, payload);
@@ -342,10 +369,12 @@ export class TcpNetwork implements Network {
   #onGone(link: Link): void {
     this.#links.delete(link);
     this.#traffic.ended(link);
+    this.#bulk.onGone(link);
     if (this.#links.size === 0) this.#onEmpty();
   }
 
   #onClosed(link: Link, code: string): void {
+    if (this.#bulk.has(link)) return;
     const { dialled, hello } = link;
     const isPlain = this.#secure?.allowsPlaintext === true && isOfTls(code);
     if (dialled !== 0 && hello === null && !PASSING_CODES.has(code) && !isPlain) {
@@ -368,9 +397,11 @@ export class TcpNetwork implements Network {
   }
 
   send(to: readonly ReplicaId[], message: PeerMessage): void {
+    const isBulk = message.kind === "bundle" && message.isBulk;
     let frame: Uint8Array | null = null;
     for (const id of to) {
-      const link = this.#peers.get(id)?.link ?? null;
+      const main = this.#peers.get(id)?.link ?? null;
+      const link = isBulk && main !== null ? this.#bulk.choose(main) : main;
       // Checked first, because encoding a long value is expensive, and it may be sent again while it is still in
       // transit.
       if (link === null || link.isFull) {
@@ -388,6 +419,7 @@ export class TcpNetwork implements Network {
     const { stallMs, silenceMs } = this.#options;
     const now = performance.now();
     this.#looks += 1;
+    this.#bulk.look(now, stallMs);
     const measures = this.#looks % LOOKS_BETWEEN_PINGS === 1;
     for (const { id, link } of this.#peers.values()) {
       if (link === null) continue;
