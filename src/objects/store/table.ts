@@ -61,6 +61,7 @@ export class Table {
   readonly #transaction: Transaction;
   readonly #select: DriverStatement;
   readonly #neighbours: DriverStatement;
+  readonly #following: DriverStatement;
   /** Null stands for a deletion. `#written` has the changes that are in the open transaction. */
   #unwritten = new Map<string, Row | null>();
   #written = new Map<string, Row | null>();
@@ -77,6 +78,11 @@ export class Table {
       `ifnull((SELECT ${this.#entries("id")} WHERE id ${side} LIMIT 1), 1)`;
     this.#neighbours = transaction.statement(
       `SELECT ${neighbour("> ? ORDER BY id")} AND ${neighbour("< ? ORDER BY id DESC")} AS isIntact`,
+    );
+    this.#following = transaction.statement(
+      `SELECT rowid AS position, *, rowid IS (SELECT rowid FROM ${name} WHERE id = r.id)
+        AND (due IS NULL OR EXISTS (SELECT 1 FROM ${name} INDEXED BY ${name}_due WHERE due = r.due AND rowid = r.rowid))
+        AS isIntact FROM ${name} AS r WHERE rowid > ? ORDER BY rowid LIMIT 1`,
     );
   }
 
@@ -152,13 +158,7 @@ export class Table {
   /** Verifies the stored row after `position`, and returns it; null at the end. */
   verifyAfter(position: number): (Row & { readonly position: number }) | null {
     return this.#transaction.guard(() => {
-      const name = this.#name;
-      const sql = `SELECT rowid AS position, *, rowid IS (SELECT rowid FROM ${name} WHERE id = r.id)
-        AND (due IS NULL OR EXISTS (SELECT 1 FROM ${name} INDEXED BY ${name}_due WHERE due = r.due AND rowid = r.rowid))
-        AS isIntact FROM ${name} AS r WHERE rowid > ? ORDER BY rowid LIMIT 1`;
-      const row = this.#transaction.statement(sql).get(position) as
-        | (Row & Indexed & { position: number })
-        | undefined;
+      const row = this.#following.get(position) as (Row & Indexed & { position: number }) | undefined;
       if (row === undefined) return null;
       verified(row);
       this.#checkIndex(row);
