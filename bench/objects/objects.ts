@@ -12,12 +12,16 @@ import type { Requests, Work } from "./member.js";
 
 type Members = MemberProcesses<Requests>;
 
-const ROUNDS = 3;
+/** Rounds of the same cluster differ by half, so a few cannot show a difference of a tenth. */
+const ROUNDS = 15;
 const ROUND_MS = 2000;
 /** On each member. */
 const IN_FLIGHT = 100;
 const ACTIVE = 10_000;
-const IDLE_MS = 20_000;
+const RESTARTS = 3;
+const SETTLE_MS = 60_000;
+/** Long, because background work comes in bursts. */
+const IDLE_MS = 120_000;
 const DAY_MS = 86_400_000;
 
 const PARTS: Readonly<Record<string, (count: number) => Promise<void>>> = { rates, growth, alarms, failover };
@@ -105,7 +109,7 @@ async function growth(count: number): Promise<void> {
   const rows = await Promise.all(
     clusters.map(async ({ name, members }) => {
       const busy = await memoryOf(members);
-      await sleep(3 * IDLE_MS);
+      await sleep(SETTLE_MS);
       const idle = await Promise.all(IDS.map((id) => members.ask(id, "idle", IDLE_MS)));
       return [name, busy, await memoryOf(members), amount(total(idle, "cpuMicros") / IDLE_MS, "ms")];
     }),
@@ -124,7 +128,7 @@ async function growth(count: number): Promise<void> {
 async function restartMs(members: Members): Promise<number> {
   const id = after(await leaderOf(members));
   const times: number[] = [];
-  for (let round = 0; round < ROUNDS; round += 1) {
+  for (let round = 0; round < RESTARTS; round += 1) {
     await members.kill(id);
     const before = performance.now();
     await members.start(id);
