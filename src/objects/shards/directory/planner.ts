@@ -54,11 +54,12 @@ export class Planner {
     )
       return;
     this.#isBusy = true;
-    replica.clock.soon(async () => {
+    replica.clock.soon(() => {
       const view = this.#view;
-      await failsUnlessBusy(replica, "place the shards", () => this.#plan());
-      this.#isBusy = false;
-      if (view !== this.#view) this.#planSoon();
+      void failsUnlessBusy(replica, "place the shards", () => this.#plan()).then(() => {
+        this.#isBusy = false;
+        if (view !== this.#view) this.#planSoon();
+      });
     });
   }
 
@@ -68,7 +69,7 @@ export class Planner {
     const inputs = [this.#view, replica.roster, String(overdue)];
     if (inputs.every((input, i) => input === this.#atRest[i])) return null;
     const step = nextStep({
-      ...{ view: this.#view, overdue, entries: this.#entries, lease: replica.roster!.lease },
+      ...{ view: this.#view, overdue, entries: this.#entries, lease: replica.roster!.lease ?? null },
       members: executing(replica.members()),
       newToken: () => replica.options.randomHex(16),
     });

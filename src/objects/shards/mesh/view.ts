@@ -20,7 +20,7 @@ export interface Plan {
   readonly leaders: readonly NodeId[];
   readonly zones: Readonly<Record<NodeId, string>>;
   readonly draining: readonly NodeId[];
-  readonly lease: LeaderLease | undefined;
+  readonly lease: LeaderLease | null;
   /** Empty until all shards are formed. Before that, nothing moves and no command is accepted. */
   readonly catalog: Catalog;
 }
