@@ -83,13 +83,14 @@ export function describeCommand(objects: Objects, command: LogCommand): string {
   const call = (id: string, name: string, argument: unknown) =>
     `${literalOf(argument === undefined ? name : { [name]: argument })} of ${describeId(id)}`;
   if ("call" in command) return call(command.call[0], command.call[1], command.call[3]);
+  if ("routed" in command) return describeCommand(objects, { call: command.routed[1] });
   if ("alarm" in command) {
     const [[id], alarm] = [command.alarm, dueAlarm(objects, command.alarm)];
     return alarm === null ? `an alarm of ${describeId(id)}` : `${call(id, alarm[0], alarm[3])} (an alarm)`;
   }
   if ("migrate" in command) return `the migration of ${describeId(command.migrate[0])}`;
   if ("postpone" in command) return `postponing an alarm of ${describeId(command.postpone[0])}`;
-  if ("define" in command) return "putting the program in force";
+  if ("define" in command || "adopt" in command) return "putting the program in force";
   return "effectDone" in command ? "an effect has run" : "an effect has failed";
 }
 

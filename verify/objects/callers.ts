@@ -5,13 +5,28 @@ import { demand } from "../server/checks/answers.js";
 import type { Cluster } from "./cluster.js";
 import type { Call } from "./model.js";
 import type { Running } from "./node-machine.js";
-import { type Action, commandsIn, KEYS, Release, type Step, typesIn, UNLUCKY_KEY } from "./program.js";
+import {
+  type Action,
+  commandsIn,
+  KEYS,
+  Release,
+  type Step,
+  type TypeName,
+  typesIn,
+  UNLUCKY_KEY,
+} from "./program.js";
 
 const ALWAYS = Number.MAX_SAFE_INTEGER;
 
 /** Throws the error, unless a client of this node and object must expect it. */
-export function tolerate({ model }: Cluster, { release }: Running, key: string, error: unknown): void {
-  const isBlocked = release === Release.badMigration && key === UNLUCKY_KEY;
+export function tolerate(
+  { model, isRouted }: Cluster,
+  { release }: Running,
+  key: string,
+  error: unknown,
+): void {
+  const isBlocked =
+    (release === Release.badMigration || (isRouted && release > Release.badMigration)) && key === UNLUCKY_KEY;
   if (isBlocked && error instanceof ObjectFailed && error.code === "MIGRATION_FAILED")
     model.reached.add("a migration fails");
   else if (!isBusy(error)) throw error;
@@ -27,14 +42,15 @@ export class Callers {
     this.#cluster = cluster;
   }
 
-  call(running: Running): Promise<void> {
+  /** Resolves with whether the command was answered. */
+  call(running: Running, givenType?: TypeName, givenKey?: string): Promise<boolean> {
     const {
       model,
       site: { dice },
     } = this.#cluster;
     const [type, key, command] = [
-      dice.pick(typesIn(running.release)),
-      dice.pick(KEYS),
+      givenType ?? dice.pick(typesIn(running.release)),
+      givenKey ?? dice.pick(KEYS),
       dice.pick(commandsIn(running.release)),
     ];
     // Other objects and commands have the same ids.
@@ -53,7 +69,7 @@ export class Callers {
     };
     model.calls.set(call.action.id, call);
     if (once !== undefined) this.#repeatable.push(call);
-    return this.#send(running, call);
+    return this.#send(running, call, givenKey !== undefined);
   }
 
   async repeat(running: Running): Promise<void> {
@@ -88,7 +104,7 @@ export class Callers {
     };
   }
 
-  async #send(running: Running, call: Call): Promise<void> {
+  async #send(running: Running, call: Call, isPatient = false): Promise<boolean> {
     const {
       model,
       site: { dice, log },
@@ -96,7 +112,7 @@ export class Callers {
     const { type, key, command, action, once, executions } = call;
     const before = executions.length;
     const impatience = new AbortController();
-    if (dice.chance(0.2))
+    if (!isPatient && dice.chance(0.2))
       running.process.life.after(dice.below(dice.pick([3, 500])), () => impatience.abort());
     call.attempts += 1;
     let [told, isRefused] = ["", false];
@@ -109,10 +125,11 @@ export class Callers {
       if (!(error instanceof CommandRefused)) {
         if (error !== impatience.signal.reason) tolerate(this.#cluster, running, key, error);
         if (!(error instanceof OutcomeUnknown)) call.attempts -= 1;
-        return demand(
+        demand(
           executions.length <= call.attempts,
           () => `toldTheTruth: action ${action.id} has run despite ${error}`,
         );
+        return false;
       }
       [told, isRefused] = [(error.cause as Error).message, true];
     }
@@ -127,5 +144,6 @@ export class Callers {
     model.object(type, key).history.see(execution!.position, log.now);
     if (executions.length === before)
       model.reached.add(`a repeated call gets the first ${isRefused ? "refusal" : "result"}`);
+    return true;
   }
 }

@@ -1,11 +1,11 @@
 // The machines of one run. Each command's result and digest are compared between them, and the model follows the first.
-import type { ObjectMachine } from "../../src/objects/machine/object-machine.js";
+import type { LogCommand, ObjectMachine } from "../../src/objects/machine/object-machine.js";
 import { Executions } from "../../src/testing/executions.js";
 import { PassingTime } from "../../src/testing/passing-time.js";
 import { demand } from "../server/checks/answers.js";
 import { Dice } from "../server/world/dice.js";
 import { RunLog } from "../server/world/run-log.js";
-import { drawSettings, nameOf } from "../server/world/settings.js";
+import { drawSettings, nameOf, type Settings } from "../server/world/settings.js";
 import { Site } from "../server/world/site.js";
 import { Model } from "./model.js";
 import { NodeMachine, type Running, type Surroundings } from "./node-machine.js";
@@ -19,7 +19,9 @@ export class Cluster implements Surroundings {
   readonly time = new PassingTime();
   readonly model = new Model();
   readonly site: Site;
-  readonly executions: Executions;
+  /** Whether a call may be served by another node, with another release. */
+  readonly isRouted: boolean = false;
+  readonly #executions: Executions[] = [];
   hasCatalog = false;
   /** With those that have been removed. */
   readonly #all: NodeMachine[] = [];
@@ -27,24 +29,32 @@ export class Cluster implements Surroundings {
   readonly #invocations: Invocation[] = [];
   readonly onCommand = (invocation: Invocation): void => void this.#invocations.push(invocation);
 
-  constructor(seed: number, trace?: (line: string) => void) {
+  constructor(seed: number, trace?: (line: string) => void, drawOwn?: (dice: Dice) => Partial<Settings>) {
     const dice = new Dice(seed);
     const log = new RunLog(trace, this.time.queue);
-    const settings = { ...drawSettings(dice), replaceAfterMs: undefined };
+    const settings = { ...drawSettings(dice), replaceAfterMs: undefined, ...drawOwn?.(dice) };
     const noStore = (): never => {
       throw new Error("a node has no key-value store");
     };
     this.site = new Site(log, dice, settings, { follow: noStore, backupDirectory: noStore });
+  }
+
+  executionsOf(shard: number): Executions {
+    const { log } = this.site;
+    const tickets = new Set<string>();
     let executed: Invocation[] = [];
-    this.executions = new Executions({
+    this.#executions[shard] ??= new Executions({
       onOutcome: () => {
         executed = this.#invocations.splice(0);
       },
-      onExecuted: ({ slot, outcome, machine }) => {
-        this.hasCatalog = (machine as ObjectMachine).objects.catalog.generation > 0;
+      onExecuted: ({ slot, outcome, machine, payload }) => {
+        const command = machine.decode(payload) as LogCommand;
+        if ("routed" in command && tickets.size === tickets.add(String(command.routed[0].slice(0, 3))).size)
+          this.model.reached.add("a routed call arrives twice");
+        this.hasCatalog ||= (machine as ObjectMachine).objects.catalog.generation > 0;
         for (const one of executed) {
           log.tell(
-            `slot ${slot}`,
+            `shard ${shard} slot ${slot}`,
             `${one.type} ${one.key} ${one.command} ${JSON.stringify(one.action)}: ${outcome}`,
           );
           this.model.execute(one, Math.max(...this.#all.map((machine) => machine.readClock())));
@@ -53,15 +63,20 @@ export class Cluster implements Surroundings {
       onDifference: ({ name, message }) =>
         log.violate(name === "InvariantBroken" ? message : `sameResults: ${message}`),
     });
+    return this.#executions[shard];
+  }
+
+  protected newMachine(name: string, release: number): NodeMachine {
+    return new NodeMachine(this, name, release);
   }
 
   add(release: number): NodeMachine {
-    this.#all.push(this.site.connect(new NodeMachine(this, nameOf(this.#all.length), release)));
+    this.#all.push(this.site.connect(this.newMachine(nameOf(this.#all.length), release)));
     return this.#all.at(-1)!;
   }
 
   get machines(): NodeMachine[] {
-    return this.#all.filter((machine) => this.site.machines.includes(machine));
+    return this.#all.filter((machine) => !machine.isGone && this.site.machines.includes(machine));
   }
 
   get withState(): NodeMachine[] {

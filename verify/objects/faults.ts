@@ -86,20 +86,22 @@ export async function replaceNode(cluster: Cluster): Promise<void> {
 }
 
 /** A release comes into force without the nodes that are joining or leaving, and stops those that lack it. */
-function upgradeFirst({ machines }: Cluster, machine: NodeMachine): void {
+export function upgradeFirst({ machines }: Cluster, machine: NodeMachine): void {
   machine.isUpgradedFirst = true;
   machine.release = Math.max(...machines.map(({ release }) => release));
   if (machine.running?.release !== machine.release) machine.stop(false);
 }
 
-async function admit(cluster: Cluster, machine: NodeMachine, replaces?: number): Promise<void> {
+export async function admit(cluster: Cluster, machine: NodeMachine, replaces?: number): Promise<void> {
   upgradeFirst(cluster, machine);
   if (cluster.site.settings.discovers) return;
   const { name, address } = machine;
   Object.assign(machine, { joins: true, downUntil: Number.POSITIVE_INFINITY });
   await insist(
     cluster,
-    (node) => node.addMember({ name, address, replaces }),
+    // With shards, the old one may have been removed for its absence.
+    (node) =>
+      node.addMember({ name, address, replaces: node.members().find(({ id }) => id === replaces)?.id }),
     (node) => node.members().some((member) => member.name === name && member.id !== replaces),
   );
   machine.downUntil = 0;

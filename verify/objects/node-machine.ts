@@ -1,49 +1,57 @@
-// A machine of the simulated server's world that runs a node in place of a member. Its log is on the simulated disk,
-// and its database is a real file, which a crash takes back to the last commit.
+// A machine of the simulated server's world that runs a node in place of a member. Its log is on the simulated disk.
+
 import { sleep } from "../../src/base/wait.js";
 import type { Platform } from "../../src/library/node/platform.js";
 import { Unavailable } from "../../src/library/replica/calls/errors.js";
 import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
 import { startNode } from "../../src/objects/create-node.js";
-import type { ObjectNode } from "../../src/objects/index.js";
+import type { NodeOptions, ObjectNode } from "../../src/objects/index.js";
+import type { Folders } from "../../src/objects/shards/host/copy-folders.js";
 import { driver } from "../../src/sqlite/machines-for-tests.js";
-import { DurableLife } from "../../src/testing/durable-life.js";
 import type { Executions } from "../../src/testing/executions.js";
-import { type Files, MachineFolder, NO_FILES } from "../../src/testing/machine-folder.js";
 import type { PassingTime } from "../../src/testing/passing-time.js";
 import type { SomeMachine } from "../../src/testing/some-machine.js";
 import { Machine } from "../server/world/machine.js";
 import { Process } from "../server/world/process.js";
 import type { Site } from "../server/world/site.js";
+import { Database } from "./database.js";
 import type { Model } from "./model.js";
 import { type Observer, type Program, programOf } from "./program.js";
 
 const CACHE_SIZES = [0, 1, 2, 4, 1000];
-const COMMIT_MS = [100, 1000, 3000];
 
 export interface Surroundings extends Pick<Observer, "onCommand"> {
   readonly site: Site;
   readonly time: PassingTime;
   readonly model: Model;
-  readonly executions: Executions;
+  executionsOf(shard: number): Executions;
+}
+
+/** What a node gets from its machine. */
+export interface Equipment {
+  readonly platform: Platform;
+  readonly folders: Folders;
+  readonly options?: Omit<NodeOptions<Program>, "objects" | "dataDir">;
 }
 
 /** A node from its start to its end. */
 export interface Running {
   readonly node: ObjectNode<Program>;
+  readonly machine: NodeMachine;
   readonly process: Process;
   readonly release: number;
 }
 
 export class NodeMachine extends Machine {
   readonly #world: Surroundings;
-  #files = NO_FILES;
-  #durable: DurableLife | null = null;
+  #database: Database;
   /** What it starts the next time. */
   release: number;
   /** It is not started before this time. */
   downUntil = 0;
   isLeaving = false;
+  /** It never runs again, but keeps its address. */
+  isGone = false;
   isUpgradedFirst = false;
   running: Running | null = null;
   #latestTime = 0;
@@ -51,6 +59,7 @@ export class NodeMachine extends Machine {
   constructor(world: Surroundings, name: string, release: number) {
     super(world.site, name, world.site.freeAddress(), world.site.settings.versions[1]);
     this.#world = world;
+    this.#database = new Database(world.site, world.time);
     this.release = release;
   }
 
@@ -76,24 +85,33 @@ export class NodeMachine extends Machine {
     this.tell(`* starts release ${release} with a cache of ${cacheSize}`);
     this.process = process;
     process.life.awaited = 1;
+    const { options, ...equipment } = this.equipment(process);
     const node = startNode(
-      { ...ownOptions, platform: this.#platform(process) },
-      { ...replica, dataDir: this.name, objects, cacheSize, driver },
+      { ...ownOptions, ...equipment },
+      { ...replica, ...options, dataDir: this.name, objects, cacheSize, driver },
     );
-    this.running = { node, process, release };
-    node.on("fault", ({ text }) => this.tell(`warns: ${text}`));
+    this.running = { node, machine: this, process, release };
+    node.on("fault", ({ text, error }) => {
+      this.tell(`warns: ${text}`);
+      this.onWarning(text, error);
+    });
     node.on("leader", ({ leader }) => this.tell(`follows ${leader}`));
     const onFailed = (error: Error): void => {
       if (this.process !== process || process.isStopping) return;
-      const isExpected =
-        error instanceof MemberRemoved ? this.isLeaving : this.joins && error instanceof Unavailable;
-      if (isExpected) this.stop(false);
+      if (this.expects(error)) this.stop(false);
       else site.log.fail(error);
     };
     node
       .started()
       .then(() => node.crashed)
       .then(onFailed, onFailed);
+  }
+
+  protected onWarning(_text: string, _error: unknown): void {}
+
+  /** Whether the node may stop with this error. */
+  protected expects(error: Error): boolean {
+    return error instanceof MemberRemoved ? this.isLeaving : this.joins && error instanceof Unavailable;
   }
 
   #effectIn({ life }: Process): Observer["onEffect"] {
@@ -110,43 +128,20 @@ export class NodeMachine extends Machine {
     };
   }
 
-  #platform(process: Process): Platform {
+  protected equipment(process: Process): Equipment {
     const { platform } = process.host();
-    return {
-      ...platform,
-      storage: (options) =>
-        platform.storage({
-          ...options,
-          machine: (() => this.#open(process, options.machine as SomeMachine)) as typeof options.machine,
-        }),
+    const replica = this.#world.site.machines.indexOf(this) + 1;
+    const storage: Platform["storage"] = (options) => {
+      const open = () =>
+        this.#database.open(
+          process.life,
+          options.machine as SomeMachine,
+          this.#world.executionsOf(0),
+          replica,
+        );
+      return platform.storage({ ...options, machine: open as typeof options.machine });
     };
-  }
-
-  async #open({ life }: Process, machine: SomeMachine): Promise<SomeMachine> {
-    const { time, site, executions } = this.#world;
-    // A process that has died gets no further.
-    await sleep(life, 0);
-    const folder = new MachineFolder(this.#files);
-    const onSynced = (files: Files): void => {
-      this.#files = files;
-    };
-    this.#durable = new DurableLife({ time, process: life, folder, onSynced });
-    Object.assign(machine.durable!, { commitAfter: { bytes: 1 << 20, ms: site.dice.pick(COMMIT_MS) } });
-    await folder.open(
-      () => machine,
-      (fault) => site.log.violate(`staysUp: ${fault}`),
-      this.#durable,
-    );
-    executions.watch(
-      machine,
-      site.machines.indexOf(this) + 1,
-      (run) => run(),
-      () => {},
-    );
-    // A replay needs no timer, so it goes on after a crash, when the database is closed.
-    const { apply } = machine;
-    machine.apply = (command, slot) => (life.isAlive ? apply(command, slot) : undefined);
-    return machine;
+    return { platform: { ...platform, storage }, folders: { list: async () => [], remove: async () => {} } };
   }
 
   /** Stops as a program would. */
@@ -164,18 +159,17 @@ export class NodeMachine extends Machine {
   }
 
   override stop(losesPower: boolean): void {
-    const { model, site } = this.#world;
+    const { model } = this.#world;
     if (this.running?.node.status().counters.snapshotsInstalled)
       model.reached.add("a node installs a snapshot");
     this.readClock();
-    this.#durable?.losePower(site.dice);
+    this.#database.end();
     super.stop(losesPower);
-    this.#durable?.end();
-    [this.#durable, this.running] = [null, null];
+    this.running = null;
   }
 
   override wipe(): void {
     super.wipe();
-    this.#files = NO_FILES;
+    this.#database = new Database(this.#world.site, this.#world.time);
   }
 }

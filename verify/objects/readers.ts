@@ -88,7 +88,7 @@ export class Readers {
         if (dice.chance(0.1)) await log.sleep(dice.below(500));
       }
       demand(
-        stop.signal.aborted || process.isStopping,
+        stop.signal.aborted || process.isStopping || running.machine.isLeaving,
         () => `watchComplete: a watch of ${history.name} ends`,
       );
     } catch (error) {

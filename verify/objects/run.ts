@@ -1,5 +1,6 @@
 // One seeded run: a cluster with drawn features serves clients under faults. After those, every alarm and effect must
 // run, and every node must show the states of the model.
+import type { Dice } from "../server/world/dice.js";
 import { Callers } from "./callers.js";
 import { Cluster } from "./cluster.js";
 import { FAULTS_MS, injectFault, replaceNode, rollOut } from "./faults.js";
@@ -9,11 +10,19 @@ import type { Situation } from "./situations.js";
 
 const RUN_MS = 600_000;
 
-export async function runObjects(
-  seed: number,
-  trace?: (line: string) => void,
-): Promise<{ failure: Error | null; reached: Set<Situation> }> {
-  const cluster = new Cluster(seed, trace);
+export interface Outcome {
+  readonly failure: Error | null;
+  readonly reached: Set<Situation>;
+}
+
+export function runObjects(seed: number, trace?: (line: string) => void): Promise<Outcome> {
+  return runIn(new Cluster(seed, trace), play);
+}
+
+export async function runIn<Kind extends Cluster>(
+  cluster: Kind,
+  scenario: (cluster: Kind) => Promise<void>,
+): Promise<Outcome> {
   const {
     time,
     model,
@@ -21,7 +30,7 @@ export async function runObjects(
   } = cluster;
   let isOver = false;
   process.on("unhandledRejection", log.fail);
-  play(cluster).then(() => {
+  scenario(cluster).then(() => {
     isOver = true;
   }, log.fail);
   await time.until(() => isOver || log.violation !== null, RUN_MS).catch(log.fail);
@@ -35,8 +44,7 @@ async function play(cluster: Cluster): Promise<void> {
   const { site, model } = cluster;
   const { dice, log, settings } = site;
   const { size, discovers, witness, leaderLeaseMs } = settings;
-  const releases = Object.values(Release).filter((release) => release !== Release.first && dice.chance(0.35));
-  if (releases.at(-1) === Release.badMigration) releases.push(Release.corrected);
+  const releases = drawReleases(dice);
   log.tell("-", JSON.stringify({ size, discovers, witness, leaderLeaseMs, releases }));
   if (discovers && witness && leaderLeaseMs)
     model.reached.add("a cluster has discovery, a witness and a leader lease");
@@ -51,7 +59,18 @@ async function play(cluster: Cluster): Promise<void> {
     dice.chance(0.4) && replaceNode(cluster),
     ...Array.from({ length: 1 + dice.below(7) }, () => injectFault(cluster)),
   ]);
-  log.tell("-", "the faults end");
+  await checkAtRest(cluster, readers);
+}
+
+export function drawReleases(dice: Dice): number[] {
+  const releases = Object.values(Release).filter((release) => release !== Release.first && dice.chance(0.35));
+  if (releases.at(-1) === Release.badMigration) releases.push(Release.corrected);
+  return releases;
+}
+
+export async function checkAtRest(cluster: Cluster, readers: Readers): Promise<void> {
+  const { model, site } = cluster;
+  site.log.tell("-", "the faults end");
   await cluster.whole();
   await cluster.until(
     () => model.pending.length === 0,
@@ -61,9 +80,12 @@ async function play(cluster: Cluster): Promise<void> {
 }
 
 /** Nobody waits for an answer before the next request, and requests come in bursts, so that they overlap. */
-async function sendRequests(cluster: Cluster, readers: Readers): Promise<void> {
+export async function sendRequests(
+  cluster: Cluster,
+  readers: Readers,
+  callers = new Callers(cluster),
+): Promise<void> {
   const { dice, log } = cluster.site;
-  const callers = new Callers(cluster);
   for (
     const end = log.now + FAULTS_MS;
     log.now < end;

@@ -1,6 +1,6 @@
 // What a campaign must come across, or it has shown too little.
 
-export const SITUATIONS = [
+const COMMON = [
   "an alarm runs",
   "an alarm succeeds after a failure",
   "an alarm is cancelled or replaced",
@@ -15,12 +15,37 @@ export const SITUATIONS = [
   "a migration fails",
   "a command is not in force yet",
   "a listing has several pages",
-  "a node installs a snapshot",
   "a node stops in order",
   "all nodes lose their power",
   "a node loses its disk",
+] as const;
+
+export const SITUATIONS = [
+  ...COMMON,
+  "a node installs a snapshot",
   "a node is added and another is removed",
   "a cluster has discovery, a witness and a leader lease",
 ] as const;
 
-export type Situation = (typeof SITUATIONS)[number];
+export const SHARD_SITUATIONS = [
+  ...COMMON,
+  "a routed call arrives twice",
+  "a copy is sent a snapshot",
+  "a copy fails on a live node",
+  "a node joins as a learner of the directory",
+  "a node is drained",
+  "a node is drained during a move",
+  "a node loses data during a move",
+  "a node dies for good",
+  "a node loses the folder of a copy",
+  "a node comes back after its removal",
+  "a node is away too briefly to be replaced",
+  "the directory loses its majority during a move",
+  "calls go on without the directory",
+  "the leader of an idle shard is frozen",
+  "one shard is down while its nodes serve the others",
+  "Synod is upgraded",
+  "a cluster has discovery, zones and a leader lease",
+] as const;
+
+export type Situation = (typeof SITUATIONS | typeof SHARD_SITUATIONS)[number];

@@ -1,0 +1,63 @@
+// The database of one replica of objects: a real file, which a crash takes back to the last commit.
+import { sleep } from "../../src/base/wait.js";
+import { DurableLife } from "../../src/testing/durable-life.js";
+import type { Executions } from "../../src/testing/executions.js";
+import { type Files, MachineFolder, NO_FILES } from "../../src/testing/machine-folder.js";
+import type { PassingTime } from "../../src/testing/passing-time.js";
+import type { SomeMachine } from "../../src/testing/some-machine.js";
+import type { ProcessLife } from "../../src/testing/virtual/process-life.js";
+import type { Site } from "../server/world/site.js";
+
+const COMMIT_MS = [100, 1000, 3000];
+
+export class Database {
+  readonly #site: Site;
+  readonly #time: PassingTime;
+  #files = NO_FILES;
+  #durable: DurableLife | null = null;
+
+  constructor(site: Site, time: PassingTime) {
+    this.#site = site;
+    this.#time = time;
+  }
+
+  /** `replica` names it among the `executions`. */
+  async open(
+    life: ProcessLife,
+    machine: SomeMachine,
+    executions: Executions,
+    replica: number,
+  ): Promise<SomeMachine> {
+    const { dice, log } = this.#site;
+    // A process that has died gets no further.
+    await sleep(life, 0);
+    const folder = new MachineFolder(this.#files);
+    const onSynced = (files: Files): void => {
+      this.#files = files;
+    };
+    this.#durable = new DurableLife({ time: this.#time, process: life, folder, onSynced });
+    Object.assign(machine.durable!, { commitAfter: { bytes: 1 << 20, ms: dice.pick(COMMIT_MS) } });
+    await folder.open(
+      () => machine,
+      (fault) => log.violate(`staysUp: ${fault}`),
+      this.#durable,
+    );
+    executions.watch(
+      machine,
+      replica,
+      (run) => run(),
+      () => {},
+    );
+    // A replay needs no timer, so it goes on after a crash, when the database is closed.
+    const { apply } = machine;
+    machine.apply = (command, slot) => (life.isAlive ? apply(command, slot) : undefined);
+    return machine;
+  }
+
+  /** A commit in progress survives by chance. */
+  end(): void {
+    this.#durable?.losePower(this.#site.dice);
+    this.#durable?.end();
+    this.#durable = null;
+  }
+}

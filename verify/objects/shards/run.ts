@@ -1,0 +1,51 @@
+// One seeded run with shards: as with one group, while nodes come and go. After the faults, every shard must have all
+// its copies again, evenly placed.
+import { Callers } from "../callers.js";
+import { injectFault, rollOut } from "../faults.js";
+import { Release } from "../program.js";
+import { Readers } from "../readers.js";
+import { checkAtRest, drawReleases, type Outcome, runIn, sendRequests } from "../run.js";
+import { ShardCluster } from "./shard-cluster.js";
+import { changeNodes, injectShardFault, keepNodes, upgradeSynod } from "./shard-faults.js";
+import { tryAtRest } from "./trials.js";
+
+export function runShards(seed: number, trace?: (line: string) => void): Promise<Outcome> {
+  return runIn(new ShardCluster(seed, trace), play);
+}
+
+async function play(cluster: ShardCluster): Promise<void> {
+  const { site, shards, copies, zones, replaceAfterMs, isCalm } = cluster;
+  const { dice, log, settings } = site;
+  const { size, discovers, leaderLeaseMs } = settings;
+  const releases = !isCalm && dice.chance(0.4) ? drawReleases(dice) : [];
+  log.tell(
+    "-",
+    JSON.stringify({
+      size,
+      shards,
+      copies,
+      zones,
+      replaceAfterMs,
+      isCalm,
+      discovers,
+      leaderLeaseMs,
+      releases,
+    }),
+  );
+  if (discovers && zones && leaderLeaseMs) cluster.reach("a cluster has discovery, zones and a leader lease");
+  for (let i = 0; i < size; i += 1) cluster.add(Release.first);
+  for (const forEver of [cluster.supervise(), cluster.watchPlacement(), keepNodes(cluster)])
+    forEver.catch(log.fail);
+  if (dice.chance(0.8)) await cluster.whole();
+
+  const [readers, callers] = [new Readers(cluster), new Callers(cluster)];
+  const faults = (most: number, inject: (cluster: ShardCluster) => Promise<void>): Promise<void>[] =>
+    Array.from({ length: isCalm ? 0 : 1 + dice.below(most) }, () => inject(cluster));
+  await Promise.all([
+    ...[sendRequests(cluster, readers, callers), rollOut(cluster, releases), changeNodes(cluster)],
+    ...[...faults(5, injectFault), ...faults(3, injectShardFault), ...faults(1, upgradeSynod)],
+  ]);
+  await checkAtRest(cluster, readers);
+  await cluster.whole();
+  await tryAtRest(cluster, callers);
+}

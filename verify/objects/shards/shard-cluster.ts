@@ -1,0 +1,131 @@
+// The machines of a run with shards, and what must be true of where the copies are.
+import { PROTOCOL_VERSION, SINCE } from "../../../src/base/protocol-versions.js";
+import type { Placement } from "../../../src/objects/index.js";
+import { demand } from "../../server/checks/answers.js";
+import type { Dice } from "../../server/world/dice.js";
+import type { Settings } from "../../server/world/settings.js";
+import { Cluster } from "../cluster.js";
+import type { Situation } from "../situations.js";
+import { ShardMachine } from "./shard-machine.js";
+
+export const MOST_NODES = 9;
+
+function drawSettings(dice: Dice): Partial<Settings> {
+  const versions = [dice.chance(0.2) ? SINCE.firstState : PROTOCOL_VERSION, PROTOCOL_VERSION] as const;
+  return { size: dice.pick([3, 3, 3, 3, 4, 4, 5, 7]), witness: undefined, hasPriorities: false, versions };
+}
+
+export class ShardCluster extends Cluster {
+  override readonly isRouted = true;
+  readonly shards: number;
+  readonly zones: number;
+  readonly replaceAfterMs: number;
+  /** No faults are injected. */
+  readonly isCalm: boolean;
+  readonly copies: number;
+  /** While there are any, the directory's own messages are lost. */
+  directoryOutages = 0;
+  createdCopies = 0;
+  /** Data has been lost for good, and not every shard has all its copies again. */
+  isHealing = false;
+
+  constructor(seed: number, trace?: (line: string) => void) {
+    super(seed, trace, drawSettings);
+    const { dice, settings } = this.site;
+    this.shards = dice.pick([2, 2, 3, 3, 4, 6]);
+    this.copies = Math.min(settings.size, dice.pick([1, 2, 3, 3, 3, 3, 3, 3, 3, 5]));
+    this.zones = dice.pick([0, 0, 2, 3]);
+    this.replaceAfterMs = dice.pick([2000, 4000]);
+    this.isCalm = dice.chance(0.1);
+    this.setWires({ jitter: 0 });
+  }
+
+  protected override newMachine(name: string, release: number): ShardMachine {
+    return new ShardMachine(this, name, release);
+  }
+
+  override get machines(): ShardMachine[] {
+    return super.machines as ShardMachine[];
+  }
+
+  reach(situation: Situation): void {
+    this.model.reached.add(situation);
+  }
+
+  setWires(changes: { readonly jitter?: number; readonly loss?: number }): void {
+    for (let from = 1; from < 32; from += 1)
+      for (let to = 1; to < 32; to += 1) Object.assign(this.site.network.wire(from, to), changes);
+  }
+
+  /** As the directory's leader sees it. */
+  get placement(): Placement | undefined {
+    for (const { node } of this.serving) {
+      const { role, placement } = node.status();
+      if (role === "leader") return placement;
+    }
+    return undefined;
+  }
+
+  holdersOf(shard: number): ShardMachine[] {
+    return this.machines.filter((machine) => machine.copyOf(shard) !== undefined);
+  }
+
+  onDeleted(shard: number): void {
+    const left = this.holdersOf(shard).length;
+    if (left < this.copies - Number(this.isHealing))
+      this.site.log.violate(`keepsTolerance: only ${left} copies of shard ${shard} are left`);
+  }
+
+  /** Checks what must hold at every moment, for ever. */
+  async watchPlacement(): Promise<void> {
+    for (const { log } = this.site; ; await log.sleep(200)) {
+      const { shards = [], moves = [] } = this.placement ?? {};
+      demand(
+        shards.every(({ nodes }) => nodes.length === this.copies),
+        () => `keepsTolerance: the voters are ${JSON.stringify(shards)}`,
+      );
+      demand(!this.isCalm || moves.length <= 1, () => `oneMove: ${JSON.stringify(moves)}`);
+    }
+  }
+
+  /** Why the shards do not have all their copies, on the machines that are left and only there; null if they do. */
+  get damage(): string | null {
+    const { placement, machines } = this;
+    if (placement === undefined || placement.shards.length === 0)
+      return "the directory has no leader or no plan";
+    const ids = (list: readonly { readonly id: number }[]): string =>
+      String(list.map(({ id }) => id).sort((a, b) => a - b));
+    const connected = placement.nodes.filter(({ isConnected }) => isConnected);
+    if (ids(placement.nodes) !== ids(machines) || ids(connected) !== ids(machines))
+      return `the nodes are ${ids(placement.nodes)}, with ${ids(connected)} connected, not ${ids(machines)}`;
+    for (const [shard, { serving, leader }] of placement.shards.entries()) {
+      if (leader === 0 || serving.length !== this.copies || String(serving) !== ids(this.holdersOf(shard)))
+        return `shard ${shard} is on ${ids(this.holdersOf(shard))}: ${JSON.stringify(placement.shards[shard])}`;
+    }
+    return placement.moves.length === 0 ? null : `shards move: ${JSON.stringify(placement.moves)}`;
+  }
+
+  /** A move that would give a shard more even zones, or the nodes more even loads; null if there is none. */
+  get imbalance(): string | null {
+    for (let shard = 0; shard < this.shards; shard += 1) {
+      const holders = this.holdersOf(shard);
+      const inZoneOf = ({ zone }: ShardMachine, without: ShardMachine): number =>
+        holders.filter((one) => one !== without && zone !== undefined && one.zone === zone).length;
+      for (const from of holders) {
+        for (const to of this.machines.filter((one) => !holders.includes(one))) {
+          const gain = inZoneOf(from, from) - inZoneOf(to, from) || from.copies.size - to.copies.size - 1;
+          if (gain > 0) return `shard ${shard} stays on ${from.name}, although ${to.name} is better`;
+        }
+      }
+    }
+    return null;
+  }
+
+  override async whole(): Promise<void> {
+    const flaw = (): string | null => this.damage ?? this.imbalance;
+    await this.until(
+      () => flaw() === null,
+      () => `healsEvenly: ${flaw()}`,
+    );
+  }
+}

@@ -1,0 +1,145 @@
+// What happens to a cluster with shards, besides the faults of every cluster of objects.
+import { isBusy } from "../../../src/library/replica/calls/errors.js";
+import { MemberError } from "../../../src/library/replica/members/member-error.js";
+import { admit, FAULTS_MS, upgradeFirst } from "../faults.js";
+import { MOST_NODES, type ShardCluster } from "./shard-cluster.js";
+import type { ShardMachine } from "./shard-machine.js";
+
+/** One fault that passes, at a random time. */
+export async function injectShardFault(cluster: ShardCluster): Promise<void> {
+  const { dice, log, network } = cluster.site;
+  await log.sleep(dice.below(FAULTS_MS));
+  const [machine, ms] = [dice.pick(cluster.machines), dice.below(3000)];
+  const copy = machine.copyOf(dice.below(cluster.shards));
+  const kind = dice.weighted({ directory: 2, noise: 2, blink: 2, disk: 2, absence: 1 });
+  machine.tell(`* fault: ${kind} for ${ms} ms`);
+  if (kind === "directory") {
+    if (cluster.placement?.moves.length) cluster.reach("the directory loses its majority during a move");
+    cluster.directoryOutages += 1;
+    await log.sleep(ms);
+    cluster.directoryOutages -= 1;
+  } else if (kind === "noise") {
+    cluster.setWires({ loss: 0.03 });
+    await log.sleep(ms);
+    cluster.setWires({ loss: 0 });
+  } else if (kind === "blink") {
+    for (const other of cluster.machines) network.blink(machine.id, other.id);
+  } else if (kind === "absence") {
+    machine.stop(true);
+    machine.downUntil = Math.max(machine.downUntil, log.now + cluster.replaceAfterMs + ms);
+  } else if (copy !== undefined) {
+    copy.mayFail = true;
+    copy.disk.manners.writeError = 0.3;
+    await log.sleep(ms);
+    copy.disk.heal();
+  }
+}
+
+/** The next release of Synod rolls through the nodes. */
+export async function upgradeSynod(cluster: ShardCluster): Promise<void> {
+  const { dice, log, settings } = cluster.site;
+  for (const machine of cluster.machines.filter(({ version }) => version < settings.versions[1])) {
+    await log.sleep(dice.below(FAULTS_MS / 4));
+    machine.version = settings.versions[1];
+    machine.close();
+    cluster.reach("Synod is upgraded");
+  }
+}
+
+/** Nodes join, are drained and lose data, mostly before the last change is done. */
+export async function changeNodes(cluster: ShardCluster): Promise<void> {
+  const { dice, log } = cluster.site;
+  const changes: Promise<void>[] = [];
+  await log.sleep(dice.below(FAULTS_MS / 3));
+  await cluster.until(
+    () => cluster.hasCatalog,
+    () => "progress: the shards are not formed",
+  );
+  for (let left = 1 + dice.below(4); left > 0; left -= 1) {
+    const [move] = cluster.placement?.moves ?? [];
+    const members = cluster.machines.filter(({ id, isLeaving }) => id !== 0 && !isLeaving);
+    const moving = members.filter(({ id }) => move?.from.includes(id) || move?.to.includes(id));
+    const machine = dice.pick(moving.length > 0 && dice.chance(0.7) ? moving : members);
+    const mayLose = !cluster.isCalm && !cluster.isHealing && cluster.copies >= 3;
+    const kind = machine === undefined ? "join" : dice.weighted({ join: 3, drain: 2, lose: mayLose ? 3 : 0 });
+    if (kind === "join") changes.push(join(cluster));
+    else {
+      if (moving.includes(machine))
+        cluster.reach(`a node ${kind === "drain" ? "is drained" : "loses data"} during a move`);
+      changes.push(kind === "drain" ? drain(cluster, machine) : loseData(cluster, machine));
+    }
+    await log.sleep(dice.below(dice.pick([1000, 3000])));
+  }
+  await Promise.all(changes);
+}
+
+async function join(cluster: ShardCluster): Promise<void> {
+  if (cluster.machines.length >= MOST_NODES) return;
+  if (cluster.machines.length >= 5) cluster.reach("a node joins as a learner of the directory");
+  await admit(cluster, cluster.add(0));
+}
+
+/** Like an autoscaler, it keeps enough machines for all copies, for ever. */
+export async function keepNodes(cluster: ShardCluster): Promise<void> {
+  for (const { log } = cluster.site; ; await log.sleep(1000))
+    if (cluster.machines.filter(({ isLeaving }) => !isLeaving).length < cluster.copies)
+      await admit(cluster, cluster.add(0));
+}
+
+async function drain(cluster: ShardCluster, machine: ShardMachine): Promise<void> {
+  const { log } = cluster.site;
+  machine.tell("* is drained");
+  machine.isLeaving = true;
+  upgradeFirst(cluster, machine);
+  let asked: unknown;
+  const ask = async (): Promise<void> => {
+    const { running } = machine;
+    if (running === null || running === asked || running.process.life.isPaused) return;
+    asked = running;
+    try {
+      await running.node.drain();
+    } catch (error) {
+      if (!isBusy(error) && !(error instanceof MemberError) && machine.running === running) throw error;
+      await log.sleep(300);
+      asked = undefined;
+      return;
+    }
+    cluster.reach("a node is drained");
+    machine.isGone = true;
+    machine.stop(false);
+  };
+  await cluster.until(
+    () => {
+      ask().catch(log.fail);
+      return machine.isGone;
+    },
+    () => `progress: ${machine.name} is never drained`,
+  );
+}
+
+/** Three copies tolerate only one such loss at a time. */
+async function loseData(cluster: ShardCluster, machine: ShardMachine): Promise<void> {
+  const { dice, log } = cluster.site;
+  const { id, copies } = machine;
+  const kind = dice.weighted({ death: 3, disk: 1, folder: copies.size > 0 ? 2 : 0 });
+  cluster.isHealing = true;
+  machine.stop(true);
+  machine.tell(`* suffers a loss: ${kind}`);
+  if (kind === "death") {
+    machine.isGone = true;
+    cluster.reach("a node dies for good");
+  } else if (kind === "folder") {
+    copies.delete(dice.pick([...copies.keys()]));
+    cluster.reach("a node loses the folder of a copy");
+  } else {
+    machine.wipe();
+    cluster.reach("a node loses its disk");
+    await admit(cluster, machine, id);
+  }
+  await log.sleep(100);
+  await cluster.until(
+    () => cluster.damage === null,
+    () => `healsEvenly: ${cluster.damage}`,
+  );
+  cluster.isHealing = false;
+}

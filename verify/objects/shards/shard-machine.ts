@@ -1,0 +1,141 @@
+// A machine whose node has shards. The directory is on its own disk, and each copy's folder on another one.
+import { basename, dirname } from "node:path";
+import { sleep } from "../../../src/base/wait.js";
+import type { Platform } from "../../../src/library/node/platform.js";
+import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
+import type { Folders } from "../../../src/objects/shards/host/copy-folders.js";
+import type { SomeMachine } from "../../../src/testing/some-machine.js";
+import type { Process } from "../../server/world/process.js";
+import { SimDisk } from "../../sim/world/disk.js";
+import { Database } from "../database.js";
+import { type Equipment, NodeMachine } from "../node-machine.js";
+import type { ShardCluster } from "./shard-cluster.js";
+
+export interface CopyFolder {
+  readonly shard: number;
+  readonly disk: SimDisk;
+  readonly database: Database;
+  /** A fault has made its disk fail. */
+  mayFail: boolean;
+}
+
+export class ShardMachine extends NodeMachine {
+  readonly #cluster: ShardCluster;
+  readonly zone: string | undefined;
+  /** By path. */
+  readonly copies = new Map<string, CopyFolder>();
+  /** Of its node; 0 until that has one. */
+  id = 0;
+
+  constructor(cluster: ShardCluster, name: string, release: number) {
+    super(cluster, name, release);
+    const { site, zones } = cluster;
+    this.#cluster = cluster;
+    this.zone = zones === 0 ? undefined : `zone ${site.dice.below(zones)}`;
+    if (site.machines.length < site.settings.size) this.version = site.settings.versions[0];
+  }
+
+  copyOf(shard: number): CopyFolder | undefined {
+    return [...this.copies.values()].find((copy) => copy.shard === shard);
+  }
+
+  protected override equipment(process: Process): Equipment {
+    const { shards, copies, replaceAfterMs } = this.#cluster;
+    const { platform } = process.host();
+    return {
+      options: { shards, copies, replaceAfterMs, zone: this.zone, priority: undefined },
+      folders: this.#folders(process),
+      platform: {
+        ...platform,
+        network: (options) => this.#network(platform.network(options)),
+        storage: (options) =>
+          (options.dataDir === this.name ? platform.storage : this.#storage(process))(options),
+      },
+    };
+  }
+
+  #network(network: ReturnType<Platform["network"]>): ReturnType<Platform["network"]> {
+    return {
+      ...network,
+      start: (identity, handlers) => {
+        this.id = identity.replica;
+        return network.start(identity, handlers);
+      },
+      send: (to, message) => {
+        const isOfDirectory = message.kind !== "bundle" && message.kind !== "genesis";
+        if (message.kind === "bundle" && message.isBulk) this.#cluster.reach("a copy is sent a snapshot");
+        if (!isOfDirectory || this.#cluster.directoryOutages === 0) network.send(to, message);
+      },
+    };
+  }
+
+  #storage({ life }: Process): Platform["storage"] {
+    const cluster = this.#cluster;
+    const { site, time } = cluster;
+    return ({ dataDir, machine }) =>
+      async (prepare) => {
+        await sleep(life, 0);
+        const shard = Number.parseInt(basename(dataDir), 10);
+        if (!this.copies.has(dataDir)) {
+          this.tell(`* creates ${dataDir}`);
+          cluster.createdCopies += 1;
+          const disk = new SimDisk(site.dice, () => {}, site.log.queue);
+          this.copies.set(dataDir, { shard, disk, database: new Database(site, time), mayFail: false });
+        }
+        const { database, disk: drive } = this.copies.get(dataDir)!;
+        const disk = drive.view(life);
+        await prepare(disk);
+        await database.open(life, machine as SomeMachine, cluster.executionsOf(shard), this.id);
+        return { disk, machine: machine as never, release: async () => database.end() };
+      };
+  }
+
+  #folders({ life }: Process): Folders {
+    return {
+      list: async (parent) => {
+        await sleep(life, 0.1);
+        return [...this.copies.keys()]
+          .filter((path) => dirname(path) === parent)
+          .map((path) => basename(path));
+      },
+      remove: async (path) => {
+        await sleep(life, 5);
+        const { shard } = this.copies.get(path)!;
+        this.tell(`* deletes ${path}`);
+        this.copies.delete(path);
+        this.#cluster.onDeleted(shard);
+      },
+    };
+  }
+
+  protected override onWarning(text: string, error: unknown): void {
+    const { name, stack } = (error ?? {}) as Partial<Error>;
+    if (error === undefined || name === "ObjectFailed") return;
+    if ([...this.copies.values()].some(({ mayFail }) => mayFail))
+      this.#cluster.reach("a copy fails on a live node");
+    else this.#cluster.site.log.violate(`staysUp: ${text}: ${stack}`);
+  }
+
+  /** Faults can keep any node away for longer than `replaceAfterMs`. */
+  protected override expects(error: Error): boolean {
+    if (!(error instanceof MemberRemoved)) return super.expects(error);
+    if (!this.isLeaving) this.#cluster.reach("a node comes back after its removal");
+    this.isGone = true;
+    return this.isLeaving || !this.#cluster.isCalm;
+  }
+
+  override stop(losesPower: boolean): void {
+    if (this.process === null) return;
+    super.stop(losesPower);
+    for (const { disk, database } of this.copies.values()) {
+      database.end();
+      disk.end(losesPower, true);
+    }
+  }
+
+  override wipe(): void {
+    super.wipe();
+    this.copies.clear();
+    this.id = 0;
+  }
+}

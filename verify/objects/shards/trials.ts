@@ -1,0 +1,107 @@
+// What a cluster at rest must do under one fault. Each is a way in which systems with many groups have failed.
+import { Unavailable } from "../../../src/library/replica/calls/errors.js";
+import { idOf, shardOf } from "../../../src/objects/machine/ids.js";
+import { demand } from "../../server/checks/answers.js";
+import type { Callers } from "../callers.js";
+import { KEYS } from "../program.js";
+import type { ShardCluster } from "./shard-cluster.js";
+
+/** An election, the longest leader lease, and a retry. */
+const FAILOVER_MS = 3500;
+
+/** Every room takes a command through a random node in time, but for those of shard `down`. */
+async function allServe(cluster: ShardCluster, callers: Callers, when: string, down?: number): Promise<void> {
+  const { dice, log } = cluster.site;
+  const begun = log.now;
+  const use = async (key: string): Promise<void> => {
+    const running = dice.pick(cluster.serving);
+    if (shardOf(idOf("room", key), cluster.shards) !== down) {
+      const isAnswered = await callers.call(running, "room", key);
+      return demand(
+        isAnswered && log.now - begun < FAILOVER_MS,
+        () => `keepsServing: room ${key} has no answer after ${log.now - begun} ms ${when}`,
+      );
+    }
+    const error = await running.node.objects
+      .room!.get(key)
+      .queries.state()
+      .catch((thrown) => thrown);
+    demand(
+      error instanceof Unavailable && error.message.includes(`shard ${down} `),
+      () => `keepsServing: a shard that is down gives ${error}`,
+    );
+  };
+  await Promise.all(KEYS.map(use));
+}
+
+async function nothingMoves(cluster: ShardCluster): Promise<void> {
+  const { dice, log } = cluster.site;
+  const [before, machine] = [cluster.createdCopies, dice.pick(cluster.machines)];
+  if (cluster.replaceAfterMs > 3000) {
+    machine.stop(true);
+    machine.downUntil = log.now + 1500;
+    cluster.reach("a node is away too briefly to be replaced");
+  }
+  await log.sleep(cluster.replaceAfterMs + 2000);
+  demand(
+    cluster.createdCopies === before && !machine.isGone,
+    () => "staysPut: a shard moves while all is well",
+  );
+}
+
+async function directoryIsDown(cluster: ShardCluster, callers: Callers): Promise<void> {
+  const { dice, log } = cluster.site;
+  cluster.directoryOutages += 1;
+  await log.sleep(1000);
+  const machine = dice.pick(cluster.machines);
+  machine.stop(false);
+  machine.start();
+  await machine.running!.node.ready();
+  await allServe(cluster, callers, "without the directory");
+  cluster.reach("calls go on without the directory");
+}
+
+async function leaderIsFrozen(cluster: ShardCluster, callers: Callers): Promise<void> {
+  const { leader } = cluster.placement!.shards[0]!;
+  cluster.machines.find(({ id }) => id === leader)!.process!.life.isPaused = true;
+  await allServe(cluster, callers, `with node ${leader} frozen`);
+  cluster.reach("the leader of an idle shard is frozen");
+}
+
+async function shardIsDown(cluster: ShardCluster, callers: Callers): Promise<void> {
+  const shard = shardOf(idOf("room", KEYS[0]!), cluster.shards);
+  for (const machine of cluster.holdersOf(shard))
+    Object.assign(machine.copyOf(shard)!, { mayFail: true }).disk.manners.writeError = 1;
+  await callers.call(cluster.serving[0]!, "room", KEYS[0]);
+  await allServe(cluster, callers, `without shard ${shard}`, shard);
+  cluster.reach("one shard is down while its nodes serve the others");
+}
+
+/** Only without faults, because a leader that has failed is given its shard back ever more slowly. */
+async function leadersSpread(cluster: ShardCluster): Promise<void> {
+  const isEven = (): boolean => {
+    const { shards } = cluster.placement!;
+    const ledBy = (node: number): number => shards.filter(({ leader }) => leader === node).length;
+    return shards.every(
+      ({ leader, nodes }) => leader !== 0 && nodes.every((node) => ledBy(node) + 1 >= ledBy(leader)),
+    );
+  };
+  await cluster.until(
+    isEven,
+    () => `healsEvenly: the leaders are ${JSON.stringify(cluster.placement!.shards)}`,
+  );
+}
+
+/** The cluster need not be whole afterwards. */
+export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promise<void> {
+  if (cluster.isCalm) await leadersSpread(cluster);
+  const trials = { nothingMoves, directoryIsDown, leaderIsFrozen, shardIsDown };
+  const name = cluster.site.dice.weighted({
+    nothingMoves: 3,
+    directoryIsDown: 2,
+    leaderIsFrozen: cluster.copies >= 3 ? 3 : 0,
+    shardIsDown: 1,
+  });
+  cluster.site.log.tell("-", `trial: ${name}`);
+  await trials[name](cluster, callers);
+}
