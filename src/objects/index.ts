@@ -16,4 +16,5 @@ export type { ObjectOptions } from "./machine/object-machine.js";
 export type { CommandOptions, KeysOptions, ObjectCollection, ObjectHandle } from "./node/handles.js";
 export type { NodeStatus, PlacedNode, PlacedShard, Placement } from "./node/node-status.js";
 export type { ObjectNode } from "./node/object-node.js";
+export { statusPage } from "./node/status-page.js";
 export type { ShardOptions } from "./shards/shard-options.js";

@@ -1,0 +1,60 @@
+// A node's status as a web page: a row for each node, and a column for each shard.
+import type { NodeStatus, PlacedNode, Placement } from "./node-status.js";
+
+const MARKS = { leader: "●", copy: "○", arriving: "↓", leaving: "↑", down: "✕" };
+
+const STYLE = `:root { color-scheme: light dark; font: 1rem/1.5 system-ui; margin: 1rem }
+table { border-collapse: collapse } th, td { padding: .3rem .6rem; border-bottom: 1px solid #8884; text-align: left }
+.leader { color: #16a34a } .arriving, .leaving { color: #d97706 } .down { color: #dc2626 }`;
+
+/** HTML for `node.status()`, without scripts, that reloads itself. It shows addresses, so do not make it public. */
+export function statusPage({ id, leader, alarms, toleratedFailures, placement }: NodeStatus): string {
+  return `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
+<meta http-equiv="refresh" content="2"><title>Synod: node ${id}</title><style>${STYLE}</style>
+<h1>The cluster as node ${id} sees it</h1>
+<p>${placement ? "Leader of the directory" : "Leader"}: ${leader === 0 ? "none" : `node ${leader}`}.
+Further failures that it can survive: ${toleratedFailures}.</p>
+${alarms.map((alarm) => `<p class="down">${escaped(alarm)}</p>`).join("")}
+${placement ? tableOf(placement) : "<p>It has one shard.</p>"}</html>`;
+}
+
+function tableOf(placement: Placement): string {
+  const { nodes, shards, moves } = placement;
+  const numbers = shards.map(({ leader }, shard) => `<th${leader === 0 ? ' class="down"' : ""}>${shard}`);
+  const legend = Object.entries(MARKS).map(([role, mark]) => `<span class="${role}">${mark}</span> ${role}`);
+  const sentences = moves.map(
+    ({ shard, from, to }) => `<p>Shard ${shard} is moving${listed("from", from)}${listed("to", to)}.</p>`,
+  );
+  return `<table><tr><td colspan="4"><th colspan="${shards.length}">Shard
+<tr><th>Node<th>Address<th>Zone<th>State${numbers.join("")}
+${nodes.map((node) => rowOf(node, placement)).join("\n")}</table><p>${legend.join(" &emsp; ")}</p>${sentences.join("")}`;
+}
+
+function listed(word: string, nodes: readonly number[]): string {
+  return nodes.length === 0 ? "" : ` ${word} node ${nodes.join(" and ")}`;
+}
+
+function rowOf(
+  { id, name, address, zone, isConnected, isDraining }: PlacedNode,
+  placement: Placement,
+): string {
+  const cells = placement.shards.map((_, shard) => {
+    const role = roleOf(id, shard, placement);
+    return role === null ? "<td>" : `<td class="${role}" title="${role}">${MARKS[role]}`;
+  });
+  const state = isConnected ? `<td>${isDraining ? "draining" : "up"}` : '<td class="down">down';
+  return `<tr><th>${id} ${escaped(name)}<td>${escaped(address)}<td>${escaped(zone)}${state}${cells.join("")}`;
+}
+
+function roleOf(node: number, shard: number, { shards, moves }: Placement): keyof typeof MARKS | null {
+  const { leader, nodes, serving } = shards[shard]!;
+  const move = moves.find((one) => one.shard === shard);
+  if (!nodes.includes(node)) return move?.to.includes(node) ? "arriving" : null;
+  if (!serving.includes(node)) return "down";
+  if (node === leader) return "leader";
+  return move?.from.includes(node) ? "leaving" : "copy";
+}
+
+function escaped(text: string): string {
+  return text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+}
