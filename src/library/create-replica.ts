@@ -199,7 +199,7 @@ export interface OwnOptions extends ServerOptions, SearchOptions {
   readonly platform?: Platform;
   readonly tunnel?: Tunnel;
   /** With discovery: members that join when there are this many voters become learners. */
-  readonly mostVoters?: number;
+  readonly maxVoters?: number;
   readonly several?: SeveralAddresses;
   /** The ids in `members` count only in a new cluster. Without data, the replica asks at `join`, if it has any. */
   readonly byName?: { readonly join: readonly string[] } | undefined;
@@ -209,7 +209,7 @@ export interface OwnOptions extends ServerOptions, SearchOptions {
 
 /** The replica itself, for the server, which needs more of it than embedding programs get. */
 export function startServerReplica<Command, Result, Query, Answer>(
-  { platform = NODE_PLATFORM, several, waitsForLock, byName, mostVoters, ...server }: OwnOptions,
+  { platform = NODE_PLATFORM, several, waitsForLock, byName, maxVoters, ...server }: OwnOptions,
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): Replica<Command, Result, Query, Answer> & EmbeddedParts {
   const { id, members, join, discovery, secrets, token, quorum, witness, tcp, ...checked } =
@@ -252,7 +252,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
     finding.mode = joiningAt(byName.join, members[id - 1]!, settings);
   }
   if (discovery !== null) {
-    const settings = { ...discovery, token, quorum, mostVoters, peerUrls: checked.about.peerUrls };
+    const settings = { ...discovery, token, quorum, maxVoters, peerUrls: checked.about.peerUrls };
     const listen = several?.listen ?? [discovery.listen];
     const ports = platform.discovery({
       ...discovery,

@@ -14,6 +14,7 @@ import { PROPOSER_MUTANTS } from "./proposer-mutants.js";
 import { REPLICA_MUTANTS } from "./replica-mutants.js";
 import { SERVER_MUTANTS } from "./server-mutants.js";
 import { SESSION_MUTANTS } from "./session-mutants.js";
+import { SHARD_MUTANTS } from "./shard-mutants.js";
 import { SNAPSHOT_MUTANTS } from "./snapshot-mutants.js";
 import { STEP_MUTANTS } from "./step-mutants.js";
 import { STORE_MUTANTS } from "./store-mutants.js";
@@ -43,4 +44,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORE_MUTANTS,
   ...AUTH_MUTANTS,
   ...OBJECT_MUTANTS,
+  ...SHARD_MUTANTS,
 ];

@@ -517,7 +517,7 @@ export class Replica<C, R, Q, A> {
   }
 
   /** Tells the operator of a problem. `error` is what was thrown, if anything was. */
-  report(text: string, error?: unknown): void {
+  report(text: Words, error?: unknown): void {
     this.#onFault(text, error);
   }
 

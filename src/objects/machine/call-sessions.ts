@@ -5,8 +5,11 @@ import type { Packed } from "./outcomes.js";
 
 /** Far longer than any call is retried. */
 const KEPT_MS = 600_000;
+/** Every commit saves all outcomes. So the n-th of a session is kept only up to 1/n of this size. */
+const KEPT_BYTES = 2 << 20;
+const DROPPED = new Uint8Array(0);
 
-/** Names a call. Its node waits for no number up to `settled` any more. */
+/** Names a call. Its node no longer waits for the calls up to `settled`. */
 export type Ticket = readonly [node: number, incarnation: number, number: number, settled: number];
 
 interface Session {
@@ -44,9 +47,10 @@ export class CallSessions {
     session.usedAt = now;
     while (session.settled < settled && outcomes.size > 0) outcomes.delete(++session.settled);
     session.settled = Math.max(session.settled, settled);
-    if (outcomes.has(number)) return outcomes.get(number);
+    if (outcomes.has(number)) return kept(outcomes.get(number));
     const outcome = execute();
-    outcomes.set(number, outcome);
+    const isTooLarge = outcome instanceof Uint8Array && outcome.length * (outcomes.size + 1) > KEPT_BYTES;
+    outcomes.set(number, isTooLarge ? DROPPED : outcome);
     return outcome;
   }
 
@@ -57,6 +61,11 @@ export class CallSessions {
       mixed = [incarnation, settled, outcomes.size].reduce(mixNumber, mixed);
     return mixed;
   }
+}
+
+function kept(outcome: Packed): Packed {
+  if (outcome instanceof Uint8Array && outcome.length === 0) throw new Forgotten();
+  return outcome;
 }
 
 /** A node that has left never settles its last calls. Its session stays, so that it still refuses them. */

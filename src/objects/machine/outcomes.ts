@@ -20,7 +20,7 @@ export function resultRecord(result: unknown, what: string, encode = limitedByte
     return encode([false, result] satisfies Outcome, what);
   } catch (cause) {
     if (!(cause instanceof StateNotWritable)) throw cause;
-    throw new TypeError(`${what} can have only what a state can: no functions or classes`, { cause });
+    throw new TypeError(`${what} may contain only what a state may: no functions or classes`, { cause });
   }
 }
 

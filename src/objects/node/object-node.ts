@@ -24,11 +24,11 @@ export interface ObjectNode<Types extends ObjectTypes>
   readonly objects: {
     readonly [Name in keyof Types]: ObjectCollection<Types[Name]["commands"], Types[Name]["queries"]>;
   };
-  /** The leader, current problems and, with shards, where those are. */
+  /** The leader, current problems and the placement of the shards, if any. */
   status(): NodeStatus;
   /**
    * Moves this node's shards to the others, removes it from the cluster for good, and closes it. It serves until then,
-   * however long that takes. With shards, `removeMember` does the same for any node. Rejects like that.
+   * however long that takes. With shards, `removeMember` does the same for any node, and has the same errors.
    */
   drain(): Promise<void>;
   /** Calls `listener` for each event: `leader` when the leader changes, `fault` for problems that need attention. */

@@ -1,8 +1,10 @@
 // The middle of a node with shards: its member of the directory and its connections. It passes messages between the
 // router, the hosts and the other nodes, and gives each part a view of the cluster whenever that changes.
+
 import { every } from "../../base/wait.js";
 import { pause } from "../../library/api/waiting.js";
 import type { OwnOptions, ReplicaOptions } from "../../library/create-replica.js";
+import { fault } from "../../library/faults/sentence.js";
 import { MachineMismatch } from "../../library/machine/machine.js";
 import { isBusy } from "../../library/replica/calls/errors.js";
 import type { Identity } from "../../library/replica/ports.js";
@@ -82,7 +84,7 @@ export class Hub implements HubPort {
         for (const host of this.#hosts) host.carrying(node);
       },
       onMessage: (from, message) => this.#onMessage(from, message),
-      onMalformed: (from, error) => this.warn({ text: `node ${from} has sent a malformed message`, error }),
+      onMalformed: (from, error) => this.warn({ text: `node ${from} sent a malformed message`, error }),
     });
     this.directory = startDirectory({ ...options.own, tunnel: this.#multiplexer }, options.replica);
     this.#planner = new Planner(this.directory, options.entries, options.replaceAfterMs);
@@ -94,6 +96,11 @@ export class Hub implements HubPort {
       this.#planner.tick(TICK_MS);
     });
     void this.directory.replica.crashed.then(this.fail);
+    void this.crashed.then((error) => {
+      // The directory reports its own failure.
+      if (this.directory.replica.failure === null)
+        this.warn({ code: "STOPPED", text: `this node has stopped: ${error.message}` });
+    });
     this.#followPlan().catch(this.fail);
     this.#confirmPlan().catch(this.fail);
   }
@@ -170,8 +177,8 @@ export class Hub implements HubPort {
     this.#changed(true);
   }
 
-  warn({ text, error }: ReplicaEvents["fault"]): void {
-    this.directory.replica.report(text, error);
+  warn({ text, code, error }: ReplicaEvents["fault"]): void {
+    this.directory.replica.report(code === undefined ? text : fault(code, text), error);
   }
 
   /** Changes come in bursts, such as the elections of all shards, so they are passed on together. */

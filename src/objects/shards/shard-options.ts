@@ -10,7 +10,7 @@ export interface ShardOptions {
   /** With shards: this node's rack or data center. The copies of a shard are in different zones where possible. */
   readonly zone?: string | undefined;
   /**
-   * With shards: the milliseconds after which the copies of an absent node are made again elsewhere, and it is removed.
+   * With shards: the milliseconds after which the copies of an absent node are rebuilt elsewhere, and it is removed.
    * `Infinity` means never. Default: that of `discover`, or ten minutes.
    */
   readonly replaceAfterMs?: number | undefined;

@@ -1,5 +1,5 @@
 // What a program gets of a node with shards: the objects through the router, and the cluster through the directory.
-import { checkSignal } from "../../base/cancel.js";
+import { checkSignal, untilCanceled } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import { waitUntil } from "../../library/api/waiting.js";
 import type { ReadyOptions } from "../../library/replica/calls/call-options.js";
@@ -7,13 +7,16 @@ import { Unavailable } from "../../library/replica/calls/errors.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import type { Types } from "../machine/object-type.js";
 import { type Control, type ObjectNode, withObjects } from "../node/object-node.js";
-import { isFormed, type View } from "./mesh/view.js";
+import { type CopyReport, isFormed, leaderAmong, type View } from "./mesh/view.js";
 import type { Router } from "./routing/router.js";
 import { disagreements, statusOf } from "./status.js";
 
-/** How long `ready` waits for the last shards, and for a new program, which a rolling upgrade waits for in vain. */
+/** How long `ready` waits for the last shards, and for a new program. In a rolling upgrade, that wait times out. */
 const SHARDS_WAIT_MS = 3000;
 const PROGRAM_WAIT_MS = 1000;
+const LACKS_COPIES = "some shards lack copies: start the nodes that are down, or remove those that are gone";
+const NOT_FORMED =
+  "the shards are not formed: all first nodes must be running; if one has lost its disk, start all with empty data directories";
 
 /** `control.close` closes all but the router. */
 export function shardedNode<Given extends ObjectTypes>(
@@ -28,10 +31,11 @@ export function shardedNode<Given extends ObjectTypes>(
   };
   // The first failure is the one to report, and a later `close` still rejects with this one.
   void control.crashed.then((failure) => Promise.allSettled([close(failure)]));
+  const arrival = untilArrived(router);
   return withObjects(
     {
       ...control,
-      ready: (options) => ready(control, router, options),
+      ready: (options) => ready(control, router, arrival, options),
       status: () => statusOf(control.status(), control.members(), router.view),
       close: () => close(null),
     },
@@ -41,20 +45,46 @@ export function shardedNode<Given extends ObjectTypes>(
 }
 
 /** Neither the directory nor every shard is needed, because the others serve without them. */
-async function ready(control: Control, router: Router, options: ReadyOptions = {}): Promise<void> {
+function isUseful({ view, routes }: Router): boolean {
+  return hasStarted(view) && routes.some(({ problem }) => problem === null);
+}
+
+/**
+ * As in G9, a node that starts without data also waits until the shards have all their copies. Otherwise an
+ * orchestrator that replaces one machine after the other would take a second copy away before the first is rebuilt.
+ */
+async function untilArrived(router: Router): Promise<void> {
+  await waitUntil(router, () => isUseful(router));
+  const { copies, self } = router.view;
+  if (copies.flat().some(({ node, isServing, phase }) => node === self && (isServing || phase === "failed")))
+    return;
+  await waitUntil(router, () => self in router.view.plan!.zones && router.view.copies.every(hasAllCopies));
+}
+
+function hasAllCopies(copies: readonly CopyReport[]): boolean {
+  const voters = leaderAmong(copies)?.members.filter(({ isVoter }) => isVoter);
+  return voters?.every(({ id }) => copies.some((copy) => copy.id === id && copy.isServing)) ?? false;
+}
+
+async function ready(
+  control: Control,
+  router: Router,
+  arrival: Promise<void>,
+  options: ReadyOptions = {},
+): Promise<void> {
   checkKnown("ready", options, ["signal"]);
   const { signal } = options;
   checkSignal(signal);
-  const { clock, routes } = router;
-  const isUseful = (): boolean => hasStarted(router.view) && routes.some(({ problem }) => problem === null);
-  const useful = waitUntil(router, isUseful, { signal });
-  const refusal = control.ready(options).then(() => useful);
-  await Promise.race([useful, refusal]);
-  if (signal?.aborted && router.isOpen && !isUseful()) {
-    await refusal;
-    const reason = disagreements(router.view)[0] ?? "its shards have not started: are all nodes running?";
-    throw new Unavailable(`this node is not ready yet: ${reason}`, { cause: signal.reason });
-  }
+  const { clock } = router;
+  const notReady = (): Error => {
+    const reason = disagreements(router.view)[0] ?? (isFormed(router.view.plan) ? LACKS_COPIES : NOT_FORMED);
+    return new Unavailable(`this node is not ready yet: ${reason}`, { cause: signal?.reason });
+  };
+  // If the directory is not ready either, its error says more.
+  await Promise.race([
+    arrival,
+    control.ready(options).then(() => (signal ? untilCanceled(arrival, signal, notReady) : arrival)),
+  ]);
   const begun = clock.now();
   await waitUntil(router, () => isOwnInForce(router.view), { at: begun + PROGRAM_WAIT_MS, signal });
   await waitUntil(router, () => isComplete(router.view), { at: begun + SHARDS_WAIT_MS, signal });

@@ -2,7 +2,7 @@
 import type { MemberStatus } from "../../library/replica/members/member-status.js";
 import type { ReplicaStatus } from "../../library/replica/status.js";
 import type { NodeStatus, PlacedShard, Placement } from "../node/node-status.js";
-import { type CopyReport, isFormed, isSettled, leaderAmong, type NodeId, type View } from "./mesh/view.js";
+import { bestInformed, type CopyReport, isFormed, isMoving, type NodeId, type View } from "./mesh/view.js";
 
 export function statusOf(directory: ReplicaStatus, members: readonly MemberStatus[], view: View): NodeStatus {
   const { plan, nodes, copies, self } = view;
@@ -16,10 +16,10 @@ export function statusOf(directory: ReplicaStatus, members: readonly MemberStatu
     })),
     shards,
     moves: wanted.flatMap((places, shard) => {
-      const roster = bestInformed(copies[shard]!)?.members;
-      if (roster === undefined || isSettled(roster, places)) return [];
+      if (!isMoving(view, shard)) return [];
+      const roster = bestInformed(copies[shard]!)!.members;
       const from = roster.map(({ node }) => node).filter((node) => !places.includes(node));
-      return { shard, from, to: places.filter((node) => !shards[shard]!.serving.includes(node)) };
+      return { shard, from, to: places.filter((node) => !shards[shard]!.nodes.includes(node)) };
     }),
   };
   const down = isFormed(plan) ? [...shards.keys()].filter((shard) => shards[shard]!.leader === 0) : [];
@@ -27,7 +27,7 @@ export function statusOf(directory: ReplicaStatus, members: readonly MemberStatu
     ...(down.length === 0
       ? []
       : [
-          `no leader is known for shard ${down.join(", ")}: start the nodes that are down, or check the network`,
+          `these shards have no known leader: ${down.join(", ")}; start the nodes that are down, or check the network`,
         ]),
     ...disagreements(view),
     ...directory.alarms,
@@ -39,11 +39,6 @@ export function statusOf(directory: ReplicaStatus, members: readonly MemberStatu
   ];
   const toleratedFailures = Math.min(...[directory, ...shards].map((group) => group.toleratedFailures));
   return { ...directory, alarms, toleratedFailures, placement };
-}
-
-function bestInformed(copies: readonly CopyReport[]): CopyReport | undefined {
-  const joined = copies.filter(({ nextId }) => nextId > 0);
-  return leaderAmong(copies) ?? joined.sort((a, b) => b.nextId - a.nextId || b.leader - a.leader)[0];
 }
 
 function shardStatus(copies: readonly CopyReport[], wanted: readonly NodeId[]): PlacedShard {
@@ -67,7 +62,7 @@ export function disagreements({ self, nodes, plan }: View): string[] {
   const texts = (["shards", "copies"] as const).flatMap((option) => {
     const [node, other] = [...nodes].find(([, { facts }]) => facts[option] !== own![option]) ?? [];
     if (other === undefined) return [];
-    return `the option ${option} is ${own![option]} here, but ${other.facts[option]} on node ${node}: give all nodes the same`;
+    return `the option ${option} is ${own![option]} here, but ${other.facts[option]} on node ${node}: use the same value on all nodes`;
   });
   const sums = new Set(Array.from(nodes.values(), ({ facts }) => facts.sum));
   if (!isFormed(plan) || sums.size < 2 || sums.has(plan!.catalog.sum!)) return texts;

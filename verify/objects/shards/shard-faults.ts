@@ -57,7 +57,12 @@ export async function changeNodes(cluster: ShardCluster): Promise<void> {
   );
   for (let left = 1 + dice.below(4); left > 0; left -= 1) {
     const [move] = cluster.placement?.moves ?? [];
-    const members = cluster.machines.filter(({ id, isLeaving }) => id !== 0 && !isLeaving);
+    const started = cluster.serving
+      .flatMap(({ node }) => node.members())
+      .filter(({ hasStarted }) => hasStarted);
+    const members = cluster.machines.filter(
+      ({ id, isLeaving }) => !isLeaving && started.some((one) => one.id === id),
+    );
     const moving = members.filter(({ id }) => move?.from.includes(id) || move?.to.includes(id));
     const machine = dice.pick(moving.length > 0 && dice.chance(0.7) ? moving : members);
     const mayLose = !cluster.isCalm && !cluster.isHealing && cluster.copies >= 3;

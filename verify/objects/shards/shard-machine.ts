@@ -8,8 +8,18 @@ import type { SomeMachine } from "../../../src/testing/some-machine.js";
 import type { Process } from "../../server/world/process.js";
 import { SimDisk } from "../../sim/world/disk.js";
 import { Database } from "../database.js";
-import { type Equipment, NodeMachine } from "../node-machine.js";
-import type { ShardCluster } from "./shard-cluster.js";
+import { type Equipment, NodeMachine, type Surroundings } from "../node-machine.js";
+import type { Situation } from "../situations.js";
+
+/** `ShardCluster` describes these. */
+interface ShardSurroundings
+  extends Surroundings,
+    Readonly<Record<"shards" | "copies" | "zones" | "replaceAfterMs" | "directoryOutages", number>> {
+  readonly isCalm: boolean;
+  createdCopies: number;
+  reach(situation: Situation): void;
+  onDeleted(shard: number): void;
+}
 
 export interface CopyFolder {
   readonly shard: number;
@@ -20,14 +30,14 @@ export interface CopyFolder {
 }
 
 export class ShardMachine extends NodeMachine {
-  readonly #cluster: ShardCluster;
+  readonly #cluster: ShardSurroundings;
   readonly zone: string | undefined;
   /** By path. */
   readonly copies = new Map<string, CopyFolder>();
   /** Of its node; 0 until that has one. */
   id = 0;
 
-  constructor(cluster: ShardCluster, name: string, release: number) {
+  constructor(cluster: ShardSurroundings, name: string, release: number) {
     super(cluster, name, release);
     const { site, zones } = cluster;
     this.#cluster = cluster;

@@ -34,7 +34,7 @@ type Owner = LocalReplica & {
 
 export class AutoMembership implements MembershipPolicy {
   readonly size: number;
-  readonly mostVoters: number | undefined;
+  readonly maxVoters: number | undefined;
   /** For the replica, in place of the one that was given. */
   readonly network: DiscoveringNetwork;
   overdue: readonly Member[] = [];
@@ -57,7 +57,7 @@ export class AutoMembership implements MembershipPolicy {
 
   constructor(network: Network, replica: () => Owner, settings: DiscoverySettings, ports: DiscoveryPorts) {
     this.size = settings.size;
-    this.mostVoters = settings.mostVoters;
+    this.maxVoters = settings.maxVoters;
     this.#replica = replica;
     this.#settings = settings;
     this.#ports = ports;

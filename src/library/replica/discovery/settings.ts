@@ -8,7 +8,7 @@ export interface DiscoverySettings {
   /** How many members form a new cluster. */
   readonly size: number;
   /** As in `SizeRule`. */
-  readonly mostVoters?: number | undefined;
+  readonly maxVoters?: number | undefined;
   /** For a new cluster, like the name of its witness. */
   readonly quorum: QuorumRule;
   readonly witness: string | undefined;

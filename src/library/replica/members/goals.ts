@@ -28,7 +28,7 @@ export interface SizeRule {
   /** How many voters the cluster is meant to have. */
   readonly size: number;
   /** Members that enter when there are this many voters become learners. Default: no limit. */
-  readonly mostVoters?: number | undefined;
+  readonly maxVoters?: number | undefined;
   /** The members that have been away for longer than the operator allows. */
   readonly overdue: readonly Pick<Member, "id">[];
 }
@@ -160,7 +160,7 @@ function entered(view: GoalsView, entrant: Entrant): Outcome {
     old === undefined ? entrant.isWitness && !kept.some((one) => one.isWitness) : old.isWitness;
   if (isWitness && voters.length < 2)
     throw refusedChange("MEMBER_NEEDED", "a witness can join only when two other members have a vote");
-  const isFull = kept.filter(({ goal }) => goal === "voter").length >= (view.policy?.mostVoters ?? NEVER);
+  const isFull = kept.filter(({ goal }) => goal === "voter").length >= (view.policy?.maxVoters ?? NEVER);
   const usualGoal = isFull && old === undefined ? "learner" : "voter";
   const member: Member = {
     ...{ id: roster.nextId, diskId, name, address, goal: dropped.at(-1)?.goal ?? usualGoal },

@@ -33,9 +33,11 @@ export function startDirectory(own: OwnOptions, options: Omit<ReplicaOptions<nev
     // Moving shards away is the way out of a full disk.
     grows: () => false,
   }) as unknown as StateMachine<Command, boolean, "plan", Plan | null>;
+  // A node without shards must not take this cluster for its own.
+  const { token = "synod" } = options;
   const replica = startServerReplica(
-    { ...LOG, ...own, mostVoters: DIRECTORY_VOTERS },
-    { ...options, machine },
+    { ...LOG, ...own, maxVoters: DIRECTORY_VOTERS },
+    { ...options, machine, token: `${token}, with shards` },
   );
   return { replica, embedded: embed(replica, replica) };
 }

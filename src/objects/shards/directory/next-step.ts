@@ -5,7 +5,7 @@ import type { MemberStatus } from "../../../library/replica/members/member-statu
 import { catalogAfter, EMPTY_CATALOG, type Entries } from "../../machine/catalog.js";
 import {
   isFormed,
-  isSettled,
+  isMoving,
   leaderAmong,
   type NodeFacts,
   type NodeId,
@@ -107,13 +107,15 @@ function newPlaces(situation: Situation, plan: Plan): Partial<Plan> | null {
     const roster = leaderAmong(view.copies[shard])?.members;
     if (roster === undefined) return [];
     const arriving = nodes.filter((node) => !roster.some((member) => member.node === node && member.isVoter));
-    return { shard, nodes, arriving, isAtRest: isSettled(roster, nodes) };
+    return { shard, nodes, arriving };
   });
   const making = (move: Move): Partial<Plan> => ({ wanted: afterMove(wanted, move) });
 
   const receiving = led.flatMap(({ arriving }) => arriving);
-  for (const { shard, nodes } of led) {
-    const from = nodes.find((node) => isLost(situation, node));
+  for (const { shard, nodes, arriving } of led) {
+    // Draining its target is the way out of a move that cannot finish.
+    const from =
+      nodes.find((node) => isLost(situation, node)) ?? arriving.find((node) => draining.includes(node));
     if (from === undefined && nodes.length >= plan.copies) continue;
     if (nodes.length > plan.copies) return making({ shard, from });
     const to = targetsFor(plan, open, shard, from).find((node) => !receiving.includes(node));
@@ -121,11 +123,11 @@ function newPlaces(situation: Situation, plan: Plan): Partial<Plan> | null {
   }
 
   // A move that waits for an absent node must not hold up the others.
-  if (led.some(({ isAtRest, nodes }) => !isAtRest && nodes.every((node) => view.nodes.has(node))))
+  if (wanted.some((nodes, shard) => isMoving(view, shard) && nodes.every((node) => view.nodes.has(node))))
     return null;
-  for (const { shard, nodes, isAtRest } of led) {
+  for (const { shard, nodes } of led) {
     const from = nodes.find((node) => draining.includes(node));
-    if (from === undefined || !isAtRest) continue;
+    if (from === undefined || isMoving(view, shard)) continue;
     if (nodes.length > plan.copies) return making({ shard, from });
     const [to] = targetsFor(plan, open, shard, from);
     if (to !== undefined) return making({ shard, from, to });

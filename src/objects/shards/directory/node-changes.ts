@@ -1,7 +1,7 @@
 // Adds and removes nodes. Rule: a node leaves the directory only when its shards have moved, or if it is down.
 import { executing } from "../../../library/api/version.js";
 import { waitUntil } from "../../../library/api/waiting.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
+import { isBusy, Unavailable } from "../../../library/replica/calls/errors.js";
 import { MemberError, MemberRemoved } from "../../../library/replica/members/member-error.js";
 import type { MemberStatus } from "../../../library/replica/members/member-status.js";
 import type { NewMember } from "../../../library/replica/members/requests.js";
@@ -23,10 +23,20 @@ export async function addNode({ replica }: Directory, member: NewMember): Promis
 }
 
 /** Resolves when the node has left, however long its shards take to move. */
-export async function drainNode({ replica, embedded }: Directory, node: NodeId): Promise<void> {
+export async function drainNode(directory: Directory, node: NodeId): Promise<void> {
+  const { replica } = directory;
   const hasLeft = (): boolean =>
     (replica.roster !== null && wasRemoved(replica.roster, node)) ||
     (node === replica.options.id && replica.failure instanceof MemberRemoved);
+  await markAsDraining(directory, node).catch((error: unknown) => {
+    // A node without copies can be removed before it learns that its command has succeeded.
+    if (!isBusy(error) || !hasLeft()) throw error;
+  });
+  await waitUntil(replica, hasLeft);
+  if (!hasLeft()) replica.checkOpen();
+}
+
+async function markAsDraining({ replica, embedded }: Directory, node: NodeId): Promise<void> {
   for (let isMarked = false; !isMarked; ) {
     const plan = await embedded.read("plan");
     const nodes = executing(replica.members()).map(({ id }) => id);
@@ -34,13 +44,12 @@ export async function drainNode({ replica, embedded }: Directory, node: NodeId):
     if (!isFormed(plan)) throw new Unavailable("no node can leave before the shards are formed");
     const { revision, draining, copies } = plan!;
     if (draining.includes(node)) break;
-    if (nodes.filter((id) => id !== node && !draining.includes(id)).length < copies)
+    const running = [replica.options.id, ...replica.status().connected];
+    if (nodes.filter((id) => id !== node && running.includes(id) && !draining.includes(id)).length < copies)
       throw new MemberError(
         "MEMBER_NEEDED",
-        `without node ${node}, too few nodes are left for ${copies} copies of each shard: add one first, or lower the option copies`,
+        `without node ${node}, too few nodes are running for ${copies} copies of each shard: start or add one, or lower the option copies`,
       );
     isMarked = await embedded.propose({ planShards: [revision, { draining: [...draining, node] }] });
   }
-  await waitUntil(replica, hasLeft);
-  if (!hasLeft()) replica.checkOpen();
 }

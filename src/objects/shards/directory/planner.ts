@@ -1,5 +1,4 @@
 // Notes how long nodes have been away and, while this node leads the directory, takes the steps of `next-step.ts`.
-import { allKnow } from "../../../base/protocol-versions.js";
 import { failsUnlessBusy } from "../../../library/api/busy.js";
 import { executing } from "../../../library/api/version.js";
 import { MemberError } from "../../../library/replica/members/member-error.js";
@@ -16,7 +15,7 @@ export class Planner {
   #view = NO_VIEW;
   #awayMs = new Map<NodeId, number>();
   #isBusy = false;
-  /** What it last found nothing to do for. */
+  /** The last inputs that needed no action. */
   #atRest: readonly unknown[] = [];
 
   constructor(directory: Directory, entries: Entries, replaceAfterMs: number) {
@@ -46,12 +45,7 @@ export class Planner {
 
   #planSoon(): void {
     const { replica } = this.#directory;
-    if (
-      this.#isBusy ||
-      replica.leadingBallot === 0 ||
-      !replica.isOpen ||
-      !allKnow(replica.roster, "firstState")
-    )
+    if (this.#isBusy || replica.leadingBallot === 0 || !replica.isOpen || !replica.control!.first!.isKnown())
       return;
     this.#isBusy = true;
     replica.clock.soon(() => {

@@ -59,7 +59,8 @@ export class CopyKeeper {
       } catch (error) {
         if (this.#isClosing) throw error;
         if (error instanceof MachineMismatch) return hub.fail(error);
-        const text = `its copy on node ${this.#view.self} has stopped, and is being restarted (${messageOf(error)}); if this goes on while other copies serve, delete ${folderOf(dataDir, shard, this.#id)} to copy it again`;
+        const folder = folderOf(dataDir, shard, this.#id);
+        const text = `its copy on node ${this.#view.self} has stopped, and is being restarted (${messageOf(error)}); if this persists while other copies are serving, delete ${folder} to copy it again`;
         hub.publish(shard, { ...idleReport(shard, this.#view.self, this.#id, "failed"), alarms: [text] });
         hub.warn({ text: `shard ${shard}: ${text}`, error });
         if (clock.now() - begun > LONGEST_RESTART_MS) restartMs = FIRST_RESTART_MS;
@@ -90,7 +91,7 @@ export class CopyKeeper {
     return 0;
   }
 
-  /** The newest that any roster says about this node. */
+  /** This node's latest entry in any roster. */
   get #ownMember(): ShardMember | undefined {
     const { copies, self } = this.#view;
     return copies[this.#shard]!.flatMap(({ members }) => members)

@@ -66,7 +66,7 @@ export class CopyNetwork implements Network {
     if (peer?.isUp !== true || toRun !== this.identity?.run) return;
     const message = decodeMessage(bytes);
     if (message !== null) this.#handlers.onMessage(peer.id, message);
-    else this.#handlers.onFault({ peer: peer.id, text: `node ${from} has sent a malformed message` });
+    else this.#handlers.onFault({ peer: peer.id, text: `node ${from} sent a malformed message` });
   }
 
   carrying(node: NodeId): void {

@@ -112,7 +112,7 @@ export class Copy {
     this.replica.on("fault", ({ text, code, error }) => {
       // The node reports these itself, and not once for each shard.
       if (code !== "MEMBERS_MISSING" && code !== "STOPPED")
-        this.#hub.warn({ text: `shard ${this.#shard}: ${text}`, error });
+        this.#hub.warn({ text: `shard ${this.#shard}: ${text}`, error, ...(code && { code }) });
     });
     this.replica.start();
     this.#publishChanges();

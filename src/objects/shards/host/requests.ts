@@ -15,7 +15,7 @@ import { type Ask, type HubPort, type Request, Verdict } from "../mesh/messages.
 import type { NodeId, View } from "../mesh/view.js";
 import type { Copy } from "./copy.js";
 
-/** What the calls that wait on a node may take. */
+/** The memory for a node's pending calls. */
 const WAITING_BYTES = 64 << 20;
 
 interface Stream {
@@ -60,7 +60,8 @@ export class Requests {
     try {
       if (copy === null || !copy.replica.isReadable)
         throw new Unavailable("the node has no running copy of it");
-      if (isOverloaded) throw new Overloaded(`too many commands wait for shard ${shard}: try again later`);
+      if (isOverloaded)
+        throw new Overloaded(`too many commands are waiting for shard ${shard}: try again later`);
       const result = await this.#run(from, number, request, copy);
       value = request[0] === "call" ? (result as Packed) : pack(result, "the answer to a query");
     } catch (error) {

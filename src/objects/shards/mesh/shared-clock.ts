@@ -1,11 +1,11 @@
-// The clock of all replicas in a thread. Their heartbeats fall together, so that they share a wake-up and a write, and
+// The clock of all replicas in a thread. Their heartbeats coincide, so that they share a wake-up and a write, and
 // their turns share one budget of time, so that sockets are read however many of them are busy.
 import type { Clock } from "../../../base/clock.js";
 
 /** After this long, the remaining tasks wait for the next turn of the event loop. */
 const TURN_MS = 10;
-/** A replica takes a turn that is 20 ms late for a pause of its process. */
-const MOST_DELAY_MS = 10;
+/** A replica treats a turn that is 20 ms late as a pause of its process. */
+const MAX_DELAY_MS = 10;
 
 class SharedTimer {
   readonly beat: number;
@@ -33,7 +33,7 @@ export class SharedClock implements Clock {
   constructor(clock: Clock, beatMs: number) {
     this.#clock = clock;
     this.#beatMs = beatMs;
-    this.#delayMs = Math.min(MOST_DELAY_MS, beatMs / 5);
+    this.#delayMs = Math.min(MAX_DELAY_MS, beatMs / 5);
     this.heartbeatMs = Math.ceil(beatMs - 0.8 * this.#delayMs);
   }
 

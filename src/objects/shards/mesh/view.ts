@@ -82,7 +82,7 @@ export interface View {
   readonly plan: Plan | null;
   /** The plan is not older than this process. Only such a plan can show that the shards are yet to be formed. */
   readonly isPlanConfirmed: boolean;
-  /** With this one. */
+  /** Including this one. */
   readonly nodes: ReadonlyMap<NodeId, ConnectedNode>;
   /** By shard. */
   readonly copies: readonly (readonly CopyReport[])[];
@@ -107,10 +107,23 @@ export function leaderAmong(copies: readonly CopyReport[] = []): CopyReport | un
   return copies.find(({ id, leader, ballot }) => id === leader && ballot === newest);
 }
 
-/** Whether the shard's members are exactly the `wanted` nodes, and all of them vote. */
-export function isSettled(members: readonly ShardMember[], wanted: readonly NodeId[]): boolean {
+/** The leader, or else the copy whose roster is probably the newest. */
+export function bestInformed(copies: readonly CopyReport[]): CopyReport | undefined {
+  const joined = copies.filter(({ nextId }) => nextId > 0);
   return (
-    members.length === wanted.length &&
-    members.every(({ node, isVoter, goal }) => isVoter && goal === "voter" && wanted.includes(node))
+    leaderAmong(copies) ??
+    joined.sort(
+      (a, b) => b.nextId - a.nextId || a.members.length - b.members.length || b.leader - a.leader,
+    )[0]
+  );
+}
+
+/** Whether the shard's roster is known, and differs from the plan. */
+export function isMoving({ plan, copies }: View, shard: number): boolean {
+  const [wanted, members] = [plan!.wanted[shard]!, bestInformed(copies[shard]!)?.members];
+  if (members === undefined) return false;
+  return (
+    members.length !== wanted.length ||
+    members.some(({ node, isVoter, goal }) => !isVoter || goal !== "voter" || !wanted.includes(node))
   );
 }

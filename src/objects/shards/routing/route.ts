@@ -16,7 +16,7 @@ export interface RouteOptions {
   readonly clock: Clock;
   readonly electionMs: number;
   readonly requestTimeoutMs: number;
-  /** No two attempts of a node have the same, even across restarts. */
+  /** No two requests of a node have the same, even across restarts. */
   nextNumber(): number;
 }
 
@@ -42,6 +42,8 @@ interface Pending {
   readonly resolve: (value: Packed) => void;
   readonly reject: (error: unknown) => void;
   onAbort: (() => void) | null;
+  /** All attempts share it, so that a late answer still counts. Each new stream gets its own. */
+  number: number;
   /** Null while it waits for a copy. */
   attempt: Attempt | null;
   retryAt: number;
@@ -55,7 +57,7 @@ interface Pending {
 export class Route {
   readonly #shard: number;
   readonly #options: RouteOptions;
-  /** By the number of their attempt. Streams are apart, because there may be many, and they need no timer. */
+  /** By number. Streams are kept separately, because there may be many, and they need no timer. */
   readonly #sent = new Map<number, Pending>();
   readonly #streams = new Map<number, Pending>();
   readonly #unsent = new Set<Pending>();
@@ -65,6 +67,8 @@ export class Route {
   /** The copies that serve, the best first. */
   #copies: readonly CopyReport[] = [];
   #ranking = "";
+  /** A node that has answered a call since the last look; 0 if none has. */
+  #answering: NodeId = 0;
   #timer: unknown = null;
 
   constructor(shard: number, options: RouteOptions) {
@@ -91,7 +95,10 @@ export class Route {
     const hasMoved = best !== undefined && best.leader !== 0 && best.node !== formerBest;
     if (hasMoved) this.#avoided.clear();
     for (const pending of [...this.#sent.values(), ...this.#streams.values()])
-      if (!this.#holds(pending.attempt!) || (hasMoved && pending.attempt!.node !== best.node))
+      if (
+        pending.attempt !== null &&
+        (!this.#holds(pending.attempt) || (hasMoved && pending.attempt.node !== best.node))
+      )
         this.#withdraw(pending, true);
     for (const pending of [...this.#unsent]) this.#send(pending);
   }
@@ -116,6 +123,7 @@ export class Route {
         resolve,
         reject,
         onAbort: null,
+        number: 0,
         attempt: null,
         retryAt: NEVER,
         patienceMs: 2 * electionMs,
@@ -147,7 +155,8 @@ export class Route {
       this.#unsent.add(pending);
       return;
     }
-    const attempt = { node, link: this.#view.nodes.get(node)!.link, number: this.#options.nextNumber() };
+    if (pending.number === 0 || stream !== undefined) pending.number = this.#options.nextNumber();
+    const attempt = { node, link: this.#view.nodes.get(node)!.link, number: pending.number };
     if (this.#unsent.size > 0) this.#unsent.delete(pending);
     if (stream !== undefined) stream.opened = attempt;
     pending.retryAt = this.#options.clock.now() + pending.patienceMs;
@@ -167,18 +176,21 @@ export class Route {
 
   #post(pending: Pending, attempt: Attempt, request: Request): void {
     pending.attempt = attempt;
+    pending.number = attempt.number;
     (pending.options.stream === undefined ? this.#sent : this.#streams).set(attempt.number, pending);
     this.#options.hub.send(attempt.node, ["ask", this.#shard, attempt.number, request]);
   }
 
   receive(from: NodeId, [, , number, verdict, value]: Reply): void {
     const pending = this.#sent.get(number) ?? this.#streams.get(number);
-    if (pending?.attempt?.node !== from) return;
+    if (pending === undefined) return;
     if (verdict === Verdict.done) {
+      if (pending.request[0] === "call") this.#answering = from;
       this.#forget(pending);
       pending.resolve(value);
       return;
     }
+    if (pending.attempt?.node !== from) return;
     this.#withdraw(pending, verdict === Verdict.unknown);
     if (verdict === Verdict.failed) {
       const error = revived(refusalIn(value as Uint8Array));
@@ -193,8 +205,7 @@ export class Route {
 
   /** Stops waiting for the present attempt. */
   #withdraw(pending: Pending, mayHaveEffect: boolean): void {
-    const { number } = pending.attempt!;
-    if (!this.#sent.delete(number)) this.#streams.delete(number);
+    this.#streams.delete(pending.number);
     pending.attempt = null;
     pending.isInDoubt ||= mayHaveEffect;
     this.#unsent.add(pending);
@@ -202,9 +213,9 @@ export class Route {
   }
 
   #forget(pending: Pending): void {
-    const { attempt, onAbort, options } = pending;
+    const { attempt, number, onAbort, options } = pending;
     if (attempt === null) this.#unsent.delete(pending);
-    else if (!this.#sent.delete(attempt.number)) this.#streams.delete(attempt.number);
+    if (!this.#sent.delete(number)) this.#streams.delete(number);
     if (onAbort !== null) options.signal!.removeEventListener("abort", onAbort);
   }
 
@@ -224,10 +235,11 @@ export class Route {
     const now = this.#options.clock.now();
     for (const [node, until] of this.#avoided) if (until <= now) this.#avoided.delete(node);
     for (const pending of this.#sent.values()) {
-      if (Math.min(pending.retryAt, pending.deadline) > now) continue;
-      this.#avoid(pending.attempt!.node, pending, "no answer");
+      // A copy that executes other calls is only busy, and must not be given the same work again.
+      if (pending.attempt?.node === this.#answering) pending.retryAt = now + pending.patienceMs;
+      if (pending.attempt === null || Math.min(pending.retryAt, pending.deadline) > now) continue;
+      this.#avoid(pending.attempt.node, pending, "no answer");
       this.#withdraw(pending, true);
-      // A busy shard must not get ever more to do.
       pending.patienceMs *= 2;
     }
     for (const pending of [...this.#unsent]) {
@@ -238,18 +250,19 @@ export class Route {
         this.#giveUp(pending, new Unavailable(text), text);
       }
     }
+    this.#answering = 0;
     this.#timer = null;
     if (this.#sent.size + this.#unsent.size + this.#avoided.size > 0) this.#lookLater();
   };
 
-  /** Why it has no way to the shard; null if it has one. */
+  /** Why the shard is unreachable; null if it is not. */
   get problem(): string | null {
     const { plan, nodes } = this.#view;
     if (this.#copies.some(({ leader }) => leader !== 0)) return null;
     if (plan === null) return "this node has not joined its cluster yet";
     const members = this.#copies[0]?.members.map(({ node }) => node) ?? plan.wanted[this.#shard]!;
     const missing = members.filter((node) => !nodes.has(node));
-    return `it has no leader${missing.length === 0 ? "" : `, and this node has no connection to node ${missing.join(" and ")}`}`;
+    return `it has no leader${missing.length === 0 ? "" : `, and this node has no connection to node ${missing.join(" or ")}`}`;
   }
 
   close(error: Error): void {

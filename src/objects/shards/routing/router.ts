@@ -21,7 +21,7 @@ import { merged } from "./merged.js";
 import { revived } from "./revived.js";
 import { Route, type RouteOptions } from "./route.js";
 
-/** Less than a connection queues, so that a burst is refused here and not dropped there. */
+/** The memory for the pending calls and reads of all shards. */
 const WAITING_BYTES = 24 << 20;
 /** How long an orderly stop waits for the calls in flight. */
 const CLOSE_MS = 1000;
@@ -130,7 +130,7 @@ export class Router implements RouterPort, Backend {
   #admit(bytes: number): void {
     this.checkOpen();
     if (this.#waitingBytes > 0 && this.#waitingBytes + bytes > WAITING_BYTES)
-      throw new Overloaded("too many commands and queries wait on this node: try again later");
+      throw new Overloaded("too many commands and queries are waiting on this node: try again later");
     this.#waitingBytes += bytes;
   }
 

@@ -1,0 +1,130 @@
+// Bugs in shards: in deduplication, routing, the multiplexer and placement.
+import type { Mutant } from "./mutant.js";
+
+const SESSIONS = "src/objects/machine/call-sessions.ts";
+const ROUTE = "src/objects/shards/routing/route.ts";
+const STEP = "src/objects/shards/directory/next-step.ts";
+const PLACEMENT = "src/objects/shards/directory/placement.ts";
+const KEEPER = "src/objects/shards/host/copy-keeper.ts";
+
+const BUGS: readonly Mutant[] = [
+  {
+    name: "shards call repeated",
+    what: "a call that arrives twice runs twice",
+    file: SESSIONS,
+    find: "if (outcomes.has(number))",
+    replace: "if (false)",
+  },
+  {
+    name: "shards call late",
+    what: "a call that arrives again after its answer runs again",
+    file: SESSIONS,
+    find: " || number <= session.settled",
+    replace: "",
+  },
+  {
+    name: "shards call restarted",
+    what: "a node that has restarted gets the results of its last run",
+    file: "src/objects/shards/routing/router.ts",
+    find: "[self, incarnation,",
+    replace: "[self, 1,",
+  },
+  {
+    name: "shards sessions unsaved",
+    what: "commits and snapshots lack the results of routed calls",
+    file: "src/objects/machine/saved-objects.ts",
+    find: "= head.sessions;",
+    replace: "= undefined;",
+  },
+  {
+    name: "shards doubt forgotten",
+    what: "a call without an answer counts as not executed",
+    file: ROUTE,
+    find: "pending.isInDoubt ||= mayHaveEffect;",
+    replace: "",
+  },
+  {
+    name: "shards watch stranded",
+    what: "a watch stays with a copy that is gone",
+    file: ROUTE,
+    find: "[...this.#sent.values(), ...this.#streams.values()]",
+    replace: "[...this.#sent.values()]",
+  },
+  {
+    name: "shards keys unsorted",
+    what: "listings are merged in the order of UTF-16",
+    file: "src/objects/shards/routing/merged.ts",
+    find: "head.bytes.compare(bytes) > 0",
+    replace: "head.id > id",
+  },
+  {
+    name: "shards loss unnoticed",
+    what: "nobody notices that a bundle is lost",
+    file: "src/objects/shards/mesh/multiplexer.ts",
+    find: "position !== channel.received",
+    replace: "false",
+  },
+  {
+    name: "shards deleted by plan",
+    what: "a copy is deleted as soon as the plan has it elsewhere",
+    file: KEEPER,
+    find: "return this.#removed.has(id);",
+    replace:
+      "return this.#removed.has(id) || !this.#view.plan.wanted[this.#shard].includes(this.#view.self);",
+  },
+  {
+    name: "shards founded again",
+    what: "a founder that has lost its folder starts with an empty one",
+    file: KEEPER,
+    find: "isPlanConfirmed && !isFormed(plan) &&",
+    replace: "",
+  },
+  {
+    name: "shards removed first",
+    what: "a voter is removed before its successor is added",
+    file: "src/objects/shards/host/next-change.ts",
+    find: "if (missing !== undefined)",
+    replace: 'if (leaving) return { kind: "remove", id: leaving.id }; if (missing !== undefined)',
+  },
+  {
+    name: "shards impatient",
+    what: "a node that restarts is replaced at once",
+    file: STEP,
+    find: "!overdue.includes(node) &&",
+    replace: "view.nodes.has(node) &&",
+  },
+  {
+    name: "shards move together",
+    what: "a move begins before the last one is done",
+    file: STEP,
+    find: "=> isMoving(view, shard) &&",
+    replace: "=> false &&",
+  },
+  {
+    name: "shards node cut off",
+    what: "a drained node leaves before its shards have moved",
+    file: STEP,
+    find: "!isNeeded(id)",
+    replace: "true",
+  },
+  {
+    name: "shards zones ignored",
+    what: "copies of a shard share a zone without need",
+    file: PLACEMENT,
+    find: "return zones[node]",
+    replace: "return false",
+  },
+  {
+    name: "shards leaders piled",
+    what: "leaders are not spread",
+    file: PLACEMENT,
+    find: "ledBy(busy) - 2",
+    replace: "ledBy(busy) - 99",
+  },
+];
+
+export const SHARD_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
+  ...bug,
+  program: "verify/objects/shards/main.ts --seeds 1-200",
+  needsSqlite: true,
+}));
