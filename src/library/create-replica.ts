@@ -35,7 +35,8 @@ import type { Network, Tunnel } from "./replica/ports.js";
 import { Replica } from "./replica/replica.js";
 import { askingAt, type StartMode } from "./replica/startup/asking.js";
 import type { StartSettings } from "./replica/startup/decide.js";
-import type { Logger } from "./replica/status.js";
+import type { RestoreSource } from "./replica/startup/restoring.js";
+import type { Logger, StateSnapshot } from "./replica/status.js";
 import type { Inquiry } from "./wire/newcomer.js";
 
 /** How replicas with the same options find each other. */
@@ -198,6 +199,11 @@ export function createReplica<Command, Result, Query, Answer>(
 export interface OwnOptions extends ServerOptions, SearchOptions {
   readonly platform?: Platform;
   readonly tunnel?: Tunnel;
+  /** For a replica whose backups hold something other than its own state. */
+  readonly backing?: {
+    readonly snapshot: () => Promise<StateSnapshot>;
+    readonly convert: (backup: RestoreSource) => RestoreSource;
+  };
   /** With discovery: members that join when there are this many voters become learners. */
   readonly maxVoters?: number;
   readonly several?: SeveralAddresses;
@@ -209,7 +215,7 @@ export interface OwnOptions extends ServerOptions, SearchOptions {
 
 /** The replica itself, for the server, which needs more of it than embedding programs get. */
 export function startServerReplica<Command, Result, Query, Answer>(
-  { platform = NODE_PLATFORM, several, waitsForLock, byName, maxVoters, ...server }: OwnOptions,
+  { platform = NODE_PLATFORM, several, waitsForLock, byName, maxVoters, backing, ...server }: OwnOptions,
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): Replica<Command, Result, Query, Answer> & EmbeddedParts {
   const { id, members, join, discovery, secrets, token, quorum, witness, tcp, ...checked } =
@@ -283,6 +289,7 @@ export function startServerReplica<Command, Result, Query, Answer>(
       id,
       cluster,
       machine,
+      convertBackup: backing?.convert,
       lockWait: waitsForLock ? lockWait : undefined,
     }),
     clock,
@@ -299,7 +306,10 @@ export function startServerReplica<Command, Result, Query, Answer>(
   });
   const measurements = () => ({ logSyncs: logSyncs.copy(), peers: network.measured });
   assignBackupTurns(replica, clock);
-  const backups = backupPlan === null ? undefined : embeddedBackups(replica, backupPlan, checked.dataDir);
+  const backups =
+    backupPlan === null
+      ? undefined
+      : embeddedBackups(replica, backupPlan, checked.dataDir, backing?.snapshot);
   if (metrics) {
     const status = () => statusWith(replica.status(), backups);
     fillRegistry(metrics, { isOpen: () => replica.isOpen, status, measurements });

@@ -1,6 +1,6 @@
 // The scheduled backups of a replica in an embedding program. They are plain snapshots, and their problems are faults.
 import type { Replica } from "../replica/replica.js";
-import { ScheduledBackups } from "./backup/scheduled-backups.js";
+import { type BackupPorts, ScheduledBackups } from "./backup/scheduled-backups.js";
 import { type BackupFormat, type BackupPlan, BackupSeries } from "./backup/series.js";
 import { withBackup } from "./embedded-storage.js";
 
@@ -17,6 +17,7 @@ export function embeddedBackups<C, R, Q, A>(
   replica: Replica<C, R, Q, A>,
   plan: BackupPlan,
   dataDir: string,
+  snapshot: BackupPorts["snapshot"],
 ): Pick<ScheduledBackups, "alarms" | "stop"> {
   let backups: ScheduledBackups | undefined;
   let isStopped = false;
@@ -36,6 +37,7 @@ export function embeddedBackups<C, R, Q, A>(
     );
     backups = new ScheduledBackups(plan, {
       replica,
+      snapshot,
       clock: replica.clock,
       directory: () => series,
       migration: () => undefined,

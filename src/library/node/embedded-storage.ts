@@ -36,7 +36,9 @@ export interface EmbeddedStorageOptions<C, R, Q, A> {
   readonly storage: ReplicaStorage | null;
   readonly machine: MachineSource<StateMachine<C, R, Q, A>>;
   /** Null: start without one. */
-  readonly restore: RestoredFile | null;
+  readonly restore: RestoredFile | RestoreSource | null;
+  /** What to restore in place of the file. */
+  readonly convertBackup?: ((backup: RestoreSource) => RestoreSource) | undefined;
   /** Problems found before the start, for the operator. */
   readonly faults: readonly string[];
   /** Without it, a directory that another process has is refused at once. */
@@ -70,7 +72,13 @@ export function embeddedStorage<C, R, Q, A>(
         !((await wasRestored(disk)) && (await isPrefix(options.restore.path)))
       ) {
         restored = await withSource(options.restore, (backup) =>
-          restore(disk, backup, { id, cluster, now: Date.now(), randomHex, openMachine }),
+          restore(disk, options.convertBackup?.(backup) ?? backup, {
+            id,
+            cluster,
+            now: Date.now(),
+            randomHex,
+            openMachine,
+          }),
         );
       }
       const findNested = options.storage === null ? () => nestedMember(resolve(dataDir)) : undefined;
@@ -104,9 +112,11 @@ export function withBackup<T>(path: string, use: (backup: Backup) => Promise<T>)
 
 /** Like `withBackup`, but it may also be an SQLite file, encrypted, or in an object store. */
 function withSource<T>(
-  { path, migrations, identity }: RestoredFile,
+  given: RestoredFile | RestoreSource,
   use: (source: RestoreSource) => Promise<T>,
 ): Promise<T> {
+  if ("state" in given) return use(given);
+  const { path, migrations, identity } = given;
   const open = async (full: string, file: DiskFile): Promise<T> => {
     if (await isDatabase(file)) return use(await databaseFile(full, file, migrations));
     if (migrations === undefined) return use(await Backup.open(full, file));

@@ -13,7 +13,7 @@ import { type Catalog, checkCatalog, EMPTY_CATALOG } from "./catalog.js";
 import type { Objects } from "./objects.js";
 
 /** What a commit saves beside the rows. */
-interface Head {
+export interface Head {
   readonly slot: number;
   readonly meta: Uint8Array;
   /** Of `namedCommands`. */

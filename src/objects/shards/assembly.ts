@@ -2,7 +2,7 @@
 import type { OwnOptions, ReplicaOptions } from "../../library/create-replica.js";
 import type { Platform } from "../../library/node/platform.js";
 import { timesOf } from "../../library/node/replica-options.js";
-import { Unavailable } from "../../library/replica/calls/errors.js";
+import { builtInDriver } from "../../sqlite/driver.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import { type ObjectOptions, objectMachine } from "../machine/object-machine.js";
 import { type Control, controlOf, type ObjectNode } from "../node/object-node.js";
@@ -39,6 +39,13 @@ export function startShardedNode<Types extends ObjectTypes>({
   const times = { ...timesOf(replica), heartbeatMs: clock.heartbeatMs };
   const hub = new Hub({
     ...{ own: { ...own, platform }, facts: { ...facts, sum }, entries, replaceAfterMs },
+    backups: {
+      ...times,
+      ...platform,
+      folders,
+      dataDir,
+      driver: program.driver ?? builtInDriver("createNode"),
+    },
     // Discovery must not remove a node that a shard still needs.
     replica: { ...replica, ...times, discover: discover && { ...discover, replaceAfterMs: undefined } },
   });
@@ -59,7 +66,7 @@ export function hubControl(hub: Hub, closeHosts: () => Promise<unknown>): Contro
     crashed,
     addMember: (member) => addNode(directory, member),
     removeMember: (id) => drainNode(directory, id),
-    snapshot: () => Promise.reject(new Unavailable("there are no backups of shards yet")),
+    snapshot: () => hub.backups.snapshot(),
     close: async () => {
       await closeHosts().finally(() => hub.close());
     },

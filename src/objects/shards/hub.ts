@@ -11,6 +11,7 @@ import type { Identity } from "../../library/replica/ports.js";
 import type { ReplicaEvents } from "../../library/replica/status.js";
 import { checkCatalog, type Entries } from "../machine/catalog.js";
 import { missingCommands } from "../node/catalog-keeper.js";
+import { Backups, type BackupsOptions } from "./backups/backups.js";
 import { type Directory, startDirectory } from "./directory/directory.js";
 import { Planner } from "./directory/planner.js";
 import { hostOf } from "./host/host.js";
@@ -37,10 +38,12 @@ export interface HubOptions {
   readonly facts: NodeFacts;
   readonly entries: Entries;
   readonly replaceAfterMs: number;
+  readonly backups: Omit<BackupsOptions, "hub">;
 }
 
 export class Hub implements HubPort {
   readonly directory: Directory;
+  readonly backups: Backups;
   /** Resolves with the reason if the node has to stop. */
   readonly crashed: Promise<Error>;
   readonly #options: HubOptions;
@@ -86,7 +89,9 @@ export class Hub implements HubPort {
       onMessage: (from, message) => this.#onMessage(from, message),
       onMalformed: (from, error) => this.warn({ text: `node ${from} sent a malformed message`, error }),
     });
-    this.directory = startDirectory({ ...options.own, tunnel: this.#multiplexer }, options.replica);
+    this.backups = new Backups({ ...options.backups, hub: this });
+    const backing = this.backups.backing(options.facts.shards, options.entries);
+    this.directory = startDirectory({ ...options.own, tunnel: this.#multiplexer, backing }, options.replica);
     this.#planner = new Planner(this.directory, options.entries, options.replaceAfterMs);
     this.crashed = new Promise((resolve) => {
       this.fail = resolve;
@@ -166,8 +171,10 @@ export class Hub implements HubPort {
 
   /** Later releases may add kinds, which this one ignores. */
   #deliver(from: NodeId, message: Frame | Ask | Reply): void {
-    if (message[0] === "reply") this.#router.receive(from, message);
-    else if (message[0] === "frame" || message[0] === "ask")
+    if (message[0] === "reply") {
+      this.#router.receive(from, message);
+      this.backups.receive(from, message);
+    } else if (message[0] === "frame" || message[0] === "ask")
       this.#hosts[hostOf(message[1], this.#hosts.length)]!.receive(from, message);
   }
 
@@ -224,11 +231,11 @@ export class Hub implements HubPort {
       nodes,
       copies,
     };
-    for (const part of [...this.#hosts, this.#router, this.#planner]) part.know(this.view);
+    for (const part of [...this.#hosts, this.#router, this.#planner, this.backups]) part.know(this.view);
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.#stopTimer();
-    return this.directory.embedded.close();
+    await Promise.all([this.directory.embedded.close(), this.backups.close()]);
   }
 }

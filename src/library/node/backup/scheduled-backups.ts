@@ -27,6 +27,8 @@ export interface BackupPorts {
     snapshot(): Promise<StateSnapshot>;
     askLeader(question: Uint8Array, options: { readonly topic: number }): Promise<Uint8Array>;
   };
+  /** In place of the replica's own. */
+  readonly snapshot?: (() => Promise<StateSnapshot>) | undefined;
   /** Null until the member has joined its cluster. */
   readonly directory: () => Directory | null;
   /** The server's migration from etcd; undefined if none has begun. */
@@ -158,11 +160,11 @@ export class ScheduledBackups {
   }
 
   async #save(directory: Directory): Promise<void> {
-    const { replica, clock, logger } = this.#ports;
+    const { replica, clock, logger, snapshot = () => replica.snapshot() } = this.#ports;
     const at = Math.floor(clock.wallNow() / 1000) * 1000;
     // After this, the state has every write that was acknowledged before the time in the name.
     await replica.catchUp();
-    const saved = await directory.save(at, () => replica.snapshot(), this.#stopping.signal);
+    const saved = await directory.save(at, snapshot, this.#stopping.signal);
     this.#ownAt = at;
     this.#failure = null;
     this.#learn([at]);

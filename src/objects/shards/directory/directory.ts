@@ -11,6 +11,12 @@ import { DIRECTORY_VOTERS } from "./next-step.js";
 /** A stored format. It has an effect only on the plan with this revision, and returns whether it had. */
 type Command = { readonly planShards: readonly [revision: number, changes: Partial<Plan>] };
 
+/** `restored` is here only until the first plan takes it over. */
+export interface DirectoryState {
+  plan: Plan | null;
+  restored?: Plan["restored"];
+}
+
 export interface Directory {
   readonly replica: Replica<Command, boolean, "plan", Plan | null>;
   readonly embedded: EmbeddedReplica<Command, boolean, "plan", Plan | null>;
@@ -21,11 +27,15 @@ const LOG = { segmentBytes: 256 << 10, snapshotBytes: 256 << 10 };
 
 export function startDirectory(own: OwnOptions, options: Omit<ReplicaOptions<never>, "machine">): Directory {
   const machine = jsonMachine({
-    initial: { plan: null as Plan | null },
+    initial: { plan: null } as DirectoryState,
     commands: {
       planShards(state, [revision, changes]: Command["planShards"]) {
         if (revision !== (state.plan?.revision ?? 0)) return false;
         state.plan = { ...state.plan, ...changes, revision: revision + 1 } as Plan;
+        if (state.restored !== undefined) {
+          state.plan = { ...state.plan, restored: state.restored };
+          delete state.restored;
+        }
         return true;
       },
     },

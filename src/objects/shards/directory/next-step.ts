@@ -82,6 +82,13 @@ function newSettings(situation: Situation, plan: Plan): Partial<Plan> | null {
   const isProgramDue = isFormed(plan)
     ? (agreed(situation, "sum") ?? plan.catalog.sum) !== plan.catalog.sum
     : view.copies.every((copies) => leaderAmong(copies) !== undefined);
+  // A restored cluster begins with the backup's catalog, and gets to the program's as in any upgrade.
+  if (
+    isProgramDue &&
+    plan.restored !== undefined &&
+    plan.restored.catalog.generation > plan.catalog.generation
+  )
+    return { catalog: plan.restored.catalog };
   if (isProgramDue) return { catalog: catalogAfter(plan.catalog, entries) };
   const settings = {
     lease,

@@ -64,11 +64,17 @@ export class Planner {
     if (inputs.every((input, i) => input === this.#atRest[i])) return null;
     const step = nextStep({
       ...{ view: this.#view, overdue, entries: this.#entries, lease: replica.roster!.lease ?? null },
-      members: executing(replica.members()),
+      members: executing(replica.members()).filter(({ id }) => this.#view.plan !== null || this.#isFirst(id)),
       newToken: () => replica.options.randomHex(16),
     });
     if (step === null) this.#atRest = inputs;
     return step;
+  }
+
+  /** Only the first nodes found shards, because one that has joined has no backup to restore. */
+  #isFirst(node: NodeId): boolean {
+    const { roster, firstDiskIds } = this.#directory.replica;
+    return roster!.members.some(({ id, diskId }) => id === node && firstDiskIds!.includes(diskId!));
   }
 
   async #plan(): Promise<void> {

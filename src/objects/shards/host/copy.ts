@@ -18,6 +18,7 @@ import { Group, type ObjectReplica } from "../../node/group.js";
 import { Watches } from "../../node/watches.js";
 import type { HubPort } from "../mesh/messages.js";
 import { type CopyReport, isFormed, type NodeId, type ShardMember, type View } from "../mesh/view.js";
+import { copyStart } from "./copy-backups.js";
 import { type Folders, folderOf } from "./copy-folders.js";
 import { CopyNetwork } from "./copy-network.js";
 import { type Change, nextChange } from "./next-change.js";
@@ -80,7 +81,8 @@ export class Copy {
     const { platform, hub } = options;
     const { token, founders } = view.plan!;
     const members = founders[shard]!.map((node, i) => ({ id: i + 1, address: ADDRESS + node }));
-    const cluster = defaultConfig(`${token}/${shard}`, members);
+    const config = defaultConfig(`${token}/${shard}`, members);
+    const { cluster, restore } = copyStart(view.plan!, { shard, id, dataDir: options.dataDir }, config);
     const dataDir = folderOf(options.dataDir, shard, id);
     const machine = objectMachine({ ...options.program, share });
     this.#shard = shard;
@@ -98,7 +100,7 @@ export class Copy {
         dataDir,
         machine,
         storage: null,
-        restore: null,
+        restore,
         faults: [],
       }),
       makeCore: (core) => new Paxos(core),

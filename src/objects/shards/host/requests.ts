@@ -14,6 +14,7 @@ import type { Question } from "../../machine/reading.js";
 import { type Ask, type HubPort, type Request, Verdict } from "../mesh/messages.js";
 import type { NodeId, View } from "../mesh/view.js";
 import type { Copy } from "./copy.js";
+import { snapshotPieces } from "./copy-backups.js";
 
 /** The memory for a node's pending calls. */
 const WAITING_BYTES = 64 << 20;
@@ -92,6 +93,11 @@ export class Requests {
         const stop = new AbortController();
         const values = watches.answers(questionIn(request, copy), { ...request[4], signal: stop.signal });
         this.#clients.get(from)?.streams.set(number, { values, stop });
+        return this.#next(from, number);
+      }
+      case "snapshot": {
+        const values = snapshotPieces(copy.replica);
+        this.#clients.get(from)?.streams.set(number, { values, stop: new AbortController() });
         return this.#next(from, number);
       }
       case "next":

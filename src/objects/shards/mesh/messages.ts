@@ -21,6 +21,8 @@ export type Request =
       argument: Packed,
       options: Omit<WatchOptions, "signal">,
     ]
+  /** Opens a stream of the pieces of a fresh snapshot. */
+  | readonly [kind: "snapshot"]
   /** The next value of the stream that the request with the same number has opened. */
   | readonly [kind: "next"]
   /** Closes that stream. It gets no reply. */

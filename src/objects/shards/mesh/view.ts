@@ -23,6 +23,8 @@ export interface Plan {
   readonly lease: LeaderLease | null;
   /** Empty until all shards are formed. Before that, nothing moves and no command is accepted. */
   readonly catalog: Catalog;
+  /** Set if the founders start from a backup. */
+  readonly restored?: { readonly sum: string; readonly catalog: Catalog };
 }
 
 export interface ShardMember extends Pick<MemberStatus, "id" | "isVoter" | "goal" | "hasStarted"> {

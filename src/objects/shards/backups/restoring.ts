@@ -1,0 +1,64 @@
+// Restores a backup into shards, with the library's restore at both levels. The directory's splits the file into parts,
+// and its cluster id keeps nodes with different files apart. Each founding copy then restores its part.
+import { createHash } from "node:crypto";
+import { open, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { isNoSpace } from "../../../base/no-space.js";
+import { messageOf } from "../../../base/thrown.js";
+import { stateBytes } from "../../../library/machine/json-state.js";
+import { MachineMismatch } from "../../../library/machine/machine.js";
+import { fileErrorIn } from "../../../library/node/directory/file-errors.js";
+import { NodeDisk } from "../../../library/node/directory/node-disk.js";
+import { BadBackup } from "../../../library/replica/snapshots/bad-backup.js";
+import type { RestoreSource } from "../../../library/replica/startup/restoring.js";
+import { type Catalog, checkCatalog, type Entries } from "../../machine/catalog.js";
+import type { DirectoryState } from "../directory/directory.js";
+import { PARTS, partOf } from "../host/copy-backups.js";
+import { Regrouping, type Tools } from "./regrouping.js";
+
+interface Splitting extends Tools {
+  readonly dataDir: string;
+  readonly shards: number;
+  readonly entries: Entries;
+}
+
+/** What the directory restores in place of `backup`. Only an unused, locked data directory gets as far as `check`. */
+export function directorySource(backup: RestoreSource, options: Splitting): RestoreSource {
+  // The library refuses a plain SQLite file.
+  if (backup.database !== undefined) return backup;
+  // The parts fit only this number of shards.
+  const sum = createHash("sha256").update(`${backup.sum}/${options.shards}`).digest("hex");
+  let catalog: Catalog;
+  return {
+    ...{ path: backup.path, slot: 1, sum },
+    async check() {
+      catalog = await split(backup, options);
+    },
+    async *state() {
+      yield stateBytes({ plan: null, restored: { sum, catalog } } satisfies DirectoryState);
+    },
+  };
+}
+
+async function split(backup: RestoreSource, options: Splitting): Promise<Catalog> {
+  const { dataDir, shards, entries } = options;
+  const folder = join(dataDir, PARTS);
+  const paths = Array.from({ length: shards }, (_, shard) => partOf(dataDir, shard, shards));
+  await rm(folder, { recursive: true, force: true });
+  const disk = await NodeDisk.open(folder);
+  try {
+    const { catalog } = await Regrouping.into(paths, options, (rows) => rows.add(backup.state()));
+    checkCatalog(catalog, entries);
+    for (const path of paths) {
+      const file = await open(path, "r+");
+      await file.sync().finally(() => file.close());
+    }
+    await disk.syncDirectory();
+    return catalog;
+  } catch (cause) {
+    await rm(folder, { recursive: true });
+    if (cause instanceof BadBackup || cause instanceof MachineMismatch) throw cause;
+    if (isNoSpace(cause) || fileErrorIn(cause) !== null) throw cause;
+    throw new BadBackup(`${backup.path} does not contain objects: ${messageOf(cause)}`, { cause });
+  }
+}
