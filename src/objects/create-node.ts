@@ -11,6 +11,8 @@ import { type Assembly, startShardedNode } from "./shards/assembly.js";
 import { refusingOtherForm } from "./shards/data-form.js";
 import { type Folders, NODE_FOLDERS } from "./shards/host/copy-folders.js";
 import { SHARD_OPTIONS, type ShardOptions, shardSettingsOf } from "./shards/shard-options.js";
+import { loadProgram, modulePathOf } from "./shards/threads/program-module.js";
+import { startThreadedNode } from "./shards/threads/threaded-node.js";
 
 /** Those of `createReplica`, with `objects` in place of `machine`. */
 export interface NodeOptions<Types extends ObjectTypes>
@@ -21,6 +23,20 @@ export interface NodeOptions<Types extends ObjectTypes>
   readonly dataDir: string;
 }
 
+/** The options of `createNode` for objects in a module of their own, as `threads` needs them. */
+export interface ModuleNodeOptions extends Omit<NodeOptions<ObjectTypes>, "objects"> {
+  /** The `file:` URL of a module that exports each `jsonObject` under the name of its type, and perhaps a `driver`. */
+  readonly objects: string | { readonly href: string };
+}
+
+/** The types of objects among the exports of a module. */
+export type TypesIn<Module> = {
+  readonly [Name in keyof Module as Module[Name] extends ObjectTypes[string] ? Name : never]: Extract<
+    Module[Name],
+    ObjectTypes[string]
+  >;
+};
+
 const OPTIONS = [
   "objects",
   "cacheSize",
@@ -29,11 +45,14 @@ const OPTIONS = [
   ...REPLICA_OPTIONS.filter((name) => name !== "machine" && name !== "storage"),
 ];
 
+/** Starts a node with the objects of a module: `createNode<typeof import("./objects.js")>({ objects: url, ... })`. */
+export function createNode<Module = ObjectTypes>(options: ModuleNodeOptions): ObjectNode<TypesIn<Module>>;
 /**
  * Starts a node. Throws a `TypeError` if an option is invalid. Other problems reject `started()` and `ready()`, or
  * resolve `crashed`.
  */
-export function createNode<Types extends ObjectTypes>(options: NodeOptions<Types>): ObjectNode<Types> {
+export function createNode<Types extends ObjectTypes>(options: NodeOptions<Types>): ObjectNode<Types>;
+export function createNode(options: NodeOptions<ObjectTypes> | ModuleNodeOptions): ObjectNode<ObjectTypes> {
   return startNode({ waitsForLock: true }, options);
 }
 
@@ -43,15 +62,32 @@ export function startNode<Types extends ObjectTypes>(
     platform = NODE_PLATFORM,
     ...search
   }: OwnOptions & { readonly folders?: Folders },
-  options: NodeOptions<Types>,
+  options: NodeOptions<Types> | ModuleNodeOptions,
 ): ObjectNode<Types> {
   checkKnown("createNode", options, OPTIONS);
   const { objects, cacheSize, driver } = options;
-  const program = { objects, cacheSize, driver };
+  const path = modulePathOf(objects);
+  const program = {
+    cacheSize,
+    ...(path === null ? { objects, driver } : loadProgram(path, driver)),
+  } as ObjectOptions<Types>;
   const rest = Object.fromEntries(
     Object.entries(options).filter(([name]) => REPLICA_OPTIONS.includes(name)),
   ) as Assembly<Types>["replica"];
   const settings = shardSettingsOf(options);
+  if (settings !== null && settings.threads > 0) {
+    if (path === null)
+      throw new TypeError(
+        'with threads, objects must be the URL of a module that exports them, such as new URL("./objects.js", import.meta.url)',
+      );
+    if (driver !== undefined)
+      throw new TypeError(
+        `with threads, each one loads the driver itself: remove the option, and export driver from ${path}`,
+      );
+    if (options.network)
+      throw new TypeError("threads cannot use a network of your own: remove network or threads");
+    return startThreadedNode({ path, cacheSize, search, settings, replica: rest });
+  }
   const own = {
     ...search,
     platform: refusingOtherForm(platform, folders, options.dataDir, settings !== null),

@@ -1,6 +1,6 @@
 // `synod/objects`: one replicated object for each room, cart or tenant.
 
-export { createNode, type NodeOptions } from "./create-node.js";
+export { createNode, type ModuleNodeOptions, type NodeOptions, type TypesIn } from "./create-node.js";
 export {
   type EffectContext,
   type JsonObject,

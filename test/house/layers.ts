@@ -51,7 +51,9 @@ export const LAYOUT: Layout = {
     "src/server/etcd": words("metrics listener services auth calls"),
     "src/server/kv": words("machine.ts watch expiry requests persistence reads state records sizes.ts"),
     "src/objects": words("shards node machine store"),
-    "src/objects/shards": words("backups directory routing host mesh"),
+    "src/objects/shards": words(
+      "threads assembly.ts sharded-node.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups directory routing host mesh",
+    ),
     "src/client": words("coordination store calls connection api"),
     "src/library": words("api node replica wal wire faults machine"),
     "src/library/node": words("backup s3 directory network node-clock.ts"),

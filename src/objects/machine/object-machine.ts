@@ -1,7 +1,6 @@
 // The state machine of all objects of one replica. The commands here are those of the log: their names and arguments
 // are a stored format. A program's own commands are arguments of `call`.
 
-import type { Packed } from "./outcomes.js";
 import { crc32 } from "../../base/crc32.js";
 import { mixNumber } from "../../base/digest.js";
 import type { DurableState, StateMachine } from "../../library/machine/machine.js";
@@ -17,6 +16,7 @@ import { typeIn } from "./ids.js";
 import type { ObjectTypes } from "./json-object.js";
 import { typesOf } from "./object-type.js";
 import { type AtTime, type Call, type Migrated, Objects } from "./objects.js";
+import type { Packed } from "./outcomes.js";
 import { answer, migrationOf } from "./reading.js";
 import { SavedObjects, type Share } from "./saved-objects.js";
 

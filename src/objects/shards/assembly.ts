@@ -5,17 +5,20 @@ import { timesOf } from "../../library/node/replica-options.js";
 import { builtInDriver } from "../../sqlite/driver.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import { type ObjectOptions, objectMachine } from "../machine/object-machine.js";
+import type { Types as CheckedTypes } from "../machine/object-type.js";
 import { type Control, controlOf, type ObjectNode } from "../node/object-node.js";
 import { addNode, drainNode } from "./directory/node-changes.js";
+import type { HostOptions } from "./host/copy.js";
 import type { Folders } from "./host/copy-folders.js";
 import { Host } from "./host/host.js";
 import { Hub } from "./hub.js";
+import type { HubPort } from "./mesh/messages.js";
 import { SharedClock } from "./mesh/shared-clock.js";
 import { Router } from "./routing/router.js";
 import type { ShardSettings } from "./shard-options.js";
 import { shardedNode } from "./sharded-node.js";
 
-export interface Assembly<Types extends ObjectTypes> {
+export interface Assembly<Types extends ObjectTypes = ObjectTypes> {
   readonly own: OwnOptions & { readonly platform: Platform };
   readonly folders: Folders;
   readonly settings: ShardSettings;
@@ -23,43 +26,71 @@ export interface Assembly<Types extends ObjectTypes> {
   readonly replica: Omit<ReplicaOptions<never>, "machine"> & { readonly dataDir: string };
 }
 
-export function startShardedNode<Types extends ObjectTypes>({
-  own,
-  folders,
-  settings,
-  program,
-  replica,
-}: Assembly<Types>): ObjectNode<Types> {
+/** All parts in this thread. */
+export function startShardedNode<Types extends ObjectTypes>(assembly: Assembly<Types>): ObjectNode<Types> {
+  const timing = timingOf(assembly);
+  const { hub, control, types } = startHub(assembly, timing, () => host.close());
+  const router = startRouter(assembly, timing, hub);
+  const host: Host = startHost(assembly, timing, hub, 0);
+  hub.attach(router, [host]);
+  return shardedNode(control, router, types, assembly.replica.metrics);
+}
+
+/** What the parts in one thread share. */
+interface Timing {
+  readonly platform: Platform;
+  readonly times: HostOptions["times"];
+}
+
+export function timingOf({ own, replica }: Assembly): Timing {
+  const times = timesOf(replica);
+  const clock = new SharedClock(own.platform.clock, times.heartbeatMs);
+  return { platform: { ...own.platform, clock }, times: { ...times, heartbeatMs: clock.heartbeatMs } };
+}
+
+export function startRouter(
+  { settings }: Assembly,
+  { platform, times }: Timing,
+  hub: Pick<HubPort, "send">,
+): Router {
+  return new Router({ ...times, ...platform, hub, shards: settings.shards });
+}
+
+export function startHost(
+  { own, folders, settings, program, replica: { dataDir } }: Assembly,
+  timing: Timing,
+  hub: HubPort,
+  index: number,
+): Host {
+  const { platform: _platform, waitsForLock: _, ...search } = own;
+  return new Host(index, settings.threads || 1, { ...timing, folders, hub, program, dataDir, search });
+}
+
+/** Throws a `TypeError` if an option is invalid. It touches nothing before the platform has opened the storage. */
+export function startHub(
+  { own, folders, settings, program, replica }: Assembly,
+  { platform, times }: Timing,
+  closeHosts: () => Promise<unknown>,
+): { hub: Hub; control: Control; types: CheckedTypes } {
   const { types, ownEntries: entries, ownSum: sum } = objectMachine(program).objects;
-  const { replaceAfterMs, ...facts } = settings;
-  const { platform: given, waitsForLock: _, ...search } = own;
-  const { discover, dataDir } = replica;
-  const clock = new SharedClock(given.clock, timesOf(replica).heartbeatMs);
-  const platform = { ...given, clock };
-  const times = { ...timesOf(replica), heartbeatMs: clock.heartbeatMs };
+  const { replaceAfterMs, threads: _, ...facts } = settings;
+  const { discover } = replica;
   const hub = new Hub({
     ...{ own: { ...own, platform }, facts: { ...facts, sum }, entries, replaceAfterMs },
     backups: {
       ...times,
       ...platform,
       folders,
-      dataDir,
+      dataDir: replica.dataDir,
       driver: program.driver ?? builtInDriver("createNode"),
     },
     // Discovery must not remove a node that a shard still needs.
     replica: { ...replica, ...times, discover: discover && { ...discover, replaceAfterMs: undefined } },
   });
-  const router = new Router({ ...times, ...platform, hub, shards: facts.shards });
-  const host = new Host(0, 1, { platform, folders, hub, program, dataDir, times, search });
-  hub.attach(router, [host]);
-  return shardedNode(
-    hubControl(hub, () => host.close()),
-    router,
-    types,
-  );
+  return { hub, control: hubControl(hub, closeHosts), types };
 }
 
-export function hubControl(hub: Hub, closeHosts: () => Promise<unknown>): Control {
+function hubControl(hub: Hub, closeHosts: () => Promise<unknown>): Control {
   const { directory, crashed } = hub;
   return {
     ...controlOf(directory.embedded),

@@ -14,10 +14,16 @@ export interface ShardOptions {
    * `Infinity` means never. Default: that of `discover`, or ten minutes.
    */
   readonly replaceAfterMs?: number | undefined;
+  /**
+   * With shards: how many worker threads run them, up to `shards`. `objects` must then be the URL of a module.
+   * Default: they run in the program's own thread.
+   */
+  readonly threads?: number | undefined;
 }
 
-export const SHARD_OPTIONS = ["shards", "copies", "zone", "replaceAfterMs"] as const;
+export const SHARD_OPTIONS = ["shards", "copies", "zone", "replaceAfterMs", "threads"] as const;
 
+/** `threads` is 0 if there are none. */
 export type ShardSettings = { readonly [Name in keyof ShardOptions]-?: NonNullable<ShardOptions[Name]> };
 
 const EXCLUDED = {
@@ -32,6 +38,7 @@ export function shardSettingsOf(
 ): ShardSettings | null {
   const {
     discover,
+    threads,
     shards = 1,
     copies = 3,
     zone = "",
@@ -46,6 +53,7 @@ export function shardSettingsOf(
     );
   }
   checkCount("copies", copies, 7);
+  if (threads !== undefined) checkCount("threads", threads, shards);
   if (typeof zone !== "string") throw new TypeError(`zone must be a string, not ${shown(zone)}`);
   if (typeof replaceAfterMs !== "number" || !(replaceAfterMs >= 1000))
     throw new TypeError(
@@ -55,7 +63,7 @@ export function shardSettingsOf(
   for (const [name, reason] of Object.entries(EXCLUDED))
     if (given[name as keyof typeof EXCLUDED] !== undefined)
       throw new TypeError(`with shards, ${reason}: remove ${name}`);
-  return { shards, copies, zone, replaceAfterMs };
+  return { shards, copies, zone, replaceAfterMs, threads: threads ?? 0 };
 }
 
 function checkCount(name: string, value: number, most: number): void {

@@ -1,6 +1,8 @@
 // What a program gets of a node with shards: the objects through the router, and the cluster through the directory.
+
 import { checkSignal, untilCanceled } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
+import type { MetricsRegistry } from "../../library/api/fill-registry.js";
 import { waitUntil } from "../../library/api/waiting.js";
 import type { ReadyOptions } from "../../library/replica/calls/call-options.js";
 import { Unavailable } from "../../library/replica/calls/errors.js";
@@ -8,6 +10,7 @@ import type { ObjectTypes } from "../machine/json-object.js";
 import type { Types } from "../machine/object-type.js";
 import { type Control, type ObjectNode, withObjects } from "../node/object-node.js";
 import { type CopyReport, isFormed, leaderAmong, type View } from "./mesh/view.js";
+import { addShardMetrics } from "./metrics.js";
 import type { Router } from "./routing/router.js";
 import { disagreements, statusOf } from "./status.js";
 
@@ -23,6 +26,7 @@ export function shardedNode<Given extends ObjectTypes>(
   control: Control,
   router: Router,
   types: Types,
+  metrics: MetricsRegistry | undefined,
 ): ObjectNode<Given> {
   let closing: Promise<void> | undefined;
   const close = (failure: Error | null): Promise<void> => {
@@ -31,12 +35,14 @@ export function shardedNode<Given extends ObjectTypes>(
   };
   // The first failure is the one to report, and a later `close` still rejects with this one.
   void control.crashed.then((failure) => Promise.allSettled([close(failure)]));
+  const status: Control["status"] = () => statusOf(control.status(), control.members(), router.view);
+  if (metrics) addShardMetrics(metrics, { status, isOpen: () => router.isOpen });
   const arrival = untilArrived(router);
   return withObjects(
     {
       ...control,
       ready: (options) => ready(control, router, arrival, options),
-      status: () => statusOf(control.status(), control.members(), router.view),
+      status,
       close: () => close(null),
     },
     types,

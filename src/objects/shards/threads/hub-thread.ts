@@ -1,0 +1,75 @@
+// The program of the hub's thread. Rule: fresh readings go ahead of every event, view and answer.
+import { parentPort, workerData } from "node:worker_threads";
+import type { Logger } from "../../../library/replica/status.js";
+import { startHub, timingOf } from "../assembly.js";
+import { Link } from "./link.js";
+import { sentError, withError } from "./sent-error.js";
+import { assemblyOf, type HubForProgram, type ProgramForHub, readingsOf, type ThreadData } from "./setup.js";
+import { type WatchedHost, watchedHost } from "./watched-host.js";
+
+const READINGS_MS = 250;
+
+const { synodSetup, ports } = workerData as ThreadData;
+const waits = new Map<number, AbortController>();
+const snapshots = new Map<number, AsyncIterator<Uint8Array, undefined>>();
+
+const program: Link<HubForProgram, ProgramForHub> = new Link<HubForProgram, ProgramForHub>(parentPort!, {
+  send: (to, message) => hub.send(to, message),
+  call: (method, values) =>
+    (control[method] as (...values: unknown[]) => Promise<unknown>)(...values).finally(sendReadings),
+  ready(id) {
+    const wait = new AbortController();
+    waits.set(id, wait);
+    return control.ready({ signal: wait.signal }).finally(() => {
+      waits.delete(id);
+      sendReadings();
+    });
+  },
+  abort: (id) => waits.get(id)?.abort(),
+  async snapshot(id) {
+    const { slot, bytes, pieces } = await control.snapshot();
+    snapshots.set(id, pieces[Symbol.asyncIterator]());
+    return { slot, bytes };
+  },
+  async piece(id, step) {
+    const pieces = snapshots.get(id);
+    if (step === "return") snapshots.delete(id);
+    return (await pieces?.[step]?.())?.value;
+  },
+  exit: () => process.exit(),
+});
+
+function sendReadings(): void {
+  program.tell("readings", readingsOf(control));
+}
+
+const announce: typeof program.tell = (name, ...values) => {
+  sendReadings();
+  program.tell(name, ...values);
+};
+
+function logging(level: keyof Logger): Logger["info"] {
+  return (fields, text) => program.tell("log", level, withError(fields, sentError), text);
+}
+
+const logger = { info: logging("info"), warn: logging("warn"), error: logging("error") };
+const assembly = assemblyOf({ ...synodSetup, replica: { ...synodSetup.replica, logger } });
+const { hub, control } = startHub(assembly, timingOf(assembly), async (): Promise<void> => {
+  const closings = hosts.map((host) => host.close());
+  await Promise.allSettled(closings);
+  await Promise.all(closings);
+});
+let hangs = 0;
+const hosts: WatchedHost[] = ports.map((port, index) =>
+  watchedHost(hub, assembly.program.objects, { synodSetup, ports: [port], index }, (alarm) => {
+    if (++hangs === ports.length) announce("stalled", alarm);
+  }),
+);
+hub.attach(
+  { know: (view) => announce("know", view), receive: (from, reply) => program.tell("receive", from, reply) },
+  hosts,
+);
+for (const name of ["leader", "fault"] as const)
+  control.on(name, (event) => announce("event", name, withError(event, sentError)));
+void control.crashed.then((error) => announce("crashed", sentError(error)));
+setInterval(sendReadings, READINGS_MS);

@@ -1,0 +1,90 @@
+// What the threads of a node start with, and what they offer each other. The program's thread starts that of the hub,
+// which starts and watches those of the hosts, so that none of them ever waits for the program's event loop.
+import { createRequire } from "node:module";
+import { pathToFileURL } from "node:url";
+import { type MessagePort, Worker } from "node:worker_threads";
+import type { OwnOptions } from "../../../library/create-replica.js";
+import { NODE_PLATFORM } from "../../../library/node/platform.js";
+import type { Logger, ReplicaEvents, StateSnapshot } from "../../../library/replica/status.js";
+import type { Control } from "../../node/object-node.js";
+import type { Assembly } from "../assembly.js";
+import { refusingOtherForm } from "../data-form.js";
+import { NODE_FOLDERS } from "../host/copy-folders.js";
+import type { HostPort, HubPort, RouterPort } from "../mesh/messages.js";
+import { loadProgram } from "./program-module.js";
+import type { SentError } from "./sent-error.js";
+
+export interface Setup extends Pick<Assembly, "settings" | "replica"> {
+  /** Of the module with the objects. */
+  readonly path: string;
+  readonly cacheSize: number | undefined;
+  readonly search: OwnOptions;
+}
+
+export interface ThreadData {
+  readonly synodSetup: Setup;
+  /** To the router, one for each host. */
+  readonly ports: MessagePort[];
+}
+
+export type HostData = ThreadData & { readonly index: number; readonly notes: Int32Array };
+
+/** What the synchronous methods of a node return. */
+export type Readings = {
+  readonly [Name in "status" | "members" | "measurements"]: ReturnType<Control[Name]>;
+};
+
+export interface ProgramForHub extends RouterPort {
+  readings(readings: Readings): void;
+  event(name: keyof ReplicaEvents, event: ReplicaEvents[keyof ReplicaEvents]): void;
+  log(level: keyof Logger, fields: object, text: string): void;
+  crashed(error: SentError): void;
+  /** The last host has been stopped. */
+  stalled(alarm: string): void;
+}
+
+/** The caller chooses each `id`, to refer to the call later. */
+export interface HubForProgram extends Pick<HubPort, "send"> {
+  call(method: keyof Control, values: unknown[]): Promise<unknown>;
+  ready(id: number): Promise<void>;
+  abort(id: number): void;
+  snapshot(id: number): Promise<Pick<StateSnapshot, "slot" | "bytes">>;
+  piece(id: number, step: "next" | "return"): Promise<Uint8Array | undefined>;
+  exit(): void;
+}
+
+export type HubForHost = Omit<HubPort, "fail"> & { fail(error: SentError): void };
+export type HostForHub = HostPort & { close(): Promise<void>; exit(): void };
+
+export function readingsOf(control: Control): Readings {
+  return { status: control.status(), members: control.members(), measurements: control.measurements() };
+}
+
+export function assemblyOf({ path, cacheSize, search, settings, replica }: Setup): Assembly {
+  const own = { ...search, platform: refusingOtherForm(NODE_PLATFORM, NODE_FOLDERS, replica.dataDir, true) };
+  return { own, folders: NODE_FOLDERS, settings, replica, program: { ...loadProgram(path), cacheSize } };
+}
+
+export function startThread(part: "hub" | "host", workerData: ThreadData | HostData): Worker {
+  const url = new URL(
+    `dist/src/objects/shards/threads/${part}-thread.js`,
+    packageOf(workerData.synodSetup.path),
+  );
+  // A thread inherits the flags of the process, for its loaders. With `--input-type`, it could not start from a file.
+  const source = encodeURIComponent(`import ${JSON.stringify(url)}`);
+  return new Worker(new URL(`data:text/javascript,${source}`), {
+    workerData,
+    transferList: workerData.ports,
+  });
+}
+
+/** This file may be in a bundle or CommonJS, and not know where it is. The module of the objects imports Synod too. */
+function packageOf(path: string): URL {
+  try {
+    return pathToFileURL(createRequire(path).resolve("synod/package.json"));
+  } catch (cause) {
+    throw new TypeError(`with threads, the package synod must be installed where ${path} can import it`, {
+      cause,
+    });
+  }
+}

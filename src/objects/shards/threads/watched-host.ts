@@ -1,0 +1,76 @@
+// A host in another thread, as the hub sees it. One that hangs is not restarted, because its log would hang it again.
+import { messageOf } from "../../../base/thrown.js";
+import type { ObjectTypes } from "../../machine/json-object.js";
+import { idleReport } from "../host/copy.js";
+import type { HostPort, HubPort } from "../mesh/messages.js";
+import type { CopyReport } from "../mesh/view.js";
+import { Link } from "./link.js";
+import { errorIn, withError } from "./sent-error.js";
+import { type HostData, type HostForHub, type HubForHost, startThread } from "./setup.js";
+import { LOOK_MS, Watchdog } from "./watchdog.js";
+
+export interface WatchedHost extends HostPort {
+  close(): Promise<void>;
+}
+
+export function watchedHost(
+  hub: HubPort,
+  objects: ObjectTypes,
+  data: Omit<HostData, "notes">,
+  onHang: (alarm: string) => void,
+): WatchedHost {
+  const watchdog = new Watchdog(objects);
+  const worker = startThread("host", { ...data, notes: watchdog.notes });
+  const copies = new Map<number, CopyReport | null>();
+  const link = new Link<HubForHost, HostForHub>(worker, {
+    send: (to, message) => hub.send(to, message),
+    publish(shard, copy) {
+      copies.set(shard, copy);
+      hub.publish(shard, copy);
+    },
+    warn: (fault) => hub.warn(withError(fault, errorIn)),
+    fail: (error) => hub.fail(errorIn(error)),
+  });
+  let isExiting = false;
+  const giveUp = (text: string, error?: Error): void => {
+    isExiting = true;
+    link.end(new Error(text));
+    for (const [shard, copy] of copies)
+      if (copy !== null)
+        hub.publish(shard, { ...idleReport(shard, copy.node, copy.id, "failed"), alarms: [text] });
+    hub.warn({ text, error });
+  };
+  const crash = (error: Error): void => {
+    giveUp(`a thread has crashed, so the node stops: ${messageOf(error)}`, error);
+    hub.fail(error);
+  };
+  const timer = setInterval(() => {
+    const hang = link.isOpen ? watchdog.look() : null;
+    if (hang === null) return;
+    const alarm = `${hang}, so its thread was stopped: correct the program, and restart this node`;
+    giveUp(alarm);
+    onHang(alarm);
+    void worker.terminate();
+  }, LOOK_MS);
+  const exited = new Promise((resolve) => worker.on("error", crash).on("exit", resolve)).then((code) => {
+    clearInterval(timer);
+    if (!isExiting) crash(new Error(`the program has called process.exit(${code}) in a thread`));
+  });
+  return {
+    know: (view) => link.tell("know", view),
+    receive: (from, message) => link.tell("receive", from, message),
+    carrying: (node) => link.tell("carrying", node),
+    async close() {
+      try {
+        await link.ask("close");
+      } catch (error) {
+        // Otherwise `giveUp` has reported it.
+        if (link.isOpen) throw error;
+      } finally {
+        isExiting = true;
+        link.tell("exit");
+        await exited;
+      }
+    },
+  };
+}
