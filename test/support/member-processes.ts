@@ -39,6 +39,10 @@ export class MemberProcesses<Requests extends Functions> {
     await this.#running.get(id)!.stop();
   }
 
+  signal(id: number, signal: NodeJS.Signals): void {
+    this.#running.get(id)!.process.kill(signal);
+  }
+
   /** One call of each name at a time. */
   ask<Name extends keyof Requests>(
     id: number,
@@ -59,9 +63,9 @@ export class MemberProcesses<Requests extends Functions> {
 }
 
 /** In such a process: its options for `createReplica`. */
-export function ownPlace(): { id: number; members: Record<number, string>; dataDir: string } {
+export function ownPlace(ids = IDS): { id: number; members: Record<number, string>; dataDir: string } {
   const [id, port, dataDir] = [Number(process.argv[2]), Number(process.argv[3]), process.argv[4]!];
-  return { id, members: Object.fromEntries(IDS.map((each) => [each, `127.0.0.1:${port + each}`])), dataDir };
+  return { id, members: Object.fromEntries(ids.map((each) => [each, `127.0.0.1:${port + each}`])), dataDir };
 }
 
 /** In such a process: says that it is ready, and answers its parent. */

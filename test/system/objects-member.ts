@@ -1,27 +1,30 @@
-// A node for `objects-kills.test.ts`. Each deposit is an object, whose alarm settles it and sends a receipt.
-import { appendFileSync } from "node:fs";
-import { createNode, jsonObject } from "../../src/objects/index.js";
-import { answerParent, ownPlace } from "../support/member-processes.js";
+// A node for `objects-kills.test.ts` and `objects-shards.test.ts`.
 
-const place = ownPlace();
-const deposit = jsonObject({
-  initial: { made: 0, settled: 0 },
-  commands: {
-    make(state, _: undefined, { now, random, schedule }) {
-      schedule("settle", now + 1500 * random());
-      return ++state.made;
-    },
-    settle(state, _: undefined, { effect }) {
-      state.settled += 1;
-      effect("receipt");
-    },
-  },
-  queries: { all: (state) => state },
-  effects: {
-    receipt: (_: undefined, { key, id }) => appendFileSync(`${place.dataDir}/../receipts`, `${key} ${id}\n`),
-  },
-});
-const node = createNode({ ...place, objects: { deposit }, cacheSize: [0, 1, 1000][place.id - 1] });
+import { createNode } from "../../src/objects/index.js";
+import { answerParent, ownPlace } from "../support/member-processes.js";
+import { deposit } from "./objects-deposit.js";
+
+const { id, members, dataDir } = ownPlace([1, 2, 3, 4, 5, 6]);
+process.env.RECEIPTS = `${dataDir}/../receipts`;
+const node =
+  process.argv[5] === "shards"
+    ? createNode<{ deposit: typeof deposit }>({
+        ...{
+          discover: { hosts: Object.values(members).slice(0, id <= 3 ? 3 : 6), size: 3 },
+          address: members[id],
+          name: `n${id}`,
+          secret: "0123456789abcdef".repeat(2),
+        },
+        ...{
+          shards: 12,
+          zone: `zone ${id % 3}`,
+          replaceAfterMs: 12_000,
+          threads: id % 2 === 0 ? 2 : undefined,
+        },
+        dataDir,
+        objects: new URL("./objects-deposit.js", import.meta.url),
+      })
+    : createNode({ ...ownPlace(), objects: { deposit }, cacheSize: [0, 1, 1000][id - 1] });
 void node.crashed.then((error) => Promise.reject(error));
 await node.ready();
 const { get, keys } = node.objects.deposit;
@@ -37,6 +40,31 @@ const requests = {
           .catch(() => null),
       ),
     ),
+  /** The code of the error for a call that has failed. */
+  route: (all: string[]) =>
+    Promise.all(
+      all.map((key) =>
+        get(key)
+          .commands.make()
+          .catch((error): string => error.code),
+      ),
+    ),
+  drain: () => node.drain(),
+  async statesByKey() {
+    const all: Promise<readonly [string, typeof deposit.initial]>[] = [];
+    for await (const key of keys())
+      if (
+        all.push(
+          get(key)
+            .queries.all()
+            .then((state) => [key, state]),
+        ) %
+          500 ===
+        0
+      )
+        await Promise.all(all);
+    return Object.fromEntries(await Promise.all(all));
+  },
   async states() {
     const all: string[] = [];
     for await (const key of keys()) all.push(key);

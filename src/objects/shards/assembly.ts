@@ -99,7 +99,11 @@ function hubControl(hub: Hub, closeHosts: () => Promise<unknown>): Control {
     removeMember: (id) => drainNode(directory, id),
     snapshot: () => hub.backups.snapshot(),
     close: async () => {
-      await closeHosts().finally(() => hub.close());
+      try {
+        await closeHosts();
+      } finally {
+        await hub.close();
+      }
     },
   };
 }

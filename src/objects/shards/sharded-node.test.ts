@@ -36,7 +36,8 @@ test("wrong options and directories are refused, and lose nothing", async (t) =>
     await node.ready();
     return await node.objects.cart.get("ada").commands.add("tea");
   };
-  await Promise.all([use(1, "one"), use(3, "three")]);
+  await use(1, "one");
+  await use(3, "three");
   await assert.rejects(use(3, "one"), /belongs to a cluster with one shard/);
   await assert.rejects(use(1, "three"), /belongs to a cluster with several shards/);
   await assert.rejects(use(4, "three"), /has 3 shards, but the option shards is 4/);

@@ -41,7 +41,13 @@ export function shardedNode<Given extends ObjectTypes>(
   return withObjects(
     {
       ...control,
-      ready: (options) => ready(control, router, arrival, options),
+      ready: (options) =>
+        ready(
+          control,
+          router,
+          arrival.then(() => waitUntil(router, () => isUseful(router))),
+          options,
+        ),
       status,
       close: () => close(null),
     },
