@@ -17,6 +17,7 @@ const FORMS: readonly string[] = [
   "--part embedded --seconds 2",
   "sqlite",
   "objects",
+  "shards",
 ];
 
 /** Returns the exit code. A form that fails does not stop the others. */

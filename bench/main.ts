@@ -18,6 +18,7 @@ import { benchLeaderLease } from "./leader-lease.js";
 import { benchLeases } from "./leases.js";
 import { median } from "./median.js";
 import { benchObjects } from "./objects/objects.js";
+import { benchShards } from "./objects/shards.js";
 import { benchReplace } from "./replace.js";
 import { benchStore } from "./store/store.js";
 import { benchWatches } from "./watches.js";
@@ -86,6 +87,10 @@ npm run bench -- objects [options]
   --part PART     only rates, growth, alarms or failover
   --objects N     for growth and alarms; default 1000000
 
+npm run bench -- shards [options]
+  twelve shards beside one and dragonboat, in threads, and on up to twelve nodes; needs node:sqlite, Go and Linux
+  --part PART     only idle, rates, threads, nodes or failover
+
 npm run bench -- kubernetes [options]
   a real kube-apiserver on Synod and on etcd, in turns
   --rounds N      default 3
@@ -98,6 +103,10 @@ npm run bench -- --against etcd [options]
   --clients A,B   for the group objects: go (etcd's client), synod (synod/client); default: both
   --objects N     for the group objects; default 20000
   --keys N        how many a member misses in catch-up; default 1000000
+
+npm run bench -- shards [options]
+  twelve shards beside one and dragonboat, in threads, and on up to twelve nodes; needs node:sqlite, Go and Linux
+  --part PART     only idle, rates, threads, nodes or failover
   --rounds N      default 5
   --seconds N     length of each measurement; default 3
   --results DIR   for the JSON file and the chart; default bench-results
@@ -138,6 +147,7 @@ if (args[0] === "auth") process.exit(await benchAuth(args.slice(1)));
 if (args[0] === "replace") process.exit(await benchReplace(args.slice(1)));
 // Imported only here, because not every Node.js has SQLite.
 if (args[0] === "sqlite") process.exit(await (await import("./sqlite/sqlite.js")).benchSqlite(args.slice(1)));
+if (args[0] === "shards") process.exit(await benchShards(args.slice(1)));
 if (args[0] === "objects") process.exit(await benchObjects(args.slice(1)));
 if (args[0] === "kubernetes") process.exit(await benchKubernetes(args.slice(1)));
 if (isComparison(args)) process.exit(await benchAgainst(args));

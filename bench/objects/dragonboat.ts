@@ -16,13 +16,16 @@ export function buildDragonboat(): string {
   return buildGoProgram(".", "dragonboat", join(ROOT, "bench/objects/dragonboat"));
 }
 
-export async function startDragonboat(program: string, logShards: number): Promise<Load> {
+export async function startDragonboat(program: string, logShards: number, groups = 1): Promise<Load> {
   const port = await freePorts(IDS);
   const members = IDS.map((id) => {
     const results = new EventEmitter();
     const onLine = (line: string) =>
       line.startsWith("done ") && results.emit("done", ...line.split(" ").slice(1).map(Number));
-    const running = start(program, [id, port, scratchFolder(), logShards].map(String), { input: "", onLine });
+    const running = start(program, [id, port, scratchFolder(), logShards, groups].map(String), {
+      input: "",
+      onLine,
+    });
     return { running, results };
   });
   await Promise.all(members.map(({ running }) => running.line("ready")));

@@ -1,34 +1,29 @@
-// A member of the benchmark, which makes its own load. Its last argument says whether it has objects or one counter.
+// A member of the benchmark, which makes its own load. Its last argument is its `Setup`, as JSON.
+import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createReplica, jsonMachine } from "../../src/index.js";
-import { createNode, jsonObject } from "../../src/objects/index.js";
+import { createNode, type NodeStatus } from "../../src/objects/index.js";
 import { answerParent, ownPlace } from "../../test/support/member-processes.js";
+import { add, type counter, rung } from "./counter.js";
 
 export interface Work {
   readonly done: number;
   readonly cpuMicros: number;
 }
 
-const PADDING = "x".repeat(180);
-const add = (state: { total: number }, amount: number): number => (state.total += amount);
-let rung = 0;
-const counter = jsonObject({
-  initial: { total: 0 } as { total: number; text?: string },
-  commands: {
-    add,
-    fill(state) {
-      state.text = PADDING;
-    },
-    remind: (_state, at: number, { schedule }) => schedule("ring", at),
-    ring(state) {
-      state.total += 1;
-      rung += 1;
-    },
-  },
-  queries: { total: (state) => state.total },
-});
+export interface Setup {
+  readonly ids: readonly number[];
+  /** One `jsonMachine` counter, in place of objects. */
+  readonly isCounter?: boolean;
+  readonly shards?: number;
+  readonly threads?: number;
+}
 
-const node = process.argv[5] === "objects" ? createNode({ ...ownPlace(), objects: { counter } }) : null;
+const { ids, isCounter, ...options } = JSON.parse(process.argv[5]!) as Setup;
+const objects = new URL("./counter.js", import.meta.url);
+const node = isCounter
+  ? null
+  : createNode<{ counter: typeof counter }>({ ...ownPlace(ids), ...options, objects });
 const machine = jsonMachine({ initial: { total: 0 }, commands: { add }, queries: {} });
 const replica = node === null ? createReplica({ ...ownPlace(), machine }) : null;
 const member = node ?? replica!;
@@ -55,16 +50,39 @@ async function measured(
 }
 
 const requests = {
-  status: () => member.status(),
+  status: (): NodeStatus => member.status(),
   memory: () => process.memoryUsage.rss(),
-  load(ms: number, inFlight: number, keys: number): Promise<Work> {
+  load(ms: number, inFlight: number, keys: number, command: "add" | "rank" = "add"): Promise<Work> {
     let isOver = false;
     setTimeout(() => (isOver = true), ms);
     return measured(
       inFlight,
       () => isOver,
-      () => addToAny(keys),
+      command === "add" ? () => addToAny(keys) : (i) => objectAt(-1 - (i % keys)).commands.rank(i),
     );
+  },
+  /** Sends commands at a fixed rate, without waiting for answers. Linux counts the bytes written. */
+  async paced(
+    ms: number,
+    perSecond: number,
+    keys: number,
+  ): Promise<Work & Record<"diskBytes" | "sentBytes", number>> {
+    const written = (): number =>
+      Number(/^write_bytes: (\d+)/m.exec(readFileSync("/proc/self/io", "utf8"))![1]);
+    const sent = (): number => member.measurements().peers.reduce((sum, peer) => sum + peer.sentBytes, 0);
+    const [begun, writtenBefore, sentBefore] = [performance.now(), written(), sent()];
+    const calls: Promise<number>[] = [];
+    const work = await measured(
+      1,
+      (started) => started >= (ms * perSecond) / 1000,
+      async (i) => {
+        const early = begun + (1000 * i) / perSecond - performance.now();
+        if (early > 0) await sleep(early);
+        calls.push(addToAny(keys));
+      },
+    );
+    await Promise.all(calls);
+    return { ...work, diskBytes: written() - writtenBefore, sentBytes: sent() - sentBefore };
   },
   idle: (ms: number) =>
     measured(

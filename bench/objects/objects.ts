@@ -1,23 +1,15 @@
 // `npm run bench -- objects`: synod/objects beside a `jsonMachine` counter and dragonboat, and as the objects multiply.
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { freePorts } from "../../test/support/free-port.js";
-import { IDS, MemberProcesses } from "../../test/support/member-processes.js";
+import { IDS } from "../../test/support/member-processes.js";
 import { stopAll } from "../../test/support/process.js";
 import { wholeNumber } from "../arguments.js";
-import { amount, markdownTable, ratio } from "../markdown.js";
+import { amount, markdownTable } from "../markdown.js";
 import { median } from "../median.js";
-import { buildDragonboat, type Load, startDragonboat } from "./dragonboat.js";
-import type { Requests, Work } from "./member.js";
+import { ACTIVE, compare, loadOf, type Members, started, total } from "./clusters.js";
+import { buildDragonboat, startDragonboat } from "./dragonboat.js";
 
-type Members = MemberProcesses<Requests>;
-
-/** Rounds of the same cluster differ by half, so a few cannot show a difference of a tenth. */
-const ROUNDS = 15;
-const ROUND_MS = 2000;
-/** On each member. */
-const IN_FLIGHT = 100;
-const ACTIVE = 10_000;
 const RESTARTS = 3;
 const SETTLE_MS = 60_000;
 /** Long, because background work comes in bursts. */
@@ -38,59 +30,17 @@ export async function benchObjects(args: string[]): Promise<number> {
   return 0;
 }
 
-async function started(kind: "objects" | "counter"): Promise<Members> {
-  const members: Members = new MemberProcesses(
-    new URL("./member.js", import.meta.url),
-    await freePorts(IDS),
-    kind,
-  );
-  await Promise.all(IDS.map((id) => members.start(id)));
-  return members;
-}
-
-const loadOf =
-  (members: Members): Load =>
-  (...given) =>
-    Promise.all(IDS.map((id) => members.ask(id, "load", ...given)));
-const total = (works: readonly Work[], field: keyof Work): number =>
-  works.reduce((sum, work) => sum + work[field], 0);
 const leaderOf = async (members: Members): Promise<number> => (await members.ask(1, "status")).leader;
 const after = (id: number): number => (id % IDS.length) + 1;
 
-/** Measures the systems in turns, after a warm-up. Ratios are to the first. */
-async function compare(
-  systems: readonly (readonly [name: string, load: Load, keys: number])[],
-): Promise<void> {
-  const rounds = systems.map(() => ({ rates: [] as number[], cpus: [] as number[] }));
-  for (let round = 0; round <= ROUNDS; round += 1) {
-    for (const [i, [, load, keys]] of systems.entries()) {
-      const before = performance.now();
-      const works = await load(ROUND_MS, IN_FLIGHT, keys);
-      if (round === 0) continue;
-      rounds[i]!.rates.push((1000 * total(works, "done")) / (performance.now() - before));
-      rounds[i]!.cpus.push(total(works, "cpuMicros") / total(works, "done"));
-    }
-  }
-  const medians = rounds.map(({ rates, cpus }) => [median(rates), median(cpus)] as const);
-  const [firstRate, firstCpu] = medians[0]!;
-  const rows = medians.map(([rate, cpu], i) => [
-    systems[i]![0],
-    amount(rate),
-    ratio(rate / firstRate),
-    amount(cpu, "µs"),
-    ratio(cpu / firstCpu),
-  ]);
-  console.log(`${markdownTable(["", "commands a second", "ratio", "CPU", "ratio"], rows).join("\n")}\n`);
-}
-
 async function rates(): Promise<void> {
   const dragonboat = buildDragonboat();
-  const watched = await started("objects");
+  const watched = await started();
   await Promise.all(IDS.map((id) => watched.ask(id, "watch", ACTIVE)));
   await compare([
-    ["10,000 objects", loadOf(await started("objects")), ACTIVE],
+    ["10,000 objects", loadOf(await started()), ACTIVE],
     ["with 10,000 other objects watched on each node", loadOf(watched), ACTIVE],
-    ["a jsonMachine counter", loadOf(await started("counter")), 1],
+    ["a jsonMachine counter", loadOf(await started({ isCounter: true })), 1],
     ["dragonboat, 1 log shard", await startDragonboat(dragonboat, 1), ACTIVE],
     ["dragonboat, 16 log shards", await startDragonboat(dragonboat, 16), ACTIVE],
   ]);
@@ -99,7 +49,7 @@ async function rates(): Promise<void> {
 async function growth(count: number): Promise<void> {
   const clusters: { readonly name: string; readonly size: number; readonly members: Members }[] = [];
   for (const size of [0, Math.floor(count / 10), count]) {
-    const members = await started("objects");
+    const members = await started();
     await members.ask(await leaderOf(members), "fill", 0, size);
     clusters.push({ name: `${amount(size)} objects`, size, members });
   }
@@ -138,11 +88,11 @@ async function restartMs(members: Members): Promise<number> {
 }
 
 async function alarms(count: number): Promise<void> {
-  const members = await started("objects");
+  const members = await started();
   const leader = await leaderOf(members);
   const shown = (times: readonly number[]): string =>
     `median ${amount(median(times), "ms")}, p99 ${amount(times[Math.floor(0.99 * times.length)]!, "ms")}, longest ${amount(times.at(-1)!, "ms")}`;
-  console.log(`one client alone: ${shown(await members.ask(leader, "latencies", ROUND_MS, 0))}`);
+  console.log(`one client alone: ${shown(await members.ask(leader, "latencies", 2000, 0))}`);
   await members.ask(leader, "remind", count, Date.now() + DAY_MS);
   await Promise.all(IDS.map((id) => members.ask(id, "skip", DAY_MS)));
   const at = Date.now();
@@ -153,7 +103,7 @@ async function alarms(count: number): Promise<void> {
 }
 
 async function failover(): Promise<void> {
-  const members = await started("objects");
+  const members = await started();
   await members.ask(1, "fill", 0, ACTIVE);
   const stalls: number[] = [];
   for (let trial = 0; trial < 7; trial += 1) {

@@ -1,6 +1,6 @@
 // A member of dragonboat with a map of counters, for `npm run bench -- objects`.
-// Arguments: its id, the base port, a folder, and the number of log shards. For each line "MS IN_FLIGHT KEYS" of its
-// input, it proposes for that long, and prints "done COMMANDS CPU_MICROSECONDS".
+// Arguments: its id, the base port, a folder, and the numbers of log shards and of groups. For each line
+// "MS IN_FLIGHT KEYS" of its input, it proposes for that long, and prints "done COMMANDS CPU_MICROSECONDS".
 package main
 
 import (
@@ -18,11 +18,10 @@ import (
 	"time"
 
 	"github.com/lni/dragonboat/v4"
+	"github.com/lni/dragonboat/v4/client"
 	"github.com/lni/dragonboat/v4/config"
 	sm "github.com/lni/dragonboat/v4/statemachine"
 )
-
-const shard = 1
 
 type counters struct{ totals map[string]uint64 }
 
@@ -66,13 +65,17 @@ func load(host *dragonboat.NodeHost, length time.Duration, inFlight, keys int) i
 	end := time.Now().Add(length)
 	ctx, cancel := context.WithDeadline(context.Background(), end.Add(10*time.Second))
 	defer cancel()
+	sessions := make([]*client.Session, argument(5))
+	for i := range sessions {
+		sessions[i] = host.GetNoOPSession(uint64(i + 1))
+	}
 	var done atomic.Int64
 	var callers sync.WaitGroup
 	for range inFlight {
 		callers.Go(func() {
-			session := host.GetNoOPSession(shard)
 			for time.Now().Before(end) {
-				_, err := host.SyncPropose(ctx, session, []byte(strconv.Itoa(rand.IntN(keys))))
+				key := rand.IntN(keys)
+				_, err := host.SyncPropose(ctx, sessions[key%len(sessions)], []byte(strconv.Itoa(key)))
 				check(err)
 				done.Add(1)
 			}
@@ -95,12 +98,16 @@ func main() {
 	})
 	check(err)
 	create := func(uint64, uint64) sm.IStateMachine { return &counters{map[string]uint64{}} }
-	check(host.StartReplica(members, false, create, config.Config{
-		ShardID: shard, ReplicaID: id, ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
-	}))
-	for hasLeader := false; !hasLeader; time.Sleep(50 * time.Millisecond) {
-		_, _, hasLeader, err = host.GetLeaderID(shard)
-		check(err)
+	for shard := uint64(1); shard <= argument(5); shard++ {
+		check(host.StartReplica(members, false, create, config.Config{
+			ShardID: shard, ReplicaID: id, ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
+		}))
+	}
+	for shard := uint64(1); shard <= argument(5); shard++ {
+		for hasLeader := false; !hasLeader; time.Sleep(50 * time.Millisecond) {
+			_, _, hasLeader, err = host.GetLeaderID(shard)
+			check(err)
+		}
 	}
 	fmt.Println("ready")
 	for {
