@@ -18,6 +18,9 @@ import { Router } from "./routing/router.js";
 import type { ShardSettings } from "./shard-options.js";
 import { shardedNode } from "./sharded-node.js";
 
+/** Twice that of a replica. Requests go to the leaders, so none of them waits for a heartbeat. */
+const HEARTBEAT_MS = 100;
+
 export interface Assembly<Types extends ObjectTypes = ObjectTypes> {
   readonly own: OwnOptions & { readonly platform: Platform };
   readonly folders: Folders;
@@ -44,7 +47,8 @@ interface Timing {
 
 export function timingOf({ own, replica }: Assembly): Timing {
   const times = timesOf(replica);
-  const clock = new SharedClock(own.platform.clock, times.heartbeatMs);
+  const beatMs = replica.heartbeatMs ?? Math.min(HEARTBEAT_MS, times.electionMs / 5);
+  const clock = new SharedClock(own.platform.clock, beatMs);
   return { platform: { ...own.platform, clock }, times: { ...times, heartbeatMs: clock.heartbeatMs } };
 }
 

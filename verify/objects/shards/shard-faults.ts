@@ -64,10 +64,11 @@ export async function changeNodes(cluster: ShardCluster): Promise<void> {
       ({ id, isLeaving }) => !isLeaving && started.some((one) => one.id === id),
     );
     const moving = members.filter(({ id }) => move?.from.includes(id) || move?.to.includes(id));
-    const machine = dice.pick(moving.length > 0 && dice.chance(0.7) ? moving : members);
+    const machine =
+      members.length === 0 ? undefined : dice.pick(moving.length > 0 && dice.chance(0.7) ? moving : members);
     const mayLose = !cluster.isCalm && !cluster.isHealing && cluster.copies >= 3;
-    const kind = machine === undefined ? "join" : dice.weighted({ join: 3, drain: 2, lose: mayLose ? 3 : 0 });
-    if (kind === "join") changes.push(join(cluster));
+    const kind = dice.weighted({ join: 3, drain: 2, lose: mayLose ? 3 : 0 });
+    if (machine === undefined || kind === "join") changes.push(join(cluster));
     else {
       if (moving.includes(machine))
         cluster.reach(`a node ${kind === "drain" ? "is drained" : "loses data"} during a move`);

@@ -1,4 +1,5 @@
 // One run of a copy: an ordinary replica of the objects of a shard. While it leads, it carries out the plan.
+
 import { failsUnlessBusy } from "../../../library/api/busy.js";
 import { pause, waitUntil } from "../../../library/api/waiting.js";
 import { ofDataDirectory } from "../../../library/node/directory/file-errors.js";
@@ -18,6 +19,7 @@ import { Group, type ObjectReplica } from "../../node/group.js";
 import { Watches } from "../../node/watches.js";
 import type { HubPort } from "../mesh/messages.js";
 import { type CopyReport, isFormed, type NodeId, type ShardMember, type View } from "../mesh/view.js";
+import { Batcher } from "./batcher.js";
 import { copyStart } from "./copy-backups.js";
 import { type Folders, folderOf } from "./copy-folders.js";
 import { CopyNetwork } from "./copy-network.js";
@@ -68,6 +70,7 @@ export class Copy {
   readonly group: Group;
   readonly watches: Watches;
   readonly network: CopyNetwork;
+  readonly batcher = new Batcher();
   readonly #shard: number;
   readonly #hub: HubPort;
   #view: View;

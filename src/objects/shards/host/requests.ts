@@ -18,6 +18,8 @@ import { snapshotPieces } from "./copy-backups.js";
 
 /** The memory for a node's pending calls. */
 const WAITING_BYTES = 64 << 20;
+/** With more calls than this in flight, a host is busy. */
+const BUSY_CALLS = 4;
 
 interface Stream {
   readonly values: AsyncGenerator<unknown, void, void>;
@@ -34,6 +36,7 @@ export class Requests {
   readonly #hub: HubPort;
   readonly #clients = new Map<NodeId, Client>();
   #freeBytes: number;
+  #calls = 0;
 
   /** `part`: this host's share of the node, from 0 to 1. */
   constructor(hub: HubPort, part: number) {
@@ -58,6 +61,7 @@ export class Requests {
     let verdict: number = Verdict.done;
     let value: Packed;
     this.#freeBytes -= bytes;
+    this.#calls += Number(bytes > 0);
     try {
       if (copy === null || !copy.replica.isReadable)
         throw new Unavailable("the node has no running copy of it");
@@ -71,6 +75,7 @@ export class Requests {
       value = verdict === Verdict.failed ? refusalRecord(error) : messageOf(error);
     }
     this.#freeBytes += bytes;
+    this.#calls -= Number(bytes > 0);
     this.#hub.send(from, ["reply", shard, number, verdict, value]);
   }
 
@@ -83,7 +88,10 @@ export class Requests {
           argument === undefined ? [id, command, once] : [id, command, once, unpack(argument)];
         if (!group.isInForce(typeIn(id), command))
           throw new Unavailable(`the command ${command} is not in force there`);
-        return group.propose(id, { routed: [ticket, call] });
+        return copy.batcher.run(
+          () => group.propose(id, { routed: [ticket, call] }),
+          this.#calls > BUSY_CALLS,
+        );
       }
       case "query":
         return group.read({ answer: questionIn(request, copy) }, request[4]);

@@ -64,7 +64,7 @@ export class Route {
   /** Until when a node that has failed a request comes last. */
   readonly #avoided = new Map<NodeId, number>();
   #view = NO_VIEW;
-  /** The copies that serve, the best first. */
+  /** The copies that serve. The leader is first: calls share its batches, and it learns first what is chosen. */
   #copies: readonly CopyReport[] = [];
   #ranking = "";
   /** A node that has answered a call since the last look; 0 if none has. */
@@ -80,7 +80,7 @@ export class Route {
     const { self, nodes, copies } = view;
     const ballotOf = ({ leader, ballot }: CopyReport): number => (leader === 0 ? 0 : ballot);
     const nearness = ({ node, id, leader }: CopyReport): number =>
-      node === self ? 2 : Number(id === leader);
+      id === leader ? 2 : Number(node === self);
     const formerBest = this.#copies[0]?.node;
     this.#view = view;
     this.#copies = (copies[this.#shard] ?? [])
@@ -165,6 +165,8 @@ export class Route {
 
   /** Without a leader, a call stays here, where it can still fail without any doubt. */
   #choose(mayBeStale: boolean): NodeId | undefined {
+    const { self } = this.#view;
+    if (mayBeStale && !this.#avoided.has(self) && this.#copies.some(({ node }) => node === self)) return self;
     let [chosen, earliest]: [NodeId | undefined, number] = [undefined, NEVER];
     for (const { node, leader } of this.#copies) {
       const until = this.#avoided.get(node) ?? 0;
