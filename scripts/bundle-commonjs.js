@@ -33,8 +33,7 @@ function copyDeclarations(modules) {
     const copy = join(target, relative(source, path));
     mkdirSync(dirname(copy), { recursive: true });
     writeFileSync(copy, text);
-    const code = text.replace(/^ *\/\*\*.*?\*\//gms, "");
-    for (const [, name] of code.matchAll(/(?:^(?:import|export) .* from |import\()"(\.[^"]*)"/gm)) {
+    for (const [, name] of text.matchAll(/(?:^(?:import|export) .* from |import\()"(\.[^"]*)"/gm)) {
       wanted.add(join(dirname(module), name));
     }
   }

@@ -45,7 +45,7 @@ const OPTIONS = [
   ...REPLICA_OPTIONS.filter((name) => name !== "machine" && name !== "storage"),
 ];
 
-/** Starts a node with the objects of a module: `createNode<typeof import("./objects.js")>({ objects: url, ... })`. */
+/** Starts a node with the objects of a module. For their types, give `typeof import(...)` of it as `Module`. */
 export function createNode<Module = ObjectTypes>(options: ModuleNodeOptions): ObjectNode<TypesIn<Module>>;
 /**
  * Starts a node. Throws a `TypeError` if an option is invalid. Other problems reject `started()` and `ready()`, or
@@ -78,7 +78,7 @@ export function startNode<Types extends ObjectTypes>(
   if (settings !== null && settings.threads > 0) {
     if (path === null)
       throw new TypeError(
-        'with threads, objects must be the URL of a module that exports them, such as new URL("./objects.js", import.meta.url)',
+        'with threads, objects must be the URL of a module that exports them, such as import.meta.resolve("./objects.js")',
       );
     if (driver !== undefined)
       throw new TypeError(

@@ -24,8 +24,8 @@ export class Example {
   }
 
   /** A project without any file yet. */
-  static async prepare(t: TestContext, program: string): Promise<Example> {
-    const example = new Example(program, await freePorts([...IDS, ...IDS.map((id) => 10 + id)]));
+  static async prepare(t: TestContext, program: string, ids: readonly number[] = IDS): Promise<Example> {
+    const example = new Example(program, await freePorts([...ids, ...ids.map((id) => 10 + id)]));
     mkdirSync(join(example.folder, "node_modules"));
     symlinkSync(ROOT, join(example.folder, "node_modules/synod"));
     example.write("package.json", '{ "type": "module" }\n');

@@ -18,7 +18,7 @@ export function modulePathOf(objects: unknown): string | null {
   if (typeof url !== "string") return null;
   if (url.startsWith("file:")) return fileURLToPath(url);
   throw new TypeError(
-    `objects must be a file: URL, such as new URL("./objects.js", import.meta.url), not ${shown(url)}`,
+    `objects must be a file: URL, such as import.meta.resolve("./objects.js"), not ${shown(url)}`,
   );
 }
 
