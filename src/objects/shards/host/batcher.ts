@@ -1,5 +1,5 @@
-// Lets the calls of a busy shard wait for its last batch. Each shard has its own log, so without this, many shards would
-// spend their time on syncs for a few commands each.
+// Lets the calls of a busy shard wait for its last batch. Each shard has its own log, so without this, many shards
+// would spend their time on syncs for a few commands each.
 
 /** A batch of this size is worth a sync of its own. */
 const FULL_BATCH = 64;

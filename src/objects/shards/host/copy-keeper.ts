@@ -60,7 +60,7 @@ export class CopyKeeper {
         if (this.#isClosing) throw error;
         if (error instanceof MachineMismatch) return hub.fail(error);
         const folder = folderOf(dataDir, shard, this.#id);
-        const text = `its copy on node ${this.#view.self} has stopped, and is being restarted (${messageOf(error)}); if this persists while other copies are serving, delete ${folder} to copy it again`;
+        const text = `its copy on node ${this.#view.self} has stopped, and will restart (${messageOf(error)}); if this persists while other copies are serving, delete ${folder} to copy it again`;
         hub.publish(shard, { ...idleReport(shard, this.#view.self, this.#id, "failed"), alarms: [text] });
         hub.warn({ text: `shard ${shard}: ${text}`, error });
         if (clock.now() - begun > LONGEST_RESTART_MS) restartMs = FIRST_RESTART_MS;
