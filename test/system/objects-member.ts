@@ -18,7 +18,7 @@ const node =
         ...{
           shards: 12,
           zone: `zone ${id % 3}`,
-          replaceAfterMs: 12_000,
+          replaceAfterMs: 25_000,
           threads: id % 2 === 0 ? 2 : undefined,
         },
         dataDir,

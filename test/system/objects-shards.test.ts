@@ -1,9 +1,11 @@
 // Real nodes with twelve shards, discovery and zones, half of them with threads. No call has `once`.
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { PlacedNode } from "../../src/objects/index.js";
 import { freePorts } from "../support/free-port.js";
 import { MemberProcesses } from "../support/member-processes.js";
 import { stopAll } from "../support/process.js";
@@ -76,7 +78,8 @@ test("three nodes become five and then three others, with kills and SIGSTOP, and
   await start(6);
   await kill(3);
   const drains = [1, 2].map((id) => members.ask(id, "drain").then(() => kill(id)));
-  await sleep(1000);
+  const isStaying = ({ name, isDraining }: PlacedNode) => ["n1", "n2"].includes(name) && !isDraining;
+  await until(async () => !(await members.ask(5, "status")).placement!.nodes.some(isStaying));
   await freeze(4);
   await Promise.all([...drains, untilHeld([12, 12, 12])]);
   await Promise.all([4, 5, 6].map(kill));

@@ -36,7 +36,7 @@ export function startShardedNode<Types extends ObjectTypes>(assembly: Assembly<T
   const router = startRouter(assembly, timing, hub);
   const host: Host = startHost(assembly, timing, hub, 0);
   hub.attach(router, [host]);
-  return shardedNode(control, router, types, assembly.replica.metrics);
+  return shardedNode(control, router, types, { ...assembly.replica, folders: assembly.folders });
 }
 
 /** What the parts in one thread share. */

@@ -1,5 +1,6 @@
 // What a program gets of a node with shards: the objects through the router, and the cluster through the directory.
 
+import { join } from "node:path";
 import { checkSignal, untilCanceled } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import type { MetricsRegistry } from "../../library/api/fill-registry.js";
@@ -9,6 +10,7 @@ import { Unavailable } from "../../library/replica/calls/errors.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import type { Types } from "../machine/object-type.js";
 import { type Control, type ObjectNode, withObjects } from "../node/object-node.js";
+import { type Folders, SHARDS_NAME } from "./host/copy-folders.js";
 import { type CopyReport, isFormed, leaderAmong, type View } from "./mesh/view.js";
 import { addShardMetrics } from "./metrics.js";
 import type { Router } from "./routing/router.js";
@@ -26,7 +28,7 @@ export function shardedNode<Given extends ObjectTypes>(
   control: Control,
   router: Router,
   types: Types,
-  metrics: MetricsRegistry | undefined,
+  { folders, dataDir, metrics }: { folders: Folders; dataDir: string; metrics?: MetricsRegistry | undefined },
 ): ObjectNode<Given> {
   let closing: Promise<void> | undefined;
   const close = (failure: Error | null): Promise<void> => {
@@ -37,7 +39,7 @@ export function shardedNode<Given extends ObjectTypes>(
   void control.crashed.then((failure) => Promise.allSettled([close(failure)]));
   const status: Control["status"] = () => statusOf(control.status(), control.members(), router.view);
   if (metrics) addShardMetrics(metrics, { status, isOpen: () => router.isOpen });
-  const arrival = untilArrived(router);
+  const arrival = untilArrived(router, folders.list(join(dataDir, SHARDS_NAME)));
   return withObjects(
     {
       ...control,
@@ -65,12 +67,13 @@ function isUseful({ view, routes }: Router): boolean {
  * As in G9, a node that starts without data also waits until the shards have all their copies. Otherwise an
  * orchestrator that replaces one machine after the other would take a second copy away before the first is rebuilt.
  */
-async function untilArrived(router: Router): Promise<void> {
-  await waitUntil(router, () => isUseful(router));
-  const { copies, self } = router.view;
-  if (copies.flat().some(({ node, isServing, phase }) => node === self && (isServing || phase === "failed")))
-    return;
-  await waitUntil(router, () => self in router.view.plan!.zones && router.view.copies.every(hasAllCopies));
+async function untilArrived(router: Router, ownCopies: Promise<readonly string[]>): Promise<void> {
+  // If the folder cannot be read, the start reports why.
+  const [found] = await Promise.allSettled([ownCopies]);
+  if (found.status === "rejected" || found.value.length > 0) return;
+  const hasArrived = ({ plan, self, copies }: View): boolean =>
+    isFormed(plan) && self in plan!.zones && copies.every(hasAllCopies);
+  await waitUntil(router, () => hasArrived(router.view));
 }
 
 function hasAllCopies(copies: readonly CopyReport[]): boolean {

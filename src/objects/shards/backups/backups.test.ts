@@ -31,6 +31,7 @@ async function saved(node: Pick<Carts, "snapshot">): Promise<string> {
 
 async function backupWith(t: TestContext, item: string, version = 1): Promise<string> {
   const node = (await clusterOf(t)).start({ cart: { ...cart, version } });
+  await node.ready();
   await Promise.all(KEYS.map((key) => node.objects.cart.get(key).commands.add(item)));
   return saved(node).finally(() => node.close());
 }
@@ -126,7 +127,6 @@ test("restored shards move to a node without the file, and backups meanwhile mis
   };
   const later = start({ cart }, { ...options, ...joining });
   await later.ready();
-  await until(() => first.members().every(({ isVoter }) => isVoter));
   const counts = KEYS.map(() => 1);
   let isMoving = true;
   const load = async (): Promise<void> => {
@@ -142,7 +142,9 @@ test("restored shards move to a node without the file, and backups meanwhile mis
   });
   await Promise.all([load(), backUp(), move]);
   for (const [least, restore] of [backups[0]!, backups[backups.length >> 1]!, backups.at(-1)!]) {
-    const { get } = (await clusterOf(t)).start({ cart }, { restore }).objects.cart;
+    const restored = (await clusterOf(t)).start({ cart }, { restore });
+    await restored.ready();
+    const { get } = restored.objects.cart;
     for (const [i, key] of KEYS.entries()) {
       const items = await get(key).queries.items();
       assert.ok(items[0] === "tea" && items.length >= least[i]!);
@@ -152,7 +154,7 @@ test("restored shards move to a node without the file, and backups meanwhile mis
 
 test("a node without copies makes backups, and names a shard that is unavailable", async (t) => {
   const { start, folder } = await clusterOf(t, [1, 2, 3]);
-  const options = { shards: 2, copies: 1, requestTimeoutMs: 2000, restore: await backupWith(t, "tea") };
+  const options = { shards: 2, copies: 1, restore: await backupWith(t, "tea") };
   const nodes = [1, 2, 3].map((id) => start({ cart }, { ...options, id }));
   await Promise.all(nodes.map((node) => node.ready()));
   const idle = nodes[2]!;

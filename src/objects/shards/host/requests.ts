@@ -71,8 +71,10 @@ export class Requests {
       value = request[0] === "call" ? (result as Packed) : pack(result, "the answer to a query");
     } catch (error) {
       this.#end(from, number);
-      verdict = verdictOf(error, request, copy);
-      value = verdict === Verdict.failed ? refusalRecord(error) : messageOf(error);
+      verdict = verdictOf(error, copy);
+      // A refusal by the program is an outcome. This one comes from the sessions, and no retry would change it.
+      const told = error instanceof CommandRefused ? new OutcomeUnknown(error.message) : error;
+      value = verdict === Verdict.failed ? refusalRecord(told) : messageOf(error);
     }
     this.#freeBytes += bytes;
     this.#calls -= Number(bytes > 0);
@@ -140,10 +142,8 @@ function questionIn(
   return [id, query, unpack(argument)];
 }
 
-function verdictOf(error: unknown, [kind]: Request, copy: Copy | null): number {
-  // A refusal by the program is an outcome. This one comes from the sessions.
-  if (error instanceof OutcomeUnknown || (kind === "call" && error instanceof CommandRefused))
-    return Verdict.unknown;
+function verdictOf(error: unknown, copy: Copy | null): number {
+  if (error instanceof OutcomeUnknown) return Verdict.unknown;
   const hasStopped = error instanceof Closed || (error instanceof Error && error === copy?.replica.failure);
   return hasStopped || error instanceof Unavailable ? Verdict.again : Verdict.failed;
 }

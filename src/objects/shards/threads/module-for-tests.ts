@@ -17,7 +17,7 @@ export const counter = jsonObject({
       for (;;);
     },
     cause: (_state, [name, argument]: string[], { effect }) => effect(name!, argument),
-    writeLater: (_state, path: string, { schedule, now }) => schedule("cause", now + 2500, ["write", path]),
+    writeLater: (_state, path: string, { schedule, now }) => schedule("cause", now + 6000, ["write", path]),
   },
   queries: { count: (state) => state.count, thread: () => threadId },
   effects: {

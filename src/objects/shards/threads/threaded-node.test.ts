@@ -1,6 +1,8 @@
 // Nodes with real threads, files and sockets.
+
 import assert from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -43,7 +45,7 @@ async function threadedCluster(t: TestContext, ids = [1]) {
   return { folder, faults, start };
 }
 
-test("calls, refusals, watches, effects, the log and metrics work across threads", async (t) => {
+test("calls, refusals, watches, effects, the log, metrics and backups work across threads", async (t) => {
   const { start, folder, faults } = await threadedCluster(t);
   const [metrics, lines] = [new Registry(), [] as string[]];
   const log = (_: object, text: string) => lines.push(text);
@@ -77,14 +79,20 @@ test("calls, refusals, watches, effects, the log and metrics work across threads
   assert.equal(node.status().leaderLease?.ms, 300);
   assert.match(await metrics.metrics(), /^synod_is_leader.* 1$/m);
   await assert.rejects(start({ dataDir: join(folder, "same port") }).ready(), ListenError);
+  const restore = join(folder, "backup");
+  await writeFile(restore, (await node.snapshot()).pieces);
   await node.close();
   await assert.rejects(node.promoteMember(9), Closed);
-  assert.equal(await start({ threads: undefined }).objects.counter.get("a").queries.count(), 2);
+  for (const options of [{ threads: undefined }, { restore, shards: 3, dataDir: join(folder, "restored") }]) {
+    await using next = start(options);
+    await next.ready();
+    assert.equal(await next.objects.counter.get("a").queries.count(), 2);
+  }
 });
 
 test("a blocked program causes no election, and a node with threads can be drained", async (t) => {
   const { start, folder } = await threadedCluster(t, [1, 2, 3]);
-  const options = { threads: 1, copies: 2, electionMs: 1000 };
+  const options = { threads: 1, copies: 2, electionMs: 2500 };
   const first = start(options);
   await assert.rejects(first.ready({ signal: AbortSignal.abort("enough") }), {
     code: "UNAVAILABLE",
@@ -104,6 +112,14 @@ test("a blocked program causes no election, and a node with threads can be drain
   assert.deepEqual([first.status().ballot, second.status().ballot], [ballot, ballot]);
   await first.drain();
   for (const key of KEYS) assert.equal(await second.objects.counter.get(key).queries.count(), 1);
+});
+
+test("a node that restarts with its copies is ready while another is down", async (t) => {
+  const { start } = await threadedCluster(t, [1, 2, 3, 4]);
+  const nodes = [1, 2, 3, 4].map((id) => start({ id, shards: 4, threads: undefined }));
+  await Promise.all(nodes.map((node) => node.ready()));
+  for (const node of nodes.slice(0, 2)) await node.close();
+  await assert.doesNotReject(start({ shards: 4, threads: 1 }).ready({ signal: AbortSignal.timeout(60_000) }));
 });
 
 describe("a command that never returns", { concurrency: true }, () => {

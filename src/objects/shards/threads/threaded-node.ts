@@ -145,7 +145,7 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
       }
     },
   };
-  return shardedNode(control, router, frozen.types, metrics);
+  return shardedNode(control, router, frozen.types, { ...setup.replica, folders: assembly.folders });
 }
 
 /** A hub whose time stands still and whose storage never opens. It checks the options, and has the first readings. */

@@ -1,4 +1,4 @@
-// A host in another thread, as the hub sees it. One that hangs is not restarted, because its log would hang it again.
+// A host in another thread, as the hub sees it. One that hangs is not restarted, because its log may hang it again.
 import { messageOf } from "../../../base/thrown.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 import { idleReport } from "../host/copy.js";
