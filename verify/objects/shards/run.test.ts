@@ -1,4 +1,4 @@
-// One run, so that the tests notice a broken search. `npm run sim:shards` has the campaign.
+// Seeds that have found faults. `npm run sim:shards` has the campaign.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runShards } from "./run.js";
@@ -8,3 +8,6 @@ test("a seed gives the same run every time", async () => {
   for (const trace of traces) assert.ifError((await runShards(273, (line) => trace.push(line))).failure);
   assert.deepEqual(traces[0], traces[1]);
 });
+
+test("a copy gets its vote just when the plan gives it up", async () =>
+  assert.ifError((await runShards(1003)).failure));

@@ -19,13 +19,22 @@ export function nextChange(
   const staying = listed.filter(({ id }) => !listed.some(({ replaces }) => replaces === id));
   const unwanted = staying.filter((member) => !wanted.includes(member.node) || phaseOf(member) === "lost");
 
+  const missing = wanted.find((node) => members.every((member) => member.node !== node));
+
   const abandoned = unwanted.find(({ isVoter }) => !isVoter);
-  if (abandoned !== undefined) return { kind: "remove", id: abandoned.id };
+  if (abandoned !== undefined) {
+    // It may get its vote before this change is made. Replacing it is right even then, but removing it is not.
+    const { id } = abandoned;
+    if (missing) return { kind: "add", node: missing, replaces: id };
+    const mayArrive = copies.some(
+      (copy) => copy.id === id && copy.phase !== "lost" && copy.alarms.length === 0,
+    );
+    return mayArrive ? null : { kind: "remove", id };
+  }
   const lost = unwanted.find(({ node }) => wanted.includes(node));
   if (lost !== undefined) return { kind: "add", node: lost.node, replaces: lost.id };
 
   const leaving = unwanted.find((member) => phaseOf(member) !== "running") ?? unwanted[0];
-  const missing = wanted.find((node) => members.every((member) => member.node !== node));
   if (missing !== undefined) return { kind: "add", node: missing, replaces: leaving?.id };
   const isComplete = wanted.every((node) => staying.some((member) => member.node === node && member.isVoter));
   if (!isComplete) return null;
