@@ -1,8 +1,10 @@
 // A machine whose node has shards. The directory is on its own disk, and each copy's folder on another one.
+
 import { basename, dirname } from "node:path";
 import { sleep } from "../../../src/base/wait.js";
 import type { Platform } from "../../../src/library/node/platform.js";
 import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
+import { DataDirectoryError } from "../../../src/library/wal/data-directory-error.js";
 import type { Folders } from "../../../src/objects/shards/host/copy-folders.js";
 import type { SomeMachine } from "../../../src/testing/some-machine.js";
 import type { Process } from "../../server/world/process.js";
@@ -128,7 +130,10 @@ export class ShardMachine extends NodeMachine {
 
   /** Faults can keep any node away for longer than `replaceAfterMs`. */
   protected override expects(error: Error): boolean {
-    if (!(error instanceof MemberRemoved)) return super.expects(error);
+    // Once it is removed, the others may raise their version before it stops.
+    const isOutdated =
+      error instanceof DataDirectoryError && this.running!.node.members().every(({ id }) => id !== this.id);
+    if (!(error instanceof MemberRemoved || isOutdated)) return super.expects(error);
     if (!this.isLeaving) this.#cluster.reach("a node comes back after its removal");
     this.isGone = true;
     return this.isLeaving || !this.#cluster.isCalm;
