@@ -96,7 +96,7 @@ export class Backups implements RouterPort {
     await this.#waiters.until(() => this.#tidied !== null, { ...limit, signal });
     const isTidy = (await this.#tidied) !== null;
     signal.throwIfAborted();
-    if (!isTidy) throw new Unavailable("there is no backup before the shards are formed");
+    if (!isTidy) throw new Unavailable("cannot take a backup until the shards are formed");
     const folder = join(dataDir, TEMPORARY + randomHex(8));
     let isRead = false;
     const made = this.#make(folder, () => {

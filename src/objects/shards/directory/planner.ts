@@ -71,7 +71,7 @@ export class Planner {
     return step;
   }
 
-  /** Only the first nodes found shards, because one that has joined has no backup to restore. */
+  /** Only the initial nodes create shards, because a node that joins later has no backup to restore. */
   #isFirst(node: NodeId): boolean {
     const { roster, firstDiskIds } = this.#directory.replica;
     return roster!.members.some(({ id, diskId }) => id === node && firstDiskIds!.includes(diskId!));

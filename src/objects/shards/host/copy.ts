@@ -145,7 +145,7 @@ export class Copy {
     replica.on("leader", () => this.publish());
   }
 
-  /** Tells the hub if anything has changed. Call it now and then, too, for the alarms. */
+  /** Tells the hub if anything has changed. Also call it periodically, to pick up new alarms. */
   publish(): void {
     const { replica, objects } = this.group;
     const { id, leader, ballot, alarms } = replica.status();

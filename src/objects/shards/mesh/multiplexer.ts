@@ -1,5 +1,5 @@
 // Carries the messages of all shards over the directory's connections, in one bundle for each node and turn.
-// Rule: both sides find out when a bundle is lost, so that nobody has to repeat a report or a watch just in case.
+// Rule: both sides detect a lost bundle, so reports and watches need no periodic resending.
 
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import type { Identity, Network, Tunnel } from "../../../library/replica/ports.js";

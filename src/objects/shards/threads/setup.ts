@@ -70,7 +70,7 @@ export function startThread(part: "hub" | "host", workerData: ThreadData | HostD
     `dist/src/objects/shards/threads/${part}-thread.js`,
     packageOf(workerData.synodSetup.path),
   );
-  // A thread inherits the flags of the process, for its loaders. With `--input-type`, it could not start from a file.
+  // Workers inherit the process's flags, and `--input-type` forbids a file as the entry point.
   const source = encodeURIComponent(`import ${JSON.stringify(url)}`);
   return new Worker(new URL(`data:text/javascript,${source}`), {
     workerData,
