@@ -76,7 +76,7 @@ export class Replica<C, R, Q, A> {
   readonly #timer: DueTimer;
   readonly #opening: Opening<C, R, Q, A, ReplicaOptions<C, R, Q, A>>;
   /** What the replica is doing, and can do: see `phase.ts`. */
-  #phase: Phase<C, R, Q, A>;
+  #phase: Phase<C>;
   /** Both are null until it takes part. */
   #running: Running<C, R, Q, A> | null = null;
   #rosterWatch: RosterWatch | null = null;
@@ -100,7 +100,7 @@ export class Replica<C, R, Q, A> {
 
   constructor(options: ReplicaOptions<C, R, Q, A>) {
     const { requestTimeoutMs } = options;
-    const wake = () => this.#phase.wake();
+    const wake = () => (this.#running === null ? this.#timer.rearm() : this.#running.wake());
     const explain = () => this.#phase.explain();
     this.#proposals = new Proposals(requestTimeoutMs, wake, options.clock, explain);
     this.#reads = new Reads((query, signal) => this.#query(query, signal), requestTimeoutMs, wake, explain);
@@ -145,7 +145,7 @@ export class Replica<C, R, Q, A> {
 
   /** `id` and `cluster` are final once the data directory is accepted, which is before the machine is opened. */
   get options(): ReplicaOptions<C, R, Q, A> {
-    return this.#opening.options;
+    return this.#opening.context.options;
   }
 
   get clock(): Clock {
@@ -213,7 +213,7 @@ export class Replica<C, R, Q, A> {
   /** An error if it never will be ready; null if it may. */
   #readiness(): Error | "ready" | null {
     const phase = this.#phase;
-    if (this.isReadable && phase.leader !== 0 && this.unreadyReason === null) return "ready";
+    if (this.isReadable && this.leader !== 0 && this.unreadyReason === null) return "ready";
     if (!this.isOpen) return this.#failure ?? this.#closed();
     return phase instanceof Joining && phase.newDiskReason !== null
       ? new Unavailable(phase.newDiskReason)
@@ -238,7 +238,7 @@ export class Replica<C, R, Q, A> {
       checkSignal(options.signal);
       this.checkOpen();
       // The caller may change the command while it waits.
-      if (this.#phase.machine === null) return this.#proposeLater(copyOf(command), options);
+      if (this.#opening.machine === null) return this.#proposeLater(copyOf(command), options);
       return this.#proposeNow(command, options);
     } catch (error) {
       return Promise.reject(error);
@@ -263,7 +263,7 @@ export class Replica<C, R, Q, A> {
   async proposeEncoded(payload: Uint8Array, options: Pick<ProposeOptions, "signal"> = {}): Promise<R> {
     checkSignal(options.signal);
     this.checkOpen();
-    if (this.#phase.machine === null) await this.#started;
+    if (this.#opening.machine === null) await this.#started;
     this.checkOpen();
     const refusal = this.#phase.refusal(this.#machine.decode(payload));
     if (refusal !== null) throw refusal;
@@ -283,9 +283,9 @@ export class Replica<C, R, Q, A> {
       checkSignal(options.signal);
       this.checkOpen();
       // A witness never has the state that a linearizable read waits for.
-      if (this.#phase.machine instanceof WitnessMachine) throw this.#phase.machine.refusal;
+      if (this.#opening.machine instanceof WitnessMachine) throw this.#opening.machine.refusal;
       // The caller may change it before it is answered.
-      const asked = this.#phase.machine?.sharesNothing === true ? query : copyOf(query);
+      const asked = this.#opening.machine?.sharesNothing === true ? query : copyOf(query);
       if (options.maxAgeMs !== undefined) {
         const slot = this.isReadable ? this.#execution?.appliedUpTo : undefined;
         if (this.#recent.isRecent(options, slot, this.clock.now()))
@@ -301,7 +301,7 @@ export class Replica<C, R, Q, A> {
   /** Resolves when every command that was answered before the call is executed here. Rejects like `read`. */
   async catchUp(signal?: CancelSignal): Promise<void> {
     this.checkOpen();
-    if (this.#phase.machine instanceof WitnessMachine) return;
+    if (this.#opening.machine instanceof WitnessMachine) return;
     await this.#reads.read(NO_QUERY as Q, this.options.clock.now(), signal);
   }
 
@@ -420,7 +420,7 @@ export class Replica<C, R, Q, A> {
 
   /** The leader, as far as this replica knows; 0: none. */
   get leader(): ReplicaId {
-    return this.#phase.leader;
+    return this.#running?.leader ?? 0;
   }
 
   /** The ballot with which this replica leads; 0: it does not. */
@@ -499,20 +499,20 @@ export class Replica<C, R, Q, A> {
 
   /** What the machine adds to the log for the library's own purposes; undefined if it cannot, or is not open yet. */
   get control(): MachineControl | undefined {
-    return this.#phase.machine?.control;
+    return this.#opening.machine?.control;
   }
 
   get engine(): string | undefined {
-    return this.#phase.machine?.engine;
+    return this.#opening.machine?.engine;
   }
 
   get hasMachine(): boolean {
-    return this.#phase.machine !== null;
+    return this.#opening.machine !== null;
   }
 
   /** Whether the machine is open and has no commands and queries with names. */
   get isNameless(): boolean {
-    const { machine } = this.#phase;
+    const { machine } = this.#opening;
     return machine !== null && machine.control === undefined && !(machine instanceof WitnessMachine);
   }
 
@@ -547,7 +547,7 @@ export class Replica<C, R, Q, A> {
   }
 
   get #machine(): StateMachine<C, R, Q, A> {
-    const { machine } = this.#phase;
+    const { machine } = this.#opening;
     assert(machine !== null, "the machine is used when it is open");
     return machine;
   }
@@ -579,7 +579,8 @@ export class Replica<C, R, Q, A> {
   /** Throws if it takes no calls. */
   checkOpen(): void {
     if (!this.isOpen) throw this.#closed();
-    const { fenceReason } = this.#phase;
+    // A replica that was fenced has taken part before, so it is running as soon as its directory is open.
+    const fenceReason = this.#running?.fenceReason ?? null;
     if (fenceReason !== null) throw new Unavailable(fenceReason);
   }
 
@@ -589,7 +590,7 @@ export class Replica<C, R, Q, A> {
   }
 
   async #close(): Promise<void> {
-    this.#phase.endWaiting();
+    this.#opening.stop();
     await this.#started;
     const { policy } = this.options;
     if (this.#stage === "running" && policy?.hasSpare) await policy.resign();

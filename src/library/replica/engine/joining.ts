@@ -3,10 +3,7 @@
 
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
 import { worded } from "../../faults/sentence.js";
-import type { StateMachine } from "../../machine/machine.js";
-import type { DiskSpace } from "../../wal/disk-space.js";
 import { Overloaded } from "../calls/errors.js";
-import { refusalOf } from "../health/growth.js";
 import { LostData } from "../health/lost-data.js";
 import { Ousted, writeOusting } from "../health/ousted-file.js";
 import { newDiskFault } from "../peers/bootstrap.js";
@@ -14,17 +11,12 @@ import { Peers } from "../peers/peers.js";
 import type { Rival } from "../peers/rivals.js";
 import type { ClosingStep } from "../startup/closing.js";
 import type { Opened } from "../startup/open-directory.js";
-import type { OpenDisk, Opening } from "./opening.js";
+import type { Opening } from "./opening.js";
 import type { Phase, PhaseStatus, ReplicaContext } from "./phase.js";
 
-export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
+export class Joining<C, R, Q, A> implements Phase<C> {
   readonly context: ReplicaContext<C, R, Q, A>;
   readonly #opening: Opening<C, R, Q, A>;
-  readonly machine: StateMachine<C, R, Q, A>;
-  readonly leader = 0;
-  /** A replica that was fenced has taken part before, so it is in the next phase at once. */
-  readonly fenceReason = null;
-  readonly space: DiskSpace;
   readonly opened: Opened<C, R, Q, A>;
   readonly lostData: LostData;
   readonly peers: Peers;
@@ -32,18 +24,16 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
   #onFormed: () => void = () => {};
   /** The version of the data directory is being raised. */
   #isRaising = false;
-  /** Settles when the file that says so is written; null unless this replica was ousted. */
-  #ousted: Promise<void> | null = null;
+  /** Settles when the file that says so is written; undefined unless this replica was ousted. */
+  #ousted: Promise<void> | undefined;
 
-  constructor(opening: Opening<C, R, Q, A>, { context, machine, opened }: OpenDisk<C, R, Q, A>) {
-    const { space } = opening;
+  constructor(opening: Opening<C, R, Q, A>, opened: Opened<C, R, Q, A>) {
+    const { context } = opening;
     const { options, timer, events } = context;
     const { clock, network } = options;
     const { committer } = opened;
     this.context = context;
     this.#opening = opening;
-    this.machine = machine;
-    this.space = space;
     this.opened = opened;
     this.lostData = new LostData(opened, events);
     this.peers = new Peers({
@@ -61,12 +51,7 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
       events,
       wording: options.wording,
     });
-    opened.listen({
-      onSynced: () => this.commit(),
-      onCommitted: () => this.commit(),
-      onCopied: () => {},
-      onLogDamaged: () => {},
-    });
+    opened.listen({ onSynced: () => this.commit(), onCommitted: () => this.commit() });
     timer.add({
       get deadline() {
         return committer.deadline;
@@ -115,11 +100,10 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
       addresses: rivals.flatMap(({ address }) => address ?? []),
       acknowledged: options.acknowledged === undefined ? this.#commands : options.acknowledged(),
     };
-    const saved = writeOusting(this.opened.disk, ousting).catch((error: Error) =>
+    this.#ousted = writeOusting(this.opened.disk, ousting).catch((error: Error) =>
       events.onFault(`cannot record that this member must stay stopped: ${error.message}`),
     );
-    this.#ousted = saved;
-    events.onBroken(new Ousted(ousting), saved);
+    events.onBroken(new Ousted(ousting), this.#ousted);
   }
 
   /** The state that a start finds does not say how many commands led to it. */
@@ -154,7 +138,7 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
 
   refusal(command: C): Error | null {
     if (this.opened.committer.isOverlayFull) return new Overloaded("the store is behind: try again later");
-    return refusalOf(command, this.machine, this.space);
+    return this.#opening.refusal(command);
   }
 
   explain(): string {
@@ -162,34 +146,20 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
   }
 
   status(): PhaseStatus {
-    const { opened, lostData, space, peers, newDiskReason } = this;
-    const { alarm } = opened.committer;
-    const own = [...lostData.alarms, ...(alarm === null ? [] : [alarm])];
+    const { opened, lostData, peers, newDiskReason } = this;
     const { appliedUpTo, executed } = opened.executor;
+    const status = this.#opening.status();
+    const alarms = [newDiskReason, ...peers.alarms, ...lostData.alarms, opened.committer.alarm];
     return {
-      ...this.#opening.status(),
+      ...status,
       appliedUpTo,
       clusterId: opened.identity.clusterId,
       connected: peers.linked,
       logBytes: opened.wal.size,
       rebuildingUpTo: lostData.rebuildingUpTo,
-      alarms: [...(newDiskReason === null ? [] : [newDiskReason]), ...peers.alarms, ...own, ...space.alarms],
-      counters: {
-        turns: 0,
-        executedCommands: executed,
-        ignoredMessages: peers.ignored,
-        fences: 0,
-        ...space.counters,
-      },
+      alarms: [...alarms.filter((alarm) => alarm !== null), ...status.alarms],
+      counters: { ...status.counters, executedCommands: executed, ignoredMessages: peers.ignored },
     };
-  }
-
-  wake(): void {
-    this.context.timer.rearm();
-  }
-
-  endWaiting(): void {
-    this.#opening.endWaiting();
   }
 
   stop(): void {
@@ -204,7 +174,7 @@ export class Joining<C, R, Q, A> implements Phase<C, R, Q, A> {
     const commit = () => committer.finish(failure === null);
     await this.#opening.close(
       failure,
-      [...beforeLog, () => this.peers.close(), () => this.#ousted ?? undefined],
+      [...beforeLog, () => this.peers.close(), () => this.#ousted],
       [commit],
     );
   }

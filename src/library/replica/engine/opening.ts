@@ -30,24 +30,13 @@ import type { Phase, PhaseStatus, ReplicaContext } from "./phase.js";
 /** One segment for the log, and as much for the state: it shrinks, but only after it has grown a little. */
 const RESERVE_SEGMENTS = 2;
 
-/** For the next phases. */
-export interface OpenDisk<C, R, Q, A> {
-  /** With the final id. */
-  readonly context: ReplicaContext<C, R, Q, A>;
-  readonly machine: StateMachine<C, R, Q, A>;
-  readonly opened: Opened<C, R, Q, A>;
-}
-
 export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = EngineOptions<C, R, Q, A>>
-  implements Phase<C, R, Q, A>
+  implements Phase<C>
 {
-  readonly #context: ReplicaContext<C, R, Q, A> & { readonly options: Options };
-  /** As they were given, until the start has decided who this replica is. */
-  options: Options;
+  /** Its options are as they were given, until the start has decided who this replica is. */
+  context: ReplicaContext<C, R, Q, A> & { readonly options: Options };
   readonly #stopping = newAbortion();
   #waitsFor: Words | null = null;
-  readonly leader = 0;
-  readonly fenceReason = null;
   readonly unsoundReason = null;
   /** Closes what has been opened so far, in this order. */
   readonly #toClose: ClosingStep[] = [];
@@ -55,15 +44,14 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
   readonly space: DiskSpace;
 
   constructor(context: ReplicaContext<C, R, Q, A> & { readonly options: Options }) {
-    this.options = context.options;
-    this.#context = context;
+    this.context = context;
     this.space = new DiskSpace(context.options.clock, context.events);
   }
 
   /** Waits if the disk is full. Rejects if there is something wrong with the data directory. */
-  async open(): Promise<OpenDisk<C, R, Q, A>> {
+  async open(): Promise<Opened<C, R, Q, A>> {
     const { space } = this;
-    const { options: given, proposals, events } = this.#context;
+    const { options: given, proposals, events } = this.context;
     let found: FoundOnDisk | undefined;
     const prepare: Prepare = async (disk, findNested) => {
       const onWaiting = (reason: Words): void => {
@@ -72,7 +60,7 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
       const { signal } = this.#stopping;
       const { config, directory } = await identify({ ...given, disk, findNested, signal, onWaiting });
       this.#waitsFor = null;
-      this.options = { ...given, ...config };
+      this.context = { ...this.context, options: { ...given, ...config } };
       if (given.mode !== undefined)
         given.network.setPeers(othersThan(config.id, config.cluster.members), !config.isUnlisted);
       await checkFormats(disk);
@@ -80,7 +68,7 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
       return { isWitness: isWitnessIn(directory, ownerOf(config, directory)) };
     };
     const storage = await space.allocate(DATA_DIRECTORY, () => given.openStorage(prepare));
-    const { options } = this;
+    const { options } = this.context;
     storage.machine.control?.first?.attach();
     this.#storage = storage;
     space.opened(storage.disk, RESERVE_SEGMENTS * (options.segmentBytes ?? SEGMENT_BYTES));
@@ -91,7 +79,7 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
         space,
         replies: proposals,
         toClose: this.#toClose,
-        onExecution: (execution) => this.#context.onExecution(execution),
+        onExecution: (execution) => this.context.onExecution(execution),
         onFault: (text) => events.onFault(text),
         onFailed: (error) => events.onBroken(error),
       },
@@ -99,9 +87,10 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
     );
     // It holds whole log files, and the storage may keep the function that refers to it.
     found = undefined;
-    return { context: { ...this.#context, options }, machine: storage.machine, opened };
+    return opened;
   }
 
+  /** Null until the storage is open. */
   get machine(): StateMachine<C, R, Q, A> | null {
     return this.#storage?.machine ?? null;
   }
@@ -111,11 +100,11 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
   }
 
   explain(): string {
-    return `: ${worded(this.#waitsFor ?? "it is still reading its data directory", this.options.wording)}`;
+    return `: ${worded(this.#waitsFor ?? "it is still reading its data directory", this.context.options.wording)}`;
   }
 
   status(): PhaseStatus {
-    const { cluster } = this.options;
+    const { cluster } = this.context.options;
     const ids = cluster.members.map(({ id }) => id);
     return {
       role: "starting",
@@ -145,17 +134,10 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
     };
   }
 
-  wake(): void {
-    this.#context.timer.rearm();
-  }
-
-  endWaiting(): void {
+  /** From now on, the replica fails instead of waiting for disk space or for its id. */
+  stop(): void {
     this.space.endWaiting();
     this.#stopping.abort();
-  }
-
-  stop(): void {
-    this.endWaiting();
   }
 
   /** Later phases have more to close: before the log, and after it is synced and closed. */
@@ -164,11 +146,10 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
     beforeLog: readonly ClosingStep[] = [],
     afterLog: readonly ClosingStep[] = [],
   ): Promise<void> {
-    const { message } = failure instanceof StateCorrupt ? failure : { message: null };
     await closeAll([
       // First of all, because the next start must not use the damaged state, even if this process is killed now.
-      () => (message === null ? undefined : this.machine?.durable?.condemn?.(message)),
-      () => this.options.network.close(),
+      () => (failure instanceof StateCorrupt ? this.machine?.durable?.condemn?.(failure.message) : undefined),
+      () => this.context.options.network.close(),
       ...beforeLog,
       ...this.#toClose,
       ...afterLog,

@@ -4,9 +4,7 @@
 //   `Running`  takes part in the protocol
 // This file has what they have in common.
 
-import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Words } from "../../faults/sentence.js";
-import type { StateMachine } from "../../machine/machine.js";
 import type { Proposals } from "../calls/proposals.js";
 import type { Questions } from "../calls/questions.js";
 import type { Reads } from "../calls/reads.js";
@@ -32,13 +30,7 @@ export type PhaseStatus = Omit<ReplicaStatus, "id" | "members" | "round" | "alar
   readonly alarms: readonly Words[];
 };
 
-export interface Phase<C, R, Q, A> {
-  /** Null until the storage is open. */
-  readonly machine: StateMachine<C, R, Q, A> | null;
-  /** 0 if none is known. */
-  readonly leader: ReplicaId;
-  /** Why this replica rejects all requests; null if it does not. */
-  readonly fenceReason: string | null;
+export interface Phase<C> {
   /** Why the current state must not be read; null if it may be. */
   readonly unsoundReason: string | null;
   /** The error for a command that cannot be accepted now; null if it can. */
@@ -46,10 +38,6 @@ export interface Phase<C, R, Q, A> {
   /** Why callers may have to wait, as the end of a sentence. */
   explain(): string;
   status(): PhaseStatus;
-  /** Call this when there are new requests. */
-  wake(): void;
-  /** Fail instead of waiting for disk space, even at startup. */
-  endWaiting(): void;
   /** Nothing is sent or executed after this. */
   stop(): void;
   /** Call `stop` first. Syncs the log and, unless there was a failure, saves the machine's state. */

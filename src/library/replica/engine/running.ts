@@ -32,7 +32,7 @@ import { heldByAll, WitnessKeeper } from "./witness-keeper.js";
 const TAIL_SEGMENTS = 4;
 const NOTHING: readonly Event[] = [];
 
-export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
+export class Running<C, R, Q, A> implements Phase<C> {
   readonly #joined: Joining<C, R, Q, A>;
   readonly #core: Core;
   readonly #path: CommandPath;
@@ -58,10 +58,10 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   #lease: LeaseTerms | undefined;
 
   constructor(joined: Joining<C, R, Q, A>) {
-    const { context, machine, opened, lostData, space, peers } = joined;
+    const { context, opened, lostData, peers } = joined;
     const { options, proposals, reads, timer, events } = context;
     const { clock, network, tunnel } = options;
-    const { wal, executor } = opened;
+    const { machine, wal, executor, space } = opened;
     this.#joined = joined;
     this.genesis = opened.bootstrap.genesis!;
     this.#firstRoster = firstRoster(this.genesis);
@@ -250,9 +250,9 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   }
 
   get #isFitToLead(): boolean {
-    const { peers, space } = this.#joined;
+    const { peers, opened } = this.#joined;
     const isConnected = peers.toleratedFailures >= 0 && peers.linked.includes(this.leader);
-    return isConnected && this.unsoundReason === null && !space.isFull && !this.#isLeaving;
+    return isConnected && this.unsoundReason === null && !opened.space.isFull && !this.#isLeaving;
   }
 
   /** The settings name the quorums of a new cluster. After that, they are in the log. */
@@ -283,10 +283,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     this.#path.post({ kind: "leaseTerms", terms: lease ?? null });
   }
 
-  get machine(): Joining<C, R, Q, A>["machine"] {
-    return this.#joined.machine;
-  }
-
+  /** 0 if none is known. */
   get leader(): ReplicaId {
     return this.#core.leader;
   }
@@ -329,6 +326,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     return this.#joined.peers.canLead;
   }
 
+  /** Why this replica rejects all requests; null if it does not. */
   get fenceReason(): string | null {
     return this.#divergence.reason;
   }
@@ -345,6 +343,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
     return this.#joined.peers.explain(this.leader);
   }
 
+  /** Call this when there are new requests. */
   wake(): void {
     this.#path.wake();
   }
@@ -437,7 +436,7 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
   }
 
   #onNotice(notice: Notice): void {
-    const { context, opened, lostData, space } = this.#joined;
+    const { context, opened, lostData } = this.#joined;
     const { reads, events } = context;
     switch (notice.kind) {
       case "memberships":
@@ -471,15 +470,11 @@ export class Running<C, R, Q, A> implements Phase<C, R, Q, A> {
         this.#divergence.onNotice(notice);
         return;
       case "full":
-        space.setQuorumFull(notice.isFull);
+        opened.space.setQuorumFull(notice.isFull);
         return;
       case "alarm":
         events.onFault(notice.votes === undefined ? notice.text : noQuorum(notice.text, notice.votes));
     }
-  }
-
-  endWaiting(): void {
-    this.#joined.endWaiting();
   }
 
   stop(): void {

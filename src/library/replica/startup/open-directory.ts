@@ -70,13 +70,6 @@ export interface DiskListener {
   onCopied(): void;
 }
 
-const NOBODY: DiskListener = {
-  onSynced: () => {},
-  onLogDamaged: () => {},
-  onCommitted: () => {},
-  onCopied: () => {},
-};
-
 export interface OpeningOptions<R> extends ReplicaConfig {
   readonly clock: Clock;
   /** Returns two hex digits for each byte. */
@@ -100,8 +93,7 @@ export interface OpeningOptions<R> extends ReplicaConfig {
 }
 
 /** An open data directory. The machine has executed everything that the log shows as chosen. */
-export interface Opened<C, R, Q, A> {
-  readonly disk: Disk;
+export interface Opened<C, R, Q, A> extends Pick<Storage<C, R, Q, A>, "disk" | "machine"> {
   readonly held: HeldMachine<C, R, Q, A>;
   /** Not null if the state already differed from the majority's when this replica last ran. */
   readonly fence: Fence | null;
@@ -120,7 +112,7 @@ export interface Opened<C, R, Q, A> {
   readonly faults: readonly string[];
   readonly space: DiskSpace;
   /** Replaces the listener. */
-  listen(listener: DiskListener): void;
+  listen(listener: Partial<DiskListener>): void;
   saveGenesis(bytes: Uint8Array): Promise<void>;
   /** The data directory is refused by releases that do not know this protocol version. 0: by none. */
   readonly version: () => number;
@@ -144,7 +136,7 @@ export async function open<C, R, Q, A>(
   { log: recoveredLog, ...stored }: FoundOnDisk,
 ): Promise<Opened<C, R, Q, A>> {
   const { id, clock, randomHex, segmentBytes, space, knownVersion = PROTOCOL_VERSION } = options;
-  let listener = NOBODY;
+  let listener: Partial<DiskListener> = {};
   const heldUpTo = machine.durable?.held().slot ?? 0;
   // Nobody knows how the replica of such a state has voted.
   if (heldUpTo > 0 && stored.identity === null) throw identityMissing([`the state after slot ${heldUpTo}`]);
@@ -158,7 +150,7 @@ export async function open<C, R, Q, A>(
   const heldMachine = await hold(machine, await SnapshotFiles.open(disk), {
     ...options,
     disk,
-    onCopied: () => listener.onCopied(),
+    onCopied: () => listener.onCopied?.(),
     // Version 0.1.0 cannot read the snapshots of this release.
     beforeWriting: () => raiseVersion(versionInForce(null)),
   });
@@ -173,8 +165,8 @@ export async function open<C, R, Q, A>(
       clock,
       space,
       timeSync: options.timeSync,
-      onSynced: (proof) => listener.onSynced(proof),
-      onDamaged: (slot) => listener.onLogDamaged(slot),
+      onSynced: (proof) => listener.onSynced?.(proof),
+      onDamaged: (slot) => listener.onLogDamaged?.(slot),
       onFailed: (error) => options.onFailed(error),
     },
     recoveredLog,
@@ -185,7 +177,7 @@ export async function open<C, R, Q, A>(
   );
   const { executor, committer } = machineSide(heldMachine, wal, held, directory, {
     ...options,
-    onCommitted: () => listener.onCommitted(),
+    onCommitted: () => listener.onCommitted?.(),
   });
   await replay(executor, recovered.chosenUpTo, () => {
     committer.poke(clock.now());
@@ -207,6 +199,7 @@ export async function open<C, R, Q, A>(
     isRestored: restored !== undefined,
     heldAtStart: held.slot,
     disk,
+    machine,
     held: heldMachine,
     fence: await readFence(disk),
     wal,
