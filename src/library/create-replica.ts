@@ -239,17 +239,14 @@ export function startServerReplica<Command, Result, Query, Answer>(
           clock,
           counters,
         });
+  const ask = checked.network === null ? platform.askOverTcp(tls) : askOver(checked.network);
   const joiningAt = (
     peers: readonly string[],
     { address, name }: Inquiry,
     settings: StartSettings,
   ): StartMode => ({
     settings: async () => settings,
-    connect: askingAt(peers, { address, name }, clock, async (inquiry, stopped) =>
-      checked.network === null
-        ? platform.askMembers(peers, inquiry, await tls, stopped)
-        : askOver(checked.network, peers, inquiry, stopped),
-    ),
+    round: askingAt(peers, { address, name }, clock, ask),
   });
   let finding: { mode?: StartMode; policy?: AutoMembership; network: Network } = { network };
   if (join !== null) finding.mode = joiningAt(join.members, join, { kind: "join", ...join, token });

@@ -102,13 +102,13 @@ export async function trialStart(flags: Readonly<Record<string, string>>, reply?
   const notes: Note[] = [];
   const connects = new Error("the member connects");
   const clock = new HurriedClock();
-  const ask = async (addresses: readonly string[]): Promise<Reply[]> => {
+  const ask = async (address: string): Promise<Reply> => {
     clock.skippedMs += 6000;
-    if (reply === undefined && addresses.length > 0) throw new Error(`asks ${addresses}`);
-    return addresses.map(() => reply!);
+    if (reply === undefined) throw new Error(`asks ${address}`);
+    return reply;
   };
   const platform: Platform = {
-    ...{ ...NODE_PLATFORM, clock, askMembers: ask },
+    ...{ ...NODE_PLATFORM, clock, askOverTcp: () => ask },
     network: () => ({
       start: () => Promise.reject(connects),
       send() {},
@@ -117,7 +117,8 @@ export async function trialStart(flags: Readonly<Record<string, string>>, reply?
       measured: [],
     }),
     discovery: ({ address, hosts }) => ({
-      ...{ clock, ask, randomHex: NODE_PLATFORM.randomHex },
+      clock,
+      ask,
       ownAddress: async () => address!,
       lookUp: async () => hosts.map(({ host, port }) => `${host}:${port}`).filter((one) => one !== address),
       listen: async () => async () => {},

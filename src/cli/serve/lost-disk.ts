@@ -12,14 +12,12 @@ import { renameFile } from "../../library/node/directory/file-names.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
 import { memberDataIn } from "../../library/node/directory/whole-directory.js";
 import { isOfDirectory } from "../../library/node/directory/whose-directory.js";
-import { askMembers } from "../../library/node/network/ask-members.js";
+import { askOverTcp, certificateSilence } from "../../library/node/network/ask-members.js";
 import { NODE_PLATFORM } from "../../library/node/platform.js";
 import { OUSTED_NAME, type Ousted, readOusting } from "../../library/replica/health/ousted-file.js";
-import { keepAsking } from "../../library/replica/startup/asking.js";
+import { keepAsking, newestAssignment } from "../../library/replica/startup/asking.js";
 import { mayHaveTakenPart } from "../../library/wal/open-log.js";
-import type { Reply } from "../../library/wire/newcomer.js";
 import type { LostDisk } from "../../server/member/restarts.js";
-import { CertificateError } from "../../transport/tls/certificate-error.js";
 import { CommandFailed } from "../failures.js";
 import { hasData } from "./data-dir-failure.js";
 import { openTls } from "./open-tls.js";
@@ -60,10 +58,8 @@ export class DiskReplacement implements LostDisk {
     await sleep(NODE_PLATFORM.clock, ASK_MS, signal);
     if (signal.aborted) return false;
     const { peers } = await openTls({ ...plan.tls, clients: null }, { info() {}, warn() {} });
-    const round = async (): Promise<Reply | null> => {
-      const replies = await askMembers(joinAddresses(plan), inquiry, peers).catch(noReply);
-      return replies.find((reply) => "place" in reply) ?? null;
-    };
+    const ask = (address: string) => askOverTcp(peers)(address, inquiry, signal).catch(certificateSilence);
+    const round = async () => newestAssignment(await Promise.all(joinAddresses(plan).map(ask))) ?? null;
     return (await keepAsking(NODE_PLATFORM.clock, signal, round, ASK_MS)) !== null && !signal.aborted;
   }
 
@@ -99,12 +95,6 @@ export function joinAddresses({ replica, members, joinAt = [] }: ServePlan): str
   const own = members[replica - 1]!.peerUrls.map(hostPortText);
   const all = new Set([...members.flatMap(({ peerUrls }) => peerUrls.map(hostPortText)), ...joinAt]);
   return [...all].filter((address) => !own.includes(address));
-}
-
-/** The files may just be being replaced. The network of the member reports it if they do not fit. */
-function noReply(error: unknown): Reply[] {
-  if (error instanceof CertificateError) return [];
-  throw error;
 }
 
 /** Returns the folder. The mark is moved last, so after an interruption the next start continues with the same one. */

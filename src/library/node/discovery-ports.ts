@@ -3,15 +3,12 @@
 import { isIP } from "node:net";
 import type { Timers } from "../../base/clock.js";
 import { type HostPort, hostPortText, type ListenPlace, parseHostPort } from "../../base/host-port.js";
-import { CertificateError } from "../../transport/tls/certificate-error.js";
 import type { PeerTls } from "../../transport/tls/peer-tls.js";
 import type { DiscoveryPorts } from "../replica/discovery/settings.js";
-import type { Reply } from "../wire/newcomer.js";
-import { askMembers } from "./network/ask-members.js";
+import { askOverTcp, certificateSilence } from "./network/ask-members.js";
 import { openInquiryPort } from "./network/inquiry-port.js";
 import { isRemote, ofOneFamily, ownHostAmong } from "./network/own-host.js";
 import { peerNames } from "./network/peer-names.js";
-import { randomHex } from "./random-hex.js";
 
 export interface DiscoveryAddresses extends Pick<DiscoveryPorts, "clock" | "report"> {
   readonly hosts: readonly HostPort[];
@@ -31,23 +28,15 @@ export function discoveryPorts({
 }: DiscoveryAddresses): DiscoveryPorts {
   let own: HostPort | null = null;
   return {
-    ...{ clock, report, randomHex },
+    clock,
+    report,
     ownAddress: async () => {
       own = address === undefined ? await advertisedAddress(hosts, listen[0]!) : parseHostPort(address)!;
       return hostPortText(own);
     },
     lookUp: async () => (await Promise.all(hosts.map((one) => addressesOf(one, own!.host, clock)))).flat(),
     listen: async (handlers) => openInquiryPort(listen, await tls, handlers),
-    ask: async (addresses, inquiry, stopped) => {
-      // The roster has no address for a member that has not told it yet.
-      const valid = addresses.filter((one) => parseHostPort(one) !== null);
-      const replies = await askMembers(valid, inquiry, await tls, stopped).catch((error): Reply[] => {
-        // The files may just be being replaced.
-        if (error instanceof CertificateError) return valid.map(() => ({ silence: error.message }));
-        throw error;
-      });
-      return addresses.map((one) => replies[valid.indexOf(one)] ?? { silence: "it is not host:port" });
-    },
+    ask: (at, inquiry, signal) => askOverTcp(tls)(at, inquiry, signal).catch(certificateSilence),
   };
 }
 

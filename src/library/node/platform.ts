@@ -8,7 +8,7 @@ import type { OpenStorage } from "../replica/startup/open-directory.js";
 import type { PeerMeasurements } from "../replica/status.js";
 import { type DiscoveryAddresses, discoveryPorts } from "./discovery-ports.js";
 import { type EmbeddedStorageOptions, embeddedStorage } from "./embedded-storage.js";
-import { askMembers } from "./network/ask-members.js";
+import { askOverTcp } from "./network/ask-members.js";
 import type { TcpNetworkOptions } from "./network/network-options.js";
 import { TcpNetwork } from "./network/tcp-network.js";
 import { NodeClock } from "./node-clock.js";
@@ -18,7 +18,7 @@ export interface Platform {
   readonly clock: Clock;
   readonly randomHex: RandomHex;
   network(options: TcpNetworkOptions): Network & { readonly measured: readonly PeerMeasurements[] };
-  readonly askMembers: typeof askMembers;
+  readonly askOverTcp: typeof askOverTcp;
   discovery(places: DiscoveryAddresses): DiscoveryPorts;
   storage<C, R, Q, A>(options: EmbeddedStorageOptions<C, R, Q, A>): OpenStorage<C, R, Q, A>;
 }
@@ -27,7 +27,7 @@ export const NODE_PLATFORM: Platform = {
   clock: new NodeClock(),
   randomHex,
   network: (options) => new TcpNetwork(options),
-  askMembers,
+  askOverTcp,
   discovery: discoveryPorts,
   storage: embeddedStorage,
 };

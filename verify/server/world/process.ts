@@ -194,16 +194,16 @@ export class Process {
   #platform(): Platform {
     const [site, machine, life] = [this.#site, this.#machine, this.life];
     const randomHex = site.dice.hex;
-    const ask = (addresses: readonly string[], inquiry: Inquiry): Promise<Reply[]> =>
-      Promise.all(addresses.map((address) => site.ask(machine, life, address, inquiry)));
+    const ask = (address: string, inquiry: Inquiry): Promise<Reply> =>
+      site.ask(machine, life, address, inquiry);
     return {
-      ...{ clock: life, randomHex, askMembers: ask },
+      ...{ clock: life, randomHex, askOverTcp: () => ask },
       network: ({ members }) => {
         this.peers = new Map([...members].map(([id, place]) => [id, hostPortText(place)]));
         return { ...this.#network(), measured: [] };
       },
       discovery: ({ report }) => ({
-        ...{ clock: life, randomHex, ask, report },
+        ...{ clock: life, ask, report },
         ownAddress: async () => machine.address,
         lookUp: async () => site.lookUp(machine),
         listen: async (handlers) => {

@@ -1,9 +1,9 @@
-// Asking members for a place. See `joining-place.system.test.ts` for their answers.
+// Asking members for a place. See `joining.system.test.ts` for their answers.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
-import { askMembers } from "./ask-members.js";
+import { askOverTcp } from "./ask-members.js";
 
 test("a replica that stops does not wait for a member that is silent", async (t) => {
   const silent = createServer((socket) => socket.on("error", () => socket.destroy()).resume());
@@ -12,7 +12,8 @@ test("a replica that stops does not wait for a member that is silent", async (t)
   // The timeout never comes.
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const member = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
-  const stopped = once(silent, "connection").then(() => {});
+  const stopping = new AbortController();
+  silent.on("connection", () => stopping.abort());
   const inquiry = { address: "127.0.0.1:1", diskId: undefined, name: undefined };
-  assert.deepEqual(await askMembers([member], inquiry, undefined, stopped), [{ silence: "ETIMEDOUT" }]);
+  assert.deepEqual(await askOverTcp(undefined)(member, inquiry, stopping.signal), { silence: "ETIMEDOUT" });
 });

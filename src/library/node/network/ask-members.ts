@@ -1,10 +1,14 @@
-// Asks members of a cluster which place they have reserved for a new member: at their peer ports, or over the network
-// of a program. All are asked at once, and their replies come in the same order. See `wire/newcomer.ts`.
+// Asks a member of a cluster which place it has reserved for a new member: at its peer port, or over the network
+// of a program. See `wire/newcomer.ts`.
+
+import { setMaxListeners } from "node:events";
 import { connect, type Socket } from "node:net";
 import { type HostPort, parseHostPort } from "../../../base/host-port.js";
+import { CertificateError } from "../../../transport/tls/certificate-error.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
 import type { ReplicaNetwork } from "../../replica/custom/network.js";
+import type { Ask } from "../../replica/startup/asking.js";
 import { FRAME_KINDS, FrameParser, payloadIn } from "../../wire/frame.js";
 import { decodeHello, decodeRefusal } from "../../wire/handshake.js";
 import {
@@ -23,15 +27,22 @@ const NOT_A_MEMBER = "it is not the peer port of a member with this release";
 /** Parsing the certificates again for each inquiry would cost as much as its handshake. */
 const dialers = new WeakMap<PeerTls, SecureLinks>();
 
-/** `members` are given as `host:port`. Rejects with a `CertificateError`. `stopped` ends the waiting. */
-export async function askMembers(
-  members: readonly string[],
-  inquiry: Inquiry,
-  tls: PeerTls | undefined,
-  stopped?: Promise<void>,
-): Promise<Reply[]> {
-  const secure = tls === undefined ? null : (dialers.get(tls) ?? (await openDialer(tls)));
-  return Promise.all(members.map((member) => askAt(parseHostPort(member)!, inquiry, secure, stopped)));
+/** Asking rejects with a `CertificateError` if the files of `tls` cannot be used. */
+export function askOverTcp(given: PeerTls | Promise<PeerTls> | undefined): Ask {
+  return async (address, inquiry, signal) => {
+    const place = parseHostPort(address);
+    // The roster has no address for a member that has not told it yet.
+    if (place === null) return { silence: "it is not host:port" };
+    const tls = await given;
+    const secure = tls === undefined ? null : (dialers.get(tls) ?? (await openDialer(tls)));
+    return askAt(place, inquiry, secure, signal);
+  };
+}
+
+/** For those who ask again: the files may just be being replaced. The network reports it if they do not fit. */
+export function certificateSilence(error: unknown): Reply {
+  if (error instanceof CertificateError) return { silence: error.message };
+  throw error;
 }
 
 /** What it would report is reported by the network, which uses the same files. */
@@ -44,20 +55,14 @@ async function openDialer(tls: PeerTls): Promise<SecureLinks> {
 }
 
 /** The network has the method `ask`. */
-export function askOver(
-  network: ReplicaNetwork,
-  members: readonly string[],
-  inquiry: Inquiry,
-  stopped?: Promise<void>,
-): Promise<Reply[]> {
-  const ask = (member: string) =>
-    inTime("no answer", stopped, (end) => {
+export function askOver(network: ReplicaNetwork): Ask {
+  return (member, inquiry, signal) =>
+    inTime("no answer", signal, (end) => {
       network.ask!(member, encodeInquiry(inquiry)).then(
         (answer) => end(replyIn(payloadIn(answer, MAX_ANSWER_BYTES)) ?? { silence: "the answer is damaged" }),
         (error: unknown) => end({ silence: error instanceof Error ? error.message : String(error) }),
       );
     });
-  return Promise.all(members.map(ask));
 }
 
 /** `secure`: null without TLS. */
@@ -65,10 +70,10 @@ async function askAt(
   address: HostPort,
   inquiry: Inquiry,
   secure: SecureLinks | null,
-  stopped?: Promise<void>,
+  signal: AbortSignal,
 ): Promise<Reply> {
   let socket: Socket | undefined;
-  const reply = await inTime("ETIMEDOUT", stopped, (end) => {
+  const reply = await inTime("ETIMEDOUT", signal, (end) => {
     const begin = (fault: string | null = null) => {
       if (fault === null) socket?.write(encodeInquiry(inquiry));
       else end({ silence: fault });
@@ -93,21 +98,29 @@ async function askAt(
   socket?.destroy();
   // This member may not use TLS yet.
   const isPlain = secure?.allowsPlaintext === true && "silence" in reply && isOfTls(reply.silence);
-  return isPlain ? askAt(address, inquiry, null, stopped) : reply;
+  return isPlain ? askAt(address, inquiry, null, signal) : reply;
 }
 
 /** Resolves with the first reply that `ask` gives, or with `silence` if that takes too long. */
 function inTime(
   silence: string,
-  stopped: Promise<void> | undefined,
+  signal: AbortSignal,
   ask: (end: (reply: Reply) => void) => void,
 ): Promise<Reply> {
-  let timer: NodeJS.Timeout;
-  return new Promise<Reply>((resolve) => {
-    timer = setTimeout(() => resolve({ silence }), ANSWER_MS);
-    void stopped?.then(() => resolve({ silence }));
-    ask(resolve);
-  }).finally(() => clearTimeout(timer));
+  // Many members are asked at once.
+  setMaxListeners(0, signal);
+  return new Promise((resolve) => {
+    const end = (reply: Reply): void => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", giveUp);
+      resolve(reply);
+    };
+    const giveUp = (): void => end({ silence });
+    const timer = setTimeout(giveUp, ANSWER_MS);
+    signal.addEventListener("abort", giveUp);
+    if (signal.aborted) giveUp();
+    else ask(end);
+  });
 }
 
 /** Null if more has to come: every connection begins with a hello. */

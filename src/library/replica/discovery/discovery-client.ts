@@ -5,9 +5,9 @@ import type { CancelSignal } from "../../../base/cancel.js";
 import { decodeGenesis } from "../../../paxos/cluster/genesis.js";
 import { ownNameIn } from "../../wal/ownership.js";
 import type { PeerInfo } from "../../wire/newcomer.js";
-import type { Inquirer, StartMode } from "../startup/asking.js";
+import type { StartMode } from "../startup/asking.js";
 import type { Directory, Replies, StartSettings } from "../startup/decide.js";
-import { askerOf, assignmentIn, nextStep, planOf } from "./founding.js";
+import { askerOf, nextStep, planOf } from "./founding.js";
 import type { DiscoveryPorts, DiscoverySettings } from "./settings.js";
 import { Survey } from "./survey.js";
 import { peersIn } from "./trust.js";
@@ -23,7 +23,7 @@ export class DiscoveryClient implements StartMode {
   readonly #survey: Survey;
   /** Set by `settings`. */
   #own!: Pick<PeerInfo, "name" | "address" | "token">;
-  /** Set by `connect`. */
+  /** Set by `listen`. */
   #card!: PeerInfo;
   #enters: string | undefined;
   #twin: PeerInfo | undefined;
@@ -41,9 +41,8 @@ export class DiscoveryClient implements StartMode {
     return { ...this.#settings, ...this.#own, kind: "discover" };
   }
 
-  async connect(directory: Directory, signal: CancelSignal): Promise<Inquirer> {
+  async listen(directory: Directory): Promise<() => Promise<void>> {
     this.#card = { ...this.#own, ...shownOf(directory), knows: [], plan: planOf(this.#settings) };
-    signal.addEventListener("abort", () => this.#survey.stop());
     const close = await this.#ports.listen({
       onInquiry: ({ address, discovery }) => {
         if (discovery === undefined) return { refusal: "this member has not found its cluster yet" };
@@ -52,10 +51,13 @@ export class DiscoveryClient implements StartMode {
       },
       onCaller: (address) => this.#survey.hear(address),
     });
-    return { ask: (now, waitedMs) => this.#round(now, waitedMs, signal), close };
+    return () => {
+      this.#survey.stop();
+      return close();
+    };
   }
 
-  async #round(directory: Directory, waitedMs: number, signal: CancelSignal): Promise<Replies> {
+  async round(directory: Directory, waitedMs: number, signal: CancelSignal): Promise<Replies> {
     // The last round may have led to a pledge.
     this.#card = { ...shownOf(directory), ...this.#card };
     const settings = this.#settings;
@@ -69,11 +71,10 @@ export class DiscoveryClient implements StartMode {
     if (running.length > 0) this.#card = { ...this.#card, clusterId: running[0]!.clusterId! };
     this.#twin ??= running.find((card) => card.name === name);
     const step = nextStep({ settings, own: this.#card, asked, hasWaited, twin: this.#twin });
-    if (step.kind === "start") return { kind: "assigned", assignment: step.place };
-    if (step.kind === "pledge") return { kind: "pledge", assignment: assignmentIn(step.pledge, diskId) };
-    this.#enters = step.kind === "enter" ? step.clusterId : undefined;
+    if (step.kind !== "wait") return step;
+    this.#enters = step.enters;
     if (!signal.aborted) this.#report(step.reason, waitedMs);
-    return { kind: "wait", reason: step.reason };
+    return step;
   }
 
   #report(reason: string, waitedMs: number): void {

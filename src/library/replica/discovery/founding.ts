@@ -1,5 +1,6 @@
 // What a member without a place does next, given the cards of the others (G5 to G7). Rule: it joins a cluster if it has
 // ever seen one. Otherwise it pledges its disk to one genesis, and only if everybody who is listed has answered.
+
 import {
   decodeGenesis,
   defaultConfig,
@@ -8,15 +9,14 @@ import {
   makeGenesis,
 } from "../../../paxos/cluster/genesis.js";
 import type { Assignment, PeerInfo, Pledge } from "../../wire/newcomer.js";
+import { newestAssignment } from "../startup/asking.js";
 import type { DiscoverySettings } from "./settings.js";
 import { type Asked, type Asker, infoIn, peersIn } from "./trust.js";
 
 export type Step =
-  | { readonly kind: "start"; readonly place: Assignment }
-  | { readonly kind: "pledge"; readonly pledge: Pledge }
-  /** It asks the leader of this cluster for a place. */
-  | { readonly kind: "enter"; readonly clusterId: string; readonly reason: string }
-  | { readonly kind: "wait"; readonly reason: string };
+  | { readonly kind: "assigned" | "pledge"; readonly assignment: Assignment }
+  /** `enters`: meanwhile it asks the leader of this cluster for a place. */
+  | { readonly kind: "wait"; readonly reason: string; readonly enters?: string };
 
 export interface View {
   readonly settings: DiscoverySettings;
@@ -53,12 +53,9 @@ export function askerOf({ address, diskId, pledge }: PeerInfo): Asker {
 
 export function nextStep(view: View): Step {
   const { own, asked } = view;
-  // A member that is behind may know an earlier place.
-  const places = asked.flatMap(({ reply, standing }) =>
-    "place" in reply && standing === "trusted" ? [reply.place] : [],
-  );
-  const [place] = places.sort((a, b) => b.replica - a.replica);
-  if (place !== undefined) return { kind: "start", place };
+  const trusted = asked.filter(({ standing }) => standing === "trusted");
+  const assignment = newestAssignment(trusted.map(({ reply }) => reply));
+  if (assignment !== undefined) return { kind: "assigned", assignment };
   const all = peersIn(asked).filter(({ diskId }) => diskId !== own.diskId);
   const others = all.filter(({ token }) => token === own.token);
   const running = others.filter((card) => card.running !== undefined);
@@ -91,7 +88,7 @@ function entering(running: readonly PeerInfo[]): Step {
     reason = `waiting to be admitted: ${leader.running!.refusal ?? "the leader was asked"}`;
   else if (running.some((card) => card.running!.leader !== 0))
     reason = `${cluster} has a leader that does not answer: check the network, and that all members use discovery`;
-  return { kind: "enter", clusterId, reason };
+  return { kind: "wait", reason, enters: clusterId };
 }
 
 /** Whether two processes run in different clusters. Copies, and those restored from one file, have the same id. */
@@ -174,7 +171,7 @@ function proposing({ own, settings }: View, others: readonly PeerInfo[]): Step {
   const config = defaultConfig(token, members, quorum, members.find(({ name }) => name === witness)?.id);
   const disks = new Map(founders.map(({ diskId }, i) => [i + 1, diskId]));
   const genesis = encodeGenesis(makeGenesis(config, disks));
-  return { kind: "pledge", pledge: { clusterId: genesisIdOf(genesis), genesis, members } };
+  return founding("pledge", { clusterId: genesisIdOf(genesis), genesis, members }, own);
 }
 
 /** Founders pledge in the order of their names, so that two proposals cannot wait for each other. */
@@ -183,7 +180,7 @@ function following(own: PeerInfo, others: readonly PeerInfo[]): Step {
   for (const { pledge } of pledged) {
     const founders = foundersOf(pledge!, [own, ...others]);
     const next = founders.find(({ state }) => state === "missing");
-    if (next?.diskId === own.diskId) return { kind: "pledge", pledge: pledge! };
+    if (next?.diskId === own.diskId) return founding("pledge", pledge!, own);
   }
   return wait(`a cluster is being formed by ${named(pledged)}`);
 }
@@ -204,14 +201,17 @@ function completing(pledge: Pledge, own: PeerInfo, others: readonly PeerInfo[]):
     );
   }
   const members = founders.map(({ id, name, address }) => ({ id, name, address }));
-  return { kind: "start", place: assignmentIn({ ...pledge, members }, own.diskId) };
+  return founding("assigned", { ...pledge, members }, own);
 }
 
-/** The place of the founder with this disk. */
-export function assignmentIn({ clusterId, genesis, members }: Pledge, diskId: string): Assignment {
+/** Takes the place that the genesis has for this member's disk. */
+function founding(kind: "assigned" | "pledge", { clusterId, genesis, members }: Pledge, own: PeerInfo): Step {
   const decoded = decodeGenesis(genesis)!;
-  const replica = decoded.members.find((member) => member.diskId === diskId)!.id;
-  return { replica, clusterId, genesis, members, isWitness: replica === decoded.witness };
+  const replica = decoded.members.find(({ diskId }) => diskId === own.diskId)!.id;
+  return {
+    kind,
+    assignment: { replica, clusterId, genesis, members, isWitness: replica === decoded.witness },
+  };
 }
 
 /** With their present addresses. */

@@ -1,7 +1,9 @@
 // What discovery is given: the settings that all members share, and its ports to the world.
+
 import type { QuorumRule } from "../../../paxos/terms/quorum-sizes.js";
-import type { Answer, Inquiry, Reply } from "../../wire/newcomer.js";
+import type { Answer, Inquiry } from "../../wire/newcomer.js";
 import type { Clock } from "../ports.js";
+import type { Ask } from "../startup/asking.js";
 
 export interface DiscoverySettings {
   readonly token: string;
@@ -28,14 +30,12 @@ export interface PortHandlers {
 
 export interface DiscoveryPorts {
   readonly clock: Clock;
-  /** Returns two hex digits for each byte. */
-  randomHex(bytes: number): string;
   /** At which the others reach this member. */
   ownAddress(): Promise<string>;
   /** The addresses for which the settings stand now. A name without addresses stands for itself. Never rejects. */
   lookUp(): Promise<readonly string[]>;
-  /** The replies come in the same order. `stopped` ends the waiting. Never rejects. */
-  ask(addresses: readonly string[], inquiry: Inquiry, stopped: Promise<void>): Promise<readonly Reply[]>;
+  /** Never rejects. */
+  readonly ask: Ask;
   /** Opens the peer port for a member that has no place yet. Resolves with the function that closes it. */
   listen(handlers: PortHandlers): Promise<() => Promise<void>>;
   /** Tells the operator why this member waits, or of a problem. */

@@ -1,5 +1,6 @@
 // Asks everybody that a member knows of who they are: those that the settings list, and those that have called or were
 // mentioned. So members also meet if DNS gives each of them another part of the truth.
+import { newAbortion } from "../../../base/cancel.js";
 import type { Inquiry, PeerInfo, Search } from "../../wire/newcomer.js";
 import type { DiscoveryPorts } from "./settings.js";
 import { type Answered, type Asked, type Asker, infoIn, judge, peersIn } from "./trust.js";
@@ -12,9 +13,7 @@ export class Survey {
   #listed: readonly string[] = [];
   /** The result of the last round. */
   #last: readonly Asked[] = [];
-  #isStopped = false;
-  /** One for each round in flight. */
-  readonly #aborts = new Set<() => void>();
+  readonly #stopping = newAbortion();
 
   constructor(ports: Pick<DiscoveryPorts, "lookUp" | "ask">) {
     this.#ports = ports;
@@ -38,20 +37,20 @@ export class Survey {
   ): Promise<Asked[]> {
     const heard = [...this.#heard];
     this.#heard.clear();
-    const { listed, stopped, end } = await this.#begin();
-    if (this.#isStopped) return [];
+    const { signal } = this.#stopping;
+    const listed = await this.#lookUp();
+    if (signal.aborted) return [];
     const trusted = this.#last.filter(({ standing }) => standing === "trusted");
     const trusts = [...new Set(trusted.flatMap(({ reply }) => reply.sender?.run ?? []))];
     const question = { ...inquiry, discovery: { ...inquiry.discovery, trusts } };
     const early: Answered[] = [];
     const ask = async (address: string): Promise<Answered> => {
-      const answered = { address, reply: (await this.#ports.ask([address], question, stopped))[0]! };
+      const answered = { address, reply: await this.#ports.ask(address, question, signal) };
       early.push(answered);
-      if (!this.#isStopped) onReply?.(judge(early, listed, asker));
+      if (!signal.aborted) onReply?.(judge(early, listed, asker));
       return answered;
     };
     const answers = await Promise.all([...new Set([...listed, ...heard])].map(ask));
-    end();
     // An assignment says nothing about its sender, which was judged in the round before.
     const isInvited = ({ reply }: Asked): boolean =>
       "place" in reply && trusts.includes(reply.sender?.run ?? -1);
@@ -72,25 +71,19 @@ export class Survey {
 
   /** Asks at one address, which is much cheaper than a round. Null after `stop`. */
   async askOne(address: string, inquiry: Inquiry, asker: Asker): Promise<Asked | null> {
-    const { listed, stopped, end } = await this.#begin();
-    const [reply] = this.#isStopped ? [] : await this.#ports.ask([address], inquiry, stopped);
-    end();
-    return this.#isStopped ? null : judge([{ address, reply: reply! }], listed, asker)[0]!;
+    const { signal } = this.#stopping;
+    const listed = await this.#lookUp();
+    if (signal.aborted) return null;
+    const reply = await this.#ports.ask(address, inquiry, signal);
+    return signal.aborted ? null : judge([{ address, reply }], listed, asker)[0]!;
   }
 
-  /** Looks the list up. `stopped` resolves at a `stop` that comes before `end`. */
-  async #begin(): Promise<{ listed: readonly string[]; stopped: Promise<void>; end(): void }> {
-    let abort = (): void => {};
-    const stopped = new Promise<void>((resolve) => {
-      abort = resolve;
-    });
-    this.#aborts.add(abort);
-    this.#listed = await Promise.race([this.#ports.lookUp(), stopped.then((): string[] => [])]);
-    return { listed: this.#listed, stopped, end: () => void this.#aborts.delete(abort) };
+  async #lookUp(): Promise<readonly string[]> {
+    this.#listed = await this.#ports.lookUp();
+    return this.#listed;
   }
 
   stop(): void {
-    this.#isStopped = true;
-    for (const abort of this.#aborts) abort();
+    this.#stopping.abort();
   }
 }

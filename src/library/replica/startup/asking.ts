@@ -1,10 +1,10 @@
 // Asks peers for a replica's id, round after round: to join, to discover, and to return after a lost disk.
 
-import type { CancelSignal } from "../../../base/cancel.js";
+import type { CancelSignal, PlatformSignal } from "../../../base/cancel.js";
 import type { Timers } from "../../../base/clock.js";
 import { sleep } from "../../../base/wait.js";
 import { advice, say } from "../../faults/sentence.js";
-import type { Inquiry, Reply } from "../../wire/newcomer.js";
+import type { Assignment, Inquiry, Reply } from "../../wire/newcomer.js";
 import type { Directory, Replies, StartSettings } from "./decide.js";
 
 /** A member that was just added may not be known to all others yet. */
@@ -14,16 +14,15 @@ const AGAIN_MS = 200;
 const SLOWLY_MS = 1000;
 const LONG_MS = 30_000;
 
+/** Asks the member at `address`. The signal ends the waiting. */
+export type Ask = (address: string, inquiry: Inquiry, signal: PlatformSignal) => Promise<Reply>;
+
 /** How a replica starts whose options do not have its final id. */
 export interface StartMode {
   settings(directory: Directory): Promise<StartSettings>;
-  /** Called only if the peers must be asked. The signal ends a round early. */
-  connect(directory: Directory, signal: CancelSignal): Promise<Inquirer>;
-}
-
-export interface Inquirer {
-  ask(directory: Directory, waitedMs: number): Promise<Replies>;
-  close?(): Promise<void>;
+  /** Called before the first round, if there is one. Resolves with the function to call after the last. */
+  listen?(directory: Directory): Promise<() => Promise<void>>;
+  round(directory: Directory, waitedMs: number, signal: PlatformSignal): Promise<Replies>;
 }
 
 /** Repeats `round` until it has a result. Null if the signal comes first. */
@@ -47,20 +46,24 @@ export function askingAt(
   members: readonly string[],
   inquiry: Inquiry,
   clock: Timers,
-  send: (inquiry: Inquiry, stopped: Promise<void>) => Promise<readonly Reply[]>,
-): StartMode["connect"] {
-  return async ({ identity }, signal) => {
-    const stopped = new Promise<void>((resolve) => signal.addEventListener("abort", () => resolve()));
-    const end = clock.now() + JOIN_TIMEOUT_MS;
+  ask: Ask,
+): StartMode["round"] {
+  return async ({ identity }, waitedMs, signal) => {
+    const end = clock.now() - waitedMs + JOIN_TIMEOUT_MS;
     const own = { ...inquiry, diskId: identity?.diskId };
-    return { ask: async () => summaryOf(members, await send(own, stopped), clock.now() > end) };
+    const replies = await Promise.all(members.map((member) => ask(member, own, signal)));
+    return summaryOf(members, replies, clock.now() > end);
   };
 }
 
-export function summaryOf(asked: readonly string[], replies: readonly Reply[], isLast: boolean): Replies {
+/** A member that is behind may still know of an earlier one with the same address. */
+export function newestAssignment(replies: readonly Reply[]): Assignment | undefined {
   const assignments = replies.flatMap((reply) => ("place" in reply ? [reply.place] : []));
-  // One that is behind may still know of an earlier member with this address.
-  const [assignment] = assignments.sort((a, b) => b.replica - a.replica);
+  return assignments.sort((a, b) => b.replica - a.replica)[0];
+}
+
+export function summaryOf(asked: readonly string[], replies: readonly Reply[], isLast: boolean): Replies {
+  const assignment = newestAssignment(replies);
   if (assignment !== undefined) return { kind: "assigned", assignment };
   const refusals = replies.filter((reply) => "refusal" in reply);
   const failure = refusals.some(({ isFinal }) => isFinal) ? "refused" : "unanswered";

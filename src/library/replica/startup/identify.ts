@@ -1,7 +1,7 @@
 // The start of a replica, from the lock on its data directory until it knows who it is: read the directory, ask the
 // peers if necessary, decide. Rule: a directory that has taken part is not changed here.
 
-import type { CancelSignal } from "../../../base/cancel.js";
+import { type PlatformSignal, untilCanceled } from "../../../base/cancel.js";
 import { defaultConfig } from "../../../paxos/cluster/genesis.js";
 import { say, type Words } from "../../faults/sentence.js";
 import type { Disk } from "../../wal/disk.js";
@@ -23,7 +23,7 @@ export interface IdentifyOptions extends ReplicaConfig {
   readonly clock: Clock;
   readonly randomHex: (bytes: number) => string;
   readonly knownVersion?: number | undefined;
-  readonly signal: CancelSignal;
+  readonly signal: PlatformSignal;
   onWaiting(reason: Words): void;
 }
 
@@ -63,11 +63,11 @@ async function askPeers(
   const { disk, clock, signal, mode } = options;
   const discovers = settings.kind === "discover";
   let directory = discovers ? await withDiskId(settings, found, options) : found;
-  const peers = await mode!.connect(directory, signal);
+  const closed = () => new Closed("this replica was closed before it could join its cluster");
+  const stopListening = await mode!.listen?.(directory);
   const round = async (waitedMs: number): Promise<ReplicaConfig | null> => {
-    const replies = await peers.ask(directory, waitedMs);
-    // The replies are incomplete.
-    if (signal.aborted) return null;
+    // After the signal, the replies would be incomplete.
+    const replies = await untilCanceled(mode!.round(directory, waitedMs, signal), signal, closed);
     if ("reason" in replies)
       options.onWaiting(discovers ? replies.reason : say`it cannot join the cluster yet: ${replies.reason}`);
     const { config, newOwner } = decide(settings, directory, replies);
@@ -76,8 +76,8 @@ async function askPeers(
     // The other founders wait to see a pledge.
     return config ?? round(waitedMs);
   };
-  const config = await keepAsking(clock, signal, round).finally(() => peers.close?.());
-  if (config === null) throw new Closed("this replica was closed before it could join its cluster");
+  const config = await keepAsking(clock, signal, round).finally(stopListening);
+  if (config === null) throw closed();
   return { config, directory };
 }
 
