@@ -5,10 +5,11 @@
 import { bytesEqual } from "../../base/bytes.js";
 import { crc32 } from "../../base/crc32.js";
 import { PROTOCOL_VERSION } from "../../base/protocol-versions.js";
+import type { RandomHex } from "../../base/random.js";
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import { decodeGenesis, GENESIS_FORMAT, type Genesis, genesisFormatOf } from "../../paxos/cluster/genesis.js";
 import { versionInForce } from "../../paxos/cluster/roster.js";
-import type { Ballot, ReplicaId, Slot } from "../../paxos/terms/ballot.js";
+import type { Ballot, Slot } from "../../paxos/terms/ballot.js";
 import { say } from "../faults/sentence.js";
 import { releaseOf } from "../wire/handshake.js";
 import { DataDirectoryError, directoryError, IF_LOST, releaseTooOld } from "./data-directory-error.js";
@@ -16,7 +17,7 @@ import type { Disk } from "./disk.js";
 import { RESERVE_NAMES } from "./disk-space.js";
 import { isMemberFile } from "./member-files.js";
 import { checkLog, createLog, IDENTITY_NAME, isLogBlank } from "./open-log.js";
-import { type KnownCluster, type Owner, ownershipRefusal } from "./ownership.js";
+import { type Claim, type KnownCluster, type Owner, ownershipRefusal } from "./ownership.js";
 import { PROMISE_NAMES, settled, writeSynced } from "./promise-file.js";
 import { readIntact } from "./unreadable.js";
 
@@ -34,11 +35,8 @@ export const LOCK_NAME = "lock";
 /** The owner of a directory whose member has not found its cluster yet. */
 export const UNASSIGNED = { clusterId: "0".repeat(16), replica: 0 } as const;
 
-export interface IdentityFile {
+export interface IdentityFile extends Claim {
   readonly format: number;
-  /** 16 hex digits. */
-  readonly clusterId: string;
-  readonly replica: ReplicaId;
   /** 32 random hex digits, chosen when the directory is created. */
   readonly diskId: string;
   /** How often this directory has been started. */
@@ -51,8 +49,6 @@ export interface IdentityFile {
   readonly release?: string;
   /** The replica has no state (W1). */
   readonly isWitness?: boolean;
-  /** The token of the last start, and the members as last known. Version 0.1.0 did not write it. */
-  readonly cluster?: KnownCluster;
   readonly given?: GivenSettings;
   /** 0: no genesis had been saved when this was written. */
   readonly genesisCrc: number;
@@ -75,8 +71,8 @@ export interface RestoredFrom {
 }
 
 export interface DataDirectoryOptions extends Owner {
-  /** Returns 32 random hex digits. Called once, when the directory is new. */
-  randomHex(): string;
+  /** Called once, when the directory is new. */
+  readonly randomHex: RandomHex;
   /** The newest protocol version that this program knows. Default: `PROTOCOL_VERSION`. */
   readonly knownVersion?: number | undefined;
 }
@@ -135,7 +131,7 @@ export class DataDirectory {
       // corrected.
       clusterId: old !== null && genesis !== null ? old.clusterId : options.clusterId,
       replica: options.replica,
-      diskId: old?.diskId ?? options.randomHex(),
+      diskId: old?.diskId ?? options.randomHex(16),
       incarnation: (old?.incarnation ?? 0) + 1,
       ...(old?.restored === undefined ? {} : { restored: old.restored }),
       ...(isWitness ? { isWitness } : {}),
@@ -191,7 +187,23 @@ export class DataDirectory {
 
   /** Rewrites either file if it is damaged or missing, and returns the names of those rewritten. */
   repair(): Promise<string[]> {
-    return this.#serialized(() => this.#repair());
+    return this.#serialized(async () => {
+      // While the cluster is forming, the files may contain more than this object knows.
+      if (this.#genesis === null) return [];
+      const files = {
+        [GENESIS_NAME]: sealed(this.#genesis),
+        [IDENTITY_NAME]: encodeIdentity(this.#identity),
+      };
+      const repaired: string[] = [];
+      for (const [name, bytes] of Object.entries(files)) {
+        const isThere = (await this.#disk.list()).includes(name);
+        const found = isThere ? await readIntact(this.#disk, name) : null;
+        if (found !== null && bytesEqual(found, bytes)) continue;
+        await replaceFile(this.#disk, name, bytes);
+        repaired.push(name);
+      }
+      return repaired;
+    });
   }
 
   /** Resolves when nothing is being written. */
@@ -203,25 +215,6 @@ export class DataDirectory {
     const done = this.#last.then(replace);
     this.#last = done.catch(() => {});
     return done;
-  }
-
-  async #repair(): Promise<string[]> {
-    const repaired: string[] = [];
-    const genesis = this.#genesis;
-    // While the cluster is forming, the files may contain more than this object knows.
-    if (genesis === null) return repaired;
-    const files: readonly (readonly [string, Uint8Array])[] = [
-      [GENESIS_NAME, sealed(genesis)],
-      [IDENTITY_NAME, encodeIdentity(this.#identity)],
-    ];
-    for (const [name, bytes] of files) {
-      const isThere = (await this.#disk.list()).includes(name);
-      const found = isThere ? await readIntact(this.#disk, name) : null;
-      if (found !== null && bytesEqual(found, bytes)) continue;
-      await replaceFile(this.#disk, name, bytes);
-      repaired.push(name);
-    }
-    return repaired;
   }
 }
 
@@ -314,11 +307,7 @@ export function checkGenesis(bytes: Uint8Array): Genesis {
   const genesis = decodeGenesis(bytes);
   if (genesis !== null) return genesis;
   const format = genesisFormatOf(bytes);
-  if (format !== null && format > GENESIS_FORMAT) {
-    throw new DataDirectoryError(
-      `the file "${GENESIS_NAME}" has format ${format}, but this version supports ${GENESIS_FORMAT}: start a version that supports it`,
-    );
-  }
+  if (format !== null && format > GENESIS_FORMAT) throw unknownFormat(GENESIS_NAME, format, GENESIS_FORMAT);
   throw directoryError(say`the file "${GENESIS_NAME}" is not valid: restore it (${IF_LOST})`);
 }
 
@@ -352,15 +341,14 @@ export async function readGenesis(
   files: readonly string[],
   crc: number,
 ): Promise<Uint8Array | null> {
-  const way = say`restore it (${IF_LOST})`;
   if (!files.includes(GENESIS_NAME)) {
     if (crc === 0) return null;
-    throw directoryError(say`the file "${GENESIS_NAME}" of this data directory is missing: ${way}`);
+    throw fileLost(GENESIS_NAME, "missing");
   }
   const all = await readIntact(disk, GENESIS_NAME);
   const bytes = all === null ? null : unsealed(all);
   if (bytes !== null && (crc === 0 || crc === crc32(bytes))) return bytes;
-  throw directoryError(say`the file "${GENESIS_NAME}" of this data directory is damaged: ${way}`);
+  throw fileLost(GENESIS_NAME, "damaged");
 }
 
 /** The file has either its old content or `bytes`, whenever the process dies. */
@@ -386,11 +374,8 @@ function sealed(bytes: Uint8Array): Uint8Array {
 }
 
 function unsealed(all: Uint8Array): Uint8Array | null {
-  if (all.length < 4) return null;
   const bytes = all.slice(0, -4);
-  return new DataView(all.buffer, all.byteOffset).getUint32(bytes.length, true) === crc32(bytes)
-    ? bytes
-    : null;
+  return bytesEqual(sealed(bytes), all) ? bytes : null;
 }
 
 /** A line of JSON and a line with its checksum in hex. It is ASCII, so people can read it too. */
@@ -406,16 +391,19 @@ function escaped(unit: string): string {
 /** `bytes` is null if the file is unreadable. */
 function decodeIdentity(bytes: Uint8Array | null): IdentityFile {
   const [line = "", crc = ""] = (bytes === null ? "" : (decodeUtf8(bytes) ?? "")).split("\n");
-  if (bytes === null || crc32(bytes, 0, 0, line.length).toString(16) !== crc) {
-    throw directoryError(
-      say`the file "${IDENTITY_NAME}" of this data directory is damaged: restore it (${IF_LOST})`,
-    );
-  }
+  if (bytes === null || crc32(bytes, 0, 0, line.length).toString(16) !== crc)
+    throw fileLost(IDENTITY_NAME, "damaged");
   const file = JSON.parse(line) as IdentityFile;
-  if (file.format !== FORMAT && file.format !== FIRST_FORMAT) {
-    throw new DataDirectoryError(
-      `the file "${IDENTITY_NAME}" has format ${file.format}, but this version supports ${FORMAT}: start a version that supports it`,
-    );
-  }
-  return file;
+  if (file.format === FORMAT || file.format === FIRST_FORMAT) return file;
+  throw unknownFormat(IDENTITY_NAME, file.format, FORMAT);
+}
+
+function fileLost(name: string, how: "missing" | "damaged"): DataDirectoryError {
+  return directoryError(say`the file "${name}" of this data directory is ${how}: restore it (${IF_LOST})`);
+}
+
+function unknownFormat(name: string, format: number, supported: number): DataDirectoryError {
+  return new DataDirectoryError(
+    `the file "${name}" has format ${format}, but this version supports ${supported}: start a version that supports it`,
+  );
 }

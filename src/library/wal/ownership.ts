@@ -15,10 +15,11 @@ export type KnownCluster = Pick<ClusterConfig, "token" | "members">;
 
 /** What a directory says about itself. */
 export interface Claim {
+  /** 16 hex digits. */
   readonly clusterId: string;
   readonly replica: ReplicaId;
   readonly restored?: { readonly sum: string };
-  /** From the last start. Version 0.1.0 did not save it. */
+  /** The token of the last start, and the members as last known. Version 0.1.0 did not save it. */
   readonly cluster?: KnownCluster;
 }
 

@@ -85,9 +85,8 @@ async function askPeers(
 async function withDiskId(
   own: Applicant,
   directory: Directory,
-  options: IdentifyOptions,
+  { disk, randomHex }: IdentifyOptions,
 ): Promise<Directory> {
-  const { disk, randomHex } = options;
   if (directory.identity !== null) {
     // The last process may have died before what it wrote was durable.
     await disk.syncDirectory();
@@ -96,7 +95,6 @@ async function withDiskId(
   const cluster = defaultConfig(own.token, [
     { id: UNASSIGNED.replica, name: own.name!, address: own.address },
   ]);
-  const owner = { ...UNASSIGNED, cluster, randomHex: () => randomHex(16) };
-  const { identity } = await DataDirectory.open(disk, owner, directory);
+  const { identity } = await DataDirectory.open(disk, { ...UNASSIGNED, cluster, randomHex }, directory);
   return { ...directory, identity };
 }

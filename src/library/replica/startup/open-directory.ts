@@ -7,7 +7,7 @@ import { type ClusterConfig, decodeGenesis, membershipsOf } from "../../../paxos
 import { versionInForce } from "../../../paxos/cluster/roster.js";
 import { Sessions } from "../../../paxos/cluster/sessions.js";
 import type { RecoveredState } from "../../../paxos/roles/state.js";
-import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
+import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { Synced } from "../../../paxos/terms/outbox.js";
 import type { StateMachine } from "../../machine/machine.js";
 import { DataDirectoryError, noSpaceToCreate } from "../../wal/data-directory-error.js";
@@ -41,6 +41,8 @@ import { recoveredState, replay } from "./replay.js";
  * watermark, which is written with the mark. This saves one of three syncs for a single write.
  */
 const MARK_AFTER_HEARTBEATS = 1.5;
+
+type HeldState = { readonly slot: Slot; readonly meta: Uint8Array };
 
 export interface Storage<C, R, Q, A> {
   readonly disk: Disk;
@@ -142,8 +144,9 @@ export async function open<C, R, Q, A>(
   if (heldUpTo > 0 && stored.identity === null) throw identityMissing([`the state after slot ${heldUpTo}`]);
   const cluster = withBackup(options.cluster, stored);
   const members = stored.identity?.cluster?.members ?? cluster.members;
+  const isAlone = members.length === 1 && members[0]!.id === id;
   // If possible, a hopeless start is refused before it is counted on disk.
-  if (machine.durable !== undefined) await assertReachesBack(disk, id, members, machine.durable.held());
+  if (isAlone && machine.durable !== undefined) await assertReachesBack(disk, machine.durable.held());
   const directory = await openDirectory(disk, stored, options);
   const { clusterId, diskId, incarnation, restored } = directory.identity;
   const raiseVersion = (to: number) => space.allocate("the identity", () => directory.raise(to));
@@ -155,7 +158,7 @@ export async function open<C, R, Q, A>(
     beforeWriting: () => raiseVersion(versionInForce(null)),
   });
   const held = heldMachine.durable.held();
-  if (machine.durable === undefined) await assertReachesBack(disk, id, members, held);
+  if (isAlone && machine.durable === undefined) await assertReachesBack(disk, held);
   const { wal, recovered } = await Wal.open(
     disk,
     {
@@ -223,15 +226,9 @@ export async function open<C, R, Q, A>(
 }
 
 /** For a cluster of one: slots that are neither in the state nor in the log are lost. */
-async function assertReachesBack(
-  disk: Disk,
-  id: ReplicaId,
-  members: ClusterConfig["members"],
-  { slot: heldUpTo, meta }: { readonly slot: Slot; readonly meta: Uint8Array },
-): Promise<void> {
-  const isAlone = members.length === 1 && members[0]!.id === id;
+async function assertReachesBack(disk: Disk, { slot: heldUpTo, meta }: HeldState): Promise<void> {
   // Others may have joined since.
-  if (!isAlone || (heldUpTo > 0 && decodeMeta(meta)?.periods !== undefined)) return;
+  if (heldUpTo > 0 && decodeMeta(meta)?.periods !== undefined) return;
   const compactedUpTo = await compactedUpToOf(disk);
   if (compactedUpTo <= heldUpTo) return;
   throw new DataDirectoryError(
@@ -247,7 +244,7 @@ function openDirectory<R>(
   options: OpeningOptions<R>,
 ): Promise<DataDirectory> {
   const { space, genesis, randomHex } = options;
-  const owner = { ...ownerOf(options, stored), randomHex: () => randomHex(16) };
+  const owner = { ...ownerOf(options, stored), randomHex };
   const opened = async () => {
     const directory = await DataDirectory.open(disk, owner, stored);
     if (genesis !== undefined && directory.genesis === null) await directory.saveGenesis(genesis);
@@ -262,7 +259,7 @@ function openDirectory<R>(
 function machineSide<C, R, Q, A>(
   { machine, durable, pace, isCopying, witness }: HeldMachine<C, R, Q, A>,
   wal: Wal,
-  held: { readonly slot: number; readonly meta: Uint8Array },
+  held: HeldState,
   { identity, genesis }: DataDirectory,
   options: OpeningOptions<R> & Pick<DiskListener, "onCommitted">,
 ): { executor: Executor<C, R, Q, A>; committer: Committer } {
