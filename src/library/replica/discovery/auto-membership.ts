@@ -2,7 +2,7 @@
 // members and names those that have stayed away too long. It also says when it is ready, and when it may stop.
 
 import { SINCE } from "../../../base/protocol-versions.js";
-import { inTime, sleep } from "../../../base/wait.js";
+import { every, inTime, sleep } from "../../../base/wait.js";
 import type { Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { isBusy } from "../calls/errors.js";
@@ -53,7 +53,7 @@ export class AutoMembership implements MembershipPolicy {
   #isAdmitting = false;
   #isAsking = false;
   #isResigning = false;
-  #timer: unknown = null;
+  #stopTicking: (() => void) | undefined;
 
   constructor(network: Network, replica: () => Owner, settings: DiscoverySettings, ports: DiscoveryPorts) {
     this.size = settings.size;
@@ -64,17 +64,11 @@ export class AutoMembership implements MembershipPolicy {
     this.network = new DiscoveringNetwork(network, replica, settings, ports, {
       onListening: () => {
         this.#isNew = !replica().voters.includes(replica().options.id);
-        this.#tickLater();
+        if (replica().isOpen) this.#stopTicking = every(ports.clock, TICK_MS, () => this.#tick());
       },
-      onEntrant: ({ address, name, diskId, discovery }) => {
-        void this.#admit({
-          address,
-          name,
-          diskId,
-          peerUrls: discovery?.peerUrls,
-          isWitness: name === settings.witness,
-        });
-        return this.#refused?.diskId === diskId ? this.#refused.text : undefined;
+      onEntrant: (entrant) => {
+        void this.#admit(entrant);
+        return this.#refused?.diskId === entrant.diskId ? this.#refused.text : undefined;
       },
     });
   }
@@ -109,13 +103,8 @@ export class AutoMembership implements MembershipPolicy {
     if (!mayPass) this.#ports.report(`cannot change the members: ${(error as Error).message}`);
   }
 
-  #tickLater(): void {
-    const { clock } = this.#ports;
-    if (this.#replica().isOpen) this.#timer = clock.at(clock.now() + TICK_MS, () => this.#tick());
-  }
-
   #tick(): void {
-    this.#tickLater();
+    if (!this.#replica().isOpen) return;
     this.network.tick();
     const { reconciler, leader } = this.#replica();
     if (reconciler === null) return;
@@ -201,6 +190,6 @@ export class AutoMembership implements MembershipPolicy {
   }
 
   stop(): void {
-    if (this.#timer !== null) this.#ports.clock.cancel(this.#timer);
+    this.#stopTicking?.();
   }
 }

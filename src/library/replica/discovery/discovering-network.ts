@@ -1,11 +1,13 @@
 // The network of a member that uses discovery. It connects only to processes that it has found among its own machines,
 // and that have found it among theirs (G10). It connects where it has found them: when all addresses change at once,
 // nobody could tell the leader (G8).
+
 import { allKnow } from "../../../base/protocol-versions.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Answer, Inquiry, PeerInfo, Search } from "../../wire/newcomer.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
 import type { LocalReplica } from "../members/member-path.js";
+import type { Entrant } from "../members/requests.js";
 import type { Identity, Network, NetworkHandlers } from "../ports.js";
 import { FaultLog } from "../reception.js";
 import type { ReplicaConfig } from "../replica-config.js";
@@ -28,7 +30,7 @@ type Owner = Pick<LocalReplica, "leader" | "roster" | "members"> & { readonly op
 export interface DiscoveryEvents {
   onListening(): void;
   /** A member without data asks to be admitted. Returns why that was refused last time, if it was. */
-  onEntrant(inquiry: Inquiry & { readonly name: string; readonly diskId: string }): string | undefined;
+  onEntrant(entrant: Entrant): string | undefined;
 }
 
 export class DiscoveringNetwork implements Network {
@@ -82,10 +84,7 @@ export class DiscoveringNetwork implements Network {
       wording: handlers.wording,
       caller: (to) => handlers.caller?.(to),
       recognizes: ({ replica, run, caller }) =>
-        this.#recognizes(
-          run,
-          caller?.address ?? this.#found.get(replica) ?? this.#remembered.get(replica) ?? "",
-        ),
+        this.#recognizes(run, caller?.address ?? this.#found.get(replica) ?? this.#remembered.get(replica)),
       onHello: (hello) => handlers.onHello?.(hello),
       refusal: (peer) => handlers.refusal(peer),
       admits: (replica) => handlers.admits(replica),
@@ -134,21 +133,22 @@ export class DiscoveringNetwork implements Network {
 
   /** `usual`: what a member without discovery would answer. */
   #answer(inquiry: Inquiry, usual: Answer): Answer {
-    const { name, diskId, discovery } = inquiry;
+    const { address, name, diskId, discovery } = inquiry;
     if (discovery === undefined) return usual;
-    const { token, from, trusts, enters } = discovery;
+    const { token, from, trusts, enters, peerUrls } = discovery;
     const [replica, identity, info] = [this.#replica(), this.#identity, this.#info];
     const isOurs = token === info.token;
-    this.#survey.hear(inquiry.address);
+    this.#survey.hear(address);
     if (isOurs && from !== undefined && from.run !== identity.run) this.#recognizes(from.run, from.address);
     let refusal: string | undefined;
     if (isOurs && name !== undefined && diskId !== undefined && (trusts?.includes(identity.run) ?? true)) {
       if ("place" in usual) return usual;
-      if (enters === identity.clusterId) refusal = this.#events.onEntrant({ ...inquiry, name, diskId });
+      const entrant = { address, name, diskId, peerUrls, isWitness: name === this.#settings.witness };
+      if (enters === identity.clusterId) refusal = this.#events.onEntrant(entrant);
     }
     // Asking at a dead address takes long.
     const here = replica.members().filter(({ id }) => this.#linked.has(id));
-    const knows = [...new Set([...here.map(({ address }) => address), ...info.knows])];
+    const knows = [...new Set([...here.map((member) => member.address), ...info.knows])];
     const running = {
       ...{ replica: identity.replica, leader: replica.leader, refusal, linked: [...this.#linked.values()] },
       trustsAsker: from !== undefined && this.#trusted.has(from.run),
@@ -158,7 +158,7 @@ export class DiscoveringNetwork implements Network {
   }
 
   /** If it does not, it looks for that run, which says that it has `address`. */
-  #recognizes(run: number, address: string): boolean {
+  #recognizes(run: number, address = ""): boolean {
     if (this.copyReason !== null) return false;
     if (this.#trusted.get(run) === true) return true;
     const count = this.#asks.get(run) ?? 0;
@@ -235,11 +235,8 @@ export class DiscoveringNetwork implements Network {
   }
 
   #fitsRoster(replica: ReplicaId, address: string): boolean {
-    return (
-      (this.#replica()
-        .members()
-        .find(({ id }) => id === replica)?.address || address) === address
-    );
+    const members = this.#replica().members();
+    return (members.find(({ id }) => id === replica)?.address || address) === address;
   }
 
   #meet(trusted: Asked): void {

@@ -9,6 +9,7 @@ import {
   type Genesis,
   makeGenesis,
 } from "../../../paxos/cluster/genesis.js";
+import type { Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Memberships } from "../../../paxos/terms/membership.js";
 import { fault, listed, REPLICA, replicaOf, type Sentence, say } from "../../faults/sentence.js";
@@ -76,12 +77,12 @@ export class Bootstrap {
 
   /** It joins a cluster that exists. It learns the genesis from the others, and is not a voter yet. */
   get #comesLater(): boolean {
-    return !this.#founders.some(({ id }) => id === this.#self);
+    return !this.#founders.includes(this.#self);
   }
 
   /** The first members. The settings may have changed since the cluster was formed. */
-  get #founders(): readonly { readonly id: ReplicaId }[] {
-    return this.#genesis?.members ?? this.#config.members;
+  get #founders(): ReplicaId[] {
+    return (this.#genesis ?? this.#config).members.map(({ id }) => id);
   }
 
   get genesis(): Genesis | null {
@@ -102,9 +103,7 @@ export class Bootstrap {
   get awaited(): readonly ReplicaId[] {
     if (this.#isComplete || this.#isDiskUnknown || this.#comesLater) return [];
     const isHere = (id: ReplicaId) => this.#linked.has(id) && !this.#quarantined.has(id);
-    return this.#founders
-      .map(({ id }) => id)
-      .filter((id) => id !== this.#self && !isHere(id) && !this.#confirmed.has(id));
+    return this.#founders.filter((id) => id !== this.#self && !isHere(id) && !this.#confirmed.has(id));
   }
 
   listensTo(peer: ReplicaId): boolean {
@@ -119,8 +118,7 @@ export class Bootstrap {
 
   /** The message for a replica that was removed from this cluster. It is not listened to. */
   dismiss(peer: ReplicaId): Uint8Array | null {
-    this.#quarantined.add(peer);
-    this.#linked.delete(peer);
+    this.#ignore(peer);
     return this.#bytes === null ? null : concatBytes([Uint8Array.of(REMOVED), this.#bytes]);
   }
 
@@ -146,9 +144,13 @@ export class Bootstrap {
     return this.#isExpected(peer, diskId) ? NOTHING : this.#quarantine(peer, diskId);
   }
 
-  #quarantine(peer: ReplicaId, diskId: string): BootstrapStep {
+  #ignore(peer: ReplicaId): void {
     this.#quarantined.add(peer);
     this.#linked.delete(peer);
+  }
+
+  #quarantine(peer: ReplicaId, diskId: string): BootstrapStep {
+    this.#ignore(peer);
     const what = say`${replicaOf(peer)} has another data directory (${diskId}) than before and is ignored`;
     const way = say`start it with the original one; if that is lost, ${(wording) => wording.replace(peer)}`;
     return { ...NOTHING, fault: fault("WRONG_DIRECTORY", what, ": ", way) };
@@ -171,19 +173,14 @@ export class Bootstrap {
   know({ first, next }: Memberships): readonly BootstrapStep[] {
     const voters = new Map<ReplicaId, string>();
     for (const { voters: ids, disks } of [first, ...(next === null ? [] : [next.membership])]) {
-      ids.forEach((id, at) => {
-        const disk = disks?.[at] ?? "";
-        if (disk !== "") voters.set(id, disk);
-      });
+      for (const [at, id] of ids.entries()) if (disks?.[at]) voters.set(id, disks[at]);
     }
     this.#voters = voters;
     return this.#checkDisks();
   }
 
   /** The same for all members, once their disks are known. */
-  knowMembers(
-    members: readonly { readonly id: ReplicaId; readonly diskId?: string }[],
-  ): readonly BootstrapStep[] {
+  knowMembers(members: readonly Member[]): readonly BootstrapStep[] {
     const known = members.filter(({ diskId }) => diskId !== undefined);
     this.#members = new Map(known.map(({ id, diskId }) => [id, diskId!]));
     return this.#checkDisks();
@@ -234,11 +231,7 @@ export class Bootstrap {
     this.#saving = null;
     this.#genesis = decodeGenesis(this.#bytes);
     this.#confirmed.add(this.#self);
-    for (const [peer, diskId] of this.#linked) {
-      if (this.#isExpected(peer, diskId)) continue;
-      this.#quarantined.add(peer);
-      this.#linked.delete(peer);
-    }
+    for (const [peer, diskId] of this.#linked) if (!this.#isExpected(peer, diskId)) this.#ignore(peer);
     return this.#complete({ ...NOTHING, tell: true });
   }
 

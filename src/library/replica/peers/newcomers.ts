@@ -29,20 +29,17 @@ export function answerTo(
     return { refusal: "this member is waiting for the first start of its cluster to be complete" };
   }
   const wanted = normal(address);
-  const all = roster.members
-    .map((member) => completed(member, settings))
-    .map((member) => ({ member, places: placesOf(member) }));
-  const there = all.filter(({ places }) => places.includes(wanted)).map(({ member }) => member);
+  const listed = roster.members.map((member) => completed(member, settings));
+  const there = listed.filter((member) => placesOf(member).includes(wanted));
   const own = roster.members.find((member) => member.diskId !== undefined && member.diskId === diskId);
   const reserved = there.findLast(isAwaited) ?? own;
-  const listed = all.map(({ member }) => member);
   if (reserved === undefined)
     return { refusal: refusalOf(inquiry, there.at(-1), listed, wording), isFinal: true };
   const holder = nameHolder(listed, inquiry.name, reserved);
   if (holder !== undefined) return { refusal: nameTakenText(holder), isFinal: true };
-  const members = all.flatMap(({ member, places: [place] }): ClusterMember[] => {
+  const members = listed.flatMap((member): ClusterMember[] => {
     const { id, name } = member;
-    if (id === reserved.id) return [{ id, address, ...(name === undefined ? {} : { name }) }];
+    const place = id === reserved.id ? address : placesOf(member)[0];
     // The member that it replaces may have had the same address. Another one that had it keeps its name.
     if (place === undefined || (place === wanted && id === reserved.replaces)) return [];
     return [{ id, address: place, ...(name === undefined ? {} : { name }) }];
