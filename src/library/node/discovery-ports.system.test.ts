@@ -97,10 +97,12 @@ test("replicas that each have a cluster of their own say so, and a new one joins
     await replica.close();
   }
   const shared = { discover: { hosts, size: 3 }, secret: "the secret of this year" };
-  const all = hosts.map((address, i) =>
-    replicaIn(t, join(scratch, `${i}`), { ...shared, address, name: `n${i}` }),
-  );
-  for (const { says } of all) await says(/have the same settings, but belong to different clusters/);
+  const start = (i: number) =>
+    replicaIn(t, join(scratch, `${i}`), { ...shared, address: hosts[i], name: `n${i}` });
+  const rivals = /have the same settings, but belong to different clusters/;
+  for (const { says } of [start(0), start(1)]) await says(rivals);
+  // Any earlier, it might find only one of them, and join that.
+  await start(2).says(rivals);
 });
 
 test("copies with the same secret and token become a cluster of their own, beside one whose members list only a seed", async (t) => {
