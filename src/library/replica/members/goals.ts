@@ -74,7 +74,7 @@ export function afterRequest(given: GoalsView, request: GoalRequest): Outcome {
     case "promote":
       return promoted(view, request.id, request.again !== undefined);
     case "remove":
-      return removed(view, request.id, request.again !== undefined);
+      return removed(view, request.id, request.again !== undefined, request.leastVoters);
     case "update": {
       const { id, to } = request;
       const member = memberOf(roster, id);
@@ -242,7 +242,7 @@ function promoted(view: GoalsView, id: ReplicaId, again: boolean): Outcome {
   return { roster: withMember(roster, { ...member, goal: "voter" }), id };
 }
 
-function removed(view: GoalsView, id: ReplicaId, again: boolean): Outcome {
+function removed(view: GoalsView, id: ReplicaId, again: boolean, leastVoters = 0): Outcome {
   const { roster, voters } = view;
   const member = roster.members.find((other) => other.id === id);
   if (again && member === undefined) return { roster, id };
@@ -263,6 +263,8 @@ function removed(view: GoalsView, id: ReplicaId, again: boolean): Outcome {
       say`member ${nameOf(id)} cannot be removed: no other member has a vote`,
     );
   }
+  if (left.length < leastVoters)
+    throw refusedChange("MEMBER_NEEDED", say`without member ${nameOf(id)}, too few would have a vote`);
   if (!canWork(view, left))
     throw needed(view, left, say`member ${nameOf(id)} cannot be removed now: it is needed`);
   return { roster: withMember(roster, { ...found, goal: "gone" }), id };

@@ -115,9 +115,9 @@ export async function promoteMember(here: LocalReplica, id: ReplicaId): Promise<
   throw new MemberError("MEMBER_NOT_FOUND", `member ${id} was removed before it could vote`);
 }
 
-export async function removeMember(here: LocalReplica, id: ReplicaId): Promise<void> {
+export async function removeMember(here: LocalReplica, id: ReplicaId, leastVoters?: number): Promise<void> {
   checkId(id, "id");
-  await ask(here, { kind: "remove", id });
+  await ask(here, { kind: "remove", id, leastVoters });
   await untilDone(here, () => isGone(here, id));
 }
 

@@ -55,7 +55,13 @@ export type ChangeRequest =
   /** Never sent to another member. */
   | { readonly kind: "enter"; readonly entrant: Entrant }
   | { readonly kind: "promote"; readonly id: ReplicaId; readonly again?: ReplicaId }
-  | { readonly kind: "remove"; readonly id: ReplicaId; readonly again?: ReplicaId }
+  /** `leastVoters`: it is refused if the member votes, and fewer would be left. */
+  | {
+      readonly kind: "remove";
+      readonly id: ReplicaId;
+      readonly leastVoters?: number | undefined;
+      readonly again?: ReplicaId;
+    }
   | { readonly kind: "update"; readonly id: ReplicaId; readonly to: NewAddress }
   /** The answer is 0 until the voters fit that, and are settled (G9). Only to a leader that knows version 6. */
   | { readonly kind: "announce"; readonly id: ReplicaId; readonly isStopping: boolean }

@@ -205,3 +205,10 @@ test("with a size, absent voters beyond it lose their votes, but only if the clu
   ])
     assert.deepEqual(nextStep(untouched), { kind: "done" });
 });
+
+test("a removal that must leave three voters is refused once a successor has taken over its vote", () => {
+  const members = [...three, member(4, { replaces: 3 })];
+  const request: GoalRequest = { kind: "remove", id: 4, leastVoters: 3 };
+  assert.deepEqual(afterRequest(view(members, [1, 2, 3]), request).roster.members, three);
+  assert.throws(() => afterRequest(view(members, [1, 2, 4]), request), { code: "MEMBER_NEEDED" });
+});
