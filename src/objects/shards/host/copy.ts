@@ -6,6 +6,7 @@ import { ofDataDirectory } from "../../../library/node/directory/file-errors.js"
 import type { Platform } from "../../../library/node/platform.js";
 import type { SearchOptions } from "../../../library/replica/engine/options.js";
 import { MemberError } from "../../../library/replica/members/member-error.js";
+import { removeMember } from "../../../library/replica/members/member-path.js";
 import { Replica } from "../../../library/replica/replica.js";
 import { REPLICA_SIZES } from "../../../library/replica/sizes.js";
 import { SEGMENT_BYTES } from "../../../library/wal/wal.js";
@@ -215,7 +216,7 @@ export class Copy {
     if (change.kind === "add")
       return this.replica.addMember({ address: ADDRESS + change.node, replaces: change.replaces });
     return change.kind === "remove"
-      ? this.replica.removeMember(change.id)
+      ? removeMember(this.replica, change.id, change.leastVoters)
       : this.replica.changePriority(change.id, change.priority);
   }
 

@@ -4,7 +4,7 @@ import type { CopyReport, NodeId, ShardMember } from "../mesh/view.js";
 
 export type Change =
   | { readonly kind: "add"; readonly node: NodeId; readonly replaces: number | undefined }
-  | { readonly kind: "remove"; readonly id: number }
+  | { readonly kind: "remove"; readonly id: number; readonly leastVoters: number }
   | { readonly kind: "rank"; readonly id: number; readonly priority: number };
 
 /** `copies`: what the connected nodes say about theirs. Null if there is nothing to do, or nothing but to wait. */
@@ -20,16 +20,13 @@ export function nextChange(
   const unwanted = staying.filter((member) => !wanted.includes(member.node) || phaseOf(member) === "lost");
 
   const missing = wanted.find((node) => members.every((member) => member.node !== node));
+  const removal = (id: number): Change => ({ kind: "remove", id, leastVoters: wanted.length });
 
   const abandoned = unwanted.find(({ isVoter }) => !isVoter);
   if (abandoned !== undefined) {
-    // It may get its vote before this change is made. Replacing it is right even then, but removing it is not.
+    // It may get its vote before this change is made. Replacing it is right even then, and removing it is refused.
     const { id } = abandoned;
-    if (missing) return { kind: "add", node: missing, replaces: id };
-    const mayArrive = copies.some(
-      (copy) => copy.id === id && copy.phase !== "lost" && copy.alarms.length === 0,
-    );
-    return mayArrive ? null : { kind: "remove", id };
+    return missing ? { kind: "add", node: missing, replaces: id } : removal(id);
   }
   const lost = unwanted.find(({ node }) => wanted.includes(node));
   if (lost !== undefined) return { kind: "add", node: lost.node, replaces: lost.id };
@@ -38,7 +35,7 @@ export function nextChange(
   if (missing !== undefined) return { kind: "add", node: missing, replaces: leaving?.id };
   const isComplete = wanted.every((node) => staying.some((member) => member.node === node && member.isVoter));
   if (!isComplete) return null;
-  if (leaving !== undefined) return { kind: "remove", id: leaving.id };
+  if (leaving !== undefined) return removal(leaving.id);
 
   const misranked = staying.find(({ node, priority }) => priority !== Number(node === leader));
   return misranked === undefined
