@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { MemberStatus } from "../../../library/replica/members/member-status.js";
 import { catalogAfter, EMPTY_CATALOG, type Entries } from "../../machine/catalog.js";
 import {
+  bestInformed,
   isFormed,
   isMoving,
   leaderAmong,
@@ -105,6 +106,15 @@ function isLost({ view, members, overdue }: Situation, node: NodeId): boolean {
   return !isExpected || members.every(({ id }) => id !== node);
 }
 
+/** Whether a shard that moves lacks its target, or a majority. */
+function waitsForAbsent({ plan, nodes, copies }: View, shard: number): boolean {
+  const wanted = plan!.wanted[shard]!;
+  const { members } = bestInformed(copies[shard]!)!;
+  const absent = wanted.filter((node) => !nodes.has(node));
+  const votes = (node: NodeId): boolean => members.some((member) => member.node === node && member.isVoter);
+  return !absent.every(votes) || 2 * absent.length >= wanted.length;
+}
+
 function newPlaces(situation: Situation, plan: Plan): Partial<Plan> | null {
   const { view, members } = situation;
   const { wanted, draining } = plan;
@@ -130,8 +140,7 @@ function newPlaces(situation: Situation, plan: Plan): Partial<Plan> | null {
   }
 
   // A move that waits for an absent node must not hold up the others.
-  if (wanted.some((nodes, shard) => isMoving(view, shard) && nodes.every((node) => view.nodes.has(node))))
-    return null;
+  if (wanted.some((_, shard) => isMoving(view, shard) && !waitsForAbsent(view, shard))) return null;
   for (const { shard, nodes } of led) {
     const from = nodes.find((node) => draining.includes(node));
     if (from === undefined || isMoving(view, shard)) continue;
