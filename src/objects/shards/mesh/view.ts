@@ -33,6 +33,12 @@ export interface ShardMember extends Pick<MemberStatus, "id" | "isVoter" | "goal
   readonly priority: number;
 }
 
+/** A query that is blocking a thread. No copy is sent the same one for that object, or it would block too. */
+export interface StuckQuery {
+  readonly id: string;
+  readonly query: string;
+}
+
 /** A copy is one node's replica of one shard. */
 export interface CopyReport {
   readonly shard: number;
@@ -53,6 +59,8 @@ export interface CopyReport {
   /** Of the catalog in its state. */
   readonly generation: number;
   readonly alarms: readonly string[];
+  /** If the copy has failed, it will never return. */
+  readonly stuck?: StuckQuery;
 }
 
 /** From a node's options and program. */

@@ -3,6 +3,7 @@
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
+import { describeId } from "../../machine/ids.js";
 import { type Packed, refusalIn } from "../../machine/outcomes.js";
 import { type HubPort, type Reply, type Request, Verdict } from "../mesh/messages.js";
 import { type CopyReport, NO_VIEW, type NodeId, type View } from "../mesh/view.js";
@@ -148,7 +149,7 @@ export class Route {
 
   #send(pending: Pending): void {
     const { stream, mayBeStale = false } = pending.options;
-    const node = this.#choose(mayBeStale);
+    const node = this.#stuckIn(pending) ? undefined : this.#choose(mayBeStale);
     this.endStream(stream);
     this.#lookLater();
     if (node === undefined) {
@@ -161,6 +162,14 @@ export class Route {
     if (stream !== undefined) stream.opened = attempt;
     pending.retryAt = this.#options.clock.now() + pending.patienceMs;
     this.#post(pending, attempt, pending.request);
+  }
+
+  /** The copy whose thread the same query is blocking. */
+  #stuckIn({ request }: Pending): CopyReport | undefined {
+    if (request[0] !== "query" && request[0] !== "watch") return undefined;
+    return this.#view.copies[this.#shard]?.find(
+      ({ stuck }) => stuck?.id === request[1] && stuck.query === request[2],
+    );
   }
 
   /** Without a leader, a call stays here, where it can still fail without any doubt. */
@@ -245,10 +254,13 @@ export class Route {
       pending.patienceMs *= 2;
     }
     for (const pending of [...this.#unsent]) {
+      const blocked = this.#stuckIn(pending);
       // An attempt at the last moment would only turn a clear failure into an unknown outcome.
-      if (pending.deadline - now > LOOK_MS) this.#send(pending);
+      if (pending.deadline - now > LOOK_MS && blocked?.phase !== "failed") this.#send(pending);
       else {
-        const text = `shard ${this.#shard} is unavailable: ${this.problem ?? pending.reason}`;
+        const text = blocked
+          ? stuckText(blocked)
+          : `shard ${this.#shard} is unavailable: ${this.problem ?? pending.reason}`;
         this.#giveUp(pending, new Unavailable(text), text);
       }
     }
@@ -272,4 +284,8 @@ export class Route {
       this.#giveUp(pending, error, `${error.message}, and the outcome is not known`);
     this.#options.clock.cancel(this.#timer ?? undefined);
   }
+}
+
+function stuckText({ stuck, node }: CopyReport): string {
+  return `the query ${stuck!.query} of ${describeId(stuck!.id)} has not returned on node ${node}, so no other copy is asked`;
 }
