@@ -19,7 +19,13 @@ export const counter = jsonObject({
     cause: (_state, [name, argument]: string[], { effect }) => effect(name!, argument),
     writeLater: (_state, path: string, { schedule, now }) => schedule("cause", now + 6000, ["write", path]),
   },
-  queries: { count: (state) => state.count, thread: () => threadId },
+  queries: {
+    count: (state) => state.count,
+    thread: () => threadId,
+    block(_state, ms: number) {
+      return Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+    },
+  },
   effects: {
     write: (path: string, { key }) => writeFileSync(path, key),
     fail: () => Promise.reject(Object.assign(new Error("no mail"), { code: "MAIL", retry() {} })),

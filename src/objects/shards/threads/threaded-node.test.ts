@@ -148,6 +148,22 @@ describe("a command that never returns", { concurrency: true }, () => {
   });
 });
 
+test("a query that never returns fails with its key, and stops only one copy", async (t) => {
+  const { start, faults } = await threadedCluster(t, [1, 2, 3]);
+  const nodes = [1, 2, 3].map((id) => start({ id, threads: 1, electionMs: 1500, requestTimeoutMs: 20_000 }));
+  await Promise.all(nodes.map((node) => node.ready()));
+  const counters = nodes.map((node) => node.objects.counter.get("a"));
+  // One that is only slow can be repeated.
+  for (const ms of [700, 0]) await counters[0]!.queries.block(ms);
+  const failure = { code: "UNAVAILABLE", message: /the query block of counter "a" has not returned/ };
+  for (const { queries, watch } of counters) {
+    await assert.rejects(queries.block(1e9), failure);
+    await assert.rejects(watch({ block: 1e9 }).next(), failure);
+    assert.equal(await queries.count(), 0);
+  }
+  assert.equal(faults.filter(({ text }) => failure.message.test(text)).length, 1);
+});
+
 test("an uncaught exception in a thread resolves crashed", async (t) => {
   const node = (await threadedCluster(t)).start({ threads: 1 });
   await node.ready();

@@ -1,9 +1,9 @@
 // Finds a function of the program that never returns. A host notes in shared memory which one it is in, and the hub's
 // thread looks at that. Rule: it counts looks and not time, so that a paused process does not seem to hang.
+
+import { idOf } from "../../machine/ids.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 
-export const LOOK_MS = 250;
-const MOST_LOOKS = 20;
 const LONGEST_KEY = 1024;
 const KINDS = { commands: "command", queries: "query", migrations: "migration" };
 /** Places in the notes. The count of entries and exits is odd during a function. */
@@ -11,12 +11,18 @@ const [COUNT, FUNCTION, KEY_LENGTH, KEY] = [0, 1, 2, 3];
 
 type Method = (...values: unknown[]) => unknown;
 
+interface Named {
+  readonly kind: string;
+  readonly name: string;
+  readonly type: string;
+}
+
 /** Each of the two threads has one, with the same objects and notes. */
 export class Watchdog {
   readonly notes: Int32Array;
   /** For the host: the same types, with functions that take notes. */
   readonly objects: ObjectTypes;
-  readonly #names: string[] = [];
+  readonly #names: Named[] = [];
   #count = 0;
   #looks = 0;
 
@@ -29,14 +35,12 @@ export class Watchdog {
       ...definition,
       ...mapped(KINDS, (kind, option) => {
         const methods = Reflect.get(definition, option) as Record<string, Method> | undefined;
-        return (
-          methods && mapped(methods, (method, name) => this.#noting(method, `the ${kind} ${name} of ${type}`))
-        );
+        return methods && mapped(methods, (method, name) => this.#noting(method, { kind, name, type }));
       }),
     }));
   }
 
-  #noting(method: Method, name: string): Method {
+  #noting(method: Method, name: Named): Method {
     const { notes } = this;
     const index = this.#names.push(name) - 1;
     return (...values) => {
@@ -53,15 +57,16 @@ export class Watchdog {
     };
   }
 
-  /** Call it every `LOOK_MS`. Says what hangs, or returns null. */
-  look(): string | null {
+  /** The function that is still running since an earlier look, with the id of its object; null if there is none. */
+  look(): (Named & { readonly id: string; readonly looks: number }) | null {
     const { notes } = this;
     const count = Atomics.load(notes, COUNT);
     this.#looks = count === this.#count && count % 2 !== 0 ? this.#looks + 1 : 0;
     this.#count = count;
-    if (this.#looks < MOST_LOOKS) return null;
+    if (this.#looks === 0) return null;
     const key = String.fromCharCode(...notes.subarray(KEY, KEY + notes[KEY_LENGTH]!));
-    return `${this.#names[notes[FUNCTION]!]} ${JSON.stringify(key)} has not returned for ${(MOST_LOOKS * LOOK_MS) / 1000} s`;
+    const named = this.#names[notes[FUNCTION]!]!;
+    return { ...named, id: idOf(named.type, key), looks: this.#looks };
   }
 }
 

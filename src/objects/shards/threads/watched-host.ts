@@ -1,13 +1,17 @@
 // A host in another thread, as the hub sees it. One that hangs is not restarted, because its log may hang it again.
 import { messageOf } from "../../../base/thrown.js";
+import { timesOf } from "../../../library/node/replica-options.js";
+import { describeId } from "../../machine/ids.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 import { idleReport } from "../host/copy.js";
 import type { HostPort, HubPort } from "../mesh/messages.js";
-import type { CopyReport } from "../mesh/view.js";
+import type { CopyReport, StuckQuery } from "../mesh/view.js";
 import { Link } from "./link.js";
 import { errorIn, withError } from "./sent-error.js";
 import { type HostData, type HostForHub, type HubForHost, startThread } from "./setup.js";
-import { LOOK_MS, Watchdog } from "./watchdog.js";
+import { Watchdog } from "./watchdog.js";
+
+const HANG_MS = 5000;
 
 export interface WatchedHost extends HostPort {
   close(): Promise<void>;
@@ -22,11 +26,14 @@ export function watchedHost(
   const watchdog = new Watchdog(objects);
   const worker = startThread("host", { ...data, notes: watchdog.notes });
   const copies = new Map<number, CopyReport | null>();
+  let stuck: StuckQuery | undefined;
+  const publish: HubPort["publish"] = (shard, copy) =>
+    hub.publish(shard, copy && stuck ? { ...copy, stuck } : copy);
   const link = new Link<HubForHost, HostForHub>(worker, {
     send: (to, message) => hub.send(to, message),
     publish(shard, copy) {
       copies.set(shard, copy);
-      hub.publish(shard, copy);
+      publish(shard, copy);
     },
     warn: (fault) => hub.warn(withError(fault, errorIn)),
     fail: (error) => hub.fail(errorIn(error)),
@@ -37,21 +44,28 @@ export function watchedHost(
     link.end(new Error(text));
     for (const [shard, copy] of copies)
       if (copy !== null)
-        hub.publish(shard, { ...idleReport(shard, copy.node, copy.id, "failed"), alarms: [text] });
+        publish(shard, { ...idleReport(shard, copy.node, copy.id, "failed"), alarms: [text] });
     hub.warn({ text, error });
   };
   const crash = (error: Error): void => {
     giveUp(`a thread has crashed, so the node stops: ${messageOf(error)}`, error);
     hub.fail(error);
   };
+  // Routers must hear of a stuck query before they turn to a new leader.
+  const lookMs = Math.min(250, timesOf(data.synodSetup.replica).electionMs / 5);
   const timer = setInterval(() => {
-    const hang = link.isOpen ? watchdog.look() : null;
-    if (hang === null) return;
-    const alarm = `${hang}, so its thread was stopped: correct the program, and restart this node`;
+    if (!link.isOpen) return;
+    const slow = watchdog.look();
+    if ((slow?.kind === "query") !== (stuck !== undefined)) {
+      stuck = slow === null ? undefined : { id: slow.id, query: slow.name };
+      for (const [shard, copy] of copies) publish(shard, copy);
+    }
+    if (slow === null || slow.looks * lookMs < HANG_MS) return;
+    const alarm = `the ${slow.kind} ${slow.name} of ${describeId(slow.id)} has not returned for ${HANG_MS / 1000} s, so its thread was stopped: correct the program, and restart this node`;
     giveUp(alarm);
     onHang(alarm);
     void worker.terminate();
-  }, LOOK_MS);
+  }, lookMs);
   const exited = new Promise((resolve) => worker.on("error", crash).on("exit", resolve)).then((code) => {
     clearInterval(timer);
     if (!isExiting) crash(new Error(`the program has called process.exit(${code}) in a thread`));
