@@ -42,11 +42,13 @@ export class Multiplexer implements Tunnel {
   readonly #events: MultiplexerEvents;
   readonly #channels = new Map<NodeId, Channel>();
   readonly #unsent = new Set<Channel>();
+  readonly #windowBytes: number;
   #epochs = 0;
   /** Set by `open`, before there are channels. */
   #network!: Pick<Network, "send">;
 
-  constructor(events: MultiplexerEvents) {
+  constructor(events: MultiplexerEvents, windowBytes = WINDOW_BYTES) {
+    this.#windowBytes = windowBytes;
     this.#events = events;
   }
 
@@ -104,7 +106,7 @@ export class Multiplexer implements Tunnel {
     for (const channel of this.#unsent) {
       const { node, outbox, held } = channel;
       let [count, size] = [0, 1];
-      while (count < held.length && size < roomIn(channel)) size += sizeOf(held[count++]!);
+      while (count < held.length && size < this.#roomIn(channel)) size += sizeOf(held[count++]!);
       channel.outbox = [];
       if (this.#channels.get(node) === channel)
         this.#write(channel, outbox.concat(held.splice(0, count)), size);
@@ -143,8 +145,8 @@ export class Multiplexer implements Tunnel {
       this.#checkOrder(channel, epoch, position);
       channel.received = position + size;
       channel.acknowledged = acknowledged;
-      const canGoOn = channel.held.length > 0 && roomIn(channel) > 1;
-      if (canGoOn || channel.received - channel.told > WINDOW_BYTES / 4) this.#flushSoon(channel);
+      const canGoOn = channel.held.length > 0 && this.#roomIn(channel) > 1;
+      if (canGoOn || channel.received - channel.told > this.#windowBytes / 4) this.#flushSoon(channel);
     }
     for (const message of messages) this.#events.onMessage(from, message);
   }
@@ -155,10 +157,10 @@ export class Multiplexer implements Tunnel {
     channel.otherEpoch = epoch;
     this.#events.onReset(channel.node);
   }
-}
 
-function roomIn({ sent, acknowledged }: Channel): number {
-  return WINDOW_BYTES - Math.max(0, sent - acknowledged);
+  #roomIn({ sent, acknowledged }: Channel): number {
+    return this.#windowBytes - Math.max(0, sent - acknowledged);
+  }
 }
 
 function sizeOf(message: Message): number {
