@@ -121,6 +121,10 @@ export class Backups implements RouterPort {
     async function* read(): AsyncGenerator<Uint8Array> {
       try {
         yield* chunksOf(join(folder, snapshotName(slot)));
+      } catch (cause) {
+        if ((cause as NodeJS.ErrnoException).code !== "ENOENT") throw cause;
+        signal.throwIfAborted();
+        throw new Unavailable("the snapshot has expired: take another, and start reading it within a minute");
       } finally {
         onRead();
       }
