@@ -9,7 +9,7 @@ import { type ObjectOptions, objectMachine } from "./machine/object-machine.js";
 import { nodeOf, type ObjectNode } from "./node/object-node.js";
 import { type Assembly, startShardedNode } from "./shards/assembly.js";
 import { refusingOtherForm } from "./shards/data-form.js";
-import { type Folders, NODE_FOLDERS } from "./shards/host/copy-folders.js";
+import { NODE_FOLDERS } from "./shards/host/copy-folders.js";
 import { SHARD_OPTIONS, type ShardOptions, shardSettingsOf } from "./shards/shard-options.js";
 import { loadProgram, modulePathOf } from "./shards/threads/program-module.js";
 import { startThreadedNode } from "./shards/threads/threaded-node.js";
@@ -60,8 +60,9 @@ export function startNode<Types extends ObjectTypes>(
   {
     folders = NODE_FOLDERS,
     platform = NODE_PLATFORM,
+    simulated,
     ...search
-  }: OwnOptions & { readonly folders?: Folders },
+  }: OwnOptions & Partial<Pick<Assembly, "folders" | "simulated">>,
   options: NodeOptions<Types> | ModuleNodeOptions,
 ): ObjectNode<Types> {
   checkKnown("createNode", options, OPTIONS);
@@ -92,7 +93,8 @@ export function startNode<Types extends ObjectTypes>(
     ...search,
     platform: refusingOtherForm(platform, folders, options.dataDir, settings !== null),
   };
-  if (settings !== null) return startShardedNode({ own, folders, settings, program, replica: rest });
+  if (settings !== null)
+    return startShardedNode({ own, folders, simulated, settings, program, replica: rest });
   const machine = objectMachine(program);
   const replica = startServerReplica(own, { ...rest, machine });
   return nodeOf(replica, machine.objects, replica);

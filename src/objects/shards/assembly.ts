@@ -10,7 +10,7 @@ import { type Control, controlOf, type ObjectNode } from "../node/object-node.js
 import { addNode, drainNode } from "./directory/node-changes.js";
 import type { HostOptions } from "./host/copy.js";
 import type { Folders } from "./host/copy-folders.js";
-import { Host } from "./host/host.js";
+import { closeAll, Host } from "./host/host.js";
 import { Hub } from "./hub.js";
 import type { HubPort } from "./mesh/messages.js";
 import { SharedClock } from "./mesh/shared-clock.js";
@@ -21,9 +21,19 @@ import { shardedNode } from "./sharded-node.js";
 /** Twice that of a replica. Requests go to the leaders, so none of them waits for a heartbeat. */
 const HEARTBEAT_MS = 100;
 
+/** What only the search sets. */
+export interface Simulated {
+  /** The shards are split as among this many threads. */
+  readonly hosts: number;
+  readonly windowBytes: number | undefined;
+  /** A real folder for the temporary files of backups. */
+  readonly workDir: string;
+}
+
 export interface Assembly<Types extends ObjectTypes = ObjectTypes> {
   readonly own: OwnOptions & { readonly platform: Platform };
   readonly folders: Folders;
+  readonly simulated?: Simulated | undefined;
   readonly settings: ShardSettings;
   readonly program: ObjectOptions<Types>;
   readonly replica: Omit<ReplicaOptions<never>, "machine"> & { readonly dataDir: string };
@@ -32,10 +42,11 @@ export interface Assembly<Types extends ObjectTypes = ObjectTypes> {
 /** All parts in this thread. */
 export function startShardedNode<Types extends ObjectTypes>(assembly: Assembly<Types>): ObjectNode<Types> {
   const timing = timingOf(assembly);
-  const { hub, control, types } = startHub(assembly, timing, () => host.close());
+  const { hub, control, types } = startHub(assembly, timing, () => closeAll(hosts));
   const router = startRouter(assembly, timing, hub);
-  const host: Host = startHost(assembly, timing, hub, 0);
-  hub.attach(router, [host]);
+  const length = assembly.simulated?.hosts ?? 1;
+  const hosts: Host[] = Array.from({ length }, (_, index) => startHost(assembly, timing, hub, index));
+  hub.attach(router, hosts);
   return shardedNode(control, router, types, { ...assembly.replica, folders: assembly.folders });
 }
 
@@ -61,18 +72,19 @@ export function startRouter(
 }
 
 export function startHost(
-  { own, folders, settings, program, replica: { dataDir } }: Assembly,
+  { own, folders, settings, simulated, program, replica: { dataDir } }: Assembly,
   timing: Timing,
   hub: HubPort,
   index: number,
 ): Host {
   const { platform: _platform, waitsForLock: _, ...search } = own;
-  return new Host(index, settings.threads || 1, { ...timing, folders, hub, program, dataDir, search });
+  const hosts = simulated?.hosts ?? (settings.threads || 1);
+  return new Host(index, hosts, { ...timing, folders, hub, program, dataDir, search });
 }
 
 /** Throws a `TypeError` if an option is invalid. It touches nothing before the platform has opened the storage. */
 export function startHub(
-  { own, folders, settings, program, replica }: Assembly,
+  { own, folders, settings, simulated, program, replica }: Assembly,
   { platform, times }: Timing,
   closeHosts: () => Promise<unknown>,
 ): { hub: Hub; control: Control; types: CheckedTypes } {
@@ -81,11 +93,12 @@ export function startHub(
   const { discover } = replica;
   const hub = new Hub({
     ...{ own: { ...own, platform }, facts: { ...facts, sum }, entries, replaceAfterMs },
+    windowBytes: simulated?.windowBytes,
     backups: {
       ...times,
       ...platform,
       folders,
-      dataDir: replica.dataDir,
+      dataDir: simulated?.workDir ?? replica.dataDir,
       driver: program.driver ?? builtInDriver("createNode"),
     },
     // Discovery must not remove a node that a shard still needs.

@@ -16,7 +16,7 @@ import { type Directory, startDirectory } from "./directory/directory.js";
 import { Planner } from "./directory/planner.js";
 import { hostOf } from "./host/host.js";
 import type { Ask, Frame, HostPort, HubPort, Message, Reply, RouterPort } from "./mesh/messages.js";
-import { Multiplexer } from "./mesh/multiplexer.js";
+import { Multiplexer, type MultiplexerEvents } from "./mesh/multiplexer.js";
 import {
   type ConnectedNode,
   type CopyReport,
@@ -38,6 +38,7 @@ export interface HubOptions {
   readonly facts: NodeFacts;
   readonly entries: Entries;
   readonly replaceAfterMs: number;
+  readonly windowBytes: number | undefined;
   readonly backups: Omit<BackupsOptions, "hub">;
 }
 
@@ -69,7 +70,7 @@ export class Hub implements HubPort {
   /** Throws a `TypeError` if an option is invalid. Call `attach` next. */
   constructor(options: HubOptions) {
     this.#options = options;
-    this.#multiplexer = new Multiplexer({
+    const events: MultiplexerEvents = {
       onOpen: (identity) => {
         this.#identity = identity;
         this.#changed(false);
@@ -88,10 +89,15 @@ export class Hub implements HubPort {
       },
       onMessage: (from, message) => this.#onMessage(from, message),
       onMalformed: (from, error) => this.warn({ text: `node ${from} sent a malformed message`, error }),
-    });
+    };
+    this.#multiplexer = new Multiplexer(events, options.windowBytes);
     this.backups = new Backups({ ...options.backups, hub: this });
     const backing = this.backups.backing(options.facts.shards, options.entries);
-    this.directory = startDirectory({ ...options.own, tunnel: this.#multiplexer, backing }, options.replica);
+    this.directory = startDirectory(
+      options.facts.shards,
+      { ...options.own, tunnel: this.#multiplexer, backing },
+      options.replica,
+    );
     this.#planner = new Planner(this.directory, options.entries, options.replaceAfterMs);
     this.crashed = new Promise((resolve) => {
       this.fail = resolve;

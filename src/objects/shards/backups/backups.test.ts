@@ -169,6 +169,34 @@ test("a node without copies makes backups, and names a shard that is unavailable
   assert.ok(isTidy(join(folder, "3")));
 });
 
+test("reading a snapshot may take any time, but must begin within a minute", async (t) => {
+  const [clock, dataDir] = [new NodeClock(), scratchFolder()];
+  const at = clock.at.bind(clock);
+  const distant: (() => void)[] = [];
+  clock.at = (time, task) => {
+    if (Math.abs(time - clock.now() - 60_000) < 5000) distant.push(task);
+    return at(time, task);
+  };
+  const { members } = await clusterOf(t);
+  const options = { id: 1, members, driver, dataDir, objects: { cart }, shards: 2 };
+  const node = startNode({ platform: { ...NODE_PLATFORM, clock } }, options);
+  t.after(() => node.close());
+  await node.ready();
+  await node.objects.cart.get("a").commands.add("x".repeat(500_000));
+  const [late, slow] = [await node.snapshot(), await node.snapshot()];
+  let bytes = 0;
+  for await (const piece of slow.pieces) {
+    for (const task of distant.splice(0)) task();
+    await until(() => isTidy(dataDir));
+    bytes += piece.length;
+  }
+  assert.equal(bytes, slow.bytes);
+  await assert.rejects(late.pieces[Symbol.asyncIterator]().next(), {
+    code: "UNAVAILABLE",
+    message: /expired/,
+  });
+});
+
 test("an interrupted restore goes on, and later starts change nothing", async (t) => {
   const { start, folder, faults } = await clusterOf(t, [1, 2]);
   const options = { shards: 3, restore: await backupWith(t, "tea") };
@@ -238,10 +266,12 @@ test("a damaged, foreign or newer backup is refused, and the directory stays usa
 
 test("first nodes that disagree about the backup form no cluster, and say why", async (t) => {
   const restore = await backupWith(t, "tea");
-  for (const other of [undefined, await backupWith(t, "rum")]) {
+  for (const other of [{ restore: undefined }, { restore: await backupWith(t, "rum") }, { shards: 3 }]) {
     const { start, faults } = await clusterOf(t, [1, 2]);
-    const nodes = [restore, other].map((restore, i) => start({ cart }, { id: i + 1, shards: 2, restore }));
-    await until(() => faults.some(({ text }) => /cluster id .* if you restore/.test(text)));
+    const nodes = [{}, other].map((own, i) => start({ cart }, { id: i + 1, shards: 2, restore, ...own }));
+    await until(() =>
+      faults.some(({ text }) => /cluster id .* if you restore .* number of shards .* has 2/.test(text)),
+    );
     for (const node of nodes) assert.deepEqual(node.status().placement!.shards, []);
   }
 });

@@ -2,6 +2,7 @@
 // nodes and its connections are theirs, so a node joins, is recognized and leaves exactly as a replica does.
 import { type EmbeddedReplica, embed } from "../../../library/api/embed.js";
 import { type OwnOptions, type ReplicaOptions, startServerReplica } from "../../../library/create-replica.js";
+import { LIBRARY_WORDING } from "../../../library/faults/wording.js";
 import { jsonMachine } from "../../../library/machine/json-machine.js";
 import type { StateMachine } from "../../../library/machine/machine.js";
 import type { Replica } from "../../../library/replica/replica.js";
@@ -25,7 +26,11 @@ export interface Directory {
 /** The log is short, and leaves the node's disk to the shards. */
 const LOG = { segmentBytes: 256 << 10, snapshotBytes: 256 << 10 };
 
-export function startDirectory(own: OwnOptions, options: Omit<ReplicaOptions<never>, "machine">): Directory {
+export function startDirectory(
+  shards: number,
+  own: OwnOptions,
+  options: Omit<ReplicaOptions<never>, "machine">,
+): Directory {
   const machine = jsonMachine({
     initial: { plan: null } as DirectoryState,
     commands: {
@@ -43,10 +48,12 @@ export function startDirectory(own: OwnOptions, options: Omit<ReplicaOptions<nev
     // Moving shards away is the way out of a full disk.
     grows: () => false,
   }) as unknown as StateMachine<Command, boolean, "plan", Plan | null>;
+  const restoreAlike = `with the same one and the same number of shards (the refusing node has ${shards})`;
+  const wording = { ...LIBRARY_WORDING, advice: { ...LIBRARY_WORDING.advice, restoreAlike } };
   // A node without shards must not take this cluster for its own.
   const { token = "synod" } = options;
   const replica = startServerReplica(
-    { ...LOG, ...own, maxVoters: DIRECTORY_VOTERS },
+    { ...LOG, ...own, maxVoters: DIRECTORY_VOTERS, wording },
     { ...options, machine, token: `${token}, with shards` },
   );
   return { replica, embedded: embed(replica, replica) };

@@ -13,6 +13,13 @@ export function hostOf(shard: number, hosts: number): number {
   return shard % hosts;
 }
 
+/** Waits for all, even if one fails. */
+export async function closeAll(parts: Iterable<{ close(): Promise<void> }>): Promise<void> {
+  const closings = Array.from(parts, (part) => part.close());
+  await Promise.allSettled(closings);
+  await Promise.all(closings);
+}
+
 export class Host implements HostPort {
   readonly #index: number;
   readonly #hosts: number;
@@ -59,8 +66,6 @@ export class Host implements HostPort {
   async close(): Promise<void> {
     this.#isClosing = true;
     this.#stopTimer();
-    const closings = Array.from(this.#keepers.values(), (keeper) => keeper.close());
-    await Promise.allSettled(closings);
-    await Promise.all(closings);
+    await closeAll(this.#keepers.values());
   }
 }

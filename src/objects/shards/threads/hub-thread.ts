@@ -2,6 +2,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import type { Logger } from "../../../library/replica/status.js";
 import { startHub, timingOf } from "../assembly.js";
+import { closeAll } from "../host/host.js";
 import { Link } from "./link.js";
 import { sentError, withError } from "./sent-error.js";
 import { assemblyOf, type HubForProgram, type ProgramForHub, readingsOf, type ThreadData } from "./setup.js";
@@ -54,11 +55,7 @@ function logging(level: keyof Logger): Logger["info"] {
 
 const logger = { info: logging("info"), warn: logging("warn"), error: logging("error") };
 const assembly = assemblyOf({ ...synodSetup, replica: { ...synodSetup.replica, logger } });
-const { hub, control } = startHub(assembly, timingOf(assembly), async (): Promise<void> => {
-  const closings = hosts.map((host) => host.close());
-  await Promise.allSettled(closings);
-  await Promise.all(closings);
-});
+const { hub, control } = startHub(assembly, timingOf(assembly), () => closeAll(hosts));
 let hangs = 0;
 const hosts: WatchedHost[] = ports.map((port, index) =>
   watchedHost(hub, assembly.program.objects, { synodSetup, ports: [port], index }, (alarm) => {
