@@ -121,6 +121,34 @@ const BUGS: readonly Mutant[] = [
     find: "ledBy(busy) - 2",
     replace: "ledBy(busy) - 99",
   },
+  {
+    name: "shards drain hasty",
+    what: "with a node down, a drain moves several shards at once",
+    file: STEP,
+    find: "!absent.every(votes)",
+    replace: "absent.length > 0",
+  },
+  {
+    name: "shards window shut",
+    what: "the window between two nodes never opens again",
+    file: "src/objects/shards/mesh/multiplexer.ts",
+    find: "channel.acknowledged = acknowledged;",
+    replace: "",
+  },
+  {
+    name: "shards backup partial",
+    what: "a backup lacks the first shard",
+    file: "src/objects/shards/backups/backups.ts",
+    find: "of this.#view.copies.keys()",
+    replace: "of [...this.#view.copies.keys()].slice(1)",
+  },
+  {
+    name: "shards results astray",
+    what: "a restore puts the result of a call into another shard than its object",
+    file: "src/objects/shards/backups/regrouping.ts",
+    find: "OWNERS[table](row)",
+    replace: 'table === "results" ? row.id : OWNERS[table](row)',
+  },
 ];
 
 export const SHARD_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({

@@ -141,6 +141,7 @@ export class Callers {
       () =>
         `toldTheTruth: action ${action.id} ${isRefused ? "throws" : "returns"} "${told}" after ${JSON.stringify(executions)}`,
     );
+    call.isAnswered = true;
     model.object(type, key).history.see(execution!.position, log.now);
     if (executions.length === before)
       model.reached.add(`a repeated call gets the first ${isRefused ? "refusal" : "result"}`);

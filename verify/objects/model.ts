@@ -16,12 +16,15 @@ export interface Call {
   readonly once: string | undefined;
   /** How often it was sent, without the times that the client was told that it had no effect. */
   attempts: number;
+  isAnswered?: true;
   /** `position` is in the object's history. */
   readonly executions: { readonly text: string; readonly now: number; readonly position: number }[];
 }
 
 interface ModelObject {
   readonly history: ObjectHistory;
+  /** The ids of its alarms at each position of the history. */
+  readonly pastAlarms: number[][];
   /** By command. */
   readonly alarms: Map<string, { readonly id: number; readonly at: number; readonly failures: number }>;
 }
@@ -37,7 +40,7 @@ export class Model {
   object(type: TypeName, key: string): ModelObject {
     const name = `${type} ${key}`;
     if (!this.#objects.has(name))
-      this.#objects.set(name, { history: new ObjectHistory(name), alarms: new Map() });
+      this.#objects.set(name, { history: new ObjectHistory(name), pastAlarms: [[]], alarms: new Map() });
     return this.#objects.get(name)!;
   }
 
@@ -66,6 +69,7 @@ export class Model {
       const isRemoved = action.steps.some(({ kind }) => kind === "remove");
       history.add(isRemoved ? null : { ...before, actions: [...before.actions, action.id] });
       for (const step of action.steps) this.#step(object, step, invocation);
+      object.pastAlarms.push(Array.from(object.alarms.values(), ({ id }) => id));
     } else if (action.isTooLarge) this.reached.add("an object would be too large");
     call?.executions.push({ text, now, position: history.last });
   }

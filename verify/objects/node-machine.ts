@@ -6,6 +6,7 @@ import { Unavailable } from "../../src/library/replica/calls/errors.js";
 import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
 import { startNode } from "../../src/objects/create-node.js";
 import type { NodeOptions, ObjectNode } from "../../src/objects/index.js";
+import type { Simulated } from "../../src/objects/shards/assembly.js";
 import type { Folders } from "../../src/objects/shards/host/copy-folders.js";
 import { driver } from "../../src/sqlite/machines-for-tests.js";
 import type { Executions } from "../../src/testing/executions.js";
@@ -31,6 +32,7 @@ export interface Surroundings extends Pick<Observer, "onCommand"> {
 export interface Equipment {
   readonly platform: Platform;
   readonly folders: Folders;
+  readonly simulated?: Simulated;
   readonly options?: Omit<NodeOptions<Program>, "objects" | "dataDir">;
 }
 

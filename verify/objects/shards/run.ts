@@ -1,20 +1,23 @@
 // One seeded run with shards: as with one group, while nodes come and go. After the faults, every shard must have all
 // its copies again, evenly placed.
+import { rm } from "node:fs/promises";
 import { Callers } from "../callers.js";
 import { injectFault, rollOut } from "../faults.js";
 import { Release } from "../program.js";
 import { Readers } from "../readers.js";
 import { checkAtRest, drawReleases, type Outcome, runIn, sendRequests } from "../run.js";
+import { backUp } from "./backups.js";
 import { ShardCluster } from "./shard-cluster.js";
 import { changeNodes, injectShardFault, keepNodes, upgradeSynod } from "./shard-faults.js";
 import { tryAtRest } from "./trials.js";
 
 export function runShards(seed: number, trace?: (line: string) => void): Promise<Outcome> {
-  return runIn(new ShardCluster(seed, trace), play);
+  const cluster = new ShardCluster(seed, trace);
+  return runIn(cluster, play).finally(() => rm(cluster.workDir, { recursive: true }));
 }
 
 async function play(cluster: ShardCluster): Promise<void> {
-  const { site, shards, copies, zones, replaceAfterMs, isCalm } = cluster;
+  const { site, shards, copies, zones, replaceAfterMs, isCalm, windowBytes } = cluster;
   const { dice, log, settings } = site;
   const { size, discovers, leaderLeaseMs } = settings;
   const releases = !isCalm && dice.chance(0.4) ? drawReleases(dice) : [];
@@ -27,6 +30,7 @@ async function play(cluster: ShardCluster): Promise<void> {
       zones,
       replaceAfterMs,
       isCalm,
+      windowBytes,
       discovers,
       leaderLeaseMs,
       releases,
@@ -44,6 +48,7 @@ async function play(cluster: ShardCluster): Promise<void> {
   await Promise.all([
     ...[sendRequests(cluster, readers, callers), rollOut(cluster, releases), changeNodes(cluster)],
     ...[...faults(5, injectFault), ...faults(3, injectShardFault), ...faults(1, upgradeSynod)],
+    dice.chance(0.4) && backUp(cluster),
   ]);
   await checkAtRest(cluster, readers);
   await cluster.whole();

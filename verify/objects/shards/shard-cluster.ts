@@ -1,4 +1,7 @@
 // The machines of a run with shards, and what must be true of where the copies are.
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { PROTOCOL_VERSION, SINCE } from "../../../src/base/protocol-versions.js";
 import type { Placement } from "../../../src/objects/index.js";
 import { demand } from "../../server/checks/answers.js";
@@ -23,6 +26,8 @@ export class ShardCluster extends Cluster {
   /** No faults are injected. */
   readonly isCalm: boolean;
   readonly copies: number;
+  readonly windowBytes: number | undefined;
+  readonly workDir = mkdtempSync(join(tmpdir(), "synod-shards-"));
   /** While there are any, the directory's own messages are lost. */
   directoryOutages = 0;
   createdCopies = 0;
@@ -37,6 +42,7 @@ export class ShardCluster extends Cluster {
     this.zones = dice.pick([0, 0, 2, 3]);
     this.replaceAfterMs = dice.pick([2000, 4000]);
     this.isCalm = dice.chance(0.1);
+    this.windowBytes = dice.chance(0.25) ? dice.pick([1500, 4000]) : undefined;
     this.setWires({ jitter: 0 });
   }
 

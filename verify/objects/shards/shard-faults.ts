@@ -92,7 +92,7 @@ export async function keepNodes(cluster: ShardCluster): Promise<void> {
       await admit(cluster, cluster.add(0));
 }
 
-async function drain(cluster: ShardCluster, machine: ShardMachine): Promise<void> {
+export async function drain(cluster: ShardCluster, machine: ShardMachine): Promise<void> {
   const { log } = cluster.site;
   machine.tell("* is drained");
   machine.isLeaving = true;

@@ -1,10 +1,13 @@
 // A machine whose node has shards. The directory is on its own disk, and each copy's folder on another one.
 
 import { basename, dirname } from "node:path";
+import { ByteReader } from "../../../src/base/bytes.js";
 import { sleep } from "../../../src/base/wait.js";
 import type { Platform } from "../../../src/library/node/platform.js";
 import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
 import { DataDirectoryError } from "../../../src/library/wal/data-directory-error.js";
+import type { BundleMessage } from "../../../src/library/wire/peer-message.js";
+import type { Simulated } from "../../../src/objects/shards/assembly.js";
 import type { Folders } from "../../../src/objects/shards/host/copy-folders.js";
 import type { SomeMachine } from "../../../src/testing/some-machine.js";
 import type { Process } from "../../server/world/process.js";
@@ -16,6 +19,7 @@ import type { Situation } from "../situations.js";
 /** `ShardCluster` describes these. */
 interface ShardSurroundings
   extends Surroundings,
+    Omit<Simulated, "hosts">,
     Readonly<Record<"shards" | "copies" | "zones" | "replaceAfterMs" | "directoryOutages", number>> {
   readonly isCalm: boolean;
   createdCopies: number;
@@ -52,10 +56,13 @@ export class ShardMachine extends NodeMachine {
   }
 
   protected override equipment(process: Process): Equipment {
-    const { shards, copies, replaceAfterMs } = this.#cluster;
+    const { shards, copies, replaceAfterMs, windowBytes, workDir, site } = this.#cluster;
+    const hosts = Math.min(shards, site.dice.pick([1, 1, 2, 3]));
+    if (hosts > 1) this.#cluster.reach("a node has several hosts");
     const { platform } = process.host();
     return {
       options: { shards, copies, replaceAfterMs, zone: this.zone, priority: undefined },
+      simulated: { hosts, windowBytes, workDir },
       folders: this.#folders(process),
       platform: {
         ...platform,
@@ -75,10 +82,19 @@ export class ShardMachine extends NodeMachine {
       },
       send: (to, message) => {
         const isOfDirectory = message.kind !== "bundle" && message.kind !== "genesis";
-        if (message.kind === "bundle" && message.isBulk) this.#cluster.reach("a copy is sent a snapshot");
+        if (message.kind === "bundle") this.#onBundle(message);
         if (!isOfDirectory || this.#cluster.directoryOutages === 0) network.send(to, message);
       },
     };
+  }
+
+  #onBundle({ isBulk, bytes }: BundleMessage): void {
+    const { windowBytes } = this.#cluster;
+    if (isBulk) this.#cluster.reach("a copy is sent a snapshot");
+    if (windowBytes === undefined) return;
+    const header = new ByteReader(bytes);
+    const [, , size] = [header.varint(), header.varint(), header.varint()];
+    if (size >= windowBytes) this.#cluster.reach("requests fill the window between two nodes");
   }
 
   #storage({ life }: Process): Platform["storage"] {

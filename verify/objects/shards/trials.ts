@@ -5,6 +5,7 @@ import { demand } from "../../server/checks/answers.js";
 import type { Callers } from "../callers.js";
 import { KEYS } from "../program.js";
 import type { ShardCluster } from "./shard-cluster.js";
+import { drain } from "./shard-faults.js";
 
 /** An election, the longest leader lease, and a retry. */
 const FAILOVER_MS = 3500;
@@ -77,6 +78,24 @@ async function shardIsDown(cluster: ShardCluster, callers: Callers): Promise<voi
   cluster.reach("one shard is down while its nodes serve the others");
 }
 
+async function drainWithNodeDown(cluster: ShardCluster): Promise<void> {
+  const { dice, log } = cluster.site;
+  const followers = cluster.machines.filter(({ running }) => running!.node.status().role !== "leader");
+  const absent = dice.pick(followers);
+  absent.stop(false);
+  absent.downUntil = Number.POSITIVE_INFINITY;
+  // Repairs begin after this, and may overlap.
+  const end = log.now + 0.9 * cluster.replaceAfterMs;
+  await log.sleep(100);
+  drain(cluster, dice.pick(followers.filter((one) => one !== absent))).catch(log.fail);
+  for (; log.now < end; await log.sleep(20)) {
+    const { moves = [], shards = [] } = cluster.placement ?? {};
+    demand(moves.length <= 1, () => `oneMove: without node ${absent.id}, ${JSON.stringify(moves)}`);
+    if (moves.some(({ shard }) => shards[shard]!.nodes.includes(absent.id)))
+      cluster.reach("a drain moves a shard that has a copy down");
+  }
+}
+
 /** Only without faults, because a leader that has failed is given its shard back ever more slowly. */
 async function leadersSpread(cluster: ShardCluster): Promise<void> {
   const isEven = (): boolean => {
@@ -95,12 +114,13 @@ async function leadersSpread(cluster: ShardCluster): Promise<void> {
 /** The cluster need not be whole afterwards. */
 export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promise<void> {
   if (cluster.isCalm) await leadersSpread(cluster);
-  const trials = { nothingMoves, directoryIsDown, leaderIsFrozen, shardIsDown };
+  const trials = { nothingMoves, directoryIsDown, leaderIsFrozen, shardIsDown, drainWithNodeDown };
   const name = cluster.site.dice.weighted({
     nothingMoves: 3,
     directoryIsDown: 2,
     leaderIsFrozen: cluster.copies >= 3 ? 3 : 0,
     shardIsDown: 1,
+    drainWithNodeDown: cluster.copies >= 3 && cluster.machines.length >= cluster.copies + 2 ? 5 : 0,
   });
   cluster.site.log.tell("-", `trial: ${name}`);
   await trials[name](cluster, callers);
