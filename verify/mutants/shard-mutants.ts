@@ -122,6 +122,13 @@ const BUGS: readonly Mutant[] = [
     replace: "ledBy(busy) - 99",
   },
   {
+    name: "shards target removed",
+    what: "the target of a move that is given up is removed although it has just got its vote",
+    file: "src/objects/shards/host/next-change.ts",
+    find: "leastVoters: wanted.length",
+    replace: "leastVoters: 0",
+  },
+  {
     name: "shards drain hasty",
     what: "with a node down, a drain moves several shards at once",
     file: STEP,

@@ -45,6 +45,7 @@ export const SHARD_SITUATIONS = [
   "the leader of an idle shard is frozen",
   "one shard is down while its nodes serve the others",
   "a drain moves a shard that has a copy down",
+  "a move is given up, and no other node can take the copy",
   "a node has several hosts",
   "requests fill the window between two nodes",
   "a backup is taken during a move",

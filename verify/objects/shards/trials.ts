@@ -3,9 +3,11 @@ import { Unavailable } from "../../../src/library/replica/calls/errors.js";
 import { idOf, shardOf } from "../../../src/objects/machine/ids.js";
 import { demand } from "../../server/checks/answers.js";
 import type { Callers } from "../callers.js";
+import { admit } from "../faults.js";
 import { KEYS } from "../program.js";
 import type { ShardCluster } from "./shard-cluster.js";
 import { drain } from "./shard-faults.js";
+import type { ShardMachine } from "./shard-machine.js";
 
 /** An election, the longest leader lease, and a retry. */
 const FAILOVER_MS = 3500;
@@ -96,6 +98,20 @@ async function drainWithNodeDown(cluster: ShardCluster): Promise<void> {
   }
 }
 
+/** The only spare node is drained at about the time when it gets its first vote. Slow disks widen that moment. */
+async function moveIsGivenUp(cluster: ShardCluster): Promise<void> {
+  const { dice, log } = cluster.site;
+  const target = cluster.add(0) as ShardMachine;
+  await admit(cluster, target);
+  for (const end = log.now + 3000; target.copies.size === 0; await log.sleep(10)) if (log.now > end) return;
+  for (const { copies } of cluster.machines.filter((one) => one !== target))
+    for (const { disk } of copies.values()) disk.manners.slowness = 100;
+  await log.sleep(dice.below(800));
+  if (cluster.placement?.moves.length)
+    cluster.reach("a move is given up, and no other node can take the copy");
+  await drain(cluster, target);
+}
+
 /** Only without faults, because a leader that has failed is given its shard back ever more slowly. */
 async function leadersSpread(cluster: ShardCluster): Promise<void> {
   const isEven = (): boolean => {
@@ -114,12 +130,20 @@ async function leadersSpread(cluster: ShardCluster): Promise<void> {
 /** The cluster need not be whole afterwards. */
 export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promise<void> {
   if (cluster.isCalm) await leadersSpread(cluster);
-  const trials = { nothingMoves, directoryIsDown, leaderIsFrozen, shardIsDown, drainWithNodeDown };
+  const trials = {
+    nothingMoves,
+    directoryIsDown,
+    leaderIsFrozen,
+    shardIsDown,
+    drainWithNodeDown,
+    moveIsGivenUp,
+  };
   const name = cluster.site.dice.weighted({
     nothingMoves: 3,
     directoryIsDown: 2,
     leaderIsFrozen: cluster.copies >= 3 ? 3 : 0,
     shardIsDown: 1,
+    moveIsGivenUp: cluster.machines.length === cluster.copies ? 4 : 0,
     drainWithNodeDown: cluster.copies >= 3 && cluster.machines.length >= cluster.copies + 2 ? 5 : 0,
   });
   cluster.site.log.tell("-", `trial: ${name}`);
