@@ -53,6 +53,8 @@ export async function rollOut(cluster: Cluster, releases: readonly number[]): Pr
       machine.release = release;
       if (dice.chance(0.7) && !machine.isUpgradedFirst) machine.close();
       else machine.stop(false);
+      // The release may come into force without any of those that are left.
+      if (old().length > 0 && old().every(({ isUpgradedFirst }) => isUpgradedFirst)) continue;
       await log.sleep(dice.below(600));
     }
   }

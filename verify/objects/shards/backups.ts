@@ -19,6 +19,8 @@ import { BackupCheck } from "./backup-check.js";
 import type { ShardCluster } from "./shard-cluster.js";
 
 const BACKUP_MS = 120_000;
+/** Each lost bundle restarts a transfer, and a disk may fail during a snapshot. */
+const FROM_FAULTS = /keeps being interrupted|no snapshot of the state can be made|EIO/;
 
 export async function backUp(cluster: ShardCluster): Promise<void> {
   const { site, time, model, workDir } = cluster;
@@ -37,7 +39,9 @@ export async function backUp(cluster: ShardCluster): Promise<void> {
       isSaved = true;
     } catch (error) {
       machine.tell(`* gets no backup: ${error}`);
-      if (!isBusy((error as Error).cause ?? error)) log.violate(`backsUp: ${error}`);
+      const { cause = error, message } = error as Error;
+      const isFromFault = !cluster.isCalm && FROM_FAULTS.test(message);
+      if (!isBusy(cause) && !isFromFault) log.violate(`backsUp: ${error}`);
     }
     isOver = true;
   };
