@@ -20,7 +20,7 @@ import type { ShardCluster } from "./shard-cluster.js";
 
 const BACKUP_MS = 120_000;
 /** Each lost bundle restarts a transfer, and a disk may fail during a snapshot. */
-const FROM_FAULTS = /keeps being interrupted|no snapshot of the state can be made|EIO/;
+const FROM_FAULTS = /keeps being interrupted|no snapshot of the state|EIO/;
 
 export async function backUp(cluster: ShardCluster): Promise<void> {
   const { site, time, model, workDir } = cluster;

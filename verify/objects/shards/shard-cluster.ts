@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PROTOCOL_VERSION, SINCE } from "../../../src/base/protocol-versions.js";
 import type { Placement } from "../../../src/objects/index.js";
+import type { NodeReport } from "../../../src/objects/shards/mesh/view.js";
 import { demand } from "../../server/checks/answers.js";
 import type { Dice } from "../../server/world/dice.js";
 import type { Settings } from "../../server/world/settings.js";
@@ -31,6 +32,8 @@ export class ShardCluster extends Cluster {
   /** While there are any, the directory's own messages are lost. */
   directoryOutages = 0;
   createdCopies = 0;
+  /** Overhears what the nodes say about their copies. */
+  onReport: ((report: NodeReport) => void) | null = null;
   /** Data has been lost for good, and not every shard has all its copies again. */
   isHealing = false;
 

@@ -9,6 +9,8 @@ import { DataDirectoryError } from "../../../src/library/wal/data-directory-erro
 import type { BundleMessage } from "../../../src/library/wire/peer-message.js";
 import type { Simulated } from "../../../src/objects/shards/assembly.js";
 import type { Folders } from "../../../src/objects/shards/host/copy-folders.js";
+import { readMessages } from "../../../src/objects/shards/mesh/bundle-format.js";
+import type { NodeReport } from "../../../src/objects/shards/mesh/view.js";
 import type { SomeMachine } from "../../../src/testing/some-machine.js";
 import type { Process } from "../../server/world/process.js";
 import { SimDisk } from "../../sim/world/disk.js";
@@ -22,6 +24,7 @@ interface ShardSurroundings
     Omit<Simulated, "hosts">,
     Readonly<Record<"shards" | "copies" | "zones" | "replaceAfterMs" | "directoryOutages", number>> {
   readonly isCalm: boolean;
+  readonly onReport: ((report: NodeReport) => void) | null;
   createdCopies: number;
   reach(situation: Situation): void;
   onDeleted(shard: number): void;
@@ -89,12 +92,14 @@ export class ShardMachine extends NodeMachine {
   }
 
   #onBundle({ isBulk, bytes }: BundleMessage): void {
-    const { windowBytes } = this.#cluster;
+    const { windowBytes, onReport } = this.#cluster;
     if (isBulk) this.#cluster.reach("a copy is sent a snapshot");
-    if (windowBytes === undefined) return;
-    const header = new ByteReader(bytes);
-    const [, , size] = [header.varint(), header.varint(), header.varint()];
-    if (size >= windowBytes) this.#cluster.reach("requests fill the window between two nodes");
+    if (windowBytes === undefined && onReport === null) return;
+    const reader = new ByteReader(bytes);
+    const [, , size] = [reader.varint(), reader.varint(), reader.varint(), reader.varint()];
+    if (onReport)
+      for (const message of readMessages(reader)) if (message[0] === "report") onReport(message[1]);
+    if (windowBytes && size >= windowBytes) this.#cluster.reach("requests fill the window between two nodes");
   }
 
   #storage({ life }: Process): Platform["storage"] {

@@ -102,11 +102,20 @@ async function drainWithNodeDown(cluster: ShardCluster): Promise<void> {
 async function moveIsGivenUp(cluster: ShardCluster): Promise<void> {
   const { dice, log } = cluster.site;
   const target = cluster.add(0) as ShardMachine;
+  let isClose = false;
+  cluster.onReport = ({ copies }) => {
+    isClose = copies.some(({ members }) =>
+      members.some(({ node, hasStarted }) => node === target.id && hasStarted),
+    );
+    if (!isClose) return;
+    cluster.onReport = null;
+    for (const machine of cluster.machines)
+      for (const { disk } of machine.copies.values()) disk.manners.slowness = 60;
+  };
   await admit(cluster, target);
-  for (const end = log.now + 3000; target.copies.size === 0; await log.sleep(10)) if (log.now > end) return;
-  for (const { copies } of cluster.machines.filter((one) => one !== target))
-    for (const { disk } of copies.values()) disk.manners.slowness = 100;
-  await log.sleep(dice.below(800));
+  // With zones, it may get no copy.
+  for (const end = log.now + 3000; !isClose; await log.sleep(10)) if (log.now > end) return;
+  await log.sleep(dice.below(50));
   if (cluster.placement?.moves.length)
     cluster.reach("a move is given up, and no other node can take the copy");
   await drain(cluster, target);
