@@ -84,6 +84,8 @@ export function describeCommand(objects: Objects, command: LogCommand): string {
     `${literalOf(argument === undefined ? name : { [name]: argument })} of ${describeId(id)}`;
   if ("call" in command) return call(command.call[0], command.call[1], command.call[3]);
   if ("routed" in command) return describeCommand(objects, { call: command.routed[1] });
+  if ("batch" in command)
+    return command.batch.map((routed) => describeCommand(objects, { routed })).join(", ");
   if ("alarm" in command) {
     const [[id], alarm] = [command.alarm, dueAlarm(objects, command.alarm)];
     return alarm === null ? `an alarm of ${describeId(id)}` : `${call(id, alarm[0], alarm[3])} (an alarm)`;

@@ -30,6 +30,20 @@ const BUGS: readonly Mutant[] = [
     replace: "[self, 1,",
   },
   {
+    name: "shards call skipped",
+    what: "a call that its batch has skipped counts as executed",
+    file: "src/objects/shards/host/batcher.ts",
+    find: "skipped.includes(i)",
+    replace: "false",
+  },
+  {
+    name: "shards batch mixed",
+    what: "all calls of a batch get the result of the first",
+    file: "src/objects/shards/host/batcher.ts",
+    find: "outcomes[i]",
+    replace: "outcomes[0]",
+  },
+  {
     name: "shards sessions unsaved",
     what: "commits and snapshots lack the results of routed calls",
     file: "src/objects/machine/saved-objects.ts",

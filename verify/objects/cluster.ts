@@ -49,8 +49,12 @@ export class Cluster implements Surroundings {
       },
       onExecuted: ({ slot, outcome, machine, payload }) => {
         const command = machine.decode(payload) as LogCommand;
-        if ("routed" in command && tickets.size === tickets.add(String(command.routed[0].slice(0, 3))).size)
-          this.model.reached.add("a routed call arrives twice");
+        const calls = "batch" in command ? command.batch : "routed" in command ? [command.routed] : [];
+        for (const [ticket] of calls)
+          if (tickets.size === tickets.add(String(ticket.slice(0, 3))).size)
+            this.model.reached.add("a routed call arrives twice");
+        if (executed.length > 0 && executed.length < calls.length)
+          this.model.reached.add("only some calls of a batch run");
         this.hasCatalog ||= (machine as ObjectMachine).objects.catalog.generation > 0;
         for (const one of executed) {
           log.tell(

@@ -30,6 +30,7 @@ export const SITUATIONS = [
 export const SHARD_SITUATIONS = [
   ...COMMON,
   "a routed call arrives twice",
+  "only some calls of a batch run",
   "a copy is sent a snapshot",
   "a copy fails on a live node",
   "a node joins as a learner of the directory",

@@ -10,12 +10,11 @@ import { shown } from "../../library/node/option-values.js";
 import { builtInDriver, checkDriver, type SqliteDriver } from "../../sqlite/driver.js";
 import type { Effect } from "../store/store.js";
 import type { DueRow } from "../store/table.js";
-import type { Ticket } from "./call-sessions.js";
 import type { Catalog, Entries } from "./catalog.js";
 import { typeIn } from "./ids.js";
 import type { ObjectTypes } from "./json-object.js";
 import { typesOf } from "./object-type.js";
-import { type AtTime, type Call, type Migrated, Objects } from "./objects.js";
+import { type AtTime, type Call, type Migrated, Objects, type RoutedCall } from "./objects.js";
 import type { Packed } from "./outcomes.js";
 import { answer, migrationOf } from "./reading.js";
 import { SavedObjects, type Share } from "./saved-objects.js";
@@ -34,8 +33,10 @@ export type Queue = "objects" | "effects";
 
 const COMMANDS = {
   call: (objects: Objects, call: Call, context: CommandContext) => objects.call(call, context),
-  routed: (objects: Objects, [ticket, call]: readonly [Ticket, Call], context: CommandContext): Packed =>
-    objects.routed(ticket, call, context),
+  routed: (objects: Objects, call: RoutedCall, context: CommandContext): Packed =>
+    objects.routed(call, context),
+  batch: (objects: Objects, calls: readonly RoutedCall[], context: CommandContext) =>
+    objects.batch(calls, context),
   alarm: (objects: Objects, at: AtTime, context: CommandContext) => objects.alarm(at, context),
   postpone: (objects: Objects, at: AtTime) => objects.postpone(at),
   migrate: (objects: Objects, migrated: Migrated) => objects.migrate(migrated),
@@ -108,7 +109,8 @@ export function objectMachine(
 /** Alarms wait for space, but an effect that has run should not run again because of a full disk. */
 function grows({ types }: Objects, command: LogCommand): boolean {
   const call = "call" in command ? command.call : "routed" in command ? command.routed[1] : null;
-  if (call === null) return "alarm" in command;
+  // The calls of a refused batch are proposed one by one.
+  if (call === null) return "alarm" in command || "batch" in command;
   const [id, name, , argument] = call;
   return types.get(typeIn(id))?.grows?.({ [name]: argument }) ?? true;
 }

@@ -38,6 +38,12 @@ const NO_ALARMS: readonly Alarm[] = [];
 
 /** `once` is empty if there is none. */
 export type Call = readonly [id: string, command: string, once: string, argument?: unknown];
+export type RoutedCall = readonly [Ticket, Call];
+export interface BatchOutcome {
+  readonly outcomes: readonly Packed[];
+  /** The indexes of the calls that had no effect, and have no outcome. */
+  readonly skipped: readonly number[];
+}
 export type Migrated = readonly [id: string, from: number, to: number, state: Uint8Array];
 /**
  * `time` is the leader's. Unlike a command's `now`, no other node's clock can have moved it ahead.
@@ -109,7 +115,7 @@ export class Objects {
   }
 
   /** A call that may arrive several times, through any member. A refusal is an outcome like any other. */
-  routed(ticket: Ticket, call: Call, context: CommandContext): Packed {
+  routed([ticket, call]: RoutedCall, context: CommandContext): Packed {
     return this.sessions.once(ticket, context.now, () => {
       try {
         return this.call(call, context, true) as Packed;
@@ -118,6 +124,21 @@ export class Objects {
         return refusalRecord(error);
       }
     });
+  }
+
+  /** The calls share the time and one sequence of random numbers. */
+  batch(calls: readonly RoutedCall[], context: CommandContext): BatchOutcome {
+    const skipped: number[] = [];
+    const outcomes = calls.map((call, i) => {
+      try {
+        return this.routed(call, context);
+      } catch (error) {
+        if (isFatal(error)) throw error;
+        skipped.push(i);
+        return undefined;
+      }
+    });
+    return { outcomes, skipped };
   }
 
   call([id, command, once, argument]: Call, context: CommandContext, isRouted = false): unknown {

@@ -71,7 +71,7 @@ export class Copy {
   readonly group: Group;
   readonly watches: Watches;
   readonly network: CopyNetwork;
-  readonly batcher = new Batcher();
+  readonly batcher: Batcher;
   readonly #shard: number;
   readonly #hub: HubPort;
   #view: View;
@@ -111,6 +111,7 @@ export class Copy {
       explainFailure: (error) => ofDataDirectory(error, dataDir),
     });
     this.group = new Group(this.replica, machine.objects);
+    this.batcher = new Batcher(this.group);
     this.watches = new Watches(this.group);
   }
 

@@ -90,10 +90,7 @@ export class Requests {
           argument === undefined ? [id, command, once] : [id, command, once, unpack(argument)];
         if (!group.isInForce(typeIn(id), command))
           throw new Unavailable(`the command ${command} is not in force there`);
-        return copy.batcher.run(
-          () => group.propose(id, { routed: [ticket, call] }),
-          this.#calls > BUSY_CALLS,
-        );
+        return copy.batcher.propose([ticket, call], packedBytes(argument), this.#calls > BUSY_CALLS);
       }
       case "query":
         return group.read({ answer: questionIn(request, copy) }, request[4]);
