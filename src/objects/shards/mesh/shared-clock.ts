@@ -26,6 +26,8 @@ export class SharedClock implements Clock {
   readonly #clock: Clock;
   readonly #beatMs: number;
   readonly #delayMs: number;
+  /** Beats follow the time of day, so that the heartbeats of other nodes arrive while this one is awake anyway. */
+  readonly #offsetMs: number;
   readonly #beats = new Map<number, { readonly timers: Set<SharedTimer>; readonly handle: unknown }>();
   #tasks: (() => void)[] = [];
   #isTurnScheduled = false;
@@ -33,6 +35,7 @@ export class SharedClock implements Clock {
   constructor(clock: Clock, beatMs: number) {
     this.#clock = clock;
     this.#beatMs = beatMs;
+    this.#offsetMs = Math.round(clock.wallNow() - clock.now()) % beatMs;
     this.#delayMs = Math.min(MAX_DELAY_MS, beatMs / 5);
     this.heartbeatMs = Math.ceil(beatMs - 0.8 * this.#delayMs);
   }
@@ -46,7 +49,7 @@ export class SharedClock implements Clock {
   }
 
   at(at: number, task: () => void): unknown {
-    const beat = Math.ceil(at / this.#beatMs) * this.#beatMs;
+    const beat = Math.ceil((at + this.#offsetMs) / this.#beatMs) * this.#beatMs - this.#offsetMs;
     // A short wait is on the path of a command.
     const mayWait = beat - at <= this.#delayMs && at - this.now() > this.#delayMs;
     if (!mayWait) return this.#clock.at(at, task);
