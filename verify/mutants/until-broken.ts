@@ -9,6 +9,7 @@ import { NETWORK_CONTRACT } from "../../src/library/replica/network-contract.js"
 import { TcpLab } from "../../test/support/tcp-lab.js";
 import { runSeed } from "../sim/cli/seed-outcome.js";
 import { drawSizesSeed } from "../sim/runs/draw-schedule.js";
+import { hasBusyCluster } from "../sim/trials/busy-cluster.js";
 import { changingWalkOf, walk, walkOf } from "../walks/walk.js";
 
 export interface Found {
@@ -33,9 +34,10 @@ const [walks = 0, first = 1, last = 0] = positionals.map(Number);
 
 /** Each kind of run finds most of its bugs early, so no kind should wait until another has finished. */
 const ROUNDS = last - first + 1;
-/** Only seeds with tiny sizes, which reach the most code in a short run. There are as many as the range has. */
+/** As many as the range has: those with tiny sizes, which reach the most code, and the few with a busy cluster. */
 const SEEDS: number[] = [];
-for (let seed = first; SEEDS.length < ROUNDS; seed += 1) if (drawSizesSeed(seed) > 0) SEEDS.push(seed);
+for (let seed = first; SEEDS.length < ROUNDS; seed += 1)
+  if (drawSizesSeed(seed) > 0 || hasBusyCluster(seed)) SEEDS.push(seed);
 /** It waits for real timers, and finds few bugs. */
 const TCP_ROUND = Math.min(6, ROUNDS - 1);
 

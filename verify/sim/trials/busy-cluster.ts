@@ -40,10 +40,14 @@ const LONG = "links, and one long command";
 
 export type Bottleneck = keyof typeof BOTTLENECKS;
 
+export function hasBusyCluster(seed: number): boolean {
+  return seed % EVERY === 3;
+}
+
 export async function keepBusy(world: World): Promise<void> {
   const { seed } = world.options;
   const { founders: _, witness: __, ...options } = world.options;
-  if (seed % EVERY !== 3) return;
+  if (!hasBusyCluster(seed)) return;
   const random = new Random(seed + 2 ** 37);
   const names = Object.keys(BOTTLENECKS) as Bottleneck[];
   // In rotation, so that even a short campaign has several.
