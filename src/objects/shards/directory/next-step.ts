@@ -107,12 +107,14 @@ function isLost({ view, members, overdue }: Situation, node: NodeId): boolean {
 }
 
 /** Whether a shard that moves lacks its target, or a majority. */
-function waitsForAbsent({ plan, nodes, copies }: View, shard: number): boolean {
-  const wanted = plan!.wanted[shard]!;
-  const { members } = bestInformed(copies[shard]!)!;
-  const absent = wanted.filter((node) => !nodes.has(node));
-  const votes = (node: NodeId): boolean => members.some((member) => member.node === node && member.isVoter);
-  return !absent.every(votes) || 2 * absent.length >= wanted.length;
+export function waitsForAbsent({ plan, nodes, copies }: View, shard: number): boolean {
+  const voters = bestInformed(copies[shard]!)!.members.filter(({ isVoter }) => isVoter);
+  const running = voters.filter(({ id }) =>
+    copies[shard]!.some((copy) => copy.id === id && copy.phase === "running"),
+  );
+  const absent = plan!.wanted[shard]!.filter((node) => !nodes.has(node));
+  const votes = (node: NodeId): boolean => voters.some((voter) => voter.node === node);
+  return !absent.every(votes) || (absent.length > 0 && 2 * running.length <= voters.length);
 }
 
 function newPlaces(situation: Situation, plan: Plan): Partial<Plan> | null {
