@@ -25,7 +25,7 @@ import { SecureLinks } from "./secure-links.js";
 const ANSWER_MS = 2000;
 const NOT_A_MEMBER = "it is not the peer port of a member with this release";
 /** Parsing the certificates again for each inquiry would cost as much as its handshake. */
-const dialers = new WeakMap<PeerTls, SecureLinks>();
+const dialers = new WeakMap<PeerTls, Promise<SecureLinks>>();
 
 /** Asking rejects with a `CertificateError` if the files of `tls` cannot be used. */
 export function askOverTcp(given: PeerTls | Promise<PeerTls> | undefined): Ask {
@@ -34,8 +34,8 @@ export function askOverTcp(given: PeerTls | Promise<PeerTls> | undefined): Ask {
     // The roster has no address for a member that has not told it yet.
     if (place === null) return { silence: "it is not host:port" };
     const tls = await given;
-    const secure = tls === undefined ? null : (dialers.get(tls) ?? (await openDialer(tls)));
-    return askAt(place, inquiry, secure, signal);
+    if (tls !== undefined && !dialers.has(tls)) dialers.set(tls, openDialer(tls));
+    return askAt(place, inquiry, tls === undefined ? null : await dialers.get(tls)!, signal);
   };
 }
 
@@ -47,11 +47,15 @@ export function certificateSilence(error: unknown): Reply {
 
 /** What it would report is reported by the network, which uses the same files. */
 async function openDialer(tls: PeerTls): Promise<SecureLinks> {
-  const secure = await SecureLinks.open({ tls, handshakeMs: ANSWER_MS, tell() {}, onConnection() {} });
-  // Outgoing connections need none of its timers.
-  secure.close();
-  dialers.set(tls, secure);
-  return secure;
+  try {
+    const secure = await SecureLinks.open({ tls, handshakeMs: ANSWER_MS, tell() {}, onConnection() {} });
+    // Outgoing connections need none of its timers.
+    secure.close();
+    return secure;
+  } catch (error) {
+    dialers.delete(tls);
+    throw error;
+  }
 }
 
 /** The network has the method `ask`. */
@@ -109,17 +113,17 @@ function inTime(
 ): Promise<Reply> {
   // Many members are asked at once.
   setMaxListeners(0, signal);
-  return new Promise((resolve) => {
-    const end = (reply: Reply): void => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", giveUp);
-      resolve(reply);
-    };
-    const giveUp = (): void => end({ silence });
-    const timer = setTimeout(giveUp, ANSWER_MS);
+  let timer: NodeJS.Timeout;
+  let giveUp: () => void;
+  return new Promise<Reply>((resolve) => {
+    giveUp = () => resolve({ silence });
+    timer = setTimeout(giveUp, ANSWER_MS);
     signal.addEventListener("abort", giveUp);
     if (signal.aborted) giveUp();
-    else ask(end);
+    else ask(resolve);
+  }).finally(() => {
+    clearTimeout(timer);
+    signal.removeEventListener("abort", giveUp);
   });
 }
 
