@@ -41,7 +41,8 @@ export async function backUp(cluster: ShardCluster): Promise<void> {
       machine.tell(`* gets no backup: ${error}`);
       const { cause = error, message } = error as Error;
       const isFromFault = !cluster.isCalm && FROM_FAULTS.test(message);
-      if (!isBusy(cause) && !isFromFault) log.violate(`backsUp: ${error}`);
+      const hasExpired = process.life.isAlive && /has expired/.test(message);
+      if (hasExpired || (!isBusy(cause) && !isFromFault)) log.violate(`backsUp: ${error}`);
     }
     isOver = true;
   };
