@@ -170,12 +170,14 @@ export class Copy {
   }
 
   get #members(): ShardMember[] {
-    if (this.replica.roster === null) return [];
+    const { roster } = this.replica;
+    if (roster === null) return [];
     return this.replica
       .members()
       .map(({ id, address, isVoter, goal, hasStarted, replaces, priority = 0 }) => ({
         ...{ id, isVoter, goal, hasStarted, replaces, priority },
         node: Number(address.slice(ADDRESS.length)),
+        diskId: roster.members.find((member) => member.id === id)?.diskId,
       }));
   }
 

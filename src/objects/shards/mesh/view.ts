@@ -31,6 +31,8 @@ export interface ShardMember extends Pick<MemberStatus, "id" | "isVoter" | "goal
   readonly node: NodeId;
   readonly replaces: number | undefined;
   readonly priority: number;
+  /** Of the folder with which it has started; undefined before that. */
+  readonly diskId: string | undefined;
 }
 
 /** A query that is blocking a thread. No copy is sent the same one for that object, or it would block too. */
