@@ -265,10 +265,8 @@ export class SimNetwork {
         this.#queue.after(this.#between([0.2, 3]), () => this.#tellDown(peer, replica));
         continue;
       }
-      // A peer that is trying to connect again finds out when it gives up.
-      this.#queue.after(SILENCE_MS[1], () => {
-        if (!this.#stations.has(replica)) this.#tellDown(peer, replica);
-      });
+      // A peer that is trying to connect again finds out when it gives up, even if a new process has started.
+      this.#queue.after(SILENCE_MS[1], () => this.#tellDown(peer, replica));
     }
   }
 
