@@ -8,3 +8,10 @@ test("a seed gives the same run every time", async () => {
   for (const trace of traces) assert.ifError((await runShards(94, (line) => trace.push(line))).failure);
   assert.deepEqual(traces[0], traces[1]);
 });
+
+test("a copy that has started twice with an empty folder is replaced", async () => {
+  const trace: string[] = [];
+  assert.ifError((await runShards(1780, (line) => trace.push(line))).failure);
+  const starts = trace.filter((line) => line.endsWith("creates d/shards/0-4"));
+  assert.equal(starts.length, 2, "the seed no longer reaches this case: find another");
+});

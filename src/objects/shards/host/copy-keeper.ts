@@ -1,5 +1,5 @@
 // Starts, restarts and deletes a node's copy of one shard. Rule: files are deleted only when a roster of the shard
-// shows that their member was removed, which is final, and never because of the plan.
+// shows that their member was removed, or has another folder. Both are final, unlike the plan.
 import { messageOf } from "../../../base/thrown.js";
 import { MachineMismatch } from "../../../library/machine/machine.js";
 import { Waiters } from "../../../library/replica/calls/waiters.js";
@@ -106,7 +106,23 @@ export class CopyKeeper {
     return this.#removed.has(id);
   }
 
-  /** Resolves when the node closes, or the copy has been removed. Rejects if it has failed. */
+  /**
+   * A node that loses a new folder may start the member again before it hears that the shard knows the first. The
+   * second folder can never vote.
+   */
+  #hasWrongFolder({ network: { identity } }: Copy): boolean {
+    if (identity === null) return false;
+    const ours = this.#view.copies[this.#shard]!.filter(
+      (copy) => copy.identity?.clusterId === identity.clusterId,
+    );
+    return ours
+      .flatMap(({ members }) => members)
+      .some(
+        ({ id, diskId }) => id === identity.replica && diskId !== undefined && diskId !== identity.diskId,
+      );
+  }
+
+  /** Resolves when the node closes, or the copy has been deleted. Rejects if it has failed. */
   async #run(id: number): Promise<void> {
     const { folders, dataDir } = this.#options;
     const copy = new Copy(this.#shard, id, this.#view, this.#share, this.#options);
@@ -116,12 +132,15 @@ export class CopyKeeper {
     copy.start();
     copy.publish();
     void replica.crashed.then(() => this.#waiters.wake());
-    await this.#waiters.until(() => this.#isClosing || !replica.isOpen || this.#isRemoved(id));
+    await this.#waiters.until(
+      () => this.#isClosing || !replica.isOpen || this.#isRemoved(id) || this.#hasWrongFolder(copy),
+    );
+    const isWrong = this.#hasWrongFolder(copy);
     await replica.close().finally(() => {
       this.copy = null;
     });
     if (replica.failure instanceof MemberRemoved) this.#removed.add(id);
-    if (this.#isRemoved(id)) await folders.remove(folderOf(dataDir, this.#shard, id));
+    if (isWrong || this.#isRemoved(id)) await folders.remove(folderOf(dataDir, this.#shard, id));
     else if (replica.failure !== null && !this.#isClosing) throw replica.failure;
   }
 }

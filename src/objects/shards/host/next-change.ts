@@ -17,7 +17,7 @@ export function nextChange(
   const phaseOf = ({ id }: ShardMember): string | undefined => copies.find((copy) => copy.id === id)?.phase;
   const listed = members.filter(({ goal }) => goal !== "gone");
   const staying = listed.filter(({ id }) => !listed.some(({ replaces }) => replaces === id));
-  const unwanted = staying.filter((member) => !wanted.includes(member.node) || isLost(member, copies));
+  const unwanted = staying.filter((member) => !wanted.includes(member.node) || phaseOf(member) === "lost");
 
   const missing = wanted.find((node) => members.every((member) => member.node !== node));
   const removal = (id: number): Change => ({ kind: "remove", id, leastVoters: wanted.length });
@@ -41,10 +41,4 @@ export function nextChange(
   return misranked === undefined
     ? null
     : { kind: "rank", id: misranked.id, priority: Number(misranked.node === leader) };
-}
-
-/** A node that loses a new folder before the roster has its disk starts with another, which the shard ignores. */
-function isLost({ id, diskId }: ShardMember, copies: readonly CopyReport[]): boolean {
-  const { phase, identity } = copies.find((copy) => copy.id === id) ?? {};
-  return phase === "lost" || (diskId !== undefined && (identity?.diskId ?? diskId) !== diskId);
 }
