@@ -124,7 +124,7 @@ export class CopyKeeper {
 
   /** Resolves when the node closes, or the copy has been deleted. Rejects if it has failed. */
   async #run(id: number): Promise<void> {
-    const { folders, dataDir } = this.#options;
+    const { hub, folders, dataDir } = this.#options;
     const copy = new Copy(this.#shard, id, this.#view, this.#share, this.#options);
     const { replica } = copy;
     this.#started.add(id);
@@ -140,7 +140,12 @@ export class CopyKeeper {
       this.copy = null;
     });
     if (replica.failure instanceof MemberRemoved) this.#removed.add(id);
-    if (isWrong || this.#isRemoved(id)) await folders.remove(folderOf(dataDir, this.#shard, id));
+    const folder = folderOf(dataDir, this.#shard, id);
+    if (isWrong)
+      hub.warn({
+        text: `shard ${this.#shard}: deleting ${folder}, which cannot take the place of the one that was lost`,
+      });
+    if (isWrong || this.#isRemoved(id)) await folders.remove(folder);
     else if (replica.failure !== null && !this.#isClosing) throw replica.failure;
   }
 }
