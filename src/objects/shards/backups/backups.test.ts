@@ -171,11 +171,16 @@ test("a node without copies makes backups, and names a shard that is unavailable
 
 test("reading a snapshot may take any time, but must begin within a minute", async (t) => {
   const [clock, dataDir] = [new NodeClock(), scratchFolder()];
-  const at = clock.at.bind(clock);
-  const distant: (() => void)[] = [];
+  const [at, cancel] = [clock.at.bind(clock), clock.cancel.bind(clock)];
+  const distant = new Map<unknown, () => void>();
   clock.at = (time, task) => {
-    if (Math.abs(time - clock.now() - 60_000) < 5000) distant.push(task);
-    return at(time, task);
+    const timer = at(time, task);
+    if (Math.abs(time - clock.now() - 60_000) < 5000) distant.set(timer, task);
+    return timer;
+  };
+  clock.cancel = (timer) => {
+    distant.delete(timer);
+    cancel(timer);
   };
   const { members } = await clusterOf(t);
   const options = { id: 1, members, driver, dataDir, objects: { cart }, shards: 2 };
@@ -186,7 +191,10 @@ test("reading a snapshot may take any time, but must begin within a minute", asy
   const [late, slow] = [await node.snapshot(), await node.snapshot()];
   let bytes = 0;
   for await (const piece of slow.pieces) {
-    for (const task of distant.splice(0)) task();
+    for (const [timer, task] of distant) {
+      clock.cancel(timer);
+      task();
+    }
     await until(() => isTidy(dataDir));
     bytes += piece.length;
   }
