@@ -11,6 +11,8 @@ export type Members = MemberProcesses<Requests>;
 const ROUNDS = 5;
 /** Objects are committed every three seconds, and a round must pay for that. */
 const ROUND_MS = 6500;
+/** A process that has been idle during the rounds of the others is slower at first. */
+const WARM_UP_MS = 2500;
 /** On each member. */
 const IN_FLIGHT = 100;
 export const ACTIVE = 10_000;
@@ -40,13 +42,14 @@ export const loadOf =
 export const total = (works: readonly Work[], field: keyof Work): number =>
   works.reduce((sum, work) => sum + work[field], 0);
 
-/** Measures the systems in turns, after a warm-up. Ratios are to the first. */
+/** Measures the systems in turns, after a warm-up round. Ratios are to the first. */
 export async function compare(
   systems: readonly (readonly [name: string, load: Load, keys: number])[],
 ): Promise<void> {
   const rounds = systems.map(() => ({ rates: [] as number[], cpus: [] as number[] }));
   for (let round = 0; round <= ROUNDS; round += 1) {
     for (const [i, [, load, keys]] of systems.entries()) {
+      await load(WARM_UP_MS, IN_FLIGHT, keys);
       const before = performance.now();
       const works = await load(ROUND_MS, IN_FLIGHT, keys);
       if (round === 0) continue;
