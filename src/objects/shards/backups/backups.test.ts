@@ -191,7 +191,8 @@ test("reading a snapshot may take any time, but must begin within a minute", asy
   const [late, slow] = [await node.snapshot(), await node.snapshot()];
   let bytes = 0;
   for await (const piece of slow.pieces) {
-    for (const [timer, task] of distant) {
+    for (const [timer, task] of [...distant]) {
+      if (!distant.has(timer)) continue;
       clock.cancel(timer);
       task();
     }

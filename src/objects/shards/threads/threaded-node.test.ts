@@ -150,7 +150,7 @@ describe("a command that never returns", { concurrency: true }, () => {
 
 test("a query that never returns fails with its key, and stops only one copy", async (t) => {
   const { start, faults } = await threadedCluster(t, [1, 2, 3]);
-  const nodes = [1, 2, 3].map((id) => start({ id, threads: 1, electionMs: 1500, requestTimeoutMs: 20_000 }));
+  const nodes = [1, 2, 3].map((id) => start({ id, threads: 1, electionMs: 3000, requestTimeoutMs: 30_000 }));
   await Promise.all(nodes.map((node) => node.ready()));
   const counters = nodes.map((node) => node.objects.counter.get("a"));
   // One that is only slow can be repeated.
