@@ -10,3 +10,9 @@ test("a seed passes, and gives the same run after another one has run", async ()
   assert.deepEqual(traces[2], traces[0]);
   assert.notDeepEqual(traces[1], traces[0]);
 });
+
+for (const [seed, what] of [
+  [570652, "a first member that starts after authentication was turned on gives a stranger no watch"],
+  [571420, "a member that has stopped in order gets its vote back from a leader of an earlier version"],
+] as const)
+  test(what, async () => assert.equal((await runServer(seed)).violation, null));

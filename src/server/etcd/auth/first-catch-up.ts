@@ -35,9 +35,13 @@ export class FirstCatchUp {
     return appliedUpTo < Math.max(chosenUpTo, rebuildingUpTo) || (leader !== 0 && !isOutOfSpace);
   }
 
-  /** A watch also shows the states to come, and a member that takes no part yet may be about to join. */
+  /**
+   * A watch also shows the states to come. A member that takes no part yet may be about to join, and a first member
+   * may start long after the others.
+   */
   get holdsWatches(): boolean {
-    return this.isNeeded || this.#replica.roster === null;
+    if (this.#isDone) return false;
+    return this.isNeeded || this.#replica.roster === null || this.#replica.status().appliedUpTo === 0;
   }
 
   /** Catches up, for the first time or again. Resolves with the revision, and rejects like a linearizable read. */
