@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { freePorts } from "./free-port.js";
 
-test("a port is not handed out again while nobody listens on it yet", async () => {
+test("a port is never handed out twice, even before its server starts", async () => {
   const ports = new Set<number>();
   for (let i = 0; i < 400; i += 1) {
     const port = await freePorts([0, 1]);
