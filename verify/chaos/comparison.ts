@@ -16,6 +16,9 @@ import type { Member } from "./member.js";
 
 const LEVEL_WITHIN_MS = 20_000;
 
+/** Avoids a copy, because after a busy cycle each comparison reads hundreds of megabytes. */
+const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+
 const RAW: Codec<Uint8Array> = {
   encode: (message) => ({ finish: () => message }),
   decode: (bytes) => bytes,
@@ -36,7 +39,7 @@ interface Answer {
 
 async function ask(client: Client, { from, to, ...options }: Asked): Promise<Answer> {
   const request = RangeRequest.fromPartial({ key: Buffer.from(from), rangeEnd: Buffer.from(to), ...options });
-  const bytes = Buffer.from(await unary(client, "/etcdserverpb.KV/Range", RangeRequest, RAW, request));
+  const bytes = asBuffer(await unary(client, "/etcdserverpb.KV/Range", RangeRequest, RAW, request));
   // Field 1 is the header. Its length is below 128, so it takes one byte.
   const end = bytes[0] === 0x0a ? 2 + bytes[1]! : 0;
   const { header } = RangeResponse.decode(bytes.subarray(0, end));
@@ -129,8 +132,7 @@ async function compareKeys(
   const { kvs } = RangeResponse.decode(truth!.body);
   const found = new Map(kvs.map((kv) => [Buffer.from(kv.key).toString(), kv]));
   for (const [key, kv] of found) {
-    if (Buffer.from(kv.value).toString() !== valueUnder(key))
-      wrong.push(`${key} has a value that nobody put`);
+    if (asBuffer(kv.value).toString() !== valueUnder(key)) wrong.push(`${key} has a value that nobody put`);
     if (Number(kv.version) !== 1) wrong.push(`${key} was put once, and has version ${kv.version}`);
     if (!load.acknowledged.has(key) && !load.unknown.has(key)) wrong.push(`${key} was put by nobody`);
   }
