@@ -88,11 +88,12 @@ export function faulty(): {
       prepare: (sql) =>
         new Proxy(db.prepare(sql), {
           get: (statement, name: "all") =>
-            statement[name] &&
-            ((...given: unknown[]) => {
-              check(sql);
-              return statement[name](...given);
-            }),
+            typeof statement[name] !== "function"
+              ? statement[name]
+              : (...given: unknown[]) => {
+                  check(sql);
+                  return statement[name](...given);
+                },
         }),
       function: (...given) => db.function(...given),
       loadExtension: (extension) => db.loadExtension(extension),
