@@ -2,8 +2,7 @@
 import { parseArgs } from "node:util";
 import { helpIfAsked } from "../../test/support/help.js";
 
-/** With this many seeds, every situation must come up. */
-const FULL_CAMPAIGN = 100;
+const PROGRESS_EVERY = 100;
 /** A run takes a second or two. */
 const STUCK_MS = 300_000;
 
@@ -11,10 +10,12 @@ export interface SeedPlan {
   readonly command: string;
   readonly seeds: readonly number[];
   readonly isJson: boolean;
+  /** With this many seeds, every situation must come up. */
+  readonly fullCampaign: number;
 }
 
 /** Ends the process with status 2 if the usage is wrong. */
-export function readSeeds(command: string, usualSeeds: string): SeedPlan {
+export function readSeeds(command: string, usualSeeds: string, fullCampaign = 100): SeedPlan {
   const usage = `${command} -- [--seeds A-B] [--first SEED] [--json]`;
   helpIfAsked(usage);
   try {
@@ -26,7 +27,7 @@ export function readSeeds(command: string, usualSeeds: string): SeedPlan {
       },
     });
     const seeds = [...(values.first === undefined ? [] : rangeOf(values.first)), ...rangeOf(values.seeds)];
-    return { command, seeds, isJson: values.json };
+    return { command, seeds, isJson: values.json, fullCampaign };
   } catch (error) {
     console.error(`Error: ${(error as Error).message}\nUsage: ${usage}`);
     return process.exit(2);
@@ -58,14 +59,15 @@ export async function campaign<Situation extends string>(
     process.exit();
   };
   const counts = new Map(situations.map((situation) => [situation, 0]));
-  for (const seed of plan.seeds) {
+  for (const [done, seed] of plan.seeds.entries()) {
+    if (done > 0 && done % PROGRESS_EVERY === 0) console.log(`${done} of ${plan.seeds.length} seeds done`);
     const stuck = setTimeout(giveUp, STUCK_MS, seed);
     const { failure, reached } = await run(seed).finally(() => clearTimeout(stuck));
     if (failure !== null) return report(plan, seed, failure);
     for (const situation of reached) counts.set(situation, counts.get(situation)! + 1);
   }
   for (const [situation, count] of counts) console.log(`${String(count).padStart(6)}  ${situation}`);
-  const isIncomplete = plan.seeds.length >= FULL_CAMPAIGN && [...counts.values()].includes(0);
+  const isIncomplete = plan.seeds.length >= plan.fullCampaign && [...counts.values()].includes(0);
   const verdict = isIncomplete ? "a situation never came up" : `${plan.seeds.length} seeds pass`;
   console.log(plan.isJson ? JSON.stringify({ by: null, violation: null }) : verdict);
   process.exitCode = Number(isIncomplete && !plan.isJson);
