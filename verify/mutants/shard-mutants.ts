@@ -157,6 +157,13 @@ const BUGS: readonly Mutant[] = [
     replace: "",
   },
   {
+    name: "shards votes in one zone",
+    what: "the directory's voters are chosen without regard to zones",
+    file: STEP,
+    find: "= nextVoter(voters, learners, zones)",
+    replace: "= nextVoter(voters, learners, {})",
+  },
+  {
     name: "shards backup partial",
     what: "a backup lacks the first shard",
     file: "src/objects/shards/backups/backups.ts",

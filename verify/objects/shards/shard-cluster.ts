@@ -94,6 +94,15 @@ export class ShardCluster extends Cluster {
         () => `keepsTolerance: the voters are ${JSON.stringify(shards)}`,
       );
       demand(!this.isCalm || moves.length <= 1, () => `oneMove: ${JSON.stringify(moves)}`);
+      this.#noteFaultsOf(moves.flatMap(({ from, to }) => [...from, ...to]));
+    }
+  }
+
+  #noteFaultsOf(moving: readonly number[]): void {
+    for (const machine of this.machines.filter(({ id }) => moving.includes(id))) {
+      if (machine.process?.life.isPaused) this.reach("a node is paused during its move");
+      if (this.site.isPartitioned && this.site.side.has(machine))
+        this.reach("a node is cut off during its move");
     }
   }
 

@@ -40,7 +40,8 @@ export interface CopyFolder {
 
 export class ShardMachine extends NodeMachine {
   readonly #cluster: ShardSurroundings;
-  readonly zone: string | undefined;
+  /** May be changed before the first start. */
+  zone: string | undefined;
   /** By path. */
   readonly copies = new Map<string, CopyFolder>();
   /** Of its node; 0 until that has one. */

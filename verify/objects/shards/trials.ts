@@ -1,6 +1,7 @@
 // What a cluster at rest must do under one fault. Each is a way in which systems with many groups have failed.
 import { Unavailable } from "../../../src/library/replica/calls/errors.js";
 import { idOf, shardOf } from "../../../src/objects/machine/ids.js";
+import { DIRECTORY_VOTERS } from "../../../src/objects/shards/directory/next-step.js";
 import { demand } from "../../server/checks/answers.js";
 import type { Callers } from "../callers.js";
 import { admit } from "../faults.js";
@@ -11,6 +12,8 @@ import type { ShardMachine } from "./shard-machine.js";
 
 /** An election, the longest leader lease, and a retry. */
 const FAILOVER_MS = 3500;
+/** Enough for the directory to give several new nodes their votes. */
+const PROMOTIONS_MS = 3000;
 
 /** Every room takes a command through a random node in time, but for those of shard `down`. */
 async function allServe(cluster: ShardCluster, callers: Callers, when: string, down?: number): Promise<void> {
@@ -121,6 +124,32 @@ async function moveIsGivenUp(cluster: ShardCluster): Promise<void> {
   await drain(cluster, target);
 }
 
+/** Nodes join until no zone has half of them. Then the largest zone is destroyed. */
+async function zoneIsLost(cluster: ShardCluster, callers: Callers): Promise<void> {
+  const machinesIn = (zone: string): ShardMachine[] => cluster.machines.filter((one) => one.zone === zone);
+  const bySize = (): string[] =>
+    ["zone 0", "zone 1", "zone 2"].sort((a, b) => machinesIn(a).length - machinesIn(b).length);
+  const doomed = machinesIn(bySize().at(-1)!);
+  const before = cluster.machines.length;
+  while (cluster.machines.length <= 2 * doomed.length) {
+    const [zone] = bySize();
+    await admit(cluster, Object.assign(cluster.add(0), { zone }));
+  }
+  await cluster.whole();
+  await cluster.site.log.sleep(PROMOTIONS_MS);
+  const voters = cluster.serving[0]!.node.members().filter(({ isVoter }) => isVoter);
+  if (voters.length > Math.max(before, DIRECTORY_VOTERS))
+    cluster.reach("the directory has extra voters when a zone is lost");
+  cluster.isHealing = true;
+  for (const machine of doomed) {
+    machine.stop(true);
+    machine.isGone = true;
+  }
+  await allServe(cluster, callers, `without ${doomed[0]!.zone}`);
+  await cluster.whole();
+  cluster.reach("a zone is lost for good");
+}
+
 /** Only without faults, because a leader that has failed is given its shard back ever more slowly. */
 async function leadersSpread(cluster: ShardCluster): Promise<void> {
   const isEven = (): boolean => {
@@ -146,6 +175,7 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     shardIsDown,
     drainWithNodeDown,
     moveIsGivenUp,
+    zoneIsLost,
   };
   const name = cluster.site.dice.weighted({
     nothingMoves: 3,
@@ -154,6 +184,7 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     shardIsDown: 1,
     moveIsGivenUp: cluster.machines.length === cluster.copies ? 4 : 0,
     drainWithNodeDown: cluster.copies >= 3 && cluster.machines.length >= cluster.copies + 2 ? 5 : 0,
+    zoneIsLost: !cluster.isCalm && cluster.copies === 3 && cluster.zones === 3 ? 10 : 0,
   });
   cluster.site.log.tell("-", `trial: ${name}`);
   await trials[name](cluster, callers);

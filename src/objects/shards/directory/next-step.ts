@@ -15,7 +15,7 @@ import {
 } from "../mesh/view.js";
 import { afterMove, firstPlacement, improvement, type Move, spreadLeaders, targetsFor } from "./placement.js";
 
-/** The other nodes are learners of the directory. */
+/** The other nodes are learners of the directory, unless it needs their votes to survive the loss of a zone. */
 export const DIRECTORY_VOTERS = 5;
 
 export interface Situation {
@@ -161,14 +161,32 @@ function newPlaces(situation: Situation, plan: Plan): Partial<Plan> | null {
   return isDeepStrictEqual(leaders, plan.leaders) ? null : { leaders };
 }
 
+function countInZoneOf(node: NodeId, nodes: readonly NodeId[], zones: Plan["zones"]): number {
+  return zones[node] ? nodes.filter((other) => zones[other] === zones[node]).length : 0;
+}
+
+/**
+ * The learner that the directory should promote, if any. No request demotes a voter, so a zone with at least half of
+ * the votes is outnumbered instead, provided that the other zones have enough nodes.
+ */
+export function nextVoter(
+  voters: readonly NodeId[],
+  learners: readonly NodeId[],
+  zones: Plan["zones"],
+): NodeId | undefined {
+  const votesInZoneOf = (node: NodeId): number => countInZoneOf(node, voters, zones);
+  const [best, ...others] = learners.toSorted((a, b) => votesInZoneOf(a) - votesInZoneOf(b));
+  if (best === undefined || voters.length < DIRECTORY_VOTERS) return best;
+  const most = Math.max(...voters.map(votesInZoneOf));
+  if (voters.length > 2 * most || votesInZoneOf(best) === most) return undefined;
+  const isEnough = voters.length === 2 * most;
+  return isEnough || nextVoter([...voters, best], others, zones) !== undefined ? best : undefined;
+}
+
 /** A node is cut off when it leaves the directory, so it stays as long as any shard may need it. */
-function memberChange(situation: Situation, { wanted, draining }: Plan): Step | null {
+function memberChange(situation: Situation, { wanted, draining, zones }: Plan): Step | null {
   const { view, members } = situation;
   const leaving = members.filter(({ id }) => draining.includes(id) || isLost(situation, id));
-  const staying = members.filter((member) => !leaving.includes(member));
-  const learner = staying.find(({ id, goal }) => goal === "learner" && view.nodes.has(id));
-  if (learner !== undefined && staying.filter(({ goal }) => goal === "voter").length < DIRECTORY_VOTERS)
-    return { kind: "promote", node: learner.id };
   const isNeeded = (node: NodeId): boolean =>
     view.copies.some((copies, shard) => {
       const roster = leaderAmong(copies)?.members;
@@ -181,5 +199,17 @@ function memberChange(situation: Situation, { wanted, draining }: Plan): Step | 
   // Those that are down go first, or the directory might be left without a majority.
   const idle = leaving.filter(({ id }) => !isNeeded(id));
   const next = idle.find(({ id }) => !view.nodes.has(id)) ?? idle[0];
+
+  const staying = members.filter((member) => !leaving.includes(member)).map(({ id }) => id);
+  const voting = members.filter(({ goal }) => goal === "voter").map(({ id }) => id);
+  const voters = staying.filter((id) => voting.includes(id));
+  // Leaving nodes vote until they are gone, so they break ties between zones.
+  const learners = staying
+    .filter((id) => !voting.includes(id) && view.nodes.has(id))
+    .sort((a, b) => countInZoneOf(a, voting, zones) - countInZoneOf(b, voting, zones));
+  const promoted = nextVoter(voters, learners, zones);
+  // An extra voter that cannot catch up must not block a removal.
+  if (promoted !== undefined && (next === undefined || voters.length < DIRECTORY_VOTERS))
+    return { kind: "promote", node: promoted };
   return next === undefined ? null : { kind: "remove", node: next.id };
 }
