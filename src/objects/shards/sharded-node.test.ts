@@ -1,14 +1,17 @@
 // Nodes with shards, on real files and sockets: what the simulator does not have.
 import assert from "node:assert/strict";
-import { readdirSync, rmSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { Registry } from "prom-client";
 import { until } from "../../../test/support/until.js";
 import { CommandRefused } from "../../index.js";
+import { REPLICA_SIZES } from "../../library/replica/sizes.js";
 import { jsonObject, statusPage } from "../index.js";
 import { shardOf } from "../machine/ids.js";
 import { cart, clusterOf } from "../objects-for-tests.js";
+import { logShare } from "./host/copy.js";
+import { folderOf } from "./host/copy-folders.js";
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 
@@ -57,6 +60,44 @@ test("64 shards take about as much disk as one", async (t) => {
     (name) => statSync(join(folder, String(name))).size,
   );
   assert.ok(sizes.reduce((sum, size) => sum + size) < 80 << 20);
+});
+
+test("the logs of all shards share the memory budget of one", () => {
+  for (const shards of [2, 12, 64])
+    for (const size of ["queuedBytes", "recentBytes"] as const)
+      assert.ok(shards * logShare(shards).sizes![size] <= REPLICA_SIZES[size], `${size} of ${shards} shards`);
+});
+
+test("a node with shards and one without form no cluster, and say so", async (t) => {
+  const { start, faults } = await clusterOf(t, [1, 2]);
+  const nodes = [1, 2].map((id) => start({ cart }, { id, shards: id }));
+  await until(
+    () => faults.some(({ text }) => /cluster id .* number of shards/.test(text)),
+    () => JSON.stringify(faults),
+  );
+  for (const node of nodes) assert.deepEqual(node.status().connected, []);
+});
+
+test("status, metrics and the page show a move in progress", async (t) => {
+  const { start, folder } = await clusterOf(t, [1, 2, 3]);
+  const metrics = new Registry();
+  const nodes = [1, 2, 3].map((id) => start({ cart }, { id, shards: 2, copies: 1, metrics }));
+  await Promise.all(nodes.map((node) => node.ready()));
+  // A file in place of the new copy's folder holds up the move.
+  const obstacle = folderOf(join(folder, "3"), 0, 2);
+  mkdirSync(dirname(obstacle), { recursive: true });
+  writeFileSync(obstacle, "");
+  const drained = nodes[0]!.drain();
+  await until(() => nodes[1]!.status().placement!.moves.length > 0);
+  const status = nodes[1]!.status();
+  assert.deepEqual(status.placement!.moves, [{ shard: 0, from: [1], to: [3] }]);
+  assert.match(await metrics.metrics(), /synod_shard_moves\{.*replica="2"\} 1/);
+  assert.match(
+    statusPage(status),
+    /<td>draining.*<th>3 .*title="arriving".*Shard 0 is moving from node 1 to node 3/s,
+  );
+  rmSync(obstacle);
+  await drained;
 });
 
 test("values, refusals and a burst of large answers cross nodes; status, metrics and the page show an outage", async (t) => {

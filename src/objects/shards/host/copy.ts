@@ -43,9 +43,10 @@ export interface HostOptions {
 /** The logs of all shards together take as much of a node's disk and memory as that of one replica. */
 export function logShare(shards: number): SearchOptions {
   const part = 2 ** -Math.ceil(Math.log2(shards));
+  const { queuedBytes, recentBytes } = REPLICA_SIZES;
   return {
     segmentBytes: part * SEGMENT_BYTES,
-    sizes: { ...REPLICA_SIZES, queuedBytes: part * REPLICA_SIZES.queuedBytes },
+    sizes: { ...REPLICA_SIZES, queuedBytes: part * queuedBytes, recentBytes: part * recentBytes },
   };
 }
 
