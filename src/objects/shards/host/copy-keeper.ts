@@ -143,7 +143,7 @@ export class CopyKeeper {
     const folder = folderOf(dataDir, this.#shard, id);
     if (isWrong)
       hub.warn({
-        text: `shard ${this.#shard}: deleting ${folder}, which cannot take the place of the one that was lost`,
+        text: `shard ${this.#shard}: deleting ${folder}: it was created after this copy lost its data, so it can never vote`,
       });
     if (isWrong || this.#isRemoved(id)) await folders.remove(folder);
     else if (replica.failure !== null && !this.#isClosing) throw replica.failure;
