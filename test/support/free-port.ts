@@ -7,7 +7,7 @@ import { createServer } from "node:net";
 const LOWEST = 10_000;
 const HIGHEST = 32_767;
 
-/** The UDP port is a lock on the TCP port with its number, which all processes see. False if another one has it. */
+/** Locks a TCP port against other tests by binding the UDP port with the same number. False if it is taken. */
 function reserve(lock: Socket, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     lock.once("error", () => resolve(false));
