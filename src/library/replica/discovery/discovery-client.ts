@@ -20,19 +20,18 @@ const REPORT_AGAIN_MS = 60_000;
 export class DiscoveryClient implements StartMode {
   readonly #settings: DiscoverySettings;
   readonly #ports: DiscoveryPorts;
-  readonly #survey: Survey;
   /** Set by `settings`. */
   #own!: Pick<PeerInfo, "name" | "address" | "token">;
-  /** Set by `listen`. */
+  /** Set by `listen`, which is called again if a full disk has ended an attempt to start. */
+  #survey!: Survey;
   #card!: PeerInfo;
+  #reported!: { reason: string; at: number };
   #enters: string | undefined;
   #twin: PeerInfo | undefined;
-  #reported = { reason: "", at: 0 };
 
   constructor(settings: DiscoverySettings, ports: DiscoveryPorts) {
     this.#settings = settings;
     this.#ports = ports;
-    this.#survey = new Survey(ports);
   }
 
   async settings({ identity }: Directory): Promise<StartSettings> {
@@ -42,6 +41,8 @@ export class DiscoveryClient implements StartMode {
   }
 
   async listen(directory: Directory): Promise<() => Promise<void>> {
+    this.#survey = new Survey(this.#ports);
+    this.#reported = { reason: "", at: 0 };
     this.#card = { ...this.#own, ...shownOf(directory), knows: [], plan: planOf(this.#settings) };
     const close = await this.#ports.listen({
       onInquiry: ({ address, discovery }) => {

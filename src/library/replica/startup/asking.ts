@@ -20,7 +20,7 @@ export type Ask = (address: string, inquiry: Inquiry, signal: PlatformSignal) =>
 /** How a replica starts whose options do not have its final id. */
 export interface StartMode {
   settings(directory: Directory): Promise<StartSettings>;
-  /** Called before the first round, if there is one. Resolves with the function to call after the last. */
+  /** Called before the first round of each attempt to start. Resolves with the function to call after the last. */
   listen?(directory: Directory): Promise<() => Promise<void>>;
   round(directory: Directory, waitedMs: number, signal: PlatformSignal): Promise<Replies>;
 }
