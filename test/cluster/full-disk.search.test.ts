@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noSpace } from "../../src/base/no-space.js";
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { readIdentity } from "../../src/library/wal/identity.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 interface Put {
@@ -322,4 +323,23 @@ test("if there is no space to open the machine, the start waits, reports it once
   await c.closeAll();
   assert.match(c.faults(1).join(), /the member starts as soon as/);
   assert.doesNotMatch(c.faults(1).join(), /has stopped/);
+});
+
+test("a replica closes in order while its list of members waits for space", async () => {
+  const c = newCluster(3);
+  await c.startAll();
+  const [leader, full] = [await c.leader(), await c.follower()];
+  await pass(c, 1000);
+  c.disks.get(full)!.quota = 0;
+  await c.clock.settle(c.replica(leader).addMember({ address: "127.0.0.1:7004", learner: true }));
+  await c.clock.until(() => c.replica(full).status().isOutOfSpace);
+  await c.clock.settle(c.replica(full).close());
+  assert.equal(c.replica(full).failure, null);
+
+  c.disks.get(full)!.quota = Number.POSITIVE_INFINITY;
+  await c.start(full);
+  await c.level();
+  await c.closeAll();
+  const identity = await c.clock.settle(readIdentity(c.disks.get(full)!));
+  assert.equal(identity!.cluster!.members.length, 4);
 });

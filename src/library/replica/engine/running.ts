@@ -269,11 +269,11 @@ export class Running<C, R, Q, A> implements Phase<C> {
 
   /** Older releases must refuse the data directory once the cluster uses what they do not know. */
   #noteVersion(): void {
-    const { context, opened } = this.#joined;
+    const { opened } = this.#joined;
     const version = versionInForce(opened.executor.roster);
     if (version <= this.#version) return;
     this.#version = version;
-    opened.raiseVersion(version).catch((error: Error) => context.events.onBroken(error));
+    opened.noteVersion(version);
   }
 
   #noteLease(): void {

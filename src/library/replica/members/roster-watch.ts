@@ -49,7 +49,7 @@ export interface RosterWatchPorts {
   /** Whether the roster comes from the log, and not from the genesis. */
   isSaved(): boolean;
   knowMembers(members: Roster["members"]): void;
-  saveMembers(members: readonly ClusterMember[], given?: GivenSettings): Promise<void>;
+  saveMembers(members: readonly ClusterMember[], given?: GivenSettings): void;
   /** Something in `state` has changed. */
   onChanged(): void;
 }
@@ -111,9 +111,7 @@ export class RosterWatch {
     });
     const own = roster.members.find(({ id }) => id === options.id);
     const isAnnounced = String(own?.peerUrls) === String(options.about?.peerUrls);
-    this.#ports
-      .saveMembers(known, isAnnounced ? options.given : undefined)
-      .catch((error: Error) => events.onBroken(error));
+    this.#ports.saveMembers(known, isAnnounced ? options.given : undefined);
     this.#peers.know(roster);
     this.#compareEngines(roster);
     if (!wasRemoved(roster, options.id)) return;

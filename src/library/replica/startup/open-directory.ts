@@ -120,8 +120,10 @@ export interface Opened<C, R, Q, A> extends Pick<Storage<C, R, Q, A>, "disk" | "
   readonly version: () => number;
   /** Raises that version. Resolves when this is durable. */
   raiseVersion(to: number): Promise<void>;
-  /** Saves who belongs to the cluster, for the next start. */
-  saveMembers(members: ClusterConfig["members"], given?: GivenSettings): Promise<void>;
+  /** The same in the background. */
+  noteVersion(to: number): void;
+  /** Saves who belongs to the cluster in the background, for the next start. */
+  saveMembers(members: ClusterConfig["members"], given?: GivenSettings): void;
   /** Rewrites damaged files of the directory itself, and returns their names. */
   repairFiles(): Promise<string[]>;
 }
@@ -150,6 +152,11 @@ export async function open<C, R, Q, A>(
   const directory = await openDirectory(disk, stored, options);
   const { clusterId, diskId, incarnation, restored } = directory.identity;
   const raiseVersion = (to: number) => space.allocate("the identity", () => directory.raise(to));
+  const saveIdentity = (write: () => Promise<void>): void =>
+    void space.allocate("the identity", write).catch((error: Error) => {
+      // Only a stop ends the wait for space. The next start finds the same roster, and writes this again.
+      if (!isNoSpace(error)) options.onFailed(error);
+    });
   const heldMachine = await hold(machine, await SnapshotFiles.open(disk), {
     ...options,
     disk,
@@ -218,8 +225,8 @@ export async function open<C, R, Q, A>(
     },
     version: () => directory.version,
     raiseVersion,
-    saveMembers: (members, given) =>
-      space.allocate("the identity", () => directory.saveMembers(members, given)),
+    noteVersion: (to) => saveIdentity(() => directory.raise(to)),
+    saveMembers: (members, given) => saveIdentity(() => directory.saveMembers(members, given)),
     saveGenesis: (bytes) => space.allocate("the genesis", () => directory.saveGenesis(bytes)),
     repairFiles: () => directory.repair(),
   };
