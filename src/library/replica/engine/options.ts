@@ -46,6 +46,8 @@ export interface EngineOptions<C, R, Q, A> extends ReplicaConfig, ServerOptions,
   readonly leaderOptions?: LeaderOptions | undefined;
   /** Only with discovery. */
   readonly policy?: MembershipPolicy | undefined;
+  /** The roster's protocol version stays at or below this. Call `reconcile` when it rises. Default: no limit. */
+  readonly versionLimit?: (() => number) | undefined;
   /** For addresses of new members. Default: any will do. */
   readonly checkAddress?: CheckAddress | undefined;
   /** If this is given, `id` and `cluster` are provisional: the start decides on them. */

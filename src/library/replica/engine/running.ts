@@ -178,6 +178,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       },
       settings: options.cluster.members,
       policy: options.policy,
+      versionLimit: options.versionLimit,
       areSettingsShared: options.isUnlisted !== true,
       roster: () => this.roster,
       diskOf: (replica) => opened.bootstrap.diskOf(replica),

@@ -38,6 +38,8 @@ export interface GoalsView {
   readonly self: ReplicaId;
   /** Only with discovery. */
   readonly policy?: SizeRule | undefined;
+  /** Only in a shard: the protocol version that all nodes know, including those without a copy. */
+  readonly versionLimit?: number | undefined;
   readonly roster: Roster;
   /** The newest one, and its voters. */
   readonly membership: Membership;

@@ -205,6 +205,7 @@ export interface ReconcilerPorts {
   readonly settings: readonly ClusterMember[];
   readonly areSettingsShared: boolean;
   readonly policy: GoalsView["policy"];
+  readonly versionLimit?: (() => number) | undefined;
   readonly clock: Clock;
   readonly events: Pick<EngineEvents, "onFault" | "onWell">;
   readonly wording: Wording | undefined;
@@ -361,6 +362,7 @@ export class MembershipReconciler {
       ...{ self: identity.replica, roster, membership, voters, from, chosenUpTo },
       isSettled: this.isSettled,
       policy: this.#ports.policy,
+      versionLimit: this.#ports.versionLimit?.(),
       linked: peers.linked,
       syncedUpTo: (id) => core.syncedUpTo(id),
       knownVersion: (id) => (id === identity.replica ? identity.knownVersion : peers.knownVersion(id)),

@@ -79,7 +79,7 @@ function versionOf(view: GoalsView): number {
   const versions = view.roster.members
     .filter((member) => hasStarted(view, member))
     .map(({ id }) => (isConnected(view, id) ? view.knownVersion(id) : 0));
-  return Math.min(...versions);
+  return Math.min(...versions, view.versionLimit ?? Number.POSITIVE_INFINITY);
 }
 
 /** Others have no data yet. If their release is too old for the version, they are told so when they connect. */

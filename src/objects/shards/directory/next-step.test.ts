@@ -57,9 +57,10 @@ function stepInDrain(voting: string, learning: string, isLed: boolean) {
     draining: [0],
     catalog: { generation: 1 },
     lease: null,
+    version: 6,
   };
   const view = { self: 1, plan, nodes, copies };
-  return nextStep({ view, members, overdue: [], lease: null } as unknown as Situation);
+  return nextStep({ view, members, overdue: [], lease: null, version: 6 } as unknown as Situation);
 }
 
 test("a drain gives no zone half of the votes, and does not wait for an extra voter", () => {

@@ -28,6 +28,7 @@ export interface Situation {
   readonly entries: Entries;
   /** The directory's own. */
   readonly lease: Plan["lease"];
+  readonly version: number;
   newToken(): string;
 }
 
@@ -66,6 +67,7 @@ function firstPlan(situation: Situation): Omit<Plan, "revision"> | null {
     agreed(situation, "copies"),
     zonesOf(situation),
   ];
+  const { lease, version } = situation;
   if (shards === undefined || copies === undefined) return null;
   const wanted = firstPlacement(
     shards,
@@ -73,13 +75,13 @@ function firstPlan(situation: Situation): Omit<Plan, "revision"> | null {
     situation.members.map(({ id }) => id),
   );
   return {
-    ...{ token: situation.newToken(), copies, zones, lease: situation.lease, catalog: EMPTY_CATALOG },
+    ...{ token: situation.newToken(), copies, zones, lease, version, catalog: EMPTY_CATALOG },
     ...{ founders: wanted, wanted, leaders: wanted.map(([first]) => first!), draining: [] },
   };
 }
 
 function newSettings(situation: Situation, plan: Plan): Partial<Plan> | null {
-  const { view, members, entries, lease } = situation;
+  const { view, members, entries, lease, version } = situation;
   const isProgramDue = isFormed(plan)
     ? (agreed(situation, "sum") ?? plan.catalog.sum) !== plan.catalog.sum
     : view.copies.every((copies) => leaderAmong(copies) !== undefined);
@@ -93,6 +95,7 @@ function newSettings(situation: Situation, plan: Plan): Partial<Plan> | null {
   if (isProgramDue) return { catalog: catalogAfter(plan.catalog, entries) };
   const settings = {
     lease,
+    version,
     zones: zonesOf(situation),
     copies: agreed(situation, "copies") ?? plan.copies,
     draining: plan.draining.filter((node) => members.some(({ id }) => id === node)),

@@ -62,8 +62,9 @@ export class Planner {
     const overdue = [...this.#awayMs].filter(([, ms]) => ms >= this.#replaceAfterMs).map(([node]) => node);
     const inputs = [this.#view, replica.roster, String(overdue)];
     if (inputs.every((input, i) => input === this.#atRest[i])) return null;
+    const { lease = null, version } = replica.roster!;
     const step = nextStep({
-      ...{ view: this.#view, overdue, entries: this.#entries, lease: replica.roster!.lease ?? null },
+      ...{ view: this.#view, overdue, entries: this.#entries, lease, version },
       members: executing(replica.members()).filter(({ id }) => this.#view.plan !== null || this.#isFirst(id)),
       newToken: () => replica.options.randomHex(16),
     });

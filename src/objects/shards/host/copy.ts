@@ -108,6 +108,7 @@ export class Copy {
         restore,
         faults: [],
       }),
+      versionLimit: () => this.#view.plan!.version,
       makeCore: (core) => new Paxos(core),
       explainFailure: (error) => ofDataDirectory(error, dataDir),
     });
@@ -129,7 +130,9 @@ export class Copy {
   }
 
   know(view: View): void {
+    const isUpgraded = view.plan!.version !== this.#view.plan!.version;
     this.#view = view;
+    if (isUpgraded) this.replica.reconciler?.reconcile();
     this.#hasNews = true;
     this.network.know(view);
     this.replica.waiters.wake();

@@ -21,6 +21,8 @@ export interface Plan {
   readonly zones: Readonly<Record<NodeId, string>>;
   readonly draining: readonly NodeId[];
   readonly lease: LeaderLease | null;
+  /** The directory's protocol version. A shard with a newer one could not move to a node with an older release. */
+  readonly version: number;
   /** Empty until all shards are formed. Before that, nothing moves and no command is accepted. */
   readonly catalog: Catalog;
   /** Set if the founders start from a backup. */
