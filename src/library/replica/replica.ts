@@ -382,6 +382,11 @@ export class Replica<C, R, Q, A> {
     return this.#running?.voters.includes(this.options.id) === false;
   }
 
+  /** Whether so many disks are full that the other replicas refuse to add data too. */
+  get isQuorumFull(): boolean {
+    return this.#opening.space.isQuorumFull;
+  }
+
   /** As `EmbeddedReplica` says, like the following ones. */
   async addMember(member: NewMember): Promise<MemberStatus> {
     this.checkOpen();

@@ -85,6 +85,11 @@ export class DiskSpace {
     return this.#fullFor !== "";
   }
 
+  /** Whether the replicas with free disk space are too few for a quorum. */
+  get isQuorumFull(): boolean {
+    return this.#isQuorumFull;
+  }
+
   /** What the operator should know. */
   get alarms(): readonly string[] {
     const alarms: string[] = [];
@@ -109,7 +114,6 @@ export class DiskSpace {
     if (this.isFull) watcher(true);
   }
 
-  /** Whether the replicas with free disk space are too few for a quorum. */
   setQuorumFull(isFull: boolean): void {
     this.#isQuorumFull = isFull;
     if (isFull) this.#events.onFault(QUORUM_FULL);

@@ -1,4 +1,4 @@
-// What the search of shards does not have: full disks and large arguments.
+// What the search of shards does not have: deletions on a full disk, and large arguments.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NoSpace, OutcomeUnknown } from "../../../index.js";

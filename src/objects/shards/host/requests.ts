@@ -1,8 +1,10 @@
 // Answers the requests of routers with the copies of a host.
 import { messageOf } from "../../../base/thrown.js";
+import { waitUntil } from "../../../library/api/waiting.js";
 import {
   Closed,
   CommandRefused,
+  NoSpace,
   OutcomeUnknown,
   Overloaded,
   Unavailable,
@@ -71,7 +73,7 @@ export class Requests {
       value = request[0] === "call" ? (result as Packed) : pack(result, "the answer to a query");
     } catch (error) {
       this.#end(from, number);
-      verdict = verdictOf(error, copy);
+      verdict = error instanceof NoSpace ? await verdictWhenFull(copy!) : verdictOf(error, copy);
       // A refusal by the program is an outcome. This one comes from the sessions, and no retry would change it.
       const told = error instanceof CommandRefused ? new OutcomeUnknown(error.message) : error;
       value = verdict === Verdict.failed ? refusalRecord(told) : messageOf(error);
@@ -143,4 +145,12 @@ function verdictOf(error: unknown, copy: Copy | null): number {
   if (error instanceof OutcomeUnknown) return Verdict.unknown;
   const hasStopped = error instanceof Closed || (error instanceof Error && error === copy?.replica.failure);
   return hasStopped || error instanceof Unavailable ? Verdict.again : Verdict.failed;
+}
+
+/** A full leader drops forwarded calls, so a retry at another copy is useless until it has handed over. */
+async function verdictWhenFull({ replica }: Copy): Promise<number> {
+  const hasSteppedDown = (): boolean => replica.leadingBallot === 0 || !replica.isOpen;
+  const at = replica.clock.now() + replica.options.electionMs;
+  await waitUntil(replica, () => replica.isQuorumFull || hasSteppedDown(), { at });
+  return hasSteppedDown() && !replica.isQuorumFull ? Verdict.again : Verdict.failed;
 }

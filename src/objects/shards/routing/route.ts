@@ -2,7 +2,7 @@
 // Rule: a call fails with anything but `OutcomeUnknown` only if every attempt is known to have had no effect.
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
-import { OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
+import { NoSpace, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import { describeId } from "../../machine/ids.js";
 import { type Packed, refusalIn } from "../../machine/outcomes.js";
 import { type HubPort, type Reply, type Request, Verdict } from "../mesh/messages.js";
@@ -205,7 +205,9 @@ export class Route {
     this.#withdraw(pending, verdict === Verdict.unknown);
     if (verdict === Verdict.failed) {
       const error = revived(refusalIn(value as Uint8Array));
-      this.#giveUp(pending, error, error.message);
+      if (error instanceof NoSpace)
+        error.message = `node ${from} refused a call to shard ${this.#shard}: ${error.message}`;
+      this.#giveUp(pending, error, `the command may have been executed; its retry failed: ${error.message}`);
     } else this.#avoid(from, pending, String(value));
   }
 
