@@ -13,7 +13,7 @@ export function statusPage({ id, leader, alarms, toleratedFailures, placement }:
 <meta http-equiv="refresh" content="2"><title>Synod: node ${id}</title><style>${STYLE}</style>
 <h1>The cluster as node ${id} sees it</h1>
 <p>${placement ? "Leader of the directory" : "Leader"}: ${leader === 0 ? "none" : `node ${leader}`}.
-Further failures that it can survive: ${toleratedFailures}.</p>
+Further failures that the cluster can survive: ${toleratedFailures}.</p>
 ${alarms.map((alarm) => `<p class="down">${escaped(alarm)}</p>`).join("")}
 ${placement ? tableOf(placement) : "<p>It has one shard.</p>"}</html>`;
 }
