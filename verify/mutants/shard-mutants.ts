@@ -58,6 +58,13 @@ const BUGS: readonly Mutant[] = [
     replace: "",
   },
   {
+    name: "shards one disk full",
+    what: "a call fails because one copy of three has a full disk",
+    file: "src/objects/shards/host/requests.ts",
+    find: "await verdictWhenFull(copy)",
+    replace: "Verdict.failed",
+  },
+  {
     name: "shards watch stranded",
     what: "a watch stays with a copy that is gone",
     file: ROUTE,
@@ -120,6 +127,20 @@ const BUGS: readonly Mutant[] = [
     file: STEP,
     find: "!isNeeded(id)",
     replace: "true",
+  },
+  {
+    name: "shards version early",
+    what: "a shard uses a new protocol version before all nodes know it",
+    file: "src/objects/shards/host/copy.ts",
+    find: "this.#view.plan.version,",
+    replace: "99,",
+  },
+  {
+    name: "shards version stuck",
+    what: "the shards keep their protocol version after an upgrade",
+    file: "src/objects/shards/host/copy.ts",
+    find: "if (isUpgraded)",
+    replace: "if (false)",
   },
   {
     name: "shards zones ignored",

@@ -1,5 +1,5 @@
 // Sends random commands, repeats those with `once` through any node, and checks what the callers are told.
-import { CommandRefused, isBusy, OutcomeUnknown } from "../../src/library/replica/calls/errors.js";
+import { CommandRefused, isBusy, NoSpace, OutcomeUnknown } from "../../src/library/replica/calls/errors.js";
 import { ObjectFailed } from "../../src/objects/index.js";
 import { demand } from "../server/checks/answers.js";
 import type { Cluster } from "./cluster.js";
@@ -20,7 +20,7 @@ const ALWAYS = Number.MAX_SAFE_INTEGER;
 
 /** Throws the error, unless a client of this node and object must expect it. */
 export function tolerate(
-  { model, isRouted }: Cluster,
+  { model, isRouted, mayLackSpace }: Cluster,
   { release }: Running,
   key: string,
   error: unknown,
@@ -29,6 +29,7 @@ export function tolerate(
     (release === Release.badMigration || (isRouted && release > Release.badMigration)) && key === UNLUCKY_KEY;
   if (isBlocked && error instanceof ObjectFailed && error.code === "MIGRATION_FAILED")
     model.reached.add("a migration fails");
+  else if (mayLackSpace && error instanceof NoSpace) model.reached.add("full disks refuse a call");
   else if (!isBusy(error)) throw error;
   else if (/not in force/.test(String(error))) model.reached.add("a command is not in force yet");
 }

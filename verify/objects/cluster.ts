@@ -23,6 +23,8 @@ export class Cluster implements Surroundings {
   readonly isRouted: boolean = false;
   readonly #executions: Executions[] = [];
   hasCatalog = false;
+  /** A disk has been full, so a call may be refused with `NoSpace`. */
+  mayLackSpace = false;
   /** With those that have been removed. */
   readonly #all: NodeMachine[] = [];
   /** Those of the command that is being executed. */

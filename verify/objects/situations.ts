@@ -33,6 +33,10 @@ export const SHARD_SITUATIONS = [
   "only some calls of a batch run",
   "a copy is sent a snapshot",
   "a copy fails on a live node",
+  "a copy arrives on a full disk",
+  "a leader's disk fills up while its shard serves",
+  "a leader stops while a follower's disk is full",
+  "full disks refuse a call",
   "a node joins as a learner of the directory",
   "a node is drained",
   "a node is drained during a move",
@@ -61,6 +65,7 @@ export const SHARD_SITUATIONS = [
   "a restored object has a pending effect",
   "a restored object has the result of a call",
   "Synod is upgraded",
+  "a copy moves to the last node with the old Synod",
   "a cluster has discovery, zones and a leader lease",
 ] as const;
 

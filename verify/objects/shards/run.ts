@@ -8,7 +8,7 @@ import { Readers } from "../readers.js";
 import { checkAtRest, drawReleases, type Outcome, runIn, sendRequests } from "../run.js";
 import { backUp } from "./backups.js";
 import { ShardCluster } from "./shard-cluster.js";
-import { changeNodes, injectShardFault, keepNodes, upgradeSynod } from "./shard-faults.js";
+import { changeNodes, checkUpgraded, injectShardFault, keepNodes, upgradeSynod } from "./shard-faults.js";
 import { tryAtRest } from "./trials.js";
 
 export function runShards(seed: number, trace?: (line: string) => void): Promise<Outcome> {
@@ -52,5 +52,6 @@ async function play(cluster: ShardCluster): Promise<void> {
   ]);
   await checkAtRest(cluster, readers);
   await cluster.whole();
+  await checkUpgraded(cluster);
   await tryAtRest(cluster, callers);
 }

@@ -66,6 +66,13 @@ export class ShardCluster extends Cluster {
       for (let to = 1; to < 32; to += 1) Object.assign(this.site.network.wire(from, to), changes);
   }
 
+  async withFullDisks(machines: readonly ShardMachine[], meanwhile: () => Promise<void>): Promise<void> {
+    this.mayLackSpace = true;
+    for (const machine of machines) machine.setFull(true);
+    await meanwhile();
+    for (const machine of machines) machine.setFull(false);
+  }
+
   /** As the directory's leader sees it. */
   get placement(): Placement | undefined {
     for (const { node } of this.serving) {

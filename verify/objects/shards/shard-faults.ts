@@ -1,6 +1,7 @@
 // What happens to a cluster with shards, besides the faults of every cluster of objects.
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { MemberError } from "../../../src/library/replica/members/member-error.js";
+import { readIdentity } from "../../../src/library/wal/identity.js";
 import { admit, FAULTS_MS, upgradeFirst } from "../faults.js";
 import { MOST_NODES, type ShardCluster } from "./shard-cluster.js";
 import type { ShardMachine } from "./shard-machine.js";
@@ -11,7 +12,7 @@ export async function injectShardFault(cluster: ShardCluster): Promise<void> {
   await log.sleep(dice.below(FAULTS_MS));
   const [machine, ms] = [dice.pick(cluster.machines), dice.below(3000)];
   const copy = machine.copyOf(dice.below(cluster.shards));
-  const kind = dice.weighted({ directory: 2, noise: 2, blink: 2, disk: 2, absence: 1 });
+  const kind = dice.weighted({ directory: 2, noise: 2, blink: 2, disk: 2, absence: 1, full: 2 });
   machine.tell(`* fault: ${kind} for ${ms} ms`);
   if (kind === "directory") {
     if (cluster.placement?.moves.length) cluster.reach("the directory loses its majority during a move");
@@ -27,6 +28,9 @@ export async function injectShardFault(cluster: ShardCluster): Promise<void> {
   } else if (kind === "absence") {
     machine.stop(true);
     machine.downUntil = Math.max(machine.downUntil, log.now + cluster.replaceAfterMs + ms);
+  } else if (kind === "full") {
+    const filled = cluster.machines.filter((one) => one === machine || dice.chance(0.2));
+    await cluster.withFullDisks(filled, () => log.sleep(2 * ms));
   } else if (copy !== undefined) {
     copy.mayFail = true;
     copy.disk.manners.writeError = 0.3;
@@ -35,15 +39,36 @@ export async function injectShardFault(cluster: ShardCluster): Promise<void> {
   }
 }
 
-/** The next release of Synod rolls through the nodes. */
+/** The next release of Synod rolls through the nodes. The last one may have to take over copies before its turn. */
 export async function upgradeSynod(cluster: ShardCluster): Promise<void> {
   const { dice, log, settings } = cluster.site;
-  for (const machine of cluster.machines.filter(({ version }) => version < settings.versions[1])) {
+  const old = cluster.machines.filter(({ version }) => version < settings.versions[1]);
+  for (const machine of old) {
     await log.sleep(dice.below(FAULTS_MS / 4));
+    const others = startedMembers(cluster).filter((one) => one !== machine);
+    if (machine === old.at(-1) && cluster.hasCatalog && others.length >= cluster.copies && dice.chance(0.7))
+      await drain(cluster, dice.pick(others));
     machine.version = settings.versions[1];
     machine.close();
     cluster.reach("Synod is upgraded");
   }
+}
+
+/** In the end, every copy uses the newest protocol version that all nodes know. */
+export async function checkUpgraded(cluster: ShardCluster): Promise<void> {
+  const known = Math.min(...cluster.machines.map(({ version }) => version));
+  for (const { name, copies } of cluster.machines)
+    for (const { shard, disk } of copies.values())
+      await cluster.until(
+        async () => (await readIdentity(disk.memory))!.version! >= known,
+        () => `progress: shard ${shard} on ${name} never uses protocol version ${known}`,
+      );
+}
+
+/** Without those that are leaving. */
+function startedMembers({ serving, machines }: ShardCluster): ShardMachine[] {
+  const started = serving.flatMap(({ node }) => node.members()).filter(({ hasStarted }) => hasStarted);
+  return machines.filter(({ id, isLeaving }) => !isLeaving && started.some((one) => one.id === id));
 }
 
 /** Nodes join, are drained and lose data, mostly before the last change is done. */
@@ -57,12 +82,7 @@ export async function changeNodes(cluster: ShardCluster): Promise<void> {
   );
   for (let left = 1 + dice.below(4); left > 0; left -= 1) {
     const [move] = cluster.placement?.moves ?? [];
-    const started = cluster.serving
-      .flatMap(({ node }) => node.members())
-      .filter(({ hasStarted }) => hasStarted);
-    const members = cluster.machines.filter(
-      ({ id, isLeaving }) => !isLeaving && started.some((one) => one.id === id),
-    );
+    const members = startedMembers(cluster);
     const moving = members.filter(({ id }) => move?.from.includes(id) || move?.to.includes(id));
     const machine =
       members.length === 0 ? undefined : dice.pick(moving.length > 0 && dice.chance(0.7) ? moving : members);

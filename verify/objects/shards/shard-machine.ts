@@ -46,6 +46,7 @@ export class ShardMachine extends NodeMachine {
   readonly copies = new Map<string, CopyFolder>();
   /** Of its node; 0 until that has one. */
   id = 0;
+  #isFull = false;
 
   constructor(cluster: ShardSurroundings, name: string, release: number) {
     super(cluster, name, release);
@@ -57,6 +58,13 @@ export class ShardMachine extends NodeMachine {
 
   copyOf(shard: number): CopyFolder | undefined {
     return [...this.copies.values()].find((copy) => copy.shard === shard);
+  }
+
+  /** The directory and the copies can then use only the space that they free themselves. */
+  setFull(isFull: boolean): void {
+    this.#isFull = isFull;
+    for (const { memory } of [this.disk, ...Array.from(this.copies.values(), ({ disk }) => disk)])
+      memory.quota = isFull ? memory.used : Number.POSITIVE_INFINITY;
   }
 
   protected override equipment(process: Process): Equipment {
@@ -113,7 +121,13 @@ export class ShardMachine extends NodeMachine {
         if (!this.copies.has(dataDir)) {
           this.tell(`* creates ${dataDir}`);
           cluster.createdCopies += 1;
+          if (site.machines.every((other) => other === this || other.version > this.version))
+            cluster.reach("a copy moves to the last node with the old Synod");
           const disk = new SimDisk(site.dice, () => {}, site.log.queue);
+          if (this.#isFull) {
+            disk.memory.quota = 0;
+            cluster.reach("a copy arrives on a full disk");
+          }
           this.copies.set(dataDir, { shard, disk, database: new Database(site, time), mayFail: false });
         }
         const { database, disk: drive } = this.copies.get(dataDir)!;

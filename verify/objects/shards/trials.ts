@@ -14,13 +14,31 @@ import type { ShardMachine } from "./shard-machine.js";
 const FAILOVER_MS = 3500;
 /** Enough for the directory to give several new nodes their votes. */
 const PROMOTIONS_MS = 3000;
+/** Far more calls to one room than a segment of the log can hold. */
+const CALLS_TO_FILL = 2000;
+/** Enough for a copy to notice that its disk has space again, and to get its leadership back. */
+const SPACE_NOTICED_MS = 3000;
 
-/** Every room takes a command through a random node in time, but for those of shard `down`. */
-async function allServe(cluster: ShardCluster, callers: Callers, when: string, down?: number): Promise<void> {
+interface Exceptions {
+  /** The rooms of this shard must fail instead. */
+  readonly down?: number;
+  /** The rooms of these shards are not called. */
+  readonly skipped?: ReadonlySet<number>;
+  /** No call goes through this node. */
+  readonly unused?: ShardMachine;
+}
+
+/** Every room takes a command through a random node in time. */
+async function allServe(
+  cluster: ShardCluster,
+  callers: Callers,
+  when: string,
+  { down, skipped, unused }: Exceptions = {},
+): Promise<void> {
   const { dice, log } = cluster.site;
   const begun = log.now;
   const use = async (key: string): Promise<void> => {
-    const running = dice.pick(cluster.serving);
+    const running = dice.pick(cluster.serving.filter(({ machine }) => machine !== unused));
     if (shardOf(idOf("room", key), cluster.shards) !== down) {
       const isAnswered = await callers.call(running, "room", key);
       return demand(
@@ -37,7 +55,7 @@ async function allServe(cluster: ShardCluster, callers: Callers, when: string, d
       () => `keepsServing: a shard that is down gives ${error}`,
     );
   };
-  await Promise.all(KEYS.map(use));
+  await Promise.all(KEYS.filter((key) => !skipped?.has(shardOf(idOf("room", key), cluster.shards))).map(use));
 }
 
 async function nothingMoves(cluster: ShardCluster): Promise<void> {
@@ -79,8 +97,56 @@ async function shardIsDown(cluster: ShardCluster, callers: Callers): Promise<voi
   for (const machine of cluster.holdersOf(shard))
     Object.assign(machine.copyOf(shard)!, { mayFail: true }).disk.manners.writeError = 1;
   await callers.call(cluster.serving[0]!, "room", KEYS[0]);
-  await allServe(cluster, callers, `without shard ${shard}`, shard);
+  await allServe(cluster, callers, `without shard ${shard}`, { down: shard });
   cluster.reach("one shard is down while its nodes serve the others");
+}
+
+/** The first room's shard, once it has a leader. */
+async function ledShard(cluster: ShardCluster): Promise<{ shard: number; leader: ShardMachine }> {
+  const shard = shardOf(idOf("room", KEYS[0]!), cluster.shards);
+  for (const { log } = cluster.site; ; await log.sleep(50)) {
+    const leader = cluster.machines.find(({ id }) => id === cluster.placement?.shards[shard]?.leader);
+    if (leader !== undefined) return { shard, leader };
+  }
+}
+
+/** The leader notices when its log needs the next segment, and steps down with calls in flight. */
+async function leaderIsFull(cluster: ShardCluster, callers: Callers): Promise<void> {
+  const { dice, log } = cluster.site;
+  const { shard, leader } = await ledShard(cluster);
+  const hasSuccessor = (): boolean => ![0, leader.id].includes(cluster.placement?.shards[shard]?.leader ?? 0);
+  await cluster.withFullDisks([leader], async () => {
+    const calls: Promise<void>[] = [];
+    for (; !hasSuccessor(); await log.sleep(2 * dice.next())) {
+      demand(calls.length < CALLS_TO_FILL, () => `keepsServing: ${leader.name} leads with a full disk`);
+      calls.push(allServe(cluster, callers, `with the disk of ${leader.name} full`).catch(log.fail));
+    }
+    await Promise.all(calls);
+  });
+  cluster.reach("a leader's disk fills up while its shard serves");
+}
+
+/** A follower notices at its start. If it wins the next election, calls reach it before it can hand over. */
+async function followerIsFull(cluster: ShardCluster, callers: Callers): Promise<void> {
+  const { dice, log } = cluster.site;
+  const { shard, leader } = await ledShard(cluster);
+  const follower = dice.pick(cluster.holdersOf(shard).filter((one) => one !== leader));
+  // A full replica hands over at most once a minute (F29), so a shard that it has led meanwhile may refuse calls.
+  const skipped = new Set<number>();
+  await cluster.withFullDisks([follower], async () => {
+    follower.stop(false);
+    cluster.onReport = ({ copies }) => {
+      for (const copy of copies)
+        if (copy.members.some(({ id, node }) => id === copy.leader && node === follower.id))
+          skipped.add(copy.shard);
+    };
+    await log.sleep(900);
+    cluster.onReport = null;
+    leader.stop(false);
+    // It may have too little space even to start.
+    await allServe(cluster, callers, `with the disk of ${follower.name} full`, { skipped, unused: follower });
+  });
+  cluster.reach("a leader stops while a follower's disk is full");
 }
 
 async function drainWithNodeDown(cluster: ShardCluster): Promise<void> {
@@ -168,10 +234,17 @@ async function leadersSpread(cluster: ShardCluster): Promise<void> {
 /** The cluster need not be whole afterwards. */
 export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promise<void> {
   if (cluster.isCalm) await leadersSpread(cluster);
+  if (cluster.mayLackSpace) {
+    await cluster.site.log.sleep(SPACE_NOTICED_MS);
+    cluster.mayLackSpace = false;
+    await cluster.whole();
+  }
   const trials = {
     nothingMoves,
     directoryIsDown,
     leaderIsFrozen,
+    leaderIsFull,
+    followerIsFull,
     shardIsDown,
     drainWithNodeDown,
     moveIsGivenUp,
@@ -181,6 +254,8 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     nothingMoves: 3,
     directoryIsDown: 2,
     leaderIsFrozen: cluster.copies >= 3 ? 3 : 0,
+    leaderIsFull: cluster.copies >= 3 ? 1 : 0,
+    followerIsFull: cluster.copies >= 3 ? 2 : 0,
     shardIsDown: 1,
     moveIsGivenUp: cluster.machines.length === cluster.copies ? 4 : 0,
     drainWithNodeDown: cluster.copies >= 3 && cluster.machines.length >= cluster.copies + 2 ? 5 : 0,
