@@ -191,9 +191,14 @@ export class DiskSpace {
     });
   }
 
+  /** Whether a write needs space. Of two to the same file, one may still wait after the other has found some. */
+  get #isNeeded(): boolean {
+    return this.#lacking.size > 0 || this.#waiting.length > 0;
+  }
+
   /** Those who are waiting come before the reserve. */
   async #tryAgain(): Promise<void> {
-    if (this.#lacking.size > 0) this.#wake();
+    if (this.#isNeeded) this.#wake();
     else if (await this.#serialized(() => this.#createReserve())) this.#endFull();
     if (this.isFull) this.#tryAgainLater();
   }
@@ -224,7 +229,7 @@ export class DiskSpace {
   /** Returns false if there is not enough space, or if something more important needs it. */
   async #createReserve(): Promise<boolean> {
     const disk = this.#disk;
-    const goesOn = () => this.#lacking.size === 0 && !this.#isClosed;
+    const goesOn = () => !this.#isNeeded && !this.#isClosed;
     if (disk === null || !goesOn()) return goesOn();
     try {
       const names = await disk.list();

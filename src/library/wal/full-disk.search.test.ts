@@ -360,3 +360,27 @@ test("lack of space inside an existing segment is a failed write", async () => {
     assert.deepEqual([life.failures.length, life.provenTurn], [1, 0]);
   }
 });
+
+test("a write goes on waiting for space after another write to the same file has found some", async () => {
+  const { clock, space } = spaceOn(new MemoryDisk(), 0);
+  let [hasSpace, isWritten] = [false, false];
+  void space.allocate("the identity", async () => {
+    if (!hasSpace) throw noSpace("identity.new");
+    isWritten = true;
+  });
+  await seconds(clock, 1);
+  await space.allocate("the identity", async () => {});
+  hasSpace = true;
+  await seconds(clock, 3);
+  assert.deepEqual([isWritten, space.isFull], [true, false]);
+});
+
+test("the disk counts as full until a write that was about to wait has been woken", async () => {
+  const { clock, space } = spaceOn(new MemoryDisk(), 0);
+  let isWoken = false;
+  void space.lacks("the state").then(() => (isWoken = true));
+  space.has("the state");
+  clock.advance(1000);
+  await seconds(clock, 3);
+  assert.deepEqual([isWoken, space.isFull], [true, false]);
+});
