@@ -122,7 +122,7 @@ export interface Opened<C, R, Q, A> extends Pick<Storage<C, R, Q, A>, "disk" | "
   raiseVersion(to: number): Promise<void>;
   /** The same in the background. */
   noteVersion(to: number): void;
-  /** Saves who belongs to the cluster in the background, for the next start. */
+  /** Saves the list of members for the next start. The write runs in the background. */
   saveMembers(members: ClusterConfig["members"], given?: GivenSettings): void;
   /** Rewrites damaged files of the directory itself, and returns their names. */
   repairFiles(): Promise<string[]>;
