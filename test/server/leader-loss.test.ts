@@ -1,4 +1,4 @@
-// Streams whose client asks for a leader, on a member that has none.
+// A member that has no leader: its readiness, and the streams whose client asks for a leader.
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { GrpcError } from "../../src/transport/grpc/codes.js";
@@ -67,4 +67,19 @@ test("while a member starts, it sends clients who need a leader to the others", 
   t.after(() => cluster.close());
   const running = await cluster.start(cluster.site.machines[0]!);
   assert.equal(await (await open(t, running, NEEDY))(), NOT_SERVING);
+});
+
+test("a member that loses its leader as it starts is ready when it has one again", async (t) => {
+  const { cluster } = await run(t, PATIENT_THREE);
+  const { api, machine } = cluster.member("b");
+  const cutOff = new Promise<void>((resolve) => {
+    t.mock.method(api, "limitsEntered", () => cluster.cutOff("b").then(resolve), { times: 1 });
+  });
+  const onReady = t.mock.fn();
+  const ready = machine.member!.ready().then(onReady);
+  await cutOff;
+  await cluster.time.skip(THREE_TIMEOUTS_MS);
+  assert.equal(onReady.mock.callCount(), 0);
+  await cluster.reconnect();
+  await ready;
 });

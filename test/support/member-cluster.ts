@@ -120,8 +120,13 @@ export class MemberCluster {
     const { watchProgressMs = 600_000, limitFlags = {}, auth = {} } = this.#options;
     return {
       ...{ ...plan, electionMs, maxRequestBytes, watchProgressMs, limitFlags, auth: () => auth },
-      // A test holds calls for as long as a busy machine needs.
-      replica: { ...plan.replica, heartbeatMs: electionMs / 5, requestTimeoutMs: 120_000 },
+      // A test holds calls for as long as a busy machine needs. The client port is known only when it listens.
+      replica: {
+        ...plan.replica,
+        heartbeatMs: electionMs / 5,
+        requestTimeoutMs: 120_000,
+        clientUrls: undefined,
+      },
       ownOptions: { ...plan.ownOptions, segmentBytes: SEGMENT_BYTES, tailBytes: 4 * SEGMENT_BYTES },
       members: () =>
         [...this.#listening.values()].map(({ replica, machine, address }) => ({

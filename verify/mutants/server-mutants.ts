@@ -94,6 +94,13 @@ const BUGS: readonly Mutant[] = [
     replace: "void this.#listener?.close();",
   },
   {
+    name: "M85 listed",
+    what: "a member is ready while the cluster lists it without its client URLs",
+    file: "src/server/member/member.ts",
+    find: "await this.#untilListed();",
+    replace: "",
+  },
+  {
     name: "M86 age",
     what: "a read with maxAgeMs is answered from a state of any age",
     file: "src/library/replica/calls/recent-reads.ts",

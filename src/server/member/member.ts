@@ -21,6 +21,8 @@ import { MemberNames, type ReplicaFields } from "./member-names.js";
 import { MemoryWatch } from "./memory-watch.js";
 
 const LEASE_CHECKPOINT_MS = 5_000;
+/** How long readiness waits for the list of members. Nothing is saved while disks are full, but reads are served. */
+export const LISTED_MS = 3_000;
 
 export interface MemberPlan
   extends Pick<
@@ -119,7 +121,26 @@ export class Member {
   /** Resolves when there is a leader and the member can serve requests. */
   async ready(): Promise<void> {
     await this.replica.ready();
-    await this.#api?.limitsEntered();
+    if (this.#api === undefined) return;
+    await this.#api.limitsEntered();
+    await this.#untilListed();
+    // Meanwhile it may have lost its leader or its state.
+    await this.replica.ready();
+  }
+
+  /** Clients take their endpoints from the list of members, which still has the URLs of the last run, or none. */
+  #untilListed(): Promise<void> {
+    const { replica } = this;
+    const { clientUrls } = this.#plan.replica;
+    const peerUrls = this.#plan.ownOptions.keepsUrl ? undefined : this.#plan.replica.peerUrls;
+    const shows = (listed: readonly string[] | undefined, own: readonly string[] | undefined): boolean =>
+      own === undefined || String(listed) === String(own);
+    const isListed = (): boolean => {
+      const own = replica.members().find(({ id }) => id === replica.options.id);
+      return shows(own?.clientUrls, clientUrls) && shows(own?.peerUrls, peerUrls);
+    };
+    const at = this.#host.platform.clock.now() + LISTED_MS;
+    return replica.waiters.until(() => !replica.isOpen || isListed(), { at });
   }
 
   /** The client port closes first, because its last calls need all the rest. */

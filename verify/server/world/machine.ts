@@ -6,7 +6,7 @@ import { MemberRemoved } from "../../../src/library/replica/members/member-error
 import type { Logger } from "../../../src/library/replica/status.js";
 import { MemoryMedium } from "../../../src/server/kv/records/memory-record-store.js";
 import type { MemberHost } from "../../../src/server/member/host.js";
-import { Member, type MemberPlan } from "../../../src/server/member/member.js";
+import { LISTED_MS, Member, type MemberPlan } from "../../../src/server/member/member.js";
 import { keepRunning } from "../../../src/server/member/restarts.js";
 import { SimDisk } from "../../sim/world/disk.js";
 import { drawReplicaSizes, drawSegmentBytes } from "../../sizes.js";
@@ -85,6 +85,7 @@ export class Machine {
     const process = new Process(this.#site, this);
     const { life, stopAsked: stop } = process;
     const [plan, logger] = [this.#plan(), this.#logger()];
+    const startedAt = life.now();
     this.process = process;
     this.tell(`* starts with protocol version ${this.version}`);
     keepRunning({
@@ -98,6 +99,7 @@ export class Machine {
       onReady: () => {
         process.isReady = true;
         this.tell("is ready");
+        if (life.now() - startedAt < LISTED_MS) this.#checkListed(process.member!);
       },
       onStuck: () => log.violate(`stopsInTime: ${this.name} does not finish its shutdown`),
     }).then(
@@ -106,13 +108,21 @@ export class Machine {
     );
   }
 
+  #checkListed({ replica, store }: Member): void {
+    const own = replica.options.about?.clientUrls;
+    const listed = replica.members().find(({ id }) => id === replica.options.id)?.clientUrls;
+    if (store !== undefined && own !== undefined && String(listed) !== String(own))
+      this.#site.log.violate(`listedWhenReady: ${this.name} is listed with the client URLs [${listed}]`);
+  }
+
   #plan(): MemberPlan {
     const { settings, dice } = this.#site;
     const { quotaBytes, backupMs, retentionMs } = settings;
+    const { replica, ownOptions } = this.replicaPlan();
     return {
       ...{ name: this.name, dataDir: this.name, peerPlaces: this.address, members: () => [] },
       ...{ electionMs: 500, maxRequestBytes: 1 << 20, watchProgressMs: 700 },
-      ...this.replicaPlan(),
+      ...{ replica: { ...replica, clientUrls: [`https://${this.address}`] }, ownOptions },
       auth: () => ({ hasCertificateUsers: true, tokenTtlMs: 5000 }),
       hasLeaseCheckpoints: dice.chance(0.5),
       limitFlags: {

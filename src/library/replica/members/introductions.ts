@@ -1,5 +1,5 @@
 // What members have said about themselves to this leader, until it is in the roster. At the first start of a cluster
-// all of them introduce themselves at once, and one value for all is enough.
+// all of them introduce themselves at once, and one value for all is enough unless they serve clients.
 
 import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
 import type { Member, Roster } from "../../../paxos/cluster/roster.js";
@@ -43,6 +43,8 @@ export class Introductions {
     }
     if (this.#pending.size === 0) this.dueAt = now + TOGETHER_MS;
     this.#pending.set(introduction.id, introduction);
+    // A server is not ready until its URLs are saved.
+    if (introduction.clientUrls?.length) this.dueAt = now;
     return false;
   }
 
