@@ -21,7 +21,7 @@ import { MemberNames, type ReplicaFields } from "./member-names.js";
 import { MemoryWatch } from "./memory-watch.js";
 
 const LEASE_CHECKPOINT_MS = 5_000;
-/** How long readiness waits for the list of members. Nothing is saved while disks are full, but reads are served. */
+/** How long readiness waits for the list of members. With full disks it may not change, but reads are served. */
 export const LISTED_MS = 3_000;
 
 export interface MemberPlan
