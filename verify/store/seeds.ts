@@ -64,7 +64,7 @@ export async function campaign<Situation extends string>(
     const stuck = setTimeout(giveUp, STUCK_MS, seed);
     const { failure, reached } = await run(seed).finally(() => clearTimeout(stuck));
     if (failure !== null) return report(plan, seed, failure);
-    for (const situation of reached) counts.set(situation, counts.get(situation)! + 1);
+    for (const situation of reached) counts.set(situation, (counts.get(situation) ?? 0) + 1);
   }
   for (const [situation, count] of counts) console.log(`${String(count).padStart(6)}  ${situation}`);
   const isIncomplete = plan.seeds.length >= plan.fullCampaign && [...counts.values()].includes(0);
