@@ -44,7 +44,9 @@ import {
   startMembers,
   TOKEN,
 } from "./released-members.js";
+import { openNotes } from "./released-notes.js";
 import { openShop } from "./released-shop.js";
+import { NODE_IDS, openWallets, WALLET_CLUSTERS, WALLET_KEYS } from "./released-wallets.js";
 
 const [version] = process.argv.slice(2);
 assert.ok(version !== undefined, "name the version of this release");
@@ -301,6 +303,49 @@ async function recordShop(scratch: string): Promise<void> {
   packDirectory(dataDir, join(RELEASED, "shop"));
 }
 
+/** The same for a Drizzle machine, whose migration rebuilds a table. */
+async function recordNotes(scratch: string): Promise<void> {
+  const dataDir = join(scratch, "notes");
+  const first = await openNotes(dataDir, 1);
+  for (const name of ["ann", "bob"]) await first.commands.write(await first.commands.join(name));
+  await assert.rejects(first.commands.write(99), /FOREIGN KEY constraint failed/);
+  await first.close();
+  const second = await openNotes(dataDir, 2);
+  await until(async () => (await second.queries.all()).version === 2);
+  await second.commands.write(await second.commands.join("cem"));
+  await writeFile(join(RELEASED, "notes.backup"), (await second.snapshot()).pieces);
+  save("notes", { outcomes: [], state: [JSON.stringify(await second.queries.all())] });
+  await second.close();
+  packDirectory(dataDir, join(RELEASED, "notes"));
+}
+
+/** Objects with alarms, results of calls with `once`, and effects that are still pending; and their backup. */
+async function recordWallets(scratch: string, name: string, shards: number): Promise<void> {
+  const folder = join(scratch, name);
+  const receipts = new Set<string>();
+  const cluster = await openWallets({
+    folder,
+    shards,
+    sendReceipt(receipt) {
+      receipts.add(JSON.stringify(receipt));
+      throw new Error("the mail server is down");
+    },
+  });
+  const { wallet } = cluster;
+  for (const [i, key] of WALLET_KEYS.entries()) {
+    await wallet.get(key).commands.deposit(100 + i, { once: "first" });
+    await assert.rejects(wallet.get(key).commands.deposit(0, { once: "refused" }), /must be positive/);
+    await wallet.get(key).commands.deposit(1);
+  }
+  await wallet.get("closed").commands.deposit(5);
+  await wallet.get("closed").commands.close();
+  await until(() => receipts.size === 2 * WALLET_KEYS.length + 1);
+  await writeFile(join(RELEASED, `${name}.backup`), (await cluster.nodes[0]!.snapshot()).pieces);
+  save(name, { outcomes: [...receipts].sort(), state: await cluster.money() });
+  await cluster.close();
+  for (const id of NODE_IDS) packDirectory(join(folder, `${id}`), join(RELEASED, name, `${id}`));
+}
+
 /** A snapshot, and a log that goes on after it. */
 async function recordJobs(scratch: string): Promise<void> {
   const dataDir = join(scratch, "jobs");
@@ -364,6 +409,8 @@ await recordCluster(scratch);
 await recordWitness(scratch);
 await recordSecured(scratch);
 await recordShop(scratch);
+await recordNotes(scratch);
+for (const [name, shards] of Object.entries(WALLET_CLUSTERS)) await recordWallets(scratch, name, shards);
 await recordJobs(scratch);
 await recordLedger(scratch, "ledger", 1 << 20);
 await recordLedger(scratch, "ledger-snapshots", 100);

@@ -6,9 +6,10 @@ import { test } from "node:test";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { unpackDirectory } from "./packed-directory.js";
 import { type Expected, released } from "./released-members.js";
+import { openNotes } from "./released-notes.js";
 import { openShop } from "./released-shop.js";
 
-for (const version of ["0.3.0"]) {
+for (const version of ["0.3.0", "0.4.0"]) {
   for (const source of ["database", "log", "backup"]) {
     test(`an SQLite machine of ${version} keeps its rows, times and random numbers: from the ${source}`, async (t) => {
       const dataDir = join(scratchFolder(), "shop");
@@ -20,6 +21,22 @@ for (const version of ["0.3.0"]) {
       const { state } = JSON.parse(readFileSync(`${recorded}.json`, "utf8")) as Expected;
       assert.deepEqual([JSON.stringify(await replica.queries.all())], state);
       assert.equal(await replica.commands.ship(Number(await replica.commands.order("after the upgrade"))), 1);
+    });
+  }
+}
+
+for (const version of ["0.4.0"]) {
+  for (const source of ["database", "log", "backup"]) {
+    test(`a Drizzle machine of ${version} keeps its rows, times and random numbers: from the ${source}`, async (t) => {
+      const dataDir = join(scratchFolder(), "notes");
+      const recorded = join(released(version), "notes");
+      if (source !== "backup") unpackDirectory(recorded, dataDir);
+      if (source === "log") rmSync(join(dataDir, "sqlite"), { recursive: true });
+      const replica = await openNotes(dataDir, 2, source === "backup" ? `${recorded}.backup` : undefined);
+      t.after(() => replica.close());
+      const { state } = JSON.parse(readFileSync(`${recorded}.json`, "utf8")) as Expected;
+      assert.deepEqual([JSON.stringify(await replica.queries.all())], state);
+      assert.equal(await replica.commands.write(await replica.commands.join("after the upgrade")), 4);
     });
   }
 }

@@ -1,0 +1,51 @@
+// The objects that a released version has left on disk can be opened completely, with one shard and with several: their
+// states, their alarms, the results of calls with `once`, and the effects that were still pending.
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { scratchFolder } from "../support/scratch-folder.js";
+import { until } from "../support/until.js";
+import { unpackDirectory } from "./packed-directory.js";
+import { type Expected, released } from "./released-members.js";
+import { openWallets, WALLET_CLUSTERS, WALLET_KEYS } from "./released-wallets.js";
+
+function removeDatabases(folder: string): void {
+  const entries = readdirSync(folder, { recursive: true, withFileTypes: true });
+  const databases = entries.filter((entry) => entry.isDirectory() && entry.name === "objects");
+  assert.notEqual(databases.length, 0);
+  for (const { parentPath, name } of databases) rmSync(join(parentPath, name), { recursive: true });
+}
+
+for (const version of ["0.4.0"]) {
+  for (const [name, shards] of Object.entries(WALLET_CLUSTERS)) {
+    for (const source of ["databases", "logs", "backup"]) {
+      test(`objects of ${version} in ${shards} shards keep all that they had: from the ${source}`, async (t) => {
+        const folder = scratchFolder();
+        const recorded = join(released(version), name);
+        if (source !== "backup") unpackDirectory(recorded, folder);
+        if (source === "logs") removeDatabases(folder);
+        const receipts = new Set<string>();
+        const cluster = await openWallets({
+          folder,
+          shards,
+          restore: source === "backup" ? `${recorded}.backup` : undefined,
+          sendReceipt: (receipt) => receipts.add(JSON.stringify(receipt)),
+        });
+        t.after(() => cluster.close());
+        const { state, outcomes } = JSON.parse(readFileSync(`${recorded}.json`, "utf8")) as Expected;
+        for (const [i, key] of WALLET_KEYS.entries()) {
+          const { commands, queries } = cluster.wallet.get(key);
+          assert.equal(await commands.deposit(7, { once: "first" }), 100 + i);
+          await assert.rejects(commands.deposit(7, { once: "refused" }), /must be positive/);
+          await until(async () => (await queries.reminders()) === 1);
+        }
+        assert.deepEqual(await cluster.money(), state);
+        await until(() => receipts.size >= outcomes.length);
+        assert.deepEqual([...receipts].sort(), outcomes);
+        assert.equal(await cluster.wallet.get("ann").commands.deposit(9), 110);
+        assert.doesNotMatch(cluster.faults.join("\n"), /differ/);
+      });
+    }
+  }
+}
