@@ -19,6 +19,7 @@ import { ROOT } from "../../support/checkout.js";
 export const RELEASES = {
   "0.2.0": { commit: "c9bd82e03984d8d1aa469681a8761a81d182366c", version: 4 },
   "0.3.0": { commit: "2585bf19d73b66f277898001f9897aa284acf129", version: 5 },
+  "0.4.0": { commit: "3f6b5a77dd6e769414116d51a5d24b1b8f8c4d54", version: 6 },
 };
 
 const CACHE = join(ROOT, "node_modules/.cache/synod-releases");

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { PROTOCOL_VERSION } from "../../../src/base/protocol-versions.js";
 import { CertificateFolder } from "../../../src/transport/tls/certificates-for-tests.js";
 import { PROGRAM } from "../../support/checkout.js";
@@ -226,8 +226,7 @@ for (const transport of ["TCP", "TLS"]) {
   });
 }
 
-test("so are members of 0.3.0, with discovery, a leader lease, a quota and users", async (t) => {
-  const old = released("0.3.0");
+async function upgradeSecured(old: Release, t: TestContext): Promise<void> {
   const cluster = await RealCluster.start(3, {
     command: old.command,
     discovers: true,
@@ -250,7 +249,12 @@ test("so are members of 0.3.0, with discovery, a leader lease, a quota and users
     { key: btoa("app/a") },
     await logIn(cluster.endpoint(1), app),
   );
-});
+}
+
+for (const name of ["0.3.0", "0.4.0"] as const) {
+  test(`so are members of ${name}, with discovery, a leader lease, a quota and users`, (t) =>
+    upgradeSecured(released(name), t));
+}
 
 test("beside a witness, users and a quota wait for the end of the upgrade, and then survive the leader", async (t) => {
   const old = released("0.2.0");

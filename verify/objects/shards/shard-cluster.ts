@@ -15,7 +15,8 @@ import { ShardMachine } from "./shard-machine.js";
 export const MOST_NODES = 9;
 
 function drawSettings(dice: Dice): Partial<Settings> {
-  const versions = [dice.chance(0.2) ? SINCE.firstState : PROTOCOL_VERSION, PROTOCOL_VERSION] as const;
+  const oldest = dice.chance(0.3) ? dice.pick([SINCE.firstState, SINCE.plainSqlite]) : PROTOCOL_VERSION;
+  const versions = [oldest, PROTOCOL_VERSION] as const;
   return { size: dice.pick([3, 3, 3, 3, 4, 4, 5, 7]), witness: undefined, hasPriorities: false, versions };
 }
 
