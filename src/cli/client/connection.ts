@@ -1,5 +1,6 @@
 // The connection of the client commands: that of `synod/client`, with etcdctl's error texts.
 
+import { MAX_TIMER_MS } from "../../base/timer-limit.js";
 import { InvalidArgument } from "../../client/api/errors.js";
 import type { TlsOptions } from "../../client/api/tls-options.js";
 import { Calls, type Method, type Service } from "../../client/calls/calls.js";
@@ -49,7 +50,10 @@ export class Connection {
       endpoints: endpoints.map((endpoint) => orUsageError(() => parseEndpoint(endpoint, usesTls))),
       keepsSpares: false,
       timeoutMs: dialTimeoutMs,
-      ...{ tls, maxResponseBytes, serverName, trace },
+      tls,
+      maxResponseBytes,
+      serverName,
+      trace,
       pings: pingsOf(options),
       advice:
         tls.cert === undefined
@@ -59,6 +63,7 @@ export class Connection {
     this.calls = new Calls(connections, {
       timeoutMs: commandTimeoutMs,
       connectTimeoutMs: dialTimeoutMs,
+      connectsFirst: true,
       login,
     });
     this.#commandTimeoutMs = commandTimeoutMs;
@@ -101,8 +106,9 @@ export class Connection {
     const { call } = await this.calls.stream(service, method, { ...HANDLING, timeoutMs }).catch(fail);
     void call.send(method.requestType.encode(request).finish());
     call.finish();
+    const eachMs = Math.min(this.#commandTimeoutMs, MAX_TIMER_MS);
     const next = (): Promise<Uint8Array | null> => {
-      const timer = limited === "each" ? setTimeout(() => call.expire(), this.#commandTimeoutMs) : undefined;
+      const timer = limited === "each" ? setTimeout(() => call.expire(), eachMs) : undefined;
       return call
         .next()
         .catch(fail)

@@ -90,6 +90,8 @@ export function watch(): Command {
     // A command that is running gets the signal first. The listener stays, so that no signal is lost between commands.
     process.once("SIGTERM", () => setImmediate(() => process.exit(TERMINATED)));
     await withConnection(flags, async (to) => {
+      // The time in which a server must take the watch begins only then.
+      await to.calls.connect().catch(fail);
       const store = storeOf(to, flags);
       await (plan === null ? printWatches(store, printer) : printWatch(store, plan, printer));
     });

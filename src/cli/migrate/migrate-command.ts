@@ -24,7 +24,9 @@ interrupted, run it again.
 
 For the cutover, stop etcd's writers and run the command with --cutover. That raises the alarm CORRUPT in etcd, so that
 it refuses writes, copies the leases and users, compares both clusters, and opens the new one. To make etcd take writes
-again: etcdctl alarm disarm`;
+again: etcdctl alarm disarm
+
+Here --command-timeout applies to each call, and defaults to 30s. A step of the copy gets at least 60s.`;
 
 interface MigrateFlags extends ClientFlags {
   readonly from?: readonly string[];
@@ -62,7 +64,11 @@ export function migrate(): Command {
     const flags = hasTimeout ? given : { ...given, commandTimeout: CALL_TIMEOUT_MS };
     await withConnection(flagsOfEtcd(flags), (from) =>
       withConnection(flags, (to) =>
-        run(new EtcdSide("etcd", from.calls, "--from-"), new SynodSide("Synod", to.calls), flags),
+        run(
+          new EtcdSide("etcd", from.calls, "--from-"),
+          new SynodSide("Synod", to.calls, flags.commandTimeout),
+          flags,
+        ),
       ),
     );
   });
@@ -78,21 +84,23 @@ function flagsOfEtcd(flags: MigrateFlags): ClientFlags {
     fromPassword,
     commandTimeout,
     dialTimeout,
+    keepaliveTime,
+    keepaliveTimeout,
     writeOut,
   } = flags;
   if (!from?.length) throw new UsageError("migrate requires --from with the endpoints of etcd");
   if ((fromCert === undefined) !== (fromKey === undefined))
     throw new UsageError("--from-cert and --from-key must be used together");
   return {
-    ...{
-      clusterName: "etcd",
-      flagStart: "--from-",
-      endpoints: from,
-      commandTimeout,
-      dialTimeout,
-      writeOut,
-      insecureTransport: true,
-    },
+    clusterName: "etcd",
+    flagStart: "--from-",
+    endpoints: from,
+    commandTimeout,
+    dialTimeout,
+    ...(keepaliveTime !== undefined && { keepaliveTime }),
+    ...(keepaliveTimeout !== undefined && { keepaliveTimeout }),
+    writeOut,
+    insecureTransport: true,
     insecureSkipTlsVerify: flags.fromInsecureSkipTlsVerify === true,
     ...(fromCacert && { cacert: fromCacert }),
     ...(fromCert && fromKey && { cert: fromCert, key: fromKey }),

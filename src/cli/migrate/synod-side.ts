@@ -1,6 +1,8 @@
 // What a migration does with the new cluster: it sends steps, and asks how far they have got. That is kept only in the
 // cluster, so a migration can be continued from anywhere, and two commands may send steps at the same time.
+
 import { latin1OfBytes } from "../../base/latin1.js";
+import type { Calls } from "../../client/calls/calls.js";
 import { type History, STEP_BYTES, stepsOf } from "../../server/backup/history.js";
 import { KeyMap } from "../../server/kv/state/key-map.js";
 import { FIRST_REVISION } from "../../server/kv/state/mvcc-store.js";
@@ -27,6 +29,12 @@ export class SynodSide extends Side {
   progress: MigrationProgress = { source: 0n, isDone: false, revision: FIRST_REVISION };
   /** The id of the etcd cluster. */
   source = 0n;
+  readonly #stepTimeoutMs: number;
+
+  constructor(name: string, calls: Calls, commandTimeoutMs = 0) {
+    super(name, calls);
+    this.#stepTimeoutMs = Math.max(commandTimeoutMs, STEP_TIMEOUT_MS);
+  }
 
   async refresh(): Promise<MigrationProgress> {
     const { progress } = MigrationDefinition.methods;
@@ -53,7 +61,7 @@ export class SynodSide extends Side {
     const { step: method } = MigrationDefinition.methods;
     try {
       for await (const answer of this.stream(MigrationDefinition, method, pieces, {
-        timeoutMs: STEP_TIMEOUT_MS,
+        timeoutMs: this.#stepTimeoutMs,
       })) {
         this.progress = answer;
         return true;

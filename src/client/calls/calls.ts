@@ -35,6 +35,8 @@ export interface Service {
 export interface CallsOptions {
   readonly timeoutMs: number;
   readonly connectTimeoutMs: number;
+  /** The time of a call begins only when there is a connection. Default: connecting counts too. */
+  readonly connectsFirst?: boolean;
   readonly login?: Login | undefined;
 }
 
@@ -110,9 +112,10 @@ export class Calls {
     checkCallOptions(handling);
     const { isRepeatable, timeoutMs = this.#options.timeoutMs } = handling;
     const request = encodeMessage(method.requestType, message);
+    const hasOwnTimeout = handling.timeoutMs !== undefined;
+    if (this.#options.connectsFirst && !hasOwnTimeout) await this.connect(handling.signal);
     const deadline = performance.now() + timeoutMs;
     const path = pathOf(service, method);
-    const hasOwnTimeout = handling.timeoutMs !== undefined;
     const exchange = { ...handling, timeoutMs, hasOwnTimeout, deadline, path, request, write: null };
     const { seen } = this.histories;
     const bytes =
@@ -221,6 +224,11 @@ export class Calls {
     }
   }
 
+  /** Resolves when there is a connection. Rejects with `Unavailable` after `connectTimeoutMs`. */
+  async connect(signal?: CancelSignal): Promise<void> {
+    await this.#connections.open(this.#options.connectTimeoutMs, signal);
+  }
+
   #connect({ deadline, hasOwnTimeout, signal }: Omit<CallEnd, "timeoutMs">): Promise<Link> {
     const leftMs = deadline - performance.now();
     const ms = hasOwnTimeout ? leftMs : Math.min(leftMs, this.#options.connectTimeoutMs);
@@ -234,6 +242,7 @@ export class Calls {
     handling: Omit<Handling, "signal"> = {},
   ): Promise<StreamingCall> {
     const { timeoutMs = Number.POSITIVE_INFINITY } = handling;
+    if (this.#options.connectsFirst) await this.connect();
     const deadline = performance.now() + timeoutMs;
     const end = { deadline, timeoutMs, hasOwnTimeout: false };
     const metadata = await this.#metadata({ ...handling, ...end });

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { freePorts } from "../../support/free-port.js";
 import { type Running, startSynod, stopAll } from "../../support/process.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
@@ -48,4 +49,23 @@ test("a client points out a variable that is nearly one of its own, and ignores 
     client.lines[0],
     "Warning: SYNOD_ENDPOINT is not a known setting; did you mean SYNOD_ENDPOINTS?",
   );
+});
+
+test("the command timeout begins only when there is a connection, for which the dial timeout waits", async (t) => {
+  t.after(stopAll);
+  const port = await freePorts([0, 1]);
+  const flags = [`--endpoints=127.0.0.1:${port}`, "--dial-timeout=2m", "--command-timeout=200ms", "--debug"];
+  const watch = run(["watch", "key", "--rev=1", ...flags]);
+  const put = run(["put", "key", "value", ...flags]);
+  const save = run(["snapshot", "save", join(scratchFolder(), "backup"), ...flags]);
+  for (const client of [watch, put, save]) await client.line(/cannot connect/);
+  // Longer than the command timeout.
+  await sleep(500);
+  run([
+    "serve",
+    `--data-dir=${scratchFolder()}`,
+    `--listen-client-urls=http://127.0.0.1:${port}`,
+    `--listen-peer-urls=http://127.0.0.1:${port + 1}`,
+  ]);
+  for (const client of [watch, put, save]) await client.line(/: connected$/);
 });
