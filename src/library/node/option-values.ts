@@ -16,7 +16,7 @@ export function parseAddress(text: unknown, what: string): HostPort {
 export function shown(value: unknown): string {
   if (typeof value === "string") return `the string ${JSON.stringify(value.slice(0, 80))}`;
   if (typeof value === "function") return "a function";
-  if (Array.isArray(value)) return "an array";
+  if (Array.isArray(value)) return value.length === 0 ? "an empty array" : "an array";
   if (typeof value !== "object" || value === null) return String(value);
   if (!isPlain(value)) return describeKind(value);
   return Object.keys(value).length > 0 ? "an object" : "{}";

@@ -67,8 +67,14 @@ const MISTAKES: [string, unknown, RegExp][] = [
   [
     "names as a list of members",
     { ...right, names: { 1: { a: 1 } } },
-    /names must be an object that maps replica ids to names/,
+    /names\[1\] must be a string, not an object/,
   ],
+  [
+    "a client URL that is none",
+    { ...right, clientUrls: ["http://a:1", "10.0.0.1:8080"] },
+    /^clientUrls\[1\] must be a URL, .*not the string "10.0.0.1:8080"$/,
+  ],
+  ["a misspelled quorum", { ...right, quorums: { acept: 2 } }, /quorums has no option "acept"/],
   ["a name for the cluster", { ...right, names: "counters" }, /names must be .*not the string "counters"/],
   ["no directory", { ...right, dataDir: undefined }, /dataDir must be the path .*not undefined$/],
   [

@@ -185,12 +185,10 @@ function witnessOf(witness: unknown, members: ReadonlyMap<number, string>): numb
 
 function quorumOf(quorums: unknown, members: number): QuorumRule {
   const given = (quorums ?? {}) as GivenQuorums;
-  if (
-    typeof given !== "object" ||
-    Object.keys(given).some((name) => name !== "accept" && name !== "prepare")
-  ) {
+  if (typeof given !== "object" || Array.isArray(given)) {
     throw new TypeError(`quorums must be an object such as { accept: 2, prepare: 4 }, not ${shown(quorums)}`);
   }
+  checkKnown("quorums", given, ["accept", "prepare"]);
   return quorumRuleOf(given, members);
 }
 
@@ -295,11 +293,13 @@ function unreachable(members: ReadonlyMap<number, string>): string[] {
 
 function named(members: ReadonlyMap<number, string>, names: unknown): ClusterMember[] {
   const given = (names ?? {}) as Given;
-  if (typeof given !== "object" || Object.values(given).some((name) => typeof name !== "string")) {
+  if (typeof given !== "object") {
     throw new TypeError(
       `names must be an object that maps replica ids to names, such as { 1: "a" }, not ${shown(names)}`,
     );
   }
+  for (const [id, name] of Object.entries(given))
+    if (typeof name !== "string") throw new TypeError(`names[${id}] must be a string, not ${shown(name)}`);
   return [...members].map(([id, address]) => {
     const name = given[id] as string | undefined;
     return name === undefined ? { id, address } : { id, address, name };
@@ -309,10 +309,15 @@ function named(members: ReadonlyMap<number, string>, names: unknown): ClusterMem
 function urlsIn(name: "clientUrls" | "peerUrls", given: Given): About {
   const urls = given[name] ?? null;
   if (urls === null) return {};
-  const isUrl = (url: unknown) => typeof url === "string" && URL.canParse(url);
-  if (Array.isArray(urls) && urls.every(isUrl)) return { [name]: [...urls] };
+  if (!Array.isArray(urls)) {
+    throw new TypeError(
+      `${name} must be an array of URLs, such as ["http://10.0.0.1:8080"], not ${shown(urls)}`,
+    );
+  }
+  const wrong = urls.findIndex((url) => typeof url !== "string" || !URL.canParse(url));
+  if (wrong < 0) return { [name]: [...urls] };
   throw new TypeError(
-    `${name} must be an array of URLs, such as ["http://10.0.0.1:8080"], not ${shown(urls)}`,
+    `${name}[${wrong}] must be a URL, such as "http://10.0.0.1:8080", not ${shown(urls[wrong])}`,
   );
 }
 
