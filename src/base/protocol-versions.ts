@@ -31,6 +31,8 @@ export const SINCE = {
   /** With discovery: the leader says when a member is ready or may stop (G9), and strangers get no link (G10). */
   voteHandover: 6,
   recognition: 6,
+  /** The roster has a record of the scheduled backups. */
+  backupRecord: 7,
 } as const;
 
 /** The first release with each version. */

@@ -12,6 +12,8 @@ import { checkRegistry, fillRegistry, type MetricsRegistry } from "./api/fill-re
 import type { ReplicaOf } from "./api/named.js";
 import type { StateMachine } from "./machine/machine.js";
 import { assignBackupTurns } from "./node/backup/backup-turns.js";
+import { ledgerOf } from "./node/backup/ledger.js";
+import type { Ledger } from "./node/backup/ownership.js";
 import { backupPlanOf } from "./node/backup-options.js";
 import { diskTimes, timingInto } from "./node/directory/disk-times.js";
 import { ofDataDirectory } from "./node/directory/file-errors.js";
@@ -217,7 +219,7 @@ export interface OwnOptions extends ServerOptions, SearchOptions {
 export function startServerReplica<Command, Result, Query, Answer>(
   { platform = NODE_PLATFORM, several, waitsForLock, byName, maxVoters, backing, ...server }: OwnOptions,
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
-): Replica<Command, Result, Query, Answer> & EmbeddedParts {
+): Replica<Command, Result, Query, Answer> & EmbeddedParts & { readonly backupLedger: Ledger } {
   const { id, members, join, discovery, secrets, token, quorum, witness, tcp, ...checked } =
     checkOptions(options);
   const { heartbeatMs, electionMs, requestTimeoutMs } = checked;
@@ -303,16 +305,22 @@ export function startServerReplica<Command, Result, Query, Answer>(
   });
   const measurements = () => ({ logSyncs: logSyncs.copy(), peers: network.measured });
   assignBackupTurns(replica, clock);
+  const backupLedger = ledgerOf(replica, discovery?.hosts ?? []);
   const backups =
     backupPlan === null
       ? undefined
-      : embeddedBackups(replica, backupPlan, checked.dataDir, backing?.snapshot);
+      : embeddedBackups(
+          replica,
+          backupPlan,
+          { dataDir: checked.dataDir, ledger: backupLedger },
+          backing?.snapshot,
+        );
   if (metrics) {
     const status = () => statusWith(replica.status(), backups);
     fillRegistry(metrics, { isOpen: () => replica.isOpen, status, measurements });
   }
   replica.start();
-  return Object.assign(replica, { measurements, backups });
+  return Object.assign(replica, { measurements, backups, backupLedger });
 }
 
 /** Replicas that are found under a name connect by IP address, which their certificates need not have. */

@@ -56,7 +56,7 @@ export const LAYOUT: Layout = {
     ),
     "src/client": words("coordination store calls connection api"),
     "src/library": words("api node replica wal wire faults machine"),
-    "src/library/node": words("backup s3 directory network node-clock.ts"),
+    "src/library/node": words("backup s3 directory network node-clock.ts random-hex.ts"),
     "src/library/replica": words(
       "discovery custom reception.ts replica.ts engine startup peers leadership members snapshots health state calls status.ts ports.ts replica-config.ts sizes.ts",
     ),

@@ -18,14 +18,26 @@ export function checkedPlace(place: string): string {
   return place;
 }
 
+const warned = new Set<string>();
+
+/** A command opens its store several times, and the settings are the same each time. */
+export function warnOnce(text: string): void {
+  if (!warned.has(text)) console.error(`Warning: ${text}`);
+  warned.add(text);
+}
+
 /** Calls `use` with a plain local file. `command` has the `identityOption`. */
 export function withSource<T>(
   command: Command,
   given: string,
   use: (file: string) => Promise<T>,
 ): Promise<T> {
-  const identity = { path: command.opts<{ identity?: string }>().identity, option: "--identity" };
-  return withPlainFile(checkedPlace(given), identity, (file, place) => {
+  const reading = {
+    path: command.opts<{ identity?: string }>().identity,
+    option: "--identity",
+    warn: warnOnce,
+  };
+  return withPlainFile(checkedPlace(given), reading, (file, place) => {
     if (place !== given) console.error(`The newest backup is ${place}`);
     return use(file);
   });

@@ -4,6 +4,7 @@ import { stat } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
 import { formatSize } from "../../base/byte-size.js";
 import { shellWord } from "../../base/shell-words.js";
+import { withPart } from "../../library/node/backup/local-files.js";
 import { decodeFirstSector, SECTOR } from "../../library/replica/snapshots/format.js";
 import { withMemberBackup } from "../../server/backup/back-up-member.js";
 import { isBolt } from "../../server/backup/bolt-file.js";
@@ -24,7 +25,7 @@ A backup of synod/sqlite becomes an ordinary SQLite file.`;
 export async function extractBackup(source: string, path: string): Promise<void> {
   const kind = await kindOf(source);
   if (kind === "embedded") {
-    await extractDatabase(source, path);
+    await withPart(path, "refuse", (part) => extractDatabase(source, part));
     return console.log(`Database saved at ${path}`);
   }
   const extracted = await extractStore(source, path, kind === "member");

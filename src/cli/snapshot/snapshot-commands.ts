@@ -15,6 +15,7 @@ import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type MemberBackup, withMemberBackup } from "../../server/backup/back-up-member.js";
 import { checkBackup } from "../../server/backup/backup-file.js";
+import { seriesOfBackup } from "../../server/backup/backup-origin.js";
 import { isOfEtcd } from "../../server/backup/etcd-snapshot.js";
 import { restoreBackup, restoredSumOf } from "../../server/backup/restore-backup.js";
 import { checkSource, type RestoreSource } from "../../server/backup/restore-source.js";
@@ -28,7 +29,7 @@ import { joinRecipients, recipientsOf } from "../serve/backup-settings.js";
 import { numberedPeers } from "../serve/peer-urls.js";
 import { type Identity, identityOf, witnessOf } from "../serve/serve-plan.js";
 import type { Given, SettingName, Settings } from "../serve/settings.js";
-import { checkedPlace, identityOption, SOURCE_HELP, withSource } from "./backup-source.js";
+import { checkedPlace, identityOption, SOURCE_HELP, warnOnce, withSource } from "./backup-source.js";
 import { EXTRACT_HELP, extractBackup } from "./extract-backup.js";
 import { saveFromDirectory, saveFromServer } from "./save-backup.js";
 
@@ -51,6 +52,9 @@ function exitAtSignals(): void {
 const SAVE_HELP = `
 The file can also be s3://bucket/key, or s3://bucket/prefix/ for a name with the time. The endpoint and the
 credentials come from the usual AWS_* variables and files.
+
+An existing backup is replaced only when the new one is verified. There is no time limit unless --command-timeout is
+given, which then limits the transfer from the member.
 
 With --data-dir, no member has to run. The backup then also has the writes that the member had accepted without
 knowing whether a majority had. Use this as a last resort, when a majority of the members is lost for good.`;
@@ -77,7 +81,7 @@ function save(): Command {
     const { recipient: text } = command.opts<{ recipient?: string }>();
     const recipients = recipientsOf(text === undefined ? undefined : { text, source: "--recipient" });
     const saveWith = <T>(make: (file: string) => Promise<T>) =>
-      mended(path, () => saveAt(path, recipients, make));
+      mended(path, () => saveAt(path, { recipients, make, seriesOf: seriesOfBackup, warn: warnOnce }));
     const isGiven = (name: string) => command.parent?.parent?.getOptionValueSource(name) === "cli";
     if (dataDir !== undefined) {
       if (isGiven("endpoints")) throw new UsageError("specify either --data-dir or --endpoints");
@@ -245,7 +249,8 @@ function restore(): Command {
         skipsIfRestored,
       });
     // By now, the newest backup may be one of the restored cluster itself.
-    const isDone = async () => (await restoredSumOf(resolve(dataDir))) !== undefined && isPrefix(path);
+    const isDone = async () =>
+      (await restoredSumOf(resolve(dataDir))) !== undefined && isPrefix(path, warnOnce);
     if (skipsIfRestored && (await mended(dataDir, isDone)))
       return console.log(`${dataDir} was restored before, and stays as it is`);
     const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;

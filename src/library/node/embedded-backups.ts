@@ -1,7 +1,7 @@
 // The scheduled backups of a replica in an embedding program. They are plain snapshots, and their problems are faults.
 import type { Replica } from "../replica/replica.js";
 import { type BackupPorts, ScheduledBackups } from "./backup/scheduled-backups.js";
-import { type BackupFormat, type BackupPlan, BackupSeries } from "./backup/series.js";
+import { type BackupFormat, type BackupOwner, type BackupPlan, BackupSeries } from "./backup/series.js";
 import { withBackup } from "./embedded-storage.js";
 
 const SNAPSHOTS: BackupFormat = {
@@ -16,7 +16,7 @@ const SNAPSHOTS: BackupFormat = {
 export function embeddedBackups<C, R, Q, A>(
   replica: Replica<C, R, Q, A>,
   plan: BackupPlan,
-  dataDir: string,
+  owner: Pick<BackupOwner, "dataDir" | "ledger">,
   snapshot: BackupPorts["snapshot"],
 ): Pick<ScheduledBackups, "alarms" | "stop"> {
   let backups: ScheduledBackups | undefined;
@@ -31,7 +31,7 @@ export function embeddedBackups<C, R, Q, A>(
     if (isStopped || !replica.isOpen || isWitness()) return;
     const series = new BackupSeries(
       plan,
-      { clusterId, diskIds: replica.firstDiskIds!, replica: id, dataDir },
+      { ...owner, clusterId, diskIds: replica.firstDiskIds!, replica: id },
       SNAPSHOTS,
       warn,
     );

@@ -51,11 +51,11 @@ export function embeddedStorage<C, R, Q, A>(
   const { id, cluster, dataDir, machine: source } = options;
   return async (prepare) => {
     const faults = [...options.faults];
+    const tell = (fault: string) => void faults.push(fault);
     let releaseMachine = () => {};
     let isWitness = id === cluster.witness;
     const openMachine = async () => {
       if (isWitness) return new WitnessMachine();
-      const tell = (fault: string) => void faults.push(fault);
       const path = dataDir && resolve(dataDir);
       const machine = typeof source === "function" ? await source(path, tell) : source;
       checkMachine(machine);
@@ -69,9 +69,9 @@ export function embeddedStorage<C, R, Q, A>(
       // The newest backup under a prefix keeps changing, so a later start cannot compare with it.
       if (
         options.restore !== null &&
-        !((await wasRestored(disk)) && (await isPrefix(options.restore.path)))
+        !((await wasRestored(disk)) && (await isPrefix(options.restore.path, tell)))
       ) {
-        restored = await withSource(options.restore, (backup) =>
+        restored = await withSource(options.restore, tell, (backup) =>
           restore(disk, options.convertBackup?.(backup) ?? backup, {
             id,
             cluster,
@@ -113,6 +113,7 @@ export function withBackup<T>(path: string, use: (backup: Backup) => Promise<T>)
 /** Like `withBackup`, but it may also be an SQLite file, encrypted, or in an object store. */
 function withSource<T>(
   given: RestoredFile | RestoreSource,
+  warn: (text: string) => void,
   use: (source: RestoreSource) => Promise<T>,
 ): Promise<T> {
   if ("state" in given) return use(given);
@@ -122,7 +123,7 @@ function withSource<T>(
     if (migrations === undefined) return use(await Backup.open(full, file));
     throw new BadBackup(`${full} is not an SQLite database: if it is a backup, leave out restore.migrations`);
   };
-  return withPlainFile(path, { path: identity, option: "restore.identity" }, (plain) =>
+  return withPlainFile(path, { path: identity, option: "restore.identity", warn }, (plain) =>
     withFile(plain, open),
   );
 }

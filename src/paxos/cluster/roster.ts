@@ -9,6 +9,7 @@ import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import type { LeaseTerms } from "../terms/lease-terms.js";
 import { KIND_ROSTER, type Value } from "../terms/value.js";
+import type { BackupRecord } from "./backup-record.js";
 import type { Genesis } from "./genesis.js";
 
 const FORMAT = 1;
@@ -62,6 +63,8 @@ export interface Roster {
   readonly members: readonly Member[];
   /** The leases that leaders ask for (R2). Missing: none. */
   readonly lease?: LeaseTerms;
+  /** Missing until the first scheduled backup. */
+  readonly backups?: BackupRecord;
 }
 
 /** A roster that was chosen, and its bytes, which later versions may have extended. */

@@ -7,6 +7,7 @@ import { basename, join } from "node:path";
 import { test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { kvCluster } from "../../../test/support/kv-cluster.js";
+import { MemoryLedger } from "../../../test/support/memory-ledger.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import type { BackupOwner } from "../../library/node/backup/series.js";
 import type { StateSnapshot } from "../../library/replica/status.js";
@@ -36,13 +37,25 @@ function snapshotOf(content: Uint8Array, bytes = content.length, slot = SLOT): (
 
 const hour = (number: number): number => Date.UTC(2030, 0, 1, number);
 
+/** That of a cluster in which 0.4.0 still runs. `careless-operator.search.test.ts` has those that keep a record. */
+function oldLedger(): MemoryLedger {
+  return Object.assign(new MemoryLedger(), { isUpgraded: false });
+}
+
 function directoryIn(
   folder: string,
   keep: number,
   changes: Partial<BackupOwner> = {},
   recipients: string[] = [],
 ) {
-  const owner = { clusterId: "0123456789abcdef", diskIds: ["a"], replica: 1, dataDir: folder, ...changes };
+  const owner = {
+    clusterId: "0123456789abcdef",
+    diskIds: ["a"],
+    replica: 1,
+    dataDir: folder,
+    ledger: oldLedger(),
+    ...changes,
+  };
   const warnings: string[] = [];
   const directory = backupDirectory(
     { directory: folder, intervalMs: 1000, keep, recipients },
@@ -81,6 +94,27 @@ test("keeps the newest backups of its cluster, and everything that is not one", 
   );
   assert.equal((await checkBackup(join(folder, kept[1]!))).keys, 1);
   if (process.platform !== "win32") assert.equal(statSync(join(folder, kept[1]!)).mode & 0o777, 0o600);
+});
+
+test("the backups from before an upgrade stay in the series, and a copy of the cluster spares them", async () => {
+  const folder = scratchFolder();
+  const ledger = oldLedger();
+  const { save, warnings } = directoryIn(folder, 2, { ledger });
+  await save(1);
+  const old = await save(2);
+  ledger.isUpgraded = true;
+  const upgraded = await save(3);
+  assert.equal(upgraded, old.replace("T02", "T03"));
+  const copy = directoryIn(folder, 1, { ledger: ledger.copyAt("elsewhere:1") });
+  await copy.save(4);
+  const ofCopy = await copy.save(5);
+  assert.deepEqual(readdirSync(folder).sort(), [old, upgraded, ofCopy]);
+  assert.match(
+    copy.warnings.join(),
+    /^backups in \S+ go on with \w{8} in their names, .* may be a copy of the cluster$/,
+  );
+  assert.equal(await save(6), old.replace("T02", "T06"));
+  assert.deepEqual(warnings, []);
 });
 
 test("a backup that is damaged, too large or abandoned leaves nothing, and displaces no other", async () => {
@@ -154,7 +188,10 @@ test("a backup from during a migration is not restored, but one from after it is
     const step = stepWith({ source: 7n, after: 1, revision: 1, opens });
     await c.clock.settle(c.replica(1).propose({ kind: "migration", step }));
     const { slot, content } = await c.clock.settle(stateOf(c.replica(1)));
-    return join(folder, await directoryIn(folder, 1).save(1, snapshotOf(content, content.length, slot)));
+    return join(
+      folder,
+      await directoryIn(folder, 1).save(opens ? 2 : 1, snapshotOf(content, content.length, slot)),
+    );
   };
   await assert.rejects(
     checkSource({ file: await savedAfter(false) }),

@@ -175,6 +175,19 @@ async function* framesOf(path: string, file: DiskFile, info: SnapshotInfo): Asyn
   if (!walk.isAt(info)) throw damaged(path, "its frames belong to another snapshot");
 }
 
+/** What a file that has been checked says about its cluster. `meta` is what the replica saves beside its state. */
+export function readLabel(path: string): Promise<{ readonly clusterId: string; readonly meta: Uint8Array }> {
+  return withFile(path, async (file) => {
+    const trailerAt = (await file.size()) - HASH_BYTES - TRAILER_BYTES;
+    const { clusterId, snapshotBytes } = decodeTrailer(await file.read(trailerAt, TRAILER_BYTES))!;
+    const walk = new FrameWalk(file, snapshotBytes);
+    const pieces: Uint8Array[] = [];
+    for (let frame = await walk.next(); frame?.kind === META; frame = await walk.next())
+      pieces.push(Uint8Array.from(payloadOf(frame)));
+    return { clusterId, meta: Buffer.concat(pieces) };
+  });
+}
+
 /** Passes the state to `use`, and checks it again while it is read. */
 export function withState(
   { path, snapshot }: Backup,

@@ -71,6 +71,6 @@ test("neither a file that appears meanwhile nor that of another extraction is re
     /exists: remove it/,
   );
   writeFileSync(`${file}.part`, "mine");
-  await assert.rejects(extractSnapshot(backup, file), { code: "EEXIST" });
+  await assert.rejects(extractSnapshot(backup, file), /exists: remove it/);
   for (const path of [file, `${file}.part`]) assert.equal(readFileSync(path, "utf8"), "mine");
 });

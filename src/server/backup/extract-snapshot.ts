@@ -2,9 +2,7 @@
 // to disk, and it replaces no other.
 
 import { type FileHandle, open } from "node:fs/promises";
-import { dirname } from "node:path";
-import { deletingAfter } from "../../library/node/backup/leftovers.js";
-import { exists, renameFile, syncDirectory } from "../../library/node/directory/file-names.js";
+import { withPart } from "../../library/node/backup/local-files.js";
 import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
 import type { LimitValues } from "../kv/state/cluster-limits.js";
 import { checkBackup, historyOf } from "./backup-file.js";
@@ -34,14 +32,9 @@ export async function extractSnapshot(
   path: string,
   progress: Progress = () => {},
 ): Promise<Extracted> {
-  const part = `${path}.part`;
-  const file = await open(part, "wx", 0o600);
-  return deletingAfter(part, async () => {
-    const extracted = await convert(backup, part, file, progress).finally(() => file.close());
-    if (await exists(path)) throw new BadBackup(`${path} exists: remove it, or choose another name`);
-    await renameFile(part, path);
-    await syncDirectory(dirname(path));
-    return extracted;
+  return withPart(path, "refuse", async (part) => {
+    const file = await open(part, "wx", 0o600);
+    return convert(backup, part, file, progress).finally(() => file.close());
   });
 }
 

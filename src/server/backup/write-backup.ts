@@ -3,5 +3,5 @@ import { type Fill, writeChecked } from "../../library/node/backup/local-files.j
 import { type Backup, checkBackup } from "./backup-file.js";
 
 export async function writeBackup(path: string, fill: Fill): Promise<Backup> {
-  return { ...(await writeChecked(path, fill, checkBackup)), path };
+  return { ...(await writeChecked(path, "replace", fill, checkBackup)), path };
 }

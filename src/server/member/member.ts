@@ -223,7 +223,10 @@ export class Member {
       directory: () => {
         const { id, clusterId } = replica.status();
         const diskIds = replica.firstDiskIds;
-        return diskIds && this.#host.backupDirectory(plan, { clusterId, diskIds, replica: id, dataDir });
+        const ledger = replica.backupLedger;
+        return (
+          diskIds && this.#host.backupDirectory(plan, { clusterId, diskIds, replica: id, dataDir, ledger })
+        );
       },
     });
   }

@@ -8,12 +8,13 @@ import { buffer } from "node:stream/consumers";
 import { after, beforeEach, test } from "node:test";
 import { AwsClient } from "aws4fetch";
 import { createReplica, jsonMachine, type ReplicaOptions } from "../../../src/index.js";
-import { backupName, backupsAmong } from "../../../src/library/node/backup/names.js";
+import { backupName, parseBackupName } from "../../../src/library/node/backup/names.js";
 import { saveAt, withPlainFile } from "../../../src/library/node/backup/places.js";
 import { type BackupFormat, BackupSeries } from "../../../src/library/node/backup/series.js";
 import { Bucket, PART_BYTES } from "../../../src/library/node/s3/bucket.js";
 import { PATIENCE } from "../../../src/library/node/s3/request.js";
 import { freePort } from "../../support/free-port.js";
+import { MemoryLedger } from "../../support/memory-ledger.js";
 import { start } from "../../support/process.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
@@ -43,23 +44,32 @@ const failOn = (pattern: RegExp, fault: Fault): void => {
 beforeEach(() => failOn(/./, undefined));
 after(() => proxy.close());
 
-/** Saves `text` as the scheduled backup of that hour. */
+/** The store refuses a time that is far from its own. */
+const START = Math.floor(Date.now() / 1000) * 1000 - 30_000;
+
+/** Saves `text` as the scheduled backup of that second. The cluster owns its whole series, as in an upgrade. */
 async function save(
   directory: string,
   keep: number,
-  hour: number,
+  second: number,
   text = "state",
   diskId = "a",
 ): Promise<string> {
-  const owner = { clusterId: "1", diskIds: [diskId], replica: 1, dataDir: "" };
+  const ledger = Object.assign(new MemoryLedger(), { isUpgraded: false });
+  const owner = { clusterId: "1", diskIds: [diskId], replica: 1, dataDir: "", ledger };
   const format: BackupFormat = { piecesOf: ({ pieces }) => pieces, check: async () => ({}) };
   const series = new BackupSeries({ directory, keep, intervalMs: 1000 }, owner, format, assert.fail);
   const pieces = Readable.from([Buffer.from(text)]);
   const snapshot = async () => ({ slot: 1, bytes: text.length, pieces, lentPieces: pieces });
-  return (await series.save(hour * 3_600_000, snapshot, new AbortController().signal)).path;
+  return (await series.save(START + second * 1000, snapshot, new AbortController().signal)).path;
+}
+async function saveByHand(place: string, text: string): Promise<string> {
+  const make = (file: string): Promise<void> => writeFile(file, text);
+  return (await saveAt(place, { recipients: [], make, seriesOf: async () => undefined, warn: assert.fail }))
+    .place;
 }
 const textAt = (place: string): Promise<string> =>
-  withPlainFile(place, { path: undefined, option: "" }, (file) => readFile(file, "utf8"));
+  withPlainFile(place, { path: undefined, option: "", warn: assert.fail }, (file) => readFile(file, "utf8"));
 
 test("an object of several parts arrives whole, and not before, although every request fails three times", async () => {
   const [key, content] = ["parts/a b+c&ü(1)%41", randomBytes(PART_BYTES + 1000)];
@@ -104,23 +114,58 @@ test("a backup that reads back wrong is deleted, and displaces no other", async 
   assert.equal(await textAt("s3://backups/flip"), "good");
 });
 
+test("a save to a fixed name replaces the object only with a good one, and leaves nothing else", async () => {
+  const place = "s3://backups/fixed/nightly.snap";
+  await saveByHand(place, "good");
+  failOn(/bytes=/, "flip");
+  await assert.rejects(saveByHand(place, "bad"), /read back differs/);
+  failOn(/./, undefined);
+  assert.equal(await textAt(place), "good");
+  await saveByHand(place, "better");
+  assert.equal(await textAt(place), "better");
+  assert.deepEqual(await direct.list("fixed/"), ["fixed/nightly.snap"]);
+});
+
+test("saves by hand in the same second get names of their own, and the store has conditional writes", async () => {
+  const texts = ["a", "b", "c"];
+  const places: string[] = [];
+  for (const text of texts) places.push(await saveByHand("s3://backups/crowd/", text));
+  assert.deepEqual(await Promise.all(places.map(textAt)), texts);
+  assert.equal(await direct.write("crowd/x", Readable.from([Buffer.of(1)]), undefined, true), "written");
+  assert.equal(await direct.write("crowd/x", Readable.from([Buffer.of(2)]), undefined, true), "unsure");
+});
+
+test("a backup that age has armored is read", async () => {
+  const folder = scratchFolder();
+  const [identity, plain, armored] = ["key", "plain", "armored"].map((name) => join(folder, name));
+  const [recipient] = /age1\w+/.exec(await start("age-keygen", ["-o", identity!]).succeeded())!;
+  const content = randomBytes(300_000);
+  await writeFile(plain!, content);
+  await start("age", ["--armor", "-r", recipient, "-o", armored!, plain!]).succeeded();
+  const reading = { path: identity, option: "", warn: assert.fail };
+  assert.ok(content.equals(await withPlainFile(armored!, reading, (file) => readFile(file))));
+});
+
 test("retention and the newest backup work with many objects, and spare those of others", async () => {
   const prefix = "s3://backups/many/";
-  const { series } = backupsAmong([(await save(prefix, 1, 0)).slice(prefix.length)])[0]!;
-  const keyAt = (hour: number): string =>
-    `many/${backupName(hour * 3_600_000, false, { series: series!, replica: 1 })}`;
+  const { series } = parseBackupName((await save(prefix, 1, 0)).slice(prefix.length))!;
+  const keyAt = (second: number): string =>
+    `many/${backupName(START + second * 1000, false, { series: series!, replica: 1 })}`;
   // In the long form, more than the 1,000 of one page.
-  const old = Array.from({ length: Number(process.env.OLD_BACKUPS) }, (_, i) => keyAt(i + 1));
+  const old = Array.from({ length: Number(process.env.OLD_BACKUPS) }, (_, i) => keyAt(i - 2000));
   const foreign = [`${keyAt(1)}.keep`, `${keyAt(1)}.part`, `many/${backupName(0, false)}`];
   for (const key of [...old, ...foreign]) await ask("PUT", `/${key}`);
-  await save(prefix, old.length - 1, 2000, "newest");
-  assert.deepEqual((await direct.list("many/")).sort(), [...old.slice(2), ...foreign, keyAt(2000)].sort());
+  await save(prefix, old.length, 2, "newest");
+  assert.deepEqual(
+    (await direct.list("many/")).sort(),
+    [...old.slice(2), ...foreign, keyAt(0), keyAt(2)].sort(),
+  );
   assert.equal(await textAt(prefix), "newest");
 });
 
 test("a prefix stands for a backup by hand too, but not for those of several clusters", async () => {
   const first = await save("s3://backups", 1, 1, "first");
-  await saveAt("s3://backups", [], (file) => writeFile(file, "by hand"));
+  await saveByHand("s3://backups", "by hand");
   assert.equal(await textAt("s3://backups"), "by hand");
   const second = await save("s3://backups", 1, 2, "empty", "another disk");
   await assert.rejects(textAt("s3://backups"), new RegExp(`several clusters.*${first}.*${second}`, "s"));

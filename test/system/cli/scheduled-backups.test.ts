@@ -1,8 +1,10 @@
 // Scheduled backups of two members and a witness with the same flags, into one directory.
 import assert from "node:assert/strict";
-import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { freePorts } from "../../support/free-port.js";
+import { startMockBucket } from "../../support/mock-bucket.js";
 import { startSynod } from "../../support/process.js";
 import { RealCluster } from "../../support/real-cluster.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
@@ -42,7 +44,7 @@ test("backups go on when a member is killed, and a failure is an alarm until it 
 
   // What the killed member had begun stays for some hours, because nobody can tell that it has ended.
   const files = readdirSync(`${folder}-old`)
-    .filter((name) => !name.endsWith(`-${killed + 1}.snap.part`))
+    .filter((name) => !name.includes(`-${killed + 1}.snap.`))
     .sort();
   assert.ok(
     files.every((name) => name.endsWith(".snap")),
@@ -56,4 +58,56 @@ test("backups go on when a member is killed, and a failure is an alarm until it 
     `${folder}-restored`,
   ];
   assert.match(await startSynod(restore).succeeded(), /restored 1 key at revision 2/);
+});
+
+test("a cluster on a copied disk neither deletes nor hides the backups of the original", async (t) => {
+  const bucket = await startMockBucket();
+  t.after(() => bucket.close());
+  const folder = scratchFolder();
+  const env = { ...bucket.env, HOME: folder, SYNOD_PEER_SECRET: "a-secret-that-is-long-enough" };
+  const synod = (...args: string[]) => startSynod(args, { env });
+  const port = await freePorts([0, 1, 2, 3]);
+  const url = "s3://backups/main/";
+  const backUp = async (
+    data: string,
+    at: number,
+    count: number,
+    meanwhile = async () => {},
+  ): Promise<string> => {
+    const member = synod(
+      "serve",
+      "--name=a",
+      `--data-dir=${join(folder, data)}`,
+      `--discover=127.0.0.1:${at + 1}`,
+      "--cluster-size=1",
+      `--listen-peer-urls=https://127.0.0.1:${at + 1}`,
+      `--listen-client-urls=http://127.0.0.1:${at}`,
+      `--backup-dir=${url}`,
+      "--backup-interval=1s",
+      "--backup-keep=2",
+    );
+    t.after(() => member.process.kill("SIGKILL"));
+    await until(
+      () => member.output.split("saved and verified").length > count,
+      () => member.output,
+    );
+    await meanwhile();
+    member.process.kill("SIGTERM");
+    await member.ended;
+    return member.output;
+  };
+  await backUp("original", port, 2, async () => {
+    await synod("snapshot", "save", url, `--endpoints=127.0.0.1:${port}`).succeeded();
+  });
+  cpSync(join(folder, "original"), join(folder, "copy"), { recursive: true });
+  assert.doesNotMatch(await backUp("original", port, 1), /copy of/);
+  await synod("snapshot", "status", url).succeeded();
+  const ofOriginal = [...bucket.objects.keys()];
+  assert.equal(ofOriginal.filter((key) => /\.of-\w{8}$/.test(key)).length, 1, "one by hand has its series");
+
+  assert.match(await backUp("copy", port + 2, 3), /this cluster no longer deletes those with/);
+  assert.deepEqual([...bucket.objects.keys()].slice(0, ofOriginal.length), ofOriginal);
+  const status = synod("snapshot", "status", url);
+  assert.equal(await status.ended, 1);
+  assert.match(status.output, /has backups of several clusters/);
 });

@@ -116,9 +116,7 @@ test("wrong usage gets an error and leaves nothing behind", () => {
     /^2 Error: snapshot save works with a single endpoint, but --endpoints has 2/,
   );
   assert.match(told("snapshot", "save", "folder"), /^1 Error: folder is a directory/);
-  assert.match(told("snapshot", "save", "none/x"), /^1 Error: none\/x.part: no such file or directory/);
-  mkdirSync(join(directory, "taken.part"));
-  assert.match(told("snapshot", "save", "taken"), /^1 Error: .*taken\.part/);
+  assert.match(told("snapshot", "save", "none/x"), /^1 Error: none\/x.\w+.part: no such file or directory/);
   assert.match(told("snapshot", "save", "y".repeat(300)), /^1 Error: y+: the name is too long/);
   assert.match(told("snapshot", "save", "x", "--dial-timeout", "100ms"), /^1 Error: cannot connect to/);
   assert.match(
@@ -126,7 +124,7 @@ test("wrong usage gets an error and leaves nothing behind", () => {
     /^2 Error: specify either --data-dir or --endpoints/,
   );
   assert.match(told("snapshot", "save", "x", "--data-dir", "none"), /^1 Error: .*none does not exist/);
-  assert.ok(!existsSync(join(directory, "x")) && !existsSync(join(directory, "x.part")));
+  assert.ok(!readdirSync(directory).some((name) => /^x(\.|$)/.test(name)));
   assert.match(told("snapshot", "status", "none"), /^1 Error: none: no such file/);
   assert.match(told("snapshot", "status", "cut.snap"), /^1 Error: cut.snap is truncated, or was changed/);
   assert.match(told("snapshot", "status", "text"), /^1 Error: text is not a snapshot of Synod/);

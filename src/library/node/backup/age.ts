@@ -32,7 +32,10 @@ export async function* decrypted(chunks: Chunks, identity: string, name: string)
 async function decrypterOf(identity: string): Promise<Decrypter> {
   if (/AGE-SECRET-KEY-\w[\w-]{50}/.test(identity))
     throw new BadBackup("the identity is a secret key: put it into a file, and give the path of that");
-  const keys = (await readFile(identity, "utf8")).match(/^AGE-SECRET-KEY-\S+/gm);
+  const text = await readFile(identity, "utf8");
+  if (/^(age-encryption\.org\/|\s*-----BEGIN AGE )/.test(text))
+    throw new BadBackup(`${identity} is encrypted itself: decrypt it with age first`);
+  const keys = text.match(/^AGE-SECRET-KEY-\S+/gm);
   if (keys === null)
     throw new BadBackup(
       `${identity} has no secret key: use the file that age-keygen wrote, without a passphrase`,

@@ -1,101 +1,66 @@
 // Where backups are kept: in a directory, or under a prefix in an object store.
-import { createHash, type Hash } from "node:crypto";
-import { mkdir, readdir, rm } from "node:fs/promises";
-import { join } from "node:path";
-import { BadBackup } from "../../replica/snapshots/bad-backup.js";
-import { StoreError } from "../s3/store-error.js";
-import { isUrl, parseS3Url } from "../s3/url.js";
-import { chunksOf, type Fill, writeChecked } from "./local-files.js";
-import { backupsAmong, NAME_START, type NamedBackup } from "./names.js";
+import { createHash } from "node:crypto";
+import { chunksOf } from "./local-files.js";
+import type { NamedBackup } from "./names.js";
 
-type Chunks = AsyncIterable<Uint8Array>;
+export type Chunks = AsyncIterable<Uint8Array>;
 
-/** The code of a `StoreError` after which there may be an object that nobody should rely on. */
-export const UNVERIFIED = "Unverified";
+export interface StoredBackup extends NamedBackup {
+  /** If not, it is being written, or its writer has failed. It must not be counted or read. */
+  readonly isVerified: boolean;
+  /** What it consists of, in the order in which that is deleted. */
+  readonly files: readonly string[];
+}
+
+/** One pass over the content of a backup. Encryption gives other bytes in each. */
+export interface Copy {
+  readonly chunks: Chunks;
+  /** Whether this is what `chunks` has given. */
+  matches(stored: Chunks): Promise<boolean>;
+}
 
 export interface Destination {
   /** The path or URL. */
   placeOf(name: string): string;
-  list(): Promise<NamedBackup[]>;
+  list(): Promise<StoredBackup[]>;
+  /** Throws if the last listing has shown that `now` is from a wrong clock. */
+  checkClock(now: number): void;
   read(name: string): Chunks;
-  /** Never leaves a part of the content under this name. `verify` gets what was written, read back. */
-  write(name: string, chunks: Chunks, verify: (stored: Chunks) => Promise<void>): Promise<void>;
-  delete(name: string): Promise<void>;
+  /**
+   * Writes a backup and reads it back; only then is it listed as verified. Rejects with `NameTaken` instead of
+   * replacing one. `series` is for a backup whose name has none.
+   */
+  add(name: string, copy: Copy, series?: string): Promise<void>;
+  /** For a name that a user has chosen. What has that name stays until the new backup is stored and verified. */
+  replace(name: string, newCopy: () => Copy): Promise<void>;
+  /** Whether the writer of an unverified backup has certainly given up. */
+  isAbandoned(backup: StoredBackup): Promise<boolean>;
+  delete(backup: StoredBackup): Promise<void>;
 }
 
-/** `signal` ends whatever could take long. */
-export async function openDestination(place: string, signal?: AbortSignal): Promise<Destination> {
-  return isUrl(place) ? inBucket(place, signal) : inDirectory(place, signal);
+export interface Access {
+  /** Ends whatever could take long. */
+  readonly signal?: AbortSignal | undefined;
+  readonly warn: (text: string) => void;
 }
 
-/** Copies a file, encrypted if there are recipients, and reads the copy back. */
-export async function copyTo(
-  destination: Destination,
-  name: string,
-  file: string,
-  recipients: readonly string[],
-): Promise<void> {
-  const plain = chunksOf(file);
-  const chunks = recipients.length === 0 ? plain : (await import("./age.js")).encrypted(plain, recipients);
-  const [written, read] = [createHash("sha256"), createHash("sha256")];
-  await destination.write(name, hashedInto(written, chunks), async (stored) => {
-    for await (const chunk of stored) read.update(chunk);
-    if (!read.digest().equals(written.digest()))
-      throw new BadBackup(
-        "what was read back differs from what was written; check the storage, and save again",
-      );
-  });
-}
+export const DIFFERS = "what was read back differs from what was written; check the storage, and save again";
 
-async function* hashedInto(hash: Hash, chunks: Chunks): Chunks {
-  for await (const chunk of chunks) {
-    hash.update(chunk);
-    yield chunk;
+/** Of a file, encrypted if there are recipients. */
+export function copyOf(file: string, recipients: readonly string[]): Copy {
+  const written = createHash("sha256");
+  async function* content(): Chunks {
+    const plain = chunksOf(file);
+    const chunks = recipients.length === 0 ? plain : (await import("./age.js")).encrypted(plain, recipients);
+    for await (const chunk of chunks) {
+      written.update(chunk);
+      yield chunk;
+    }
   }
-}
-
-function inDirectory(path: string, signal?: AbortSignal): Destination {
-  return {
-    placeOf: (name) => join(path, name),
-    list: async () => {
-      await mkdir(path, { recursive: true, mode: 0o700 });
-      const entries = await readdir(path, { withFileTypes: true });
-      return backupsAmong(entries.filter((entry) => entry.isFile()).map(({ name }) => name));
-    },
-    read: (name) => chunksOf(join(path, name), signal),
-    write: (name, chunks, verify) => {
-      const fill: Fill = async (write) => {
-        for await (const chunk of chunks) {
-          signal?.throwIfAborted();
-          await write(chunk);
-        }
-      };
-      return writeChecked(join(path, name), fill, (part) => verify(chunksOf(part, signal)));
-    },
-    delete: (name) => rm(join(path, name)),
+  const matches = async (stored: Chunks): Promise<boolean> => {
+    const read = createHash("sha256");
+    for await (const chunk of stored) read.update(chunk);
+    return read.digest().equals(written.digest());
   };
-}
-
-async function inBucket(url: string, signal?: AbortSignal): Promise<Destination> {
-  const { Bucket } = await import("../s3/bucket.js");
-  const folder = url.replace(/\/?$/, "/");
-  const { bucket: bucketName, key: prefix } = parseS3Url(folder);
-  const bucket = new Bucket(bucketName);
-  return {
-    placeOf: (name) => folder + name,
-    list: async () => {
-      const keys = await bucket.list(prefix + NAME_START, signal);
-      // We never leave a `.part` here, so such an object is somebody else's.
-      return backupsAmong(keys.map((key) => key.slice(prefix.length))).filter(({ isComplete }) => isComplete);
-    },
-    read: (name) => bucket.read(prefix + name, signal),
-    write: async (name, chunks, verify) => {
-      await bucket.write(prefix + name, chunks, signal);
-      await verify(bucket.read(prefix + name, signal)).catch((error: Error) => {
-        signal?.throwIfAborted();
-        throw new StoreError(`the upload could not be verified: ${error.message}`, UNVERIFIED);
-      });
-    },
-    delete: (name) => bucket.delete(prefix + name, signal),
-  };
+  return { chunks: content(), matches };
 }

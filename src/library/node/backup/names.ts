@@ -1,19 +1,22 @@
 // The names that backups get in a directory or under a prefix.
+import { createHash } from "node:crypto";
 
 /** The time in UTC, and for a scheduled backup its series and the id of the replica that wrote it. */
-const NAME =
-  /^synod-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z(?:-([\da-f]{8})-(\d+))?\.snap(?:\.age)?(\.part)?$/;
+const NAME = /^synod-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z(?:-([\da-f]{8})-(\d+))?\.snap(?:\.age)?$/;
 
 export const NAME_START = "synod-";
+
+/** A backup that is further in the future was dated by a wrong clock. */
+export const SKEW_MS = 60_000;
 
 export interface NamedBackup {
   readonly name: string;
   /** In milliseconds since 1970. */
   readonly at: number;
-  /** The same for all scheduled backups of a cluster. Undefined for one that was saved by hand. */
+  /** The same for all scheduled backups of a cluster. The name of one by hand has none. */
   readonly series: string | undefined;
+  /** 0 for one that was saved by hand. */
   readonly replica: number;
-  readonly isComplete: boolean;
 }
 
 export function backupName(
@@ -25,12 +28,15 @@ export function backupName(
   return `${NAME_START}${time}${by ? `-${by.series}-${by.replica}` : ""}.snap${isEncrypted ? ".age" : ""}`;
 }
 
-/** Leaves out all other names. */
-export function backupsAmong(names: readonly string[]): NamedBackup[] {
-  return names.flatMap((name) => {
-    const [match, year, month, day, hour, minute, second, series, replica = 0, part] = NAME.exec(name) ?? [];
-    const at = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
-    if (match === undefined || Number.isNaN(at)) return [];
-    return { name, at, series, replica: Number(replica), isComplete: part === undefined };
-  });
+/** Null for any other name. */
+export function parseBackupName(name: string): NamedBackup | null {
+  const [match, year, month, day, hour, minute, second, series, replica = 0] = NAME.exec(name) ?? [];
+  const at = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
+  if (match === undefined || Number.isNaN(at)) return null;
+  return { name, at, series, replica: Number(replica) };
+}
+
+/** A series that follows from the ids of a cluster. */
+export function seriesOfIds(ids: readonly string[]): string {
+  return createHash("sha256").update(ids.join()).digest("hex").slice(0, 8);
 }

@@ -5,24 +5,27 @@ import { existsSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { generateHybridIdentity, generateX25519Identity, identityToRecipient } from "age-encryption";
+import { armor, generateHybridIdentity, generateX25519Identity, identityToRecipient } from "age-encryption";
 import { scratchFolder } from "../../../../test/support/scratch-folder.js";
 import { backupPlanOf } from "../backup-options.js";
 import { saveAt, withPlainFile } from "./places.js";
 
 const CONTENT = randomBytes(200_000);
-const KEYS = [await generateX25519Identity(), await generateHybridIdentity()] as const;
+const KEYS = [await generateX25519Identity(), await generateX25519Identity()] as const;
+const HYBRID_KEY = await generateHybridIdentity();
+const HYBRID = await identityToRecipient(HYBRID_KEY);
 const RECIPIENTS = await Promise.all(KEYS.map(identityToRecipient));
 
-async function saved(): Promise<string> {
-  return (await saveAt(join(scratchFolder(), "backup"), RECIPIENTS, (file) => writeFile(file, CONTENT)))
-    .place;
+async function saved(recipients = RECIPIENTS): Promise<string> {
+  const make = (file: string): Promise<void> => writeFile(file, CONTENT);
+  const saving = { recipients, make, seriesOf: assert.fail, warn: assert.fail };
+  return (await saveAt(join(scratchFolder(), "backup"), saving)).place;
 }
 
 async function opened(place: string, keys: string): Promise<{ file: string; content: Buffer }> {
   const path = `${place}.key`;
   await writeFile(path, `# a comment\n${keys}\n`);
-  return withPlainFile(place, { path, option: "" }, async (file) => ({
+  return withPlainFile(place, { path, option: "", warn: assert.fail }, async (file) => ({
     file,
     content: await readFile(file),
   }));
@@ -36,14 +39,17 @@ test("each recipient can read an encrypted backup, and nobody else", async () =>
     assert.ok(content.equals(CONTENT));
     assert.ok(!existsSync(file));
   }
+  assert.ok((await opened(await saved([HYBRID]), HYBRID_KEY)).content.equals(CONTENT));
   await assert.rejects(opened(place, stranger), /was not encrypted for a key in/);
   await assert.rejects(opened(place, RECIPIENTS[0]!), /has no secret key/);
   await assert.rejects(
     opened(place, KEYS[0].slice(0, -1)),
     /^BadBackup: a secret key in \S+ is damaged[a-z :]+$/,
   );
-  const open = (path?: string) => withPlainFile(place, { path, option: "--identity" }, async () => {});
+  const open = (path?: string) =>
+    withPlainFile(place, { path, option: "--identity", warn: assert.fail }, async () => {});
   await assert.rejects(open(), /is encrypted: .* --identity/);
+  await assert.rejects(open(place), /is encrypted itself/);
   await assert.rejects(open(KEYS[0]), /^BadBackup: the identity is a secret key[a-z :,]+$/);
   await assert.rejects(open(`${place}.absent`), /absent: no such file/);
 });
@@ -62,11 +68,25 @@ test("an encrypted backup that is changed or cut off is refused", async () => {
   }
 });
 
+test("a backup in age's armor is read, unless the armor is damaged", async () => {
+  const place = await saved();
+  const text = armor.encode(await readFile(place));
+  for (const good of [text, text.trimEnd(), `\n ${text.replaceAll("\n", "\r\n")}\n`]) {
+    await writeFile(place, good);
+    assert.ok((await opened(place, KEYS[0])).content.equals(CONTENT));
+  }
+  for (const bad of [text.replace(/-----END.*/, ""), `${text}more`, text.replace("\n", "\n\n")]) {
+    await writeFile(place, bad);
+    await assert.rejects(opened(place, KEYS[0]), /is damaged: use another copy \(its armor/);
+  }
+});
+
 test("wrong settings are refused at once, without repeating a secret", () => {
   assert.deepEqual(backupPlanOf({ to: "s3://b", recipients: RECIPIENTS }, ".")?.recipients, RECIPIENTS);
   const mistyped = RECIPIENTS[0]!.replace(/.$/, (last) => (last === "q" ? "p" : "q"));
   for (const [options, expected] of [
     [{ recipients: [RECIPIENTS[0], mistyped] }, /key 2 is not a public key/],
+    [{ recipients: [RECIPIENTS[0], HYBRID] }, /key 2 is post-quantum, but key 1 is not/],
     [{ recipients: [KEYS[0]] }, /key 1 is not a public key/],
     [{ recipients: KEYS[0] }, /must be an array/],
     [{ recipient: RECIPIENTS[0] }, /has no option "recipient"/],

@@ -7,56 +7,86 @@ import { DataDirectoryError } from "../../wal/data-directory-error.js";
 import { fileErrorIn, fileSentence } from "../directory/file-errors.js";
 import { StoreError } from "../s3/store-error.js";
 import { isUrl, parseS3Url } from "../s3/url.js";
-import { copyTo, openDestination } from "./destination.js";
-import { chunksOf, withTemporaryFile } from "./local-files.js";
-import { backupName } from "./names.js";
+import { ARMOR_BEGIN, MAX_SPACE_BYTES, unarmored } from "./armor.js";
+import { type Access, type Chunks, copyOf, type Destination } from "./destination.js";
+import { chunksOf, NameTaken, withTemporaryFile } from "./local-files.js";
+import { backupName, type NamedBackup, SKEW_MS } from "./names.js";
+import { openDestination } from "./open-destination.js";
 
 const AGE_MAGIC = "age-encryption.org/";
-const SHOWN_SERIES = 5;
+const SHOWN_CHOICES = 5;
+/** How many saves by hand may begin in the same second. */
+const NAME_TRIES = 10;
 
-export interface Identity {
+type Warn = Access["warn"];
+
+export interface Reading {
   /** Of a file with secret keys of age, if the user has given one. */
   readonly path: string | undefined;
   /** How the user gives one. */
   readonly option: string;
+  readonly warn: Warn;
+}
+
+export interface Saving<T> {
+  readonly recipients: readonly string[];
+  /** Writes and verifies a plain file. */
+  make(file: string): Promise<T>;
+  /** The series of the cluster that the file is from; undefined if the file does not tell. */
+  seriesOf(file: string): Promise<string | undefined>;
+  readonly warn: Warn;
 }
 
 /** Whether this stands for the backups under it. A slash at its end says so without asking the store. */
-export async function isPrefix(place: string): Promise<boolean> {
+export async function isPrefix(place: string, warn: Warn): Promise<boolean> {
   if (!isUrl(place)) return false;
   if (place.endsWith("/") || parseS3Url(place).key === "") return true;
-  return (await (await openDestination(place)).list().catch(failedAt(place))).length > 0;
+  return (await (await openDestination(place, { warn })).list().catch(failedAt(place))).length > 0;
 }
 
-/** Stores the file that `make` writes and verifies. Under a prefix, it is named after the time. */
+/** Stores the file that `make` writes. Under a prefix, it is named after the time. */
 export async function saveAt<T>(
   given: string,
-  recipients: readonly string[],
-  make: (file: string) => Promise<T>,
+  { recipients, make, seriesOf, warn }: Saving<T>,
 ): Promise<{ readonly place: string; readonly made: T }> {
   if (!isUrl(given) && recipients.length === 0) return { place: given, made: await make(given) };
-  const [folder, name] = (await isPrefix(given))
-    ? [given, backupName(Date.now(), recipients.length > 0)]
-    : [dirname(given), basename(given)];
-  const to = await openDestination(folder);
-  const place = to.placeOf(name);
+  const isNamed = !(await isPrefix(given, warn));
+  const to = await openDestination(isNamed ? dirname(given) : given, { warn });
+  const checkClock = async (): Promise<void> => {
+    await to.list();
+    to.checkClock(Date.now());
+  };
+  if (!isNamed) await checkClock().catch(failedAt(given));
+  const at = Date.now();
   return withTemporaryFile(async (file) => {
-    const made = await make(file).catch(failedAt(place, file));
-    await copyTo(to, name, file, recipients).catch(failedAt(place));
-    return { place, made };
+    const made = await make(file).catch(failedAt(given, file));
+    if (isNamed) {
+      await to.replace(basename(given), () => copyOf(file, recipients)).catch(failedAt(given));
+      return { place: to.placeOf(basename(given)), made };
+    }
+    const series = await seriesOf(file);
+    for (let tried = 0; ; tried += 1) {
+      const name = backupName(at + 1000 * tried, recipients.length > 0);
+      try {
+        await to.add(name, copyOf(file, recipients), series);
+        return { place: to.placeOf(name), made };
+      } catch (error) {
+        if (!(error instanceof NameTaken) || tried === NAME_TRIES) failedAt(to.placeOf(name))(error);
+      }
+    }
   });
 }
 
 /** Calls `use` with the file, and the place that it is from: for a prefix, the newest backup under it. */
 export async function withPlainFile<T>(
   given: string,
-  identity: Identity,
+  reading: Reading,
   use: (file: string, place: string) => Promise<T>,
 ): Promise<T> {
   if (!isUrl(given) && !(await isEncryptedFile(given))) return use(given, given);
-  const place = (await isPrefix(given)) ? await newestUnder(given) : given;
+  const place = (await isPrefix(given, reading.warn)) ? await newestUnder(given, reading.warn) : given;
   return withTemporaryFile(async (file) => {
-    await writeFile(file, plainChunksOf(place, identity), { mode: 0o600 }).catch(failedAt(place, file));
+    await writeFile(file, plainChunksOf(place, reading), { mode: 0o600 }).catch(failedAt(place, file));
     return use(file, place).catch((error: unknown) => {
       if (error instanceof BadBackup || error instanceof DataDirectoryError)
         error.message = error.message.replaceAll(file, () => place);
@@ -66,30 +96,51 @@ export async function withPlainFile<T>(
 }
 
 /** It does not choose among clusters: one that has lost all disks may have formed again, and backed up nothing. */
-async function newestUnder(prefix: string): Promise<string> {
-  const from = await openDestination(prefix);
-  const backups = (await from.list().catch(failedAt(prefix))).sort((a, b) => a.at - b.at);
-  if (backups.length === 0) throw new BadBackup(`there is no backup under ${prefix}: correct the URL`);
-  const lastOf = new Map(backups.map(({ series, name }) => [series, from.placeOf(name)]));
-  if (lastOf.size - Number(lastOf.has(undefined)) <= 1) return from.placeOf(backups.at(-1)!.name);
-  const choices = [...lastOf.values()].sort().slice(-SHOWN_SERIES).join("\n  ");
-  throw new BadBackup(
-    `${prefix} has backups of several clusters, and a cluster that formed after a loss may be empty. Name one backup; the newest of each are:\n  ${choices}`,
-  );
+async function newestUnder(prefix: string, warn: Warn): Promise<string> {
+  const from = await openDestination(prefix, { warn });
+  const listed = await from.list().catch(failedAt(prefix));
+  const backups = listed.filter(({ isVerified }) => isVerified).sort((a, b) => a.at - b.at);
+  const newest = backups.at(-1);
+  if (newest === undefined) {
+    throw new BadBackup(
+      listed.length === 0
+        ? `there is no backup under ${prefix}: correct the URL`
+        : `no backup under ${prefix} has been verified: wait for one, or name one to try it anyway`,
+    );
+  }
+  const lastOf = new Map(backups.map((backup) => [backup.series, backup]));
+  if (lastOf.size - Number(lastOf.has(undefined)) > 1) {
+    throw new BadBackup(
+      `${prefix} has backups of several clusters, and a cluster that formed after a loss may be empty. Name one backup; the newest of each are:${choicesOf(from, [...lastOf.values()])}`,
+    );
+  }
+  const lastInTime = backups.findLast(({ at }) => at <= Date.now() + SKEW_MS);
+  if (lastInTime !== undefined && lastInTime !== newest) {
+    throw new BadBackup(
+      `${prefix} has a backup that is dated in the future, so a clock was or is wrong. Name one backup; the newest before and after now are:${choicesOf(from, [lastInTime, newest])}`,
+    );
+  }
+  return from.placeOf(newest.name);
 }
 
-async function* plainChunksOf(place: string, { path, option }: Identity): AsyncGenerator<Uint8Array> {
-  const from = await openDestination(dirname(place));
-  const read = (): AsyncIterable<Uint8Array> => from.read(basename(place));
-  if (!(await isEncrypted(read()))) return yield* read();
+function choicesOf(from: Destination, backups: readonly NamedBackup[]): string {
+  const lines = backups.map(({ name }) => `\n  ${from.placeOf(name)}`);
+  return lines.sort().slice(-SHOWN_CHOICES).join("");
+}
+
+async function* plainChunksOf(place: string, { path, option, warn }: Reading): AsyncGenerator<Uint8Array> {
+  const from = await openDestination(dirname(place), { warn });
+  const read = (): Chunks => from.read(basename(place));
+  const form = await formOf(read());
+  if (form === "plain") return yield* read();
   if (path === undefined)
     throw new BadBackup(`${place} is encrypted: give the file with its secret key in ${option}`);
-  yield* (await import("./age.js")).decrypted(read(), path, place);
+  yield* (await import("./age.js")).decrypted(form === "armored" ? unarmored(read()) : read(), path, place);
 }
 
 async function isEncryptedFile(path: string): Promise<boolean> {
   try {
-    return (await stat(path)).isFile() && (await isEncrypted(chunksOf(path)));
+    return (await stat(path)).isFile() && (await formOf(chunksOf(path))) !== "plain";
   } catch (error) {
     // Whoever reads the backup runs into the same error, and can explain it better.
     if (fileErrorIn(error) === null) throw error;
@@ -97,13 +148,15 @@ async function isEncryptedFile(path: string): Promise<boolean> {
   }
 }
 
-async function isEncrypted(chunks: AsyncIterable<Uint8Array>): Promise<boolean> {
+async function formOf(chunks: Chunks): Promise<"plain" | "encrypted" | "armored"> {
+  const headBytes = MAX_SPACE_BYTES + ARMOR_BEGIN.length;
   let head = "";
   for await (const chunk of chunks) {
-    head += String.fromCharCode(...chunk.subarray(0, AGE_MAGIC.length));
-    if (head.length >= AGE_MAGIC.length) break;
+    head += String.fromCharCode(...chunk.subarray(0, headBytes));
+    if (head.length >= headBytes) break;
   }
-  return head.startsWith(AGE_MAGIC);
+  if (head.startsWith(AGE_MAGIC)) return "encrypted";
+  return head.trimStart().startsWith(ARMOR_BEGIN) ? "armored" : "plain";
 }
 
 /** Turns failures of the store, and of the disk with `file`, into `BadBackup`. */

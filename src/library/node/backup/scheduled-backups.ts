@@ -1,11 +1,12 @@
 // Takes a backup when one is due and it is this member's turn, and keeps track of the age of the cluster's last one.
-// The schedule is stored only in the names of the files, so it survives restarts and needs nothing in the log.
+// The schedule follows from the names of the verified files, so it survives restarts.
 import { every } from "../../../base/wait.js";
 import { REPORT_MS, reportToLeader } from "../../replica/calls/leader-reports.js";
 import type { Clock } from "../../replica/ports.js";
 import type { Logger, StateSnapshot } from "../../replica/status.js";
 import { causeAndWayOut, fileErrorIn } from "../directory/file-errors.js";
 import { Activity, BACKUPS, decodeTurn, encodeReport } from "./backup-turns.js";
+import { SKEW_MS } from "./names.js";
 import type { BackupPlan, BackupSeries } from "./series.js";
 
 /** After a failure a member pauses for this long, or for the interval if that is shorter. */
@@ -14,8 +15,6 @@ const RETRY_MS = 60_000;
 const STUCK_MS = 3_600_000;
 /** Time to learn of the last backup after a start, or to pass on the turn, before the alarm is raised. */
 const GRACE_MS = 15_000;
-/** A backup that is further in the future was dated by a wrong clock, and must not postpone the next one. */
-const SKEW_MS = 60_000;
 
 export type Directory = Pick<BackupSeries, "open" | "save">;
 
@@ -113,8 +112,12 @@ export class ScheduledBackups {
   async #report(directory: Directory): Promise<void> {
     const { replica } = this.#ports;
     const report = encodeReport({
-      ...{ id: replica.status().id, activity: this.#activity(), isDue: this.#isDue() },
-      ...{ lastAt: this.#lastAt, ownAt: this.#ownAt, failedAt: this.#failure?.at ?? 0 },
+      id: replica.status().id,
+      activity: this.#activity(),
+      isDue: this.#isDue(),
+      lastAt: this.#lastAt,
+      ownAt: this.#ownAt,
+      failedAt: this.#failure?.at ?? 0,
     });
     // Without a leader there are no backups, which the alarm reports in time.
     const answer = await reportToLeader(replica, BACKUPS, report);
@@ -188,6 +191,7 @@ export class ScheduledBackups {
     this.#lastAt = last;
   }
 
+  /** A time from a wrong clock must not postpone the next backup. */
   #latest(times: readonly number[]): number {
     const limit = this.#ports.clock.wallNow() + SKEW_MS;
     return times.reduce((latest, at) => (at > latest && at <= limit ? at : latest), 0);

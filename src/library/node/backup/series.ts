@@ -1,21 +1,34 @@
 // The scheduled backups of one cluster, in a place that other members, clusters and programs may use too. Rules: only
-// names with this cluster's series are counted or deleted, and with recipients no plain text gets there.
-import { createHash } from "node:crypto";
+// verified backups that this cluster owns count towards `keep`, only what it owns is deleted, and with recipients no
+// plain text gets there.
 import { readdir, rm, stat, statfs } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { messageOf } from "../../../base/thrown.js";
 import type { StateSnapshot } from "../../replica/status.js";
 import { causeAndWayOut, fileErrorIn } from "../directory/file-errors.js";
+import { randomHex } from "../random-hex.js";
 import { StoreError } from "../s3/store-error.js";
 import { isUrl } from "../s3/url.js";
-import { copyTo, type Destination, openDestination, UNVERIFIED } from "./destination.js";
-import { type Fill, withTemporaryFile, writeChecked } from "./local-files.js";
-import { backupName, backupsAmong, type NamedBackup } from "./names.js";
+import { copyOf, type Destination, type StoredBackup } from "./destination.js";
+import { type Fill, NameTaken, withTemporaryFile, writeChecked } from "./local-files.js";
+import { backupName, seriesOfIds } from "./names.js";
+import { openDestination } from "./open-destination.js";
+import {
+  emptySeries,
+  isElsewhere,
+  isShared,
+  type Ledger,
+  oldestFirst,
+  owns,
+  wholeSeries,
+  withClaim,
+} from "./ownership.js";
 
 /** What a backup leaves free on the disk of the data directory, so that the member can go on writing. */
 const RESERVED_BYTES = 256 << 20;
-/** Another member may still write or verify its unfinished file, unless that has not changed for so long. */
-const ABANDONED_MS = 3 * 3_600_000;
+/** Two members seldom have the turn at once, and hardly ever again and again. */
+const CLAIM_TRIES = 3;
 
 export interface BackupPlan {
   /** A path, or an `s3://` URL. */
@@ -33,6 +46,7 @@ export interface BackupOwner {
   readonly replica: number;
   /** Empty if the program has storage of its own. */
   readonly dataDir: string;
+  readonly ledger: Ledger;
 }
 
 /** The files of the server and of the library differ. */
@@ -49,66 +63,124 @@ export class BackupSeries {
   readonly #owner: BackupOwner;
   readonly #format: BackupFormat;
   readonly #warn: (text: string) => void;
-  readonly #series: string;
+  /** The series of 0.4.0 and earlier, which goes on after an upgrade. */
+  readonly #foundingSeries: string;
   /** How the names of this member's temporary folders begin. Null: it writes straight to the directory. */
   readonly #staging: string | null;
+  /** What the destination has warned of since it was last opened. */
+  #warnings = new Set<string>();
 
   constructor(plan: BackupPlan, owner: BackupOwner, format: BackupFormat, warn: (text: string) => void) {
     this.#plan = plan;
     this.#owner = owner;
     this.#format = format;
     this.#warn = warn;
-    const founding = [owner.clusterId, ...owner.diskIds].join();
-    this.#series = createHash("sha256").update(founding).digest("hex").slice(0, 8);
+    this.#foundingSeries = seriesOfIds([owner.clusterId, ...owner.diskIds]);
     // A member cannot check what it has encrypted, and must not hold a snapshot open for a slow store.
     const isStaged = isUrl(plan.directory) || (plan.recipients ?? []).length > 0;
-    this.#staging = isStaged ? `synod-backup-${this.#series}-${owner.replica}-` : null;
+    this.#staging = isStaged ? `synod-backup-${this.#foundingSeries}-${owner.replica}-` : null;
   }
 
-  /** Creates the directory, deletes what this member left unfinished, and returns the complete backups. */
+  /** Creates the directory, deletes what this member left unfinished, and returns the cluster's verified backups. */
   async open(signal: AbortSignal): Promise<{ readonly at: number; readonly isOwn: boolean }[]> {
     if (this.#staging !== null) await clearTemporary(this.#staging).catch(blameTemporary);
-    const to = await openDestination(this.#plan.directory, signal);
-    const files = (await this.#list(to)).map((file) => ({
-      ...file,
-      isOwn: file.replica === this.#owner.replica,
-    }));
-    await this.#delete(
-      to,
-      files.filter(({ isOwn, isComplete }) => isOwn && !isComplete),
-    );
-    return files.filter(({ isComplete }) => isComplete);
+    const to = await this.#open(signal);
+    const listed = await to.list();
+    const { ledger, replica } = this.#owner;
+    const record = ledger.record();
+    if (record !== undefined && isElsewhere(record.site, ledger.site())) return [];
+    const owned = listed.filter((backup) => owns(record ?? wholeSeries(this.#foundingSeries), backup));
+    const unfinished = owned.filter(({ isVerified }) => !isVerified);
+    await this.#delete(to, unfinished);
+    const verified = owned.filter(({ isVerified }) => isVerified);
+    return verified.map((backup) => ({ at: backup.at, isOwn: backup.replica === replica }));
   }
 
   /** Saves and verifies a backup, and only then deletes the oldest. `at` is a whole second. */
   async save(at: number, snapshot: TakeSnapshot, signal: AbortSignal): Promise<{ readonly path: string }> {
-    const { directory, recipients = [] } = this.#plan;
-    const to = await openDestination(directory, signal);
-    const name = backupName(at, recipients.length > 0, {
-      series: this.#series,
-      replica: this.#owner.replica,
+    const to = await this.#open(signal);
+    const { replica } = this.#owner;
+    const isEncrypted = (this.#plan.recipients ?? []).length > 0;
+    const store = async (series: string): Promise<{ readonly path: string }> => {
+      const name = backupName(at, isEncrypted, { series, replica });
+      return { path: to.placeOf(name), ...(await this.#store(to, name, snapshot, signal)) };
+    };
+    const series = await this.#claim(to, at, false);
+    // First too, so that keeping fewer makes room on a full disk. In a bucket, only failed uploads go: its newest
+    // backup may be from 0.4.0, which has not marked those that it could not verify.
+    await this.#prune(to, at, isUrl(this.#plan.directory) ? Number.POSITIVE_INFINITY : this.#plan.keep);
+    const saved = await store(series).catch(async (error: unknown) => {
+      // A copy of the cluster has the same schedule, so it may have picked the same second.
+      if (!(error instanceof NameTaken && this.#owner.ledger.isKept())) throw error;
+      return store(await this.#claim(to, at, true));
     });
-    const path = to.placeOf(name);
-    // A store that is down shall cost no snapshot. Nothing is deleted there yet: its newest may be unverified.
-    if (isUrl(directory)) await to.list();
-    // First too, so that keeping fewer makes room on a full disk.
-    else await this.#prune(to, name);
+    await this.#prune(to, at, this.#plan.keep);
+    return saved;
+  }
+
+  /** A warning that comes with every backup is given once. */
+  #open(signal: AbortSignal): Promise<Destination> {
+    const earlier = this.#warnings;
+    const current = new Set<string>();
+    this.#warnings = current;
+    const warn = (text: string): void => {
+      if (!earlier.has(text) && !current.has(text)) this.#warn(text);
+      current.add(text);
+    };
+    return openDestination(this.#plan.directory, { signal, warn });
+  }
+
+  /** Puts the name of the next backup into the cluster's log, and returns its series. */
+  async #claim(to: Destination, at: number, isNameTaken: boolean): Promise<string> {
+    const { ledger, replica } = this.#owner;
+    for (let tried = 0; tried < CLAIM_TRIES; tried += 1) {
+      // The record is read first. If it is still the same when it is replaced, it has every name that was listed.
+      const record = ledger.record();
+      const listed = await to.list();
+      to.checkClock(at);
+      if (!ledger.isKept()) return this.#foundingSeries;
+      const site = ledger.site();
+      const before = record ?? wholeSeries(this.#foundingSeries);
+      const verified = listed.filter(({ isVerified }) => isVerified);
+      const own = verified.filter((backup) => owns(before, backup));
+      if (!isNameTaken && own.some((backup) => backup.at === at && backup.replica === replica))
+        throw new Error("a backup has the name for this second already; check the clock");
+      let reason: string | undefined;
+      if (isNameTaken || isShared(before, verified))
+        reason = "a copy of this cluster has saved a backup there too; give each cluster a place of its own";
+      else if (record !== undefined && isElsewhere(record.site, site))
+        reason =
+          "the members have other addresses than at the last backup, so this may be a copy of the cluster";
+      // A copy from before the first backup would find the founding series, so that is only for those who have used it.
+      const isNew = reason !== undefined || (record === undefined && own.length === 0);
+      const owned = withClaim(isNew ? emptySeries(randomHex(4)) : before, { at, replica }, listed);
+      const isSaved = await ledger
+        .save({ ...owned, number: (record?.number ?? 0) + 1, site })
+        .catch(blameLog);
+      if (!isSaved) continue;
+      if (reason !== undefined) {
+        this.#warn(
+          `backups in ${this.#plan.directory} go on with ${owned.series} in their names, and this cluster no longer deletes those with ${before.series}: ${reason}`,
+        );
+      }
+      return owned.series;
+    }
+    throw new Error("other members keep saving backups at the same time");
+  }
+
+  /** Resolves with facts for the log. */
+  #store(to: Destination, name: string, snapshot: TakeSnapshot, signal: AbortSignal): Promise<object> {
+    if (this.#staging === null) return this.#write(to.placeOf(name), snapshot, signal);
+    const { directory, recipients = [] } = this.#plan;
     const stage = async (file: string): Promise<object> => {
       const facts = await this.#write(file, snapshot, signal).catch(blameTemporary);
       if (!isUrl(directory)) checkRoom((await stat(file)).size - (await this.#room(directory)), false);
-      await copyTo(to, name, file, recipients).catch(async (error: StoreError) => {
-        if (error.code === UNVERIFIED) await this.#delete(to, backupsAmong([name]));
-        throw error;
-      });
+      await to.add(name, copyOf(file, recipients));
       return facts;
     };
-    const facts = await (this.#staging === null
-      ? this.#write(path, snapshot, signal)
-      : withTemporaryFile(stage, this.#staging).catch((error: NodeJS.ErrnoException) =>
-          error.syscall === "mkdtemp" ? blameTemporary(error) : Promise.reject(error),
-        ));
-    await this.#prune(to, name);
-    return { path, ...facts };
+    return withTemporaryFile(stage, this.#staging).catch((error: NodeJS.ErrnoException) =>
+      error.syscall === "mkdtemp" ? blameTemporary(error) : Promise.reject(error),
+    );
   }
 
   async #write(path: string, take: TakeSnapshot, signal: AbortSignal): Promise<object> {
@@ -122,32 +194,33 @@ export class BackupSeries {
         await write(piece);
       }
     };
-    return writeChecked(path, fill, (part) => this.#format.check(part, signal));
+    return writeChecked(path, "refuse", fill, (part) => this.#format.check(part, signal));
   }
 
-  /** `newest` stays even if a wrong clock has given later times to others. */
-  async #prune(to: Destination, newest: string): Promise<void> {
-    const files = await this.#list(to);
-    const complete = files.filter(({ isComplete }) => isComplete);
-    complete.sort((a, b) => Number(b.name === newest) - Number(a.name === newest) || b.at - a.at);
+  async #prune(to: Destination, now: number, keep: number): Promise<void> {
+    const owned = this.#owner.ledger.record() ?? wholeSeries(this.#foundingSeries);
+    const listed = await to.list();
+    const verified = listed.filter(({ isVerified }) => isVerified);
+    // The older backups are the other cluster's too. The next claim leaves the series.
+    if (isShared(owned, verified)) return;
+    const own = oldestFirst(
+      owned,
+      listed.filter((backup) => owns(owned, backup)),
+      now,
+    );
     await this.#delete(to, [
-      ...files.filter(({ isComplete }) => !isComplete),
-      ...complete.slice(this.#plan.keep),
+      ...own.filter(({ isVerified }) => !isVerified),
+      ...own.filter(({ isVerified }) => isVerified).slice(0, -keep),
     ]);
   }
 
-  async #list(to: Destination): Promise<NamedBackup[]> {
-    return (await to.list()).filter(({ series }) => series === this.#series);
-  }
-
   /** Spares what another member is working on. A file that cannot be deleted must not prevent backups. */
-  async #delete(to: Destination, files: readonly NamedBackup[]): Promise<void> {
+  async #delete(to: Destination, backups: readonly StoredBackup[]): Promise<void> {
     const causes = new Set<string>();
-    for (const { name, replica, isComplete } of files) {
+    for (const backup of backups) {
       try {
-        const isFree = isComplete || replica === this.#owner.replica;
-        if (isFree || Date.now() - (await stat(to.placeOf(name))).mtimeMs > ABANDONED_MS)
-          await to.delete(name);
+        const isFree = backup.isVerified || backup.replica === this.#owner.replica;
+        if (isFree || (await to.isAbandoned(backup))) await to.delete(backup);
       } catch (error) {
         const { name: kind, code, message } = error as NodeJS.ErrnoException;
         if (kind === "AbortError") throw error;
@@ -180,6 +253,10 @@ function checkRoom(missingBytes: number, isTemporary: boolean): void {
 async function clearTemporary(prefix: string): Promise<void> {
   for (const name of await readdir(tmpdir()))
     if (name.startsWith(prefix)) await rm(join(tmpdir(), name), { recursive: true, force: true });
+}
+
+function blameLog(error: unknown): never {
+  throw new Error(`its name could not be put into the cluster's log: ${messageOf(error)}`, { cause: error });
 }
 
 /** Otherwise a full disk would seem to be that of the destination. */

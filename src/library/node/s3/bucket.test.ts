@@ -4,16 +4,22 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import type { IncomingHttpHeaders } from "node:http";
 import { createServer } from "node:https";
+import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
+import timers from "node:timers/promises";
 import { inspect } from "node:util";
 import { freePort } from "../../../../test/support/free-port.js";
 import { scratchFolder } from "../../../../test/support/scratch-folder.js";
 import { makeAuthority } from "../../../transport/tls/certificates-for-tests.js";
-import { Bucket, objectUrl } from "./bucket.js";
-import { readSettings, type Values } from "./settings.js";
+import type { Values } from "./aws-files.js";
+import { Bucket } from "./bucket.js";
+import { PATIENCE, withRetries } from "./request.js";
+import { containerUrl, instanceUrl } from "./role-keys.js";
+import { readSettings } from "./settings.js";
+import { StoreError } from "./store-error.js";
 
 const KEYS = { AWS_ACCESS_KEY_ID: "hidden-id", AWS_SECRET_ACCESS_KEY: "hidden-secret\n" };
 const { cert, key } = await makeAuthority("store", { hosts: ["127.0.0.1"], usages: ["server"] });
@@ -49,26 +55,8 @@ async function mockStore(t: TestContext, answer: (request: Seen) => [number, str
   const there = { AWS_ENDPOINT_URL: `https://127.0.0.1:${port}`, AWS_CA_BUNDLE: fileWith(cert) };
   const bucket = (env: Values, idleMs = 60_000) =>
     new Bucket("b", { ...there, ...env }, { tries: 3, pauseMs: 1, idleMs });
-  return { seen, bucket };
+  return { seen, bucket, there };
 }
-
-test("the endpoint comes from variables, then from the profile, and is otherwise Amazon's", async () => {
-  const urlOf = async (env: Values, bucket = "b") => objectUrl(await readSettings(env), bucket, "a b/c").href;
-  assert.equal(await urlOf({ HOME: scratchFolder() }), "https://b.s3.us-east-1.amazonaws.com/a%20b/c");
-  assert.equal(
-    await urlOf({ AWS_REGION: "eu-west-1" }, "b.c"),
-    "https://s3.eu-west-1.amazonaws.com/b.c/a%20b/c",
-  );
-  const AWS_CONFIG_FILE = fileWith(
-    ...["[default]", "endpoint_url = http://one/ # why", "[profile p]", "services=own"],
-    ...["[services own]", "s3 =", "  endpoint_url = http://two", "sts =", "  endpoint_url = http://other"],
-  );
-  assert.equal(await urlOf({ AWS_CONFIG_FILE }), "http://one/b/a%20b/c");
-  assert.match(await urlOf({ AWS_CONFIG_FILE, AWS_PROFILE: "p" }), /two/);
-  assert.match(await urlOf({ AWS_CONFIG_FILE, AWS_ENDPOINT_URL: "http://three" }), /three/);
-  assert.match(await urlOf({ AWS_ENDPOINT_URL: "http://three", AWS_ENDPOINT_URL_S3: "http://four" }), /four/);
-  await assert.rejects(urlOf({ AWS_CONFIG_FILE, AWS_PROFILE: "q" }), /no profile "q"/);
-});
 
 test("keys in a file can be replaced, and those in variables come first", async (t) => {
   const { seen, bucket } = await mockStore(t, () => [204, ""]);
@@ -166,4 +154,117 @@ test("silence ends in an error, and a web page is no empty list", async (t) => {
   const { bucket } = await mockStore(t, ({ line }) => (line.startsWith("GET") ? [200, "<html>"] : null));
   await assert.rejects(bucket(KEYS, 30).delete("k"), /no answer from .* \(timed out\)/);
   await assert.rejects(bucket(KEYS).list(""), /leads to the S3 API/);
+});
+
+test("an outage of a minute is outlasted, with one warning, and a longer one ends in its error", async (t) => {
+  let now = 0;
+  t.mock.method(performance, "now", () => now);
+  t.mock.method(timers, "setTimeout", async (ms: number) => {
+    now += ms;
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  for (const tryMs of [0, PATIENCE.idleMs]) {
+    const warnings: string[] = [];
+    const after = (outageMs: number): Promise<string> => {
+      const end = now + outageMs;
+      const attempt = async (): Promise<string> => {
+        if (now >= end) return "done";
+        now += tryMs;
+        throw new StoreError("down", "SlowDown", true);
+      };
+      return withRetries(PATIENCE, undefined, attempt, (text) => warnings.push(text));
+    };
+    assert.equal(await after(65_000), "done");
+    assert.equal(warnings.length, tryMs === 0 ? 1 : 0);
+    await assert.rejects(after(200_000), { code: "SlowDown" });
+  }
+});
+
+test("errors keep their codes, and get advice that fits", async (t) => {
+  for (const [status, code, advice] of [
+    [400, "KMS.DisabledException", /400 KMS.DisabledException; check that the bucket's KMS key is enabled/],
+    [403, "InvalidObjectState", /403 InvalidObjectState; the object is archived/],
+    [400, "InvalidS3Uri", /400 InvalidS3Uri/],
+  ] as const) {
+    const { bucket } = await mockStore(t, () => [status, `<Error><Code>${code}</Code></Error>`]);
+    await assert.rejects(bucket(KEYS).read("k").next(), { code, message: advice });
+  }
+});
+
+test("a store without conditional writes gets the upload without the condition", async (t) => {
+  const { bucket } = await mockStore(t, ({ headers }) =>
+    headers["if-none-match"] ? [501, "<Code>NotImplemented</Code>"] : [200, "<UploadId>7</UploadId>"],
+  );
+  assert.equal(await bucket(KEYS).write("k", Readable.from([Buffer.of(1)]), undefined, true), "written");
+});
+
+function roleKeys(token: string, lifeMs: number): [number, string] {
+  const Expiration = new Date(Date.now() + lifeMs).toISOString();
+  return [200, JSON.stringify({ AccessKeyId: "i", SecretAccessKey: "s", Token: token, Expiration })];
+}
+
+test("a container's agent gives keys for its token, and again shortly before they expire", async (t) => {
+  const { seen, bucket, there } = await mockStore(t, ({ line, headers: { authorization } }) => {
+    if (line === "GET /broken") return [200, '{"SecretAccessKey": hidden'];
+    return roleKeys(`for ${authorization}`, authorization === "first" ? 60_000 : 3_600_000);
+  });
+  const file = fileWith();
+  const agent = { AWS_CONTAINER_CREDENTIALS_FULL_URI: `${there.AWS_ENDPOINT_URL}/keys` };
+  const same = bucket({ ...agent, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file });
+  for (const token of ["first", "second", "third"]) {
+    writeFileSync(file, `${token}\n`);
+    await same.delete("k");
+  }
+  await bucket({ ...agent, AWS_CONTAINER_AUTHORIZATION_TOKEN: "fourth" }).delete("k");
+  assert.deepEqual(
+    seen.map(({ line, headers }) => headers["x-amz-security-token"] ?? line),
+    ["GET /keys", "for first", "GET /keys", "for second", "for second", "GET /keys", "for fourth"],
+  );
+  const broken = bucket({ AWS_CONTAINER_CREDENTIALS_FULL_URI: `${there.AWS_ENDPOINT_URL}/broken` });
+  const shown = await broken.delete("k").then(String, inspect);
+  assert.match(shown, /has no keys; check the container's role/);
+  assert.doesNotMatch(shown, /hidden/);
+  const AWS_CONFIG_FILE = fileWith("[default]", "credential_process = /bin/keys");
+  await assert.rejects(
+    bucket({ ...agent, AWS_CONFIG_FILE }).delete("k"),
+    /credential_process .* not supported/,
+  );
+});
+
+test("an instance's role is used with IMDSv2", async (t) => {
+  const roles = "GET /latest/meta-data/iam/security-credentials/";
+  const { seen, bucket, there } = await mockStore(t, ({ line, headers }) => {
+    if (line === "PUT /latest/api/token") return [200, "pass"];
+    if (line.startsWith(roles) && headers["x-aws-ec2-metadata-token"] !== "pass") return [401, ""];
+    return line === roles ? [200, "backups\n"] : roleKeys("of the role", 3_600_000);
+  });
+  const service = { AWS_EC2_METADATA_SERVICE_ENDPOINT: there.AWS_ENDPOINT_URL };
+  await bucket(service).delete("k");
+  await assert.rejects(
+    bucket({ ...service, AWS_EC2_METADATA_DISABLED: "true" }).delete("k"),
+    /no credentials/,
+  );
+  assert.deepEqual(
+    seen.map(({ line, headers }) => headers["x-amz-security-token"] ?? line),
+    ["PUT /latest/api/token", roles, `${roles}backups`, "of the role"],
+  );
+});
+
+test("the addresses of agents are computed only from settings that ask for them", async () => {
+  // Nothing here sends a request.
+  assert.equal(containerUrl({}), null);
+  const relative = (path: string) => containerUrl({ AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: path })?.href;
+  assert.equal(relative("/v2/credentials/a"), "http://169.254.170.2/v2/credentials/a");
+  assert.throws(() => relative(".example.com/"), /must begin with a slash/);
+  const full = (url: string) => containerUrl({ AWS_CONTAINER_CREDENTIALS_FULL_URI: url })?.href;
+  for (const url of ["http://169.254.170.23/v1/credentials", "http://127.0.0.1:1/"])
+    assert.equal(full(url), url);
+  assert.throws(() => full("http://127.example.com/"), /must use https/);
+  assert.equal(instanceUrl(await readSettings({})), null);
+  const asked = await readSettings({ AWS_EC2_METADATA_DISABLED: "false" });
+  assert.equal(instanceUrl(asked)?.href, "http://169.254.169.254/");
 });

@@ -3,9 +3,12 @@
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AwsV4Signer } from "aws4fetch";
+import type { Values } from "./aws-files.js";
 import { Credentials } from "./credentials.js";
+import { bucketUrl } from "./endpoints.js";
+import { ignoredSettings } from "./ignored-settings.js";
 import { type Answer, lacking, PATIENCE, type Patience, required, send, withRetries } from "./request.js";
-import { type AwsSettings, amazonHost, readSettings, type Values } from "./settings.js";
+import { type AwsSettings, readSettings } from "./settings.js";
 import { StoreError } from "./store-error.js";
 import { textsOf } from "./xml.js";
 
@@ -24,13 +27,26 @@ interface Call {
   readonly signal: AbortSignal | undefined;
 }
 
+/** `unsure`: the key has an object, which is either another one, or from a try whose answer was lost. */
+export type Written = "written" | "unsure";
+
 export class Bucket {
   readonly #name: string;
   readonly #env: Values;
   readonly #patience: Patience;
   readonly #credentials = new Credentials();
+  readonly #warn: (text: string) => void;
+  #hasCheckedSettings = false;
+  /** The store's time at its last answer, in milliseconds since 1970; NaN if it has not told it. */
+  storeTime: number = Number.NaN;
 
-  constructor(name: string, env: Values = process.env, patience: Patience = PATIENCE) {
+  constructor(
+    name: string,
+    env: Values = process.env,
+    patience: Patience = PATIENCE,
+    warn: (text: string) => void = () => {},
+  ) {
+    this.#warn = warn;
     this.#name = name;
     this.#env = env;
     this.#patience = patience;
@@ -73,16 +89,33 @@ export class Bucket {
     }
   }
 
-  /** The object appears whole or not at all. Only reading it proves that it is there. */
-  async write(key: string, chunks: AsyncIterable<Uint8Array>, signal?: AbortSignal): Promise<void> {
+  /** For an object without content. */
+  async touch(key: string, signal?: AbortSignal): Promise<void> {
+    await this.#call("PUT", key, { headers: await md5Header(new Uint8Array(0)), signal });
+  }
+
+  /**
+   * The object appears whole or not at all. Only reading it proves that it is there. With `mustBeNew`, a store that has
+   * conditional writes replaces no object.
+   */
+  async write(
+    key: string,
+    chunks: AsyncIterable<Uint8Array>,
+    signal?: AbortSignal,
+    mustBeNew = false,
+  ): Promise<Written> {
     const begun = await this.#call("POST", key, { query: { uploads: "" }, signal });
     const query = { uploadId: required(begun.text(), "UploadId") };
+    const cancel = (): Promise<boolean> =>
+      this.#call("DELETE", key, { query, signal: AbortSignal.timeout(CANCEL_MS) }).then(
+        () => true,
+        (error: StoreError) => error.code === "NoSuchUpload",
+      );
     try {
       const parts: string[] = [];
       for await (const body of partsOf(chunks)) {
         const partNumber = String(parts.length + 1);
-        // Buckets with Object Lock require it.
-        const headers = { "content-md5": (await hashOf("md5", body)).toString("base64") };
+        const headers = await md5Header(body);
         const answer = await this.#call("PUT", key, {
           query: { partNumber, ...query },
           headers,
@@ -93,15 +126,26 @@ export class Bucket {
         parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${answer.headers.etag}</ETag></Part>`);
       }
       const body = Buffer.from(`<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`);
-      const headers = { "content-type": "application/xml" };
-      await this.#call("POST", key, { query, headers, body, signal }).catch((error: StoreError) => {
-        // An earlier try may have succeeded, although its answer was lost.
-        if (error.code !== "NoSuchUpload") throw error;
-      });
+      const written = await this.#complete(key, { query, body, signal }, mustBeNew);
+      if (written === "unsure" && !(await cancel()))
+        this.#warn(`an unfinished upload of ${key} could not be removed`);
+      return written;
     } catch (error) {
-      await this.#call("DELETE", key, { query, signal: AbortSignal.timeout(CANCEL_MS) }).catch(() => {
-        if (error instanceof StoreError) error.message += " (the unfinished upload could not be removed)";
-      });
+      if (!(await cancel()) && error instanceof StoreError)
+        error.message += " (the unfinished upload could not be removed)";
+      throw error;
+    }
+  }
+
+  async #complete(key: string, call: Call, mustBeNew: boolean): Promise<Written> {
+    const headers = { "content-type": "application/xml", ...(mustBeNew && { "if-none-match": "*" }) };
+    try {
+      await this.#call("POST", key, { ...call, headers });
+      return "written";
+    } catch (error) {
+      const { code } = error as StoreError;
+      if (["NoSuchUpload", "PreconditionFailed", "412"].includes(code)) return "unsure";
+      if (mustBeNew && ["NotImplemented", "501"].includes(code)) return this.#complete(key, call, false);
       throw error;
     }
   }
@@ -120,21 +164,28 @@ export class Bucket {
     url.search = Object.entries(query)
       .map(([name, value]) => `${name}=${encoded(value)}`)
       .join("&");
-    return withRetries(this.#patience, signal, async () => {
+    if (!this.#hasCheckedSettings) for (const text of ignoredSettings(settings, url)) this.#warn(text);
+    this.#hasCheckedSettings = true;
+    const attempt = async (): Promise<Answer> => {
       const keys = await this.#credentials.keys(settings, limits);
       const signer = new AwsV4Signer({ ...keys, method, url: url.href, headers, service: "s3", region });
       const signed = Object.fromEntries((await signer.sign()).headers);
       return send({ ...limits, method, url, headers: signed, body, ca });
-    });
+    };
+    const answer = await withRetries(this.#patience, signal, attempt, this.#warn);
+    this.storeTime = Date.parse(answer.headers.date ?? "");
+    return answer;
   }
 }
 
-/** Amazon prefers the bucket in the host name, unless it has dots. Other stores take it in the path. */
-export function objectUrl({ endpoint, region }: AwsSettings, bucket: string, key: string): URL {
+export function objectUrl(settings: AwsSettings, bucket: string, key: string): URL {
   const path = key.split("/").map(encoded).join("/");
-  const [own, host] = [endpoint("s3"), amazonHost("s3", region)];
-  if (own === null && /^[a-z\d-]+$/.test(bucket)) return new URL(`https://${bucket}.${host}/${path}`);
-  return new URL(`${own?.href.replace(/\/$/, "") ?? `https://${host}`}/${bucket}${path && `/${path}`}`);
+  return new URL(bucketUrl(settings, bucket) + (path && `/${path}`));
+}
+
+/** Buckets with Object Lock require it. */
+async function md5Header(body: Uint8Array): Promise<Record<string, string>> {
+  return { "content-md5": (await hashOf("md5", body)).toString("base64") };
 }
 
 /** Exactly as in the signature. */

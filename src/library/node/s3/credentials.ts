@@ -1,11 +1,29 @@
-// Finds the keys that sign requests: in variables, for a web identity token, or in the profile. Rule: only what is
-// configured is tried, so no metadata service is ever asked.
-import { type Request, required, send } from "./request.js";
-import { type AwsSettings, amazonHost, readNamedFile } from "./settings.js";
+// Finds the keys that sign requests, in the order of the AWS CLI. Rule: only what is configured is tried, so no
+// metadata service is asked unless a setting says so.
+import {
+  containerKeys,
+  containerUrl,
+  instanceKeys,
+  instanceUrl,
+  type Limits,
+  type RoleKeys,
+  webIdentityKeys,
+} from "./role-keys.js";
+import type { AwsSettings } from "./settings.js";
 import { StoreError } from "./store-error.js";
 
 /** Temporary keys are replaced so long before they expire. */
 const MARGIN_MS = 300_000;
+
+/** The ways of the CLI to get keys that we lack. */
+const OTHER_LOGINS = [
+  "source_profile",
+  "credential_source",
+  "credential_process",
+  "sso_session",
+  "sso_start_url",
+  "login_session",
+];
 
 interface Keys {
   readonly accessKeyId: string;
@@ -17,48 +35,57 @@ interface Keys {
 export class Credentials {
   #temporary: { readonly keys: Keys; readonly expiresAt: number } | null = null;
 
-  async keys(settings: AwsSettings, limits: Pick<Request, "idleMs" | "signal">): Promise<Keys> {
-    const { env, profile, region, ca } = settings;
+  async keys(settings: AwsSettings, limits: Limits): Promise<Keys> {
+    const { env, profile } = settings;
     if (env.AWS_ACCESS_KEY_ID)
       return checked(env.AWS_ACCESS_KEY_ID, env.AWS_SECRET_ACCESS_KEY, env.AWS_SESSION_TOKEN);
     const tokenFile = env.AWS_WEB_IDENTITY_TOKEN_FILE || profile.web_identity_token_file;
-    if (!tokenFile)
+    if (tokenFile) return this.#ofRole(() => webIdentityKeys(settings, tokenFile, limits));
+    if (profile.aws_access_key_id)
       return checked(profile.aws_access_key_id, profile.aws_secret_access_key, profile.aws_session_token);
-    if (this.#temporary !== null && Date.now() < this.#temporary.expiresAt - MARGIN_MS)
-      return this.#temporary.keys;
-    const role = env.AWS_ROLE_ARN || profile.role_arn;
-    if (!role) throw new StoreError("a web identity token needs a role; set AWS_ROLE_ARN");
-    const form = new URLSearchParams({
-      Action: "AssumeRoleWithWebIdentity",
-      Version: "2011-06-15",
-      RoleArn: role,
-      RoleSessionName: env.AWS_ROLE_SESSION_NAME || profile.role_session_name || "synod",
-      // Read each time, because Kubernetes replaces it.
-      WebIdentityToken: (await readNamedFile("AWS_WEB_IDENTITY_TOKEN_FILE", tokenFile)).trim(),
-    });
-    const answer = await send({
-      ...limits,
-      method: "POST",
-      url: settings.endpoint("sts") ?? new URL(`https://${amazonHost("sts", region)}`),
-      headers: { "content-type": "application/x-www-form-urlencoded" },
-      body: form.toString(),
-      ca,
-    });
-    const field = (name: string): string => required(answer.text(), name);
-    const keys = checked(field("AccessKeyId"), field("SecretAccessKey"), field("SessionToken"));
-    this.#temporary = { keys, expiresAt: Date.parse(field("Expiration")) };
-    return keys;
+    // The role of the container or the instance would be somebody else than the profile means.
+    const login = unsupportedLogin(settings);
+    if (login !== undefined) {
+      throw new StoreError(
+        `${login} in the AWS profile is not supported; set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, or use another profile`,
+      );
+    }
+    const container = containerUrl(env);
+    if (container !== null) return this.#ofRole(() => containerKeys(settings, container, limits));
+    const instance = instanceUrl(settings);
+    if (instance !== null) return this.#ofRole(() => instanceKeys(settings, instance, limits));
+    throw noCredentials();
   }
+
+  async #ofRole(fetchKeys: () => Promise<RoleKeys>): Promise<Keys> {
+    if (this.#temporary === null || !(Date.now() < this.#temporary.expiresAt - MARGIN_MS)) {
+      const { AccessKeyId, SecretAccessKey, Token, Expiration } = await fetchKeys();
+      this.#temporary = {
+        keys: checked(AccessKeyId, SecretAccessKey, Token),
+        expiresAt: Date.parse(Expiration),
+      };
+    }
+    return this.#temporary.keys;
+  }
+}
+
+/** The setting of the profile by which the CLI would get its keys, if we cannot follow it. */
+export function unsupportedLogin({ env, profile }: AwsSettings): string | undefined {
+  if (env.AWS_ACCESS_KEY_ID || env.AWS_WEB_IDENTITY_TOKEN_FILE || profile.web_identity_token_file)
+    return undefined;
+  return OTHER_LOGINS.find((setting) => profile[setting] !== undefined);
+}
+
+function noCredentials(): StoreError {
+  return new StoreError(
+    "there are no credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, put keys into ~/.aws/credentials, or set AWS_EC2_METADATA_DISABLED=false to use an EC2 instance's role",
+  );
 }
 
 function checked(id = "", secret = "", token = ""): Keys {
   // A secret of Kubernetes often ends with a line break.
   const keys = { accessKeyId: id.trim(), secretAccessKey: secret.trim(), sessionToken: token.trim() };
-  if (keys.accessKeyId === "" || keys.secretAccessKey === "") {
-    throw new StoreError(
-      "there are no credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, or put keys into ~/.aws/credentials",
-    );
-  }
+  if (keys.accessKeyId === "" || keys.secretAccessKey === "") throw noCredentials();
   // The error for an invalid header would quote it.
   if (/[^ -~]/.test(keys.accessKeyId + keys.sessionToken))
     throw new StoreError(

@@ -102,6 +102,10 @@ export function afterRequest(given: GoalsView, request: GoalRequest): Outcome {
     }
     case "options":
       return { roster: withOptions(roster, memberOf(roster, request.id), request.options), id: request.id };
+    case "backups": {
+      const isNext = request.record.number === (roster.backups?.number ?? 0) + 1;
+      return { roster: isNext ? { ...roster, backups: request.record } : roster, id: view.self };
+    }
     default:
       return unreachable(request);
   }

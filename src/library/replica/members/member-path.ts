@@ -12,6 +12,7 @@ import { bytesEqual } from "../../../base/bytes.js";
 import { checkKnown } from "../../../base/known-options.js";
 import { allKnow } from "../../../base/protocol-versions.js";
 import { sleep } from "../../../base/wait.js";
+import type { BackupRecord } from "../../../paxos/cluster/backup-record.js";
 import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
 import {
   encodeRoster,
@@ -144,6 +145,13 @@ export async function changePriority(here: LocalReplica, id: ReplicaId, priority
   checkPriority(priority);
   await askOnceKnown(here, { kind: "priority", id, priority });
   await untilShown(here, (roster) => priorityOf(roster, id) === priority);
+}
+
+/** Resolves with false if another record came first. */
+export async function saveBackupRecord(here: LocalReplica, record: BackupRecord): Promise<boolean> {
+  await ask(here, { kind: "backups", record });
+  await untilDone(here, () => (here.roster?.backups?.number ?? 0) >= record.number);
+  return JSON.stringify(here.roster?.backups) === JSON.stringify(record);
 }
 
 /** Only when all members know such requests (V7). In a new cluster, that takes a moment after the first election. */

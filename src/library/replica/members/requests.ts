@@ -2,6 +2,7 @@
 // fields. What callers pass is checked first, and each error names the value and what was expected.
 import { checkKnown } from "../../../base/known-options.js";
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
+import type { BackupRecord } from "../../../paxos/cluster/backup-record.js";
 import type { LeaderOptions, Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import {
@@ -66,6 +67,8 @@ export type ChangeRequest =
   /** The answer is 0 until the voters fit that, and are settled (G9). Only to a leader that knows version 6. */
   | { readonly kind: "announce"; readonly id: ReplicaId; readonly isStopping: boolean }
   | LeaderRequest
+  /** Has no effect unless the record is the next one. Only from protocol version 7 on. */
+  | { readonly kind: "backups"; readonly record: BackupRecord }
   /** `sizes` follow from `given` and the voters that the caller knows. Release 0.2.0 sends and reads only them. */
   | { readonly kind: "quorums"; readonly sizes: QuorumSizes; readonly given?: GivenQuorums };
 

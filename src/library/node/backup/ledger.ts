@@ -1,0 +1,18 @@
+// Keeps a cluster's record of its backups in the roster.
+import { type HostPort, hostPortText } from "../../../base/host-port.js";
+import { allKnow } from "../../../base/protocol-versions.js";
+import { type LocalReplica, saveBackupRecord } from "../../replica/members/member-path.js";
+import type { Ledger } from "./ownership.js";
+
+/** `discover` is empty without discovery. */
+export function ledgerOf(replica: LocalReplica, discover: readonly HostPort[]): Ledger {
+  return {
+    isKept: () => allKnow(replica.roster, "backupRecord"),
+    record: () => replica.roster?.backups,
+    site: () => ({
+      discover: discover.map(hostPortText),
+      addresses: replica.members().flatMap(({ address }) => address || []),
+    }),
+    save: (record) => saveBackupRecord(replica, record),
+  };
+}
