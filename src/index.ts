@@ -24,11 +24,13 @@ export {
   type MachineControl,
   MachineMismatch,
   NotLeading,
+  type SeedExtension,
   type Stamp,
   StateCorrupt,
   type StateMachine,
   StateNotWritable,
   type StatePlace,
+  type TimeControl,
 } from "./library/machine/machine.js";
 export {
   type NamedCommands,

@@ -33,6 +33,10 @@ export const SINCE = {
   recognition: 6,
   /** The roster has a record of the scheduled backups. */
   backupRecord: 7,
+  /** Replicas compare their clocks, and the time of a state can be reset (T1, T2). */
+  clusterTime: 7,
+  /** The seed of a command has 128 bits. */
+  extendedSeeds: 7,
 } as const;
 
 /** The first release with each version. */

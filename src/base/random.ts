@@ -12,10 +12,15 @@ export class Random {
     for (let i = 0; i < 15; i += 1) this.#step();
   }
 
+  /** For a seed of 128 random bits, which need no mixing. */
+  static ofState(words: ArrayLike<number>): Random {
+    const random = new Random(0);
+    random.state.set(words);
+    return random;
+  }
+
   copy(): Random {
-    const other = new Random(0);
-    other.state.set(this.state);
-    return other;
+    return Random.ofState(this.state);
   }
 
   #step(): number {

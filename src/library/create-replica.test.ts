@@ -101,7 +101,7 @@ test("a replica has what its type declares and nothing else, and `on`, `once` an
     ...(["started", "ready", "crashed", "close", Symbol.asyncDispose, "on", "once", "off"] as const),
     ...(["propose", "proposeAll", "commands", "read", "queries", "watch", "applied", "snapshot"] as const),
     ...(["status", "measurements", "lead", "transferLeadership", "changeQuorums"] as const),
-    ...(["changeLeaderLease", "changePriority"] as const),
+    ...(["changeLeaderLease", "changePriority", "keepState", "resetTime"] as const),
     ...(["members", "addMember", "promoteMember", "removeMember", "updateMember"] as const),
   ]);
   const cluster = await Cluster.make(1);

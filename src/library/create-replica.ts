@@ -194,13 +194,22 @@ export function createReplica<
 export function createReplica<Command, Result, Query, Answer>(
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
-  const replica = startServerReplica({ waitsForLock: true }, options);
+  return startReplica({ waitsForLock: true }, options);
+}
+
+/** `createReplica` with options that programs do not have, such as a simulated platform. */
+export function startReplica<Command, Result, Query, Answer>(
+  own: OwnOptions,
+  options: CreateReplicaOptions<Command, Result, Query, Answer>,
+): EmbeddedReplica<Command, Result, Query, Answer> {
+  const replica = startServerReplica({ ...own, checksReplay: true }, options);
   return embed(replica, { measurements: replica.measurements, backups: replica.backups });
 }
 
 export interface OwnOptions extends ServerOptions, SearchOptions {
   readonly platform?: Platform;
   readonly tunnel?: Tunnel;
+  readonly checksReplay?: boolean;
   /** For a replica whose backups hold something other than its own state. */
   readonly backing?: {
     readonly snapshot: () => Promise<StateSnapshot>;

@@ -96,6 +96,6 @@ export function startNode<Types extends ObjectTypes>(
   if (settings !== null)
     return startShardedNode({ own, folders, simulated, settings, program, replica: rest });
   const machine = objectMachine(program);
-  const replica = startServerReplica(own, { ...rest, machine });
+  const replica = startServerReplica({ ...own, checksReplay: true }, { ...rest, machine });
   return nodeOf(replica, machine.objects, replica);
 }

@@ -202,7 +202,7 @@ export class Paxos {
         onFenced(p, event.members, now, outbox);
         return;
       case "resynced":
-        onResynced(p, now);
+        onResynced(p, now, outbox);
         return;
       case "mayLearn":
         p.catchUp.startOver(now);

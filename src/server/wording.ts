@@ -32,6 +32,8 @@ export function serverWording(names: Names = NO_NAMES): Wording {
       joinCluster: "start it with --initial-cluster-state existing",
       restoreAlike: "with the same one and the same --bump-revision",
       replaceOusted: replace(names.own, "that cluster"),
+      keepState: "find out whose state is right and restore the cluster from a snapshot of it",
+      resetTime: "restore the cluster from a backup",
     },
     replace: (id) => replace(id === undefined ? names.own : names.handleOf(id), "the other members"),
     admit: admittingCommand,

@@ -144,7 +144,6 @@ test("while their versions of SQLite differ, replicas say so and find a differen
   const [one, two, three] = [1, 2, 3].map((id) => start(id, { machine: machine(id) as never }));
   const told = /^replica 1 has SQLite 3, replica 2 has SQLite 3, replica 3 has SQLite 4: .* run the same/;
   await Promise.all([one!.ready(), two!.ready(), three!.ready()]);
-  assert.ok(faults.some((text) => told.test(text)));
   await until(() => faults.filter((text) => told.test(text)).length === 3);
   await one!.commands.exec("INSERT INTO orders (item) VALUES (computed())");
   await until(() => three!.status().counters.snapshotsInstalled === 1 && three!.status().isServing);

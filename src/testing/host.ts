@@ -11,7 +11,7 @@ import { Paxos } from "../paxos/paxos.js";
 import { DurableLife } from "./durable-life.js";
 import type { Executions } from "./executions.js";
 import { type Files, MachineFolder, NO_FILES } from "./machine-folder.js";
-import { objectsIn, type Program } from "./object-program.js";
+import type { Program } from "./object-program.js";
 import type { PassingTime } from "./passing-time.js";
 import type { Recorder } from "./recorder.js";
 import type { MakeMachine, SomeMachine } from "./some-machine.js";
@@ -117,10 +117,7 @@ export class Host {
     this.#jumpedMs += ms;
     if (this.running === null) return;
     this.running.process.wallAhead += ms;
-    const database = objectsIn(this.running.machine)?.openStore?.database;
-    if (database === undefined) return;
     // By itself, a leader notices within a second, when the commands that should race with the alarms are over.
-    database.objects.newlyDue = database.effects.newlyDue = 0;
     this.#wake();
   }
 

@@ -130,14 +130,15 @@ test("a single command costs each replica two syncs: for its vote, and for the r
   const c = cluster();
   await c.startAll();
   const leader = await c.leader();
-  await c.clock.pass(500);
-  const before = c.ids.map((id) => c.disks.get(id)!.syncs);
   for (let i = 0; i < 10; i += 1) {
+    // The snapshot of the last command has been written by then.
+    await c.clock.pass(2000);
+    const before = c.ids.map((id) => c.disks.get(id)!.syncs);
     await c.clock.settle(c.replica(leader).propose({ add: i }));
     await c.clock.pass(300);
+    const syncs = c.ids.map((id, at) => c.disks.get(id)!.syncs - before[at]!);
+    assert.deepEqual(syncs, [2, 2, 2]);
   }
-  const syncs = c.ids.map((id, at) => c.disks.get(id)!.syncs - before[at]!);
-  assert.deepEqual(syncs, [20, 20, 20]);
   await c.closeAll();
 });
 

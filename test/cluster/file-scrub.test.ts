@@ -27,6 +27,8 @@ async function written(count: number) {
 
 test("damage to identity, genesis, both promises and a volatile machine's snapshots is repaired before the next start", async () => {
   const c = await written(40);
+  // The snapshot of the last command replaces an older one.
+  await c.clock.pass(2000);
   const disk = c.disks.get(2)!;
   const names = disk.names().filter((name) => /^(identity|genesis|promise-.|snapshot-\d+)$/.test(name));
   assert.ok(names.length >= 6, names.join());

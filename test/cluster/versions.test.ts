@@ -114,10 +114,12 @@ test("a member that went back just before the version was raised stops there, an
 });
 
 test("after an upgrade, 0.1.0 can read a data directory until its member has met another one", async () => {
-  const c = cluster(new Map());
+  const known = new Map([1, 2, 3].map((id) => [id, 4]));
+  const c = cluster(known);
   await c.startAll();
   await add(c, 1);
   for (const id of c.ids) await c.clock.settle(c.replica(id).close());
+  known.clear();
   for (const id of c.ids) {
     const { version: _, release: __, ...rest } = await onDisk(c, id);
     const line = JSON.stringify({ ...rest, format: 1 });

@@ -52,13 +52,13 @@ export const LAYOUT: Layout = {
     "src/server/kv": words("machine.ts watch expiry requests persistence reads state records sizes.ts"),
     "src/objects": words("shards node machine store"),
     "src/objects/shards": words(
-      "threads assembly.ts sharded-node.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups directory routing host mesh",
+      "threads assembly.ts sharded-node.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups directory routing host mesh wording.ts",
     ),
     "src/client": words("coordination store calls connection api"),
     "src/library": words("api node replica wal wire faults machine"),
     "src/library/node": words("backup s3 directory network node-clock.ts random-hex.ts"),
     "src/library/replica": words(
-      "discovery custom reception.ts replica.ts engine startup peers leadership members snapshots health state calls status.ts ports.ts replica-config.ts sizes.ts",
+      "discovery custom reception.ts replica.ts engine startup peers leadership members snapshots health time state calls status.ts ports.ts replica-config.ts sizes.ts",
     ),
     "src/playground": words("page model"),
     "src/transport": words("sockets grpc http2 tls proto"),

@@ -246,7 +246,7 @@ export function checkMessageTable(messages: string, protocol: string): Finding[]
 }
 
 /** A rule or claim (A1, S13) from docs/internals/protocol.md, or a trap (F1; F13a is part of one) from traps.md. */
-const CITED = /(?<![\w.#%/:'-])([ACDEFGLPRSX]\d{1,2})[a-c]?(?!\w|\.\d|-\d)/g;
+const CITED = /(?<![\w.#%/:'-])([ACDEFGLPRSTX][1-9]\d?)[a-c]?(?!\w|\.\d|-\d)/g;
 /** A reference to a section of a document that does not exist. */
 const UNNAMED = /\bdesign \d[\d.]*|(?<=\((?:\w+, )*)2\.(?:[6-9]|10)(?=[,;)])/g;
 

@@ -12,6 +12,8 @@ import { NodeMachine, type Running, type Surroundings } from "./node-machine.js"
 import type { Invocation } from "./program.js";
 
 const LOOK_MS = 50;
+/** A node that goes by the others' clocks reads them only every ten seconds, and its own drifts in between. */
+const ESTIMATE_MS = 500;
 /** Long enough for the backoff of an alarm that has failed during all faults. */
 const PATIENCE_MS = 120_000;
 
@@ -63,13 +65,18 @@ export class Cluster implements Surroundings {
             `shard ${shard} slot ${slot}`,
             `${one.type} ${one.key} ${one.command} ${JSON.stringify(one.action)}: ${outcome}`,
           );
-          this.model.execute(one, Math.max(...this.#all.map((machine) => machine.readClock())));
+          this.model.execute(one, this.#latestTime);
         }
       },
       onDifference: ({ name, message }) =>
         log.violate(name === "InvariantBroken" ? message : `sameResults: ${message}`),
     });
     return this.#executions[shard];
+  }
+
+  get #latestTime(): number {
+    const shown = Math.max(...this.#all.map((machine) => machine.readClock()));
+    return this.#all.some(({ wasFarOff }) => wasFarOff) ? shown + ESTIMATE_MS : shown;
   }
 
   protected newMachine(name: string, release: number): NodeMachine {

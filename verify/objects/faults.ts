@@ -37,6 +37,16 @@ export async function injectFault({ site, model, machines }: Cluster): Promise<v
   }
 }
 
+/** An operator gives one node a wrong clock for a while. Each group needs another voter whose clock can be compared. */
+export async function setWrongYear({ site, model, machines }: Cluster): Promise<void> {
+  const { dice, log } = site;
+  await log.sleep(dice.below(FAULTS_MS));
+  await dice.pick(machines).withWrongYear(() => {
+    model.reached.add("a clock is a year ahead");
+    return log.sleep(dice.below(5000));
+  });
+}
+
 /** A release need not be in force when the next one comes. */
 export async function rollOut(cluster: Cluster, releases: readonly number[]): Promise<void> {
   const { dice, log } = cluster.site;

@@ -54,12 +54,16 @@ export class Model {
     ];
   }
 
-  /** `latestTime` is the latest time that any clock has shown. */
+  /** `latestTime` is the latest time that any right clock may have been taken to show. */
   execute(invocation: Invocation, latestTime: number): void {
     const { type, key, action, before, version, now, text } = invocation;
     const object = this.object(type, key);
     const { history } = object;
     const call = this.calls.get(action.id);
+    demand(
+      now <= latestTime,
+      () => `keepsTime: action ${action.id} runs ${now - latestTime} ms in the future`,
+    );
     history.find(`linearizable: action ${action.id}`, { state: before, version }, history.last);
     if (call === undefined) this.#takeAlarm(object, invocation, latestTime);
     else this.#checkCall(call, invocation);

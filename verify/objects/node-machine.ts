@@ -19,6 +19,7 @@ import { Database } from "./database.js";
 import type { Model } from "./model.js";
 import { type Observer, type Program, programOf } from "./program.js";
 
+const YEAR_MS = 365 * 86_400_000;
 const CACHE_SIZES = [0, 1, 2, 4, 1000];
 
 export interface Surroundings extends Pick<Observer, "onCommand"> {
@@ -56,7 +57,10 @@ export class NodeMachine extends Machine {
   isGone = false;
   isUpgradedFirst = false;
   running: Running | null = null;
+  /** Its clock has been so far from the others that it may have gone by theirs. */
+  wasFarOff = false;
   #latestTime = 0;
+  #withWrongYear: Process | null = null;
 
   constructor(world: Surroundings, name: string, release: number) {
     super(world.site, name, world.site.freeAddress(), world.site.settings.versions[1]);
@@ -65,14 +69,30 @@ export class NodeMachine extends Machine {
     this.release = release;
   }
 
-  /** Returns the latest time that its clock has ever shown. */
+  /** Returns the latest time that its clock has ever shown, apart from a year that it was ahead. */
   readClock(): number {
-    this.#latestTime = Math.max(this.#latestTime, this.process?.life.wallNow() ?? 0);
+    const { process } = this;
+    const errorMs = process === this.#withWrongYear ? YEAR_MS : 0;
+    if (process !== null) this.#latestTime = Math.max(this.#latestTime, process.life.wallNow() - errorMs);
     return this.#latestTime;
+  }
+
+  /** Until `meanwhile` or the process ends, its clock is a year ahead. */
+  async withWrongYear(meanwhile: () => Promise<void>): Promise<void> {
+    const { process } = this;
+    if (process === null) return;
+    this.tell("* has a clock that is a year ahead");
+    this.#withWrongYear = process;
+    this.wasFarOff = true;
+    process.life.wallAhead += YEAR_MS;
+    await meanwhile();
+    process.life.wallAhead -= YEAR_MS;
+    this.#withWrongYear = null;
   }
 
   moveClock(ms: number): void {
     this.tell(`* has its clock moved by ${ms} ms`);
+    this.wasFarOff ||= Math.abs(ms) > 1000;
     this.readClock();
     if (this.process !== null) this.process.life.wallAhead += ms;
   }

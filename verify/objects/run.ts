@@ -3,7 +3,7 @@
 import type { Dice } from "../server/world/dice.js";
 import { Callers } from "./callers.js";
 import { Cluster } from "./cluster.js";
-import { FAULTS_MS, injectFault, replaceNode, rollOut } from "./faults.js";
+import { FAULTS_MS, injectFault, replaceNode, rollOut, setWrongYear } from "./faults.js";
 import { KEYS, Release, typesIn } from "./program.js";
 import { Readers } from "./readers.js";
 import type { Situation } from "./situations.js";
@@ -57,6 +57,7 @@ async function play(cluster: Cluster): Promise<void> {
     sendRequests(cluster, readers),
     rollOut(cluster, releases),
     dice.chance(0.4) && replaceNode(cluster),
+    size > 1 && dice.chance(0.3) && setWrongYear(cluster),
     ...Array.from({ length: 1 + dice.below(7) }, () => injectFault(cluster)),
   ]);
   await checkAtRest(cluster, readers);

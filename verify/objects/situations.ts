@@ -15,6 +15,7 @@ const COMMON = [
   "a migration fails",
   "a command is not in force yet",
   "a listing has several pages",
+  "a clock is a year ahead",
   "a node stops in order",
   "all nodes lose their power",
   "a node loses its disk",

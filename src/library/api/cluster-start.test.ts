@@ -162,7 +162,12 @@ test("a program without a migration that its log names stops", async () => {
   await c.startAll();
   await c.order();
   await c.roll(TWO);
-  await assert.rejects(c.roll(shop({ sold: [] }, { version: 2 })), {
+  // Without its snapshots, it replays the whole log.
+  c.crash(1, false);
+  const disk = c.disks.get(1)!;
+  for (const name of disk.names()) if (name.startsWith("snapshot-")) await disk.remove(name);
+  c.programs[1] = shop({ sold: [] }, { version: 2 });
+  await assert.rejects(c.start(1), {
     name: "MachineMismatch",
     message: /the log needs migration 2: put it back/,
   });

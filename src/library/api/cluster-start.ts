@@ -52,7 +52,6 @@ export class ClusterStart<C, R, Q, A> {
       try {
         if (!this.#mustWait()) {
           await replica.catchUp(signal);
-          await this.#engineKnown(signal);
           this.#hasCaughtUp = true;
           return;
         }
@@ -68,15 +67,6 @@ export class ClusterStart<C, R, Q, A> {
         });
       }
     }
-  }
-
-  /** Only then do the others compare their digests with this replica's after every slot, if their engines differ. */
-  async #engineKnown(signal: CancelSignal | undefined): Promise<void> {
-    const replica = this.#replica;
-    const { engine, options } = replica;
-    if (engine === undefined) return;
-    const isKnown = () => replica.roster?.members.find(({ id }) => id === options.id)?.engine === engine;
-    await waitUntil(replica, isKnown, { at: this.clock.now() + PATIENCE_MS, signal });
   }
 
   propose(command: C, options: ProposeOptions = {}): Promise<R> {

@@ -120,7 +120,22 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
   changeLeaderLease(lease: LeaderLease): Promise<void>;
   /** Changes the priority of a member, from 0 to 1000. Leadership moves to the highest one that is fit to lead. */
   changePriority(id: number, priority: number): Promise<void>;
-  /** Hands over leadership, waits up to a second for pending commands, and frees the port and the data directory. */
+  /**
+   * The way out after the faults `DIVIDED` and `REPLAY_DIFFERS`: the state of replica `id` counts, and the others
+   * replace theirs with a copy. Call it on any replica, even one that is not ready, once all run the same program.
+   * Resolves when those that are connected have the copy. Rejects with `Unavailable` if one of them stops meanwhile;
+   * you can then call it again, also with another id.
+   */
+  keepState(id: number): Promise<void>;
+  /**
+   * The way out after the fault `TIME_AHEAD`: sets the `now` of commands back to the clocks, so correct those first.
+   * Times that commands have stored stay as they are. Rejects like `propose`.
+   */
+  resetTime(): Promise<void>;
+  /**
+   * Hands over leadership, waits up to a second for pending commands, saves the state so that the next start executes
+   * none of them again, and frees the port and the data directory.
+   */
   close(): Promise<void>;
   /** The same as `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
@@ -185,6 +200,8 @@ export function embed<Command, Result, Query, Answer>(
     changeQuorums: (quorums) => replica.changeQuorums(quorums),
     changeLeaderLease: (lease) => replica.changeLeaderLease(lease),
     changePriority: (id, priority) => replica.changePriority(id, priority),
+    keepState: (id) => replica.keepState(id),
+    resetTime: () => replica.resetTime(),
     close,
     [Symbol.asyncDispose]: close,
     on: (name, listener) => {

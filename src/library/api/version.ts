@@ -91,7 +91,7 @@ class Raiser<C, R, Q, A> {
     if (difference !== null) return;
     this.#nextRaise = Number.POSITIVE_INFINITY;
     const hasFailed = await failsUnlessBusy(this.#replica, RAISING, () =>
-      this.#replica.proposeEncoded(this.#control.raise(version, clock.wallNow())),
+      this.#replica.proposeEncoded(this.#control.raise(version, this.#replica.wallNow())),
     );
     this.#nextRaise = clock.now() + (hasFailed ? AFTER_FAILURE_MS : 0);
   }

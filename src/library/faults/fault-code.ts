@@ -12,6 +12,14 @@ export type FaultCode =
   | "MEMBERS_MISSING"
   /** The state of this replica differs from that of the replicas named. */
   | "DIVERGED"
+  /** The states of the replicas differ, and no majority agrees on one. */
+  | "DIVIDED"
+  /** After a crash, this program has executed the log differently than the one before it. */
+  | "REPLAY_DIFFERS"
+  /** The clock of the replica named is far from the others. */
+  | "CLOCK"
+  /** The time that commands get is far ahead of the clocks. */
+  | "TIME_AHEAD"
   /** The replicas execute commands with different software, such as two versions of SQLite. */
   | "ENGINES_DIFFER"
   /** Log records or a snapshot from another replica are damaged. */

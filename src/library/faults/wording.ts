@@ -11,6 +11,8 @@ const ADVICE = {
   restoreAlike: "with the same one",
   replaceOusted:
     "call addMember with replaces on a member of that cluster, and start this one with join and another dataDir",
+  keepState: "call keepState with the id of the replica whose state is to count, and the others copy it",
+  resetTime: "call resetTime",
 };
 
 export type Advice = keyof typeof ADVICE;

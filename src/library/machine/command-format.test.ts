@@ -6,22 +6,27 @@ import { decodeStamped, encodeStamped } from "./command-format.js";
 import { namedMachine } from "./named-machine.js";
 
 test("a command of any length is its kind, its stamp and its JSON, and is decoded to them", () => {
+  const word = fc.integer({ min: 0, max: 2 ** 32 - 1 });
   const stamps = fc.record({
     now: fc.maxSafeNat(),
-    seed: fc.integer({ min: 0, max: 2 ** 32 - 1 }),
+    seed: word,
+    seedExtension: fc.option(fc.tuple(word, word, word), { nil: undefined }),
     ballot: fc.option(fc.maxSafeNat(), { nil: undefined }),
   });
   const texts = fc.tuple(fc.nat(300), fc.string({ unit: "binary", maxLength: 2 }));
   fc.assert(
-    fc.property(stamps, texts, ({ now, seed, ballot }, [length, end]) => {
+    fc.property(stamps, texts, ({ now, seed, seedExtension, ballot }, [length, end]) => {
       const call = { add: "x".repeat(length) + end };
-      const head = Buffer.alloc(ballot === undefined ? 13 : 21, ballot === undefined ? 1 : 2);
+      const kind = (seedExtension === undefined ? 1 : 16) + (ballot === undefined ? 0 : 1);
+      const head = Buffer.alloc(ballot === undefined ? 13 : 21, kind);
+      const extension = Buffer.alloc(seedExtension === undefined ? 0 : 12);
+      for (const [i, bits] of seedExtension?.entries() ?? []) extension.writeUInt32BE(bits, 4 * i);
       head.writeDoubleBE(now, 1);
       head.writeUInt32BE(seed, 9);
       if (ballot !== undefined) head.writeDoubleBE(ballot, 13);
-      const stamp = { now, seed, ballot };
+      const stamp = { now, seed, seedExtension, ballot };
       const bytes = encodeStamped(JSON.stringify(call), stamp);
-      assert.deepEqual([...bytes], [...head, ...Buffer.from(JSON.stringify(call))]);
+      assert.deepEqual([...bytes], [...head, ...extension, ...Buffer.from(JSON.stringify(call))]);
       assert.deepEqual(decodeStamped(bytes), { kind: "command", stamp, call });
     }),
     { numRuns: 1000 },

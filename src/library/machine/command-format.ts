@@ -3,7 +3,7 @@
 import { concatBytes } from "../../base/bytes.js";
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import { stateIn } from "./json-state.js";
-import type { Stamp } from "./machine.js";
+import type { SeedExtension, Stamp } from "./machine.js";
 import { FORMAT } from "./state-format.js";
 
 /** Followed by the time and the seed. */
@@ -20,10 +20,19 @@ const MIGRATE = 5;
 const START = 6;
 /** Followed by a version and its first state, which is only recorded. */
 const RECORD = 7;
+/** Followed by the time and the seed, and by the extension of the seed in place of the ballot. */
+const EXTENDED_COMMAND = 16;
+/** Followed by the time, the seed, the ballot and the extension of the seed. */
+const EXTENDED_TIED_COMMAND = 17;
+/** Followed by the time of the state, and the time to replace it with. */
+const RESET_TIME = 18;
 
 const SEED_AT = 9;
 const BALLOT_AT = 13;
-const LONGEST_HEAD = 21;
+const TIED_HEAD = 21;
+const EXTENSION_BYTES = 12;
+const RESET_BYTES = 17;
+const LONGEST_HEAD = TIED_HEAD + EXTENSION_BYTES;
 
 /** Up to this length, a loop takes less time than the encoder needs to allocate its result. */
 const SHORT_BYTES = 256;
@@ -32,7 +41,16 @@ const SHORT_BYTES = 256;
 const head = new Uint8Array(LONGEST_HEAD);
 const view = new DataView(head.buffer);
 
-export type Encoded = { readonly kind: "command"; readonly stamp: Stamp; readonly call: unknown } | Control;
+export type Encoded =
+  | { readonly kind: "command"; readonly stamp: Stamp; readonly call: unknown }
+  | Control
+  | TimeReset;
+
+export interface TimeReset {
+  readonly kind: "resetTime";
+  readonly from: number;
+  readonly to: number;
+}
 
 /** A command of the library itself. `number` is a ballot for `begin`, otherwise a version. */
 export type Control =
@@ -48,13 +66,26 @@ export interface Raise {
   readonly now?: number | undefined;
 }
 
-export function encodeStamped(call: string | Uint8Array, { now, seed, ballot }: Stamp): Uint8Array {
-  head[0] = ballot === undefined ? COMMAND : TIED_COMMAND;
+export function encodeStamped(call: string | Uint8Array, stamp: Stamp): Uint8Array {
+  const { now, seed, seedExtension, ballot } = stamp;
+  let headBytes = ballot === undefined ? BALLOT_AT : TIED_HEAD;
   view.setFloat64(1, now);
   view.setUint32(SEED_AT, seed);
   if (ballot !== undefined) view.setFloat64(BALLOT_AT, ballot);
-  const headBytes = ballot === undefined ? BALLOT_AT : LONGEST_HEAD;
+  if (seedExtension === undefined) head[0] = ballot === undefined ? COMMAND : TIED_COMMAND;
+  else {
+    head[0] = ballot === undefined ? EXTENDED_COMMAND : EXTENDED_TIED_COMMAND;
+    for (let i = 0; i < seedExtension.length; i += 1) view.setUint32(headBytes + 4 * i, seedExtension[i]!);
+    headBytes += EXTENSION_BYTES;
+  }
   return typeof call === "string" ? withHead(headBytes, call) : longWithHead(headBytes, call);
+}
+
+export function encodeTimeReset({ from, to }: TimeReset): Uint8Array {
+  head[0] = RESET_TIME;
+  view.setFloat64(1, from);
+  view.setFloat64(SEED_AT, to);
+  return head.slice(0, RESET_BYTES);
 }
 
 export function encodeControl(control: Control): Uint8Array {
@@ -102,13 +133,32 @@ export function isJsonText(bytes: Uint8Array): boolean {
 
 /** Whether a machine with named commands has written the command. */
 export function isStamped(bytes: Uint8Array): boolean {
-  return bytes.length >= SEED_AT && bytes[0]! >= COMMAND && bytes[0]! <= RECORD;
+  if (bytes.length < SEED_AT) return false;
+  const kind = bytes[0]!;
+  return (kind >= COMMAND && kind <= RECORD) || (kind >= EXTENDED_COMMAND && kind <= RESET_TIME);
+}
+
+function headBytesOf(kind: number | undefined): number {
+  switch (kind) {
+    case COMMAND:
+      return BALLOT_AT;
+    case TIED_COMMAND:
+      return TIED_HEAD;
+    case EXTENDED_COMMAND:
+      return BALLOT_AT + EXTENSION_BYTES;
+    case EXTENDED_TIED_COMMAND:
+      return TIED_HEAD + EXTENSION_BYTES;
+    case RESET_TIME:
+      return RESET_BYTES;
+    default:
+      return SEED_AT;
+  }
 }
 
 /** Throws a `TypeError` if the bytes are not a command. */
 export function decodeStamped(bytes: Uint8Array): Encoded {
   const kind = bytes[0];
-  const headBytes = kind === COMMAND ? BALLOT_AT : kind === TIED_COMMAND ? LONGEST_HEAD : SEED_AT;
+  const headBytes = headBytesOf(kind);
   if (!isStamped(bytes) || bytes.length < headBytes) throw new TypeError("not a command");
   for (let i = 0; i < headBytes; i += 1) head[i] = bytes[i]!;
   const number = view.getFloat64(1);
@@ -120,10 +170,21 @@ export function decodeStamped(bytes: Uint8Array): Encoded {
     const json = jsonIn(bytes, headBytes) as number[] | Pick<Raise, "migrations" | "now">;
     return { kind: "raise", number, ...(Array.isArray(json) ? { migrations: json } : json) };
   }
-  const ballot = kind === TIED_COMMAND ? view.getFloat64(BALLOT_AT) : undefined;
-  const stamp = { now: number, seed: view.getUint32(SEED_AT), ballot };
+  if (kind === RESET_TIME) return { kind: "resetTime", from: number, to: view.getFloat64(SEED_AT) };
+  const isTied = kind === TIED_COMMAND || kind === EXTENDED_TIED_COMMAND;
+  const isExtended = kind === EXTENDED_COMMAND || kind === EXTENDED_TIED_COMMAND;
+  const stamp: Stamp = {
+    now: number,
+    seed: view.getUint32(SEED_AT),
+    seedExtension: isExtended ? extensionAt(headBytes - EXTENSION_BYTES) : undefined,
+    ballot: isTied ? view.getFloat64(BALLOT_AT) : undefined,
+  };
   const call = bytes[headBytes] === FORMAT ? stateIn(bytes.subarray(headBytes)) : jsonIn(bytes, headBytes);
   return { kind: "command", stamp, call };
+}
+
+function extensionAt(at: number): SeedExtension {
+  return [view.getUint32(at), view.getUint32(at + 4), view.getUint32(at + 8)];
 }
 
 function jsonIn(bytes: Uint8Array, from: number): unknown {

@@ -53,12 +53,25 @@ shareErrors("library", { StateCorrupt, MachineMismatch, StateClosed, StateNotWri
  * replica, and in a replay.
  */
 export interface Stamp {
-  /** That replica's clock, in milliseconds since 1970. */
+  /** In milliseconds since 1970: that replica's clock, or the median of the voters' if it is far from that. */
   readonly now: number;
   /** 32 random bits, to seed a random number generator. */
   readonly seed: number;
+  /** 96 more, without which seeds repeat after some 100,000 commands. Missing while a member runs 0.4.0 or earlier. */
+  readonly seedExtension?: SeedExtension | undefined;
   /** The command must have no effect once a leader with a higher ballot has begun. */
   readonly ballot?: number | undefined;
+}
+
+/** Three times 32 random bits. */
+export type SeedExtension = readonly [number, number, number];
+
+/** For a state that has a time which never goes back. */
+export interface TimeControl {
+  /** That of the last command, in milliseconds since 1970. */
+  now(): number;
+  /** An encoded command that sets the time to `to`, if it still is `from`. */
+  reset(from: number, to: number): Uint8Array;
 }
 
 /** Commands that the library proposes on its own. */
@@ -78,6 +91,8 @@ export interface MachineControl {
   readonly migrationSums?: ReadonlyMap<number, number> | undefined;
   /** Without it, each replica starts from the first state of its own program. */
   readonly first?: FirstStateControl | undefined;
+  /** Without it, `resetTime` has no effect. */
+  readonly time?: TimeControl | undefined;
 }
 
 /** Records in the log with which state and version a cluster starts, so that later programs start from the same. */
@@ -127,8 +142,8 @@ export interface StateMachine<Command, Result, Query, Answer> {
   applyInSteps?(command: Command, slot: number): Iterator<unknown, Result>;
   /**
    * Answers a query from the current state, without changing it. `signal` is the one that the caller passed to `read`,
-   * if any. A long query can stop when it is aborted, and should then reject with its `reason`. `now` is this replica's
-   * clock, in milliseconds since 1970.
+   * if any. A long query can stop when it is aborted, and should then reject with its `reason`. `now` is the time,
+   * as in a `Stamp`.
    */
   query(query: Query, signal?: CancelSignal, now?: number): Answer | Promise<Answer>;
   /**
@@ -152,9 +167,10 @@ export interface StateMachine<Command, Result, Query, Answer> {
   restore(chunks: AsyncIterable<Uint8Array>, meta?: Uint8Array): Promise<void>;
   /**
    * A hash of the state, from 0 to `Number.MAX_SAFE_INTEGER`. Equal states must have equal digests, also after a
-   * snapshot was restored. Replicas compare digests about every thousand slots; one whose state differs from the
-   * majority's is repaired. Without this method, differences in your state are not detected. `protocolVersion` is
-   * the version of Synod's protocol that the cluster has at this slot; it is the same on every replica.
+   * snapshot was restored. Replicas compare digests soon after each command, or less often if that takes long; one
+   * whose state differs from the majority's is repaired. Without this method, differences in your state are not
+   * detected, and neither is a replay that gives another state than before. `protocolVersion` is the version of Synod's
+   * protocol that the cluster has at this slot; it is the same on every replica.
    */
   digest?(protocolVersion?: number): number;
   /**
@@ -182,7 +198,7 @@ export interface StateMachine<Command, Result, Query, Answer> {
   proposed?(bytes: Uint8Array): Command | null;
   /**
    * Names other software on which the results of commands depend, such as "SQLite 3.49.1 (node:sqlite)". While the
-   * replicas have different ones, they report a `fault`, and compare digests at once.
+   * replicas have different ones, they report a `fault`.
    */
   readonly engine?: string | undefined;
   /** Present if the machine keeps its state on disk itself. */

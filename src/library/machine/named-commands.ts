@@ -1,7 +1,15 @@
 // What every machine with named commands and queries does, wherever its state is: it encodes calls, gives commands the
 // time and random numbers of their stamp, and knows ballots and versions.
-import { Random } from "../../base/random.js";
-import { type Control, decodeStamped, encodeControl, encodeStamped, isJsonText } from "./command-format.js";
+import {
+  type Control,
+  decodeStamped,
+  encodeControl,
+  encodeStamped,
+  encodeTimeReset,
+  isJsonText,
+  type TimeReset,
+} from "./command-format.js";
+import { randomOf } from "./command-random.js";
 import { stateBytes } from "./json-state.js";
 import { checkData, treeOf } from "./json-value.js";
 import { MachineMismatch, NotLeading, type Stamp, type StateMachine } from "./machine.js";
@@ -52,9 +60,9 @@ export interface NamedCommands<Commands extends AnyFunctions, Queries extends An
 
 /** What `decode` returns for a command of `control`. */
 class ControlCommand {
-  readonly control: Control;
+  readonly control: Control | TimeReset;
 
-  constructor(control: Control) {
+  constructor(control: Control | TimeReset) {
     this.control = control;
   }
 }
@@ -83,15 +91,18 @@ export function namedCommands<View, Commands extends AnyFunctions, Queries exten
   }
   const versions = new Versions(options, state, (bytes) => apply(decode(bytes)));
 
-  let seed = 0;
-  let generator: Random | null = null;
+  let running = NO_STAMP;
+  let generator: (() => number) | null = null;
   const random = (): number => {
-    generator ??= new Random(seed);
-    return generator.next();
+    generator ??= randomOf(running);
+    return generator();
   };
 
   const encode = (command: Command, stamp?: Stamp): Uint8Array => {
-    if (command instanceof ControlCommand) return encodeControl(command.control);
+    if (command instanceof ControlCommand) {
+      const { control } = command;
+      return control.kind === "resetTime" ? encodeTimeReset(control) : encodeControl(control);
+    }
     const [name, argument] = commands.parse(command);
     const json = JSON.stringify(name);
     const own = stamp ?? (typeof command === "object" ? stamps.get(command) : undefined) ?? NO_STAMP;
@@ -129,7 +140,7 @@ export function namedCommands<View, Commands extends AnyFunctions, Queries exten
       random,
       version: progress.version,
     };
-    seed = stamp.seed;
+    running = stamp;
     generator = null;
     const argument = (command as Record<string, unknown>)[name];
     const result = state.change((view) => {
@@ -141,12 +152,17 @@ export function namedCommands<View, Commands extends AnyFunctions, Queries exten
     return result;
   };
 
+  const executeControl = (control: Control | TimeReset): void => {
+    if (control.kind !== "resetTime") versions.execute(control);
+    else if (versions.progress.now === control.from) versions.progress.now = control.to;
+  };
+
   const apply = (command: Command): ResultOf<Commands> => {
     const call = typeof command === "string" ? { [command]: undefined } : (command as object);
     const source = versions.keepsCommands ? sources.get(call) : undefined;
     if (source !== undefined) versions.keep(source);
     return (
-      call instanceof ControlCommand ? versions.execute(call.control) : execute(call)
+      call instanceof ControlCommand ? executeControl(call.control) : execute(call)
     ) as ResultOf<Commands>;
   };
 
@@ -170,7 +186,13 @@ export function namedCommands<View, Commands extends AnyFunctions, Queries exten
       },
       grows: (command) =>
         !((command as unknown) instanceof ControlCommand) && (options.grows?.(command) ?? true),
-      control: versions.control,
+      control: {
+        ...versions.control,
+        time: {
+          now: () => versions.progress.now,
+          reset: (from, to) => encodeTimeReset({ kind: "resetTime", from, to }),
+        },
+      },
     },
     progress: () => versions.saved(),
     checkProgress: (bytes) => void versions.checked(bytes),

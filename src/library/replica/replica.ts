@@ -6,6 +6,7 @@ import { assert } from "../../base/assert.js";
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import { isNoSpace } from "../../base/no-space.js";
+import { allKnow } from "../../base/protocol-versions.js";
 import { inTime } from "../../base/wait.js";
 import type { Roster } from "../../paxos/cluster/roster.js";
 import { type Ballot, type ReplicaId, roundOf } from "../../paxos/terms/ballot.js";
@@ -48,6 +49,7 @@ import {
   type ReplicaStatus,
   type StateSnapshot,
 } from "./status.js";
+import { usesTime } from "./time/timekeeper.js";
 
 export interface ReplicaOptions<C, R, Q, A> extends EngineOptions<C, R, Q, A> {
   /** After it the outcome of a command is unknown, and a read is given up. */
@@ -94,6 +96,8 @@ export class Replica<C, R, Q, A> {
   #closing: Promise<void> | null = null;
   #failure: Error | null = null;
   #faults = 0;
+  /** Commands that wait for the time. While there are any, later ones line up behind them. */
+  #waitingForTime = 0;
   #tellCrashed: (error: Error) => void = () => {};
   /** Resolves when the replica had to stop by itself, with the reason; a program then ends with status 1. */
   readonly crashed: Promise<Error>;
@@ -113,7 +117,7 @@ export class Replica<C, R, Q, A> {
       send: (to, message) => options.network.send([to], message),
       onDeadline: () => this.#timer.rearm(),
     });
-    this.#stamps = new Stamps(options.clock, options.randomHex);
+    this.#stamps = new Stamps(options.randomHex);
     this.#timer = new DueTimer(options.clock, [this.#proposals, this.#reads, this.#questions]);
     this.#opening = new Opening({
       options,
@@ -128,6 +132,7 @@ export class Replica<C, R, Q, A> {
         onWell: (text) => this.#onWell(text),
         onBroken: (error, recorded) => this.#crash(error, recorded),
       },
+      onTime: () => this.waiters.wake(),
       onExecution: (execution) => {
         this.#execution = execution;
         this.#listenToExecution();
@@ -182,6 +187,7 @@ export class Replica<C, R, Q, A> {
           this.#rosterWatch = running.watchRoster(this);
           running.subscribe(() => this.waiters.wake());
           this.#log?.follow(running, this.waiters);
+          running.time.start();
         });
       }
       if (this.#stage === "starting") this.#stage = "running";
@@ -251,12 +257,59 @@ export class Replica<C, R, Q, A> {
     return this.#proposeNow(command, options);
   }
 
-  #proposeNow(command: C, { ballot, signal }: ProposeOptions): Promise<R> {
+  /** `isNext`: it has waited for the time, and no earlier command does. */
+  #proposeNow(command: C, options: ProposeOptions, isNext = false): Promise<R> {
+    const { ballot, signal } = options;
     const refusal = this.#phase.refusal(command);
     if (refusal !== null) throw refusal;
     const machine = this.#machine;
     if (ballot !== undefined) checkBallot(ballot, machine);
-    return this.#send(bytesOf(machine, command, this.#stamps.next(ballot)), signal);
+    const stamp = this.#stamps.next(this.wallNow(), allKnow(this.roster, "extendedSeeds"), ballot);
+    const payload = bytesOf(machine, command, stamp);
+    const hasTime = this.#running?.time.isReady === true && (isNext || this.#waitingForTime === 0);
+    if (hasTime || !usesTime(machine)) return this.#send(payload, signal);
+    return this.#proposeInTime(copyOf(command), options);
+  }
+
+  async #proposeInTime(command: C, options: ProposeOptions): Promise<R> {
+    this.#waitingForTime += 1;
+    try {
+      await this.#untilTimeIsReady(options.signal);
+    } finally {
+      this.#waitingForTime -= 1;
+    }
+    return this.#proposeNow(command, options, true);
+  }
+
+  async #untilTimeIsReady(signal?: CancelSignal): Promise<void> {
+    const { requestTimeoutMs } = this.options;
+    const at = this.clock.now() + requestTimeoutMs;
+    await this.waiters.until(() => !this.isOpen || this.isTimeReady, { at, signal });
+    if (signal?.aborted === true) throw signal.reason;
+    this.checkOpen();
+    if (this.isTimeReady) return;
+    const why = this.#phase.explain() || ": no other member has confirmed the time";
+    throw new Unavailable(`nothing was proposed within ${requestTimeoutMs} ms${why}`);
+  }
+
+  /** The cluster's time of day, in milliseconds since 1970 (T1). Unless `isTimeReady`, this is only the best guess. */
+  wallNow(): number {
+    return this.#running?.time.now() ?? this.options.clock.wallNow();
+  }
+
+  get isTimeReady(): boolean {
+    // This notices a jump of the clock.
+    this.wallNow();
+    return this.#running?.time.isReady === true;
+  }
+
+  /** As `EmbeddedReplica` says. */
+  async resetTime(): Promise<void> {
+    await this.catchUp();
+    if (this.control?.time === undefined) return;
+    this.#running?.time.startOver();
+    await this.#untilTimeIsReady();
+    await this.#running?.time.reset();
   }
 
   /** Proposes a command that the machine has encoded, such as those of its `control`. */
@@ -423,6 +476,14 @@ export class Replica<C, R, Q, A> {
     await memberPath.changePriority(this, id, priority);
   }
 
+  /** Unlike other calls, this one is also for a replica that is fenced. */
+  async keepState(id: number): Promise<void> {
+    await this.#started;
+    if (!this.isOpen) throw this.#closed();
+    if (this.#running === null) throw this.notReady();
+    await this.#running.keptState.keep(id, this.members());
+  }
+
   /** The leader, as far as this replica knows; 0: none. */
   get leader(): ReplicaId {
     return this.#running?.leader ?? 0;
@@ -561,7 +622,7 @@ export class Replica<C, R, Q, A> {
   #query(query: Q, signal: CancelSignal | undefined): A | Promise<A> {
     if (query === NO_QUERY) return undefined as A;
     try {
-      const answer = answerOf(this.#machine, query, signal, this.options.clock.wallNow());
+      const answer = answerOf(this.#machine, query, signal, this.wallNow());
       return answer instanceof Promise ? answer.catch((error) => this.#failRead(error)) : answer;
     } catch (error) {
       return this.#failRead(error);

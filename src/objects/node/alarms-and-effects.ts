@@ -23,7 +23,7 @@ const REMOVED = "the program no longer has it: put it back, or an empty function
 export function leadAlarmsAndEffects(group: Group): void {
   const { replica, objects } = group;
   const hasJoined = (): boolean =>
-    replica.isReadable && replica.leader !== 0 && objects.catalog.generation > 0;
+    replica.isReadable && replica.isTimeReady && replica.leader !== 0 && objects.catalog.generation > 0;
   const mayBegin = waitUntil(replica, hasJoined).then(() => group.untilOwnInForce(ALARMS_WAIT_MS));
   lead(replica, async ({ signal }) => {
     await untilCanceled(mayBegin, signal);
@@ -37,7 +37,7 @@ export function leadAlarmsAndEffects(group: Group): void {
 
 /** If an earlier leader has proposed it too, the second command finds nothing due. */
 async function runAlarm(group: Group, id: string): Promise<void> {
-  let at: AtTime = [id, group.replica.clock.wallNow()];
+  let at: AtTime = [id, group.replica.wallNow()];
   try {
     if (!group.objects.isOwnInForce) {
       const command = await group.read<string | undefined>({ firstAlarm: id }, { local: true });
@@ -90,5 +90,5 @@ async function runEffect(group: Group, id: string, term: PlatformSignal): Promis
     clock.cancel(timer);
     term.removeEventListener("abort", onEndOfTerm);
   }
-  await replica.propose(hasFailed ? { effectFailed: [id, clock.wallNow()] } : { effectDone: id });
+  await replica.propose(hasFailed ? { effectFailed: [id, replica.wallNow()] } : { effectDone: id });
 }

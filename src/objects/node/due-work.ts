@@ -54,7 +54,7 @@ export async function workOff(
     const rows = await group.read<DueRow[]>({ upcoming: [queue, MOST_IN_FLIGHT + 1] }, { local: true });
     for (const { id, due, bytes } of rows) {
       if (inFlight.has(id)) continue;
-      if (due > clock.wallNow()) return due;
+      if (due > replica.wallNow()) return due;
       if (inFlight.size >= MOST_IN_FLIGHT || bytesInFlight >= MOST_BYTES_IN_FLIGHT) return 0;
       void start(id, bytes);
     }
@@ -64,9 +64,12 @@ export async function workOff(
   while (!signal.aborted) {
     try {
       const due = await startDue();
+      const isTimed = due !== 0 && due !== NEVER;
       const hasNews = (): boolean =>
-        hasOneEnded || (objects.openStore?.database[queue].newlyDue ?? NEVER) < due;
-      const ms = due === 0 || due === NEVER ? NEVER : Math.min(due - clock.wallNow(), LONGEST_WAIT_MS);
+        hasOneEnded ||
+        (isTimed && due <= replica.wallNow()) ||
+        (objects.openStore?.database[queue].newlyDue ?? NEVER) < due;
+      const ms = isTimed ? Math.min(due - replica.wallNow(), LONGEST_WAIT_MS) : NEVER;
       await waiters.until(hasNews, { at: clock.now() + Math.max(ms, 1), signal });
     } catch (error) {
       await backOff(error);

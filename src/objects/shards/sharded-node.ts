@@ -15,6 +15,7 @@ import { type CopyReport, isFormed, leaderAmong, type View } from "./mesh/view.j
 import { addShardMetrics } from "./metrics.js";
 import type { Router } from "./routing/router.js";
 import { disagreements, statusOf } from "./status.js";
+import { SHARD_WORDING } from "./wording.js";
 
 /** How long `ready` waits for the last shards, and for a new program. In a rolling upgrade, that wait times out. */
 const SHARDS_WAIT_MS = 3000;
@@ -51,10 +52,18 @@ export function shardedNode<Given extends ObjectTypes>(
           options,
         ),
       status,
+      keepState: () => notWithShards("keepState"),
+      resetTime: () => notWithShards("resetTime"),
       close: () => close(null),
     },
     types,
     router,
+  );
+}
+
+async function notWithShards(method: "keepState" | "resetTime"): Promise<never> {
+  throw new TypeError(
+    `${method} is for a cluster with one shard: with more, ${SHARD_WORDING.advice[method]}`,
   );
 }
 

@@ -100,6 +100,11 @@ export class Digests {
     this.newestVoices = null;
   }
 
+  forgetAll(): void {
+    this.voices.clear();
+    this.newestVoices = null;
+  }
+
   /** The newest digest of `replica`, of slot `upTo` at most. */
   of(replica: ReplicaId, upTo: Slot = Number.POSITIVE_INFINITY): StateDigest | undefined {
     const voices = this.voices.get(replica) ?? NONE;

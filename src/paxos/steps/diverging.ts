@@ -77,16 +77,21 @@ function calm(p: PaxosState, out: Outbox): void {
   out.notices.push({ kind: "divided", slot: 0, isOpen: false });
 }
 
-/** This replica's state must not be used. If it leads, one of `members` takes over. */
+/** This replica's state must not be used, and no longer votes for itself. If it leads, one of `members` takes over. */
 export function onFenced(p: PaxosState, members: readonly ReplicaId[], now: number, out: Outbox): void {
   p.digests.isFenced = true;
+  p.digests.forget(p.self);
   if (members.some((member) => member !== p.self && transfer(p, member, now, out))) return;
   if (p.proposer.phase !== "idle") stopLeading(p, now, false);
 }
 
-/** The state was replaced by a copy from the majority, so digests of the old state no longer count. */
-export function onResynced(p: PaxosState, now: number): void {
+/**
+ * The state was replaced by a right one, or the operator has chosen it (C3). Others may have been replaced too, so the
+ * comparison starts again.
+ */
+export function onResynced(p: PaxosState, now: number, out: Outbox): void {
   p.digests.isFenced = false;
-  p.digests.forget(p.self);
+  p.digests.forgetAll();
+  calm(p, out);
   if (p.proposer.phase === "idle") p.election.postpone(now, p.electionMs, 2 * p.electionMs);
 }

@@ -51,9 +51,9 @@ export type Event =
   | { readonly kind: "leaseTerms"; readonly terms: LeaseTerms | null }
   /** A digest of this replica's state after `slot`. Sent for every slot at which digests are compared. */
   | { readonly kind: "digest"; readonly slot: Slot; readonly digest: number }
-  /** Before a restart, this replica found that its state differs from that of the majority, `members`. */
+  /** This replica's state is wrong, and that of `members` is right (C1 to C3). */
   | { readonly kind: "fenced"; readonly members: readonly ReplicaId[] }
-  /** A replica whose state differed from the majority's has replaced it. */
+  /** Its state has been replaced by a right one, or the operator has chosen to keep it. */
   | { readonly kind: "resynced" }
   /** The `learn` messages were held back until now, as by a witness (W3), so nobody has failed to answer them. */
   | { readonly kind: "mayLearn" }

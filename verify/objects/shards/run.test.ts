@@ -1,7 +1,13 @@
 // Runs must be repeatable, even with the real files of a backup. `npm run sim:shards` has the campaign.
 import assert from "node:assert/strict";
+import { rm } from "node:fs/promises";
 import { test } from "node:test";
+import { SimDisk } from "../../sim/world/disk.js";
+import { Database } from "../database.js";
+import { Release } from "../program.js";
+import { runIn } from "../run.js";
 import { runShards } from "./run.js";
+import { ShardCluster } from "./shard-cluster.js";
 
 test("a seed gives the same run every time", async () => {
   const traces: string[][] = [[], []];
@@ -9,9 +15,28 @@ test("a seed gives the same run every time", async () => {
   assert.deepEqual(traces[0], traces[1]);
 });
 
-test("a copy that has started twice with an empty folder is replaced", async () => {
+test("a copy that has started twice with an empty folder is replaced", async (t) => {
   const trace: string[] = [];
-  assert.ifError((await runShards(1780, (line) => trace.push(line))).failure);
-  const starts = trace.filter((line) => line.endsWith("creates d/shards/0-4"));
-  assert.equal(starts.length, 2, "the seed no longer reaches this case: find another");
+  const cluster = new ShardCluster(2, (line) => trace.push(line));
+  t.after(() => rm(cluster.workDir, { recursive: true }));
+  const { site, time } = cluster;
+  const { failure } = await runIn(cluster, async () => {
+    assert.equal(cluster.copies, 3);
+    for (let i = 0; i < site.settings.size; i += 1) cluster.add(Release.first);
+    cluster.supervise().catch(site.log.fail);
+    await cluster.whole();
+    const [machine] = cluster.holdersOf(0);
+    const [path, copy] = [...machine!.copies].find(([, { shard }]) => shard === 0)!;
+    cluster.isHealing = true;
+    machine!.stop(true);
+    const disk = new SimDisk(site.dice, () => {}, site.log.queue);
+    machine!.copies.set(path, { ...copy, disk, database: new Database(site, time) });
+    await cluster.until(
+      () => !machine!.copies.has(path),
+      () => "the second folder stays",
+    );
+    await cluster.whole();
+  });
+  assert.ifError(failure);
+  assert.match(trace.join("\n"), /shard 0: deleting .* so it can never vote/);
 });

@@ -1,8 +1,9 @@
 // One seeded run with shards: as with one group, while nodes come and go. After the faults, every shard must have all
 // its copies again, evenly placed.
 import { rm } from "node:fs/promises";
+import { SINCE } from "../../../src/base/protocol-versions.js";
 import { Callers } from "../callers.js";
-import { injectFault, rollOut } from "../faults.js";
+import { injectFault, rollOut, setWrongYear } from "../faults.js";
 import { Release } from "../program.js";
 import { Readers } from "../readers.js";
 import { checkAtRest, drawReleases, type Outcome, runIn, sendRequests } from "../run.js";
@@ -42,6 +43,7 @@ async function play(cluster: ShardCluster): Promise<void> {
     forEver.catch(log.fail);
   if (dice.chance(0.8)) await cluster.whole();
 
+  const comparesClocks = copies > 1 && settings.versions[0] >= SINCE.clusterTime;
   const [readers, callers] = [new Readers(cluster), new Callers(cluster)];
   const faults = (most: number, inject: (cluster: ShardCluster) => Promise<void>): Promise<void>[] =>
     Array.from({ length: isCalm ? 0 : 1 + dice.below(most) }, () => inject(cluster));
@@ -49,6 +51,7 @@ async function play(cluster: ShardCluster): Promise<void> {
     ...[sendRequests(cluster, readers, callers), rollOut(cluster, releases), changeNodes(cluster)],
     ...[...faults(5, injectFault), ...faults(3, injectShardFault), ...faults(1, upgradeSynod)],
     dice.chance(0.4) && backUp(cluster),
+    comparesClocks && dice.chance(0.3) && setWrongYear(cluster),
   ]);
   await checkAtRest(cluster, readers);
   await cluster.whole();

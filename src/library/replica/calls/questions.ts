@@ -1,6 +1,6 @@
 // Questions to the program beside the leader, which may be this one. They take the same way as commands (E5). Rule: a
 // question ends when the leader changes or its connection breaks, so that it can be asked again at once. An answer says
-// nothing about who leads by the time it arrives.
+// nothing about who leads by the time it arrives. A question can also go to a connected member, whoever leads.
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { ProgramMessage } from "../../wire/question-messages.js";
@@ -25,6 +25,10 @@ export const Topic = {
   leadership: 5,
   /** The types of objects in this program: see `objects/node/catalog-keeper.ts`. */
   catalog: 6,
+  /** To any member. Whose state to keep: see `health/kept-state.ts`. */
+  keptState: 16,
+  /** To any member. Its time of day: see `time/cluster-clock.ts`. */
+  clock: 17,
   /** From here on, those of the server, which also uses `program` for leases. See `alarm-board.ts`. */
   alarms: 64,
   /** The library uses this one too: see `backup-turns.ts`. */
@@ -37,6 +41,7 @@ export type AnswerQuestion = (question: Uint8Array) => Promise<Uint8Array>;
 interface PendingQuestion {
   /** The replica that it was sent to. */
   readonly to: ReplicaId;
+  readonly isForLeader: boolean;
   readonly deadline: number;
   settle(error: unknown, answer?: Uint8Array): void;
 }
@@ -96,11 +101,17 @@ export class Questions {
     if (this.#leader === self()) return this.#answer(topic, question).catch(() => Promise.reject(noAnswer()));
     const to = way();
     if (to === 0) return Promise.reject(new Unavailable("there is no leader to ask"));
-    if (to === this.#leader) return this.#send(to, topic, question, now, signal);
+    if (to === this.#leader) return this.#send({ to, isForLeader: true }, topic, question, now, signal);
     const wrapped = new Uint8Array(1 + question.length);
     wrapped[0] = topic;
     wrapped.set(question, 1);
-    return this.#send(to, Topic.relay, wrapped, now, signal);
+    return this.#send({ to, isForLeader: true }, Topic.relay, wrapped, now, signal);
+  }
+
+  /** Asks a member that is connected, or this one. Rejects like `ask`, but not because the leader changes. */
+  askMember(to: ReplicaId, topic: number, question: Uint8Array, now: number): Promise<Uint8Array> {
+    if (to === this.#options.self()) return this.#answer(topic, question);
+    return this.#send({ to, isForLeader: false }, topic, question, now);
   }
 
   /** Only straight to the leader, so that no question goes round in circles. A way always has a link to it. */
@@ -113,7 +124,7 @@ export class Questions {
   }
 
   #send(
-    to: ReplicaId,
+    { to, isForLeader }: Pick<PendingQuestion, "to" | "isForLeader">,
     topic: number,
     bytes: Uint8Array,
     now: number,
@@ -130,6 +141,7 @@ export class Questions {
       signal?.addEventListener("abort", onAbort);
       this.#pending.set(id, {
         to,
+        isForLeader,
         deadline: now + timeoutMs,
         settle: (error, answer) => {
           signal?.removeEventListener("abort", onAbort);
@@ -161,7 +173,8 @@ export class Questions {
 
   onLeader(leader: ReplicaId): void {
     this.#leader = leader;
-    this.failAll(new Unavailable("the leader has changed"));
+    const error = new Unavailable("the leader has changed");
+    for (const [id, { isForLeader }] of this.#pending) if (isForLeader) this.#settle(id, error);
   }
 
   /** The connection to `peer` is gone or new. What was sent over the old one may be lost, and so may its answer. */

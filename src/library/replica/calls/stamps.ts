@@ -1,25 +1,25 @@
 // The time and the random seed that a replica adds to each command of its callers. Rule: random bytes are drawn only if
 // the machine reads a seed, so that simulated runs of other machines do not depend on them.
 import { Random } from "../../../base/random.js";
-import type { Stamp } from "../../machine/machine.js";
-import type { Clock } from "../ports.js";
+import type { SeedExtension, Stamp } from "../../machine/machine.js";
 
 export class Stamps {
-  readonly #clock: Pick<Clock, "wallNow">;
   readonly #randomHex: (bytes: number) => string;
   #random: Random | null = null;
 
-  constructor(clock: Pick<Clock, "wallNow">, randomHex: (bytes: number) => string) {
-    this.#clock = clock;
+  constructor(randomHex: (bytes: number) => string) {
     this.#randomHex = randomHex;
   }
 
-  next(ballot?: number): Stamp {
-    return new CommandStamp(this, this.#clock.wallNow(), ballot);
+  /** `isExtended`: all members can read a command with a `seedExtension`. */
+  next(now: number, isExtended: boolean, ballot?: number): Stamp {
+    return new CommandStamp(this, now, isExtended, ballot);
   }
 
-  seed(): number {
-    this.#random ??= new Random(Number.parseInt(this.#randomHex(6), 16));
+  /** 32 random bits. */
+  draw(): number {
+    const word = (): number => Number.parseInt(this.#randomHex(4), 16);
+    this.#random ??= Random.ofState([word(), word(), word(), word()]);
     return this.#random.next() * 2 ** 32;
   }
 }
@@ -28,16 +28,25 @@ class CommandStamp implements Stamp {
   readonly now: number;
   readonly ballot: number | undefined;
   readonly #stamps: Stamps;
+  readonly #isExtended: boolean;
   #seed: number | null = null;
+  #extension: SeedExtension | undefined;
 
-  constructor(stamps: Stamps, now: number, ballot: number | undefined) {
+  constructor(stamps: Stamps, now: number, isExtended: boolean, ballot: number | undefined) {
     this.#stamps = stamps;
     this.now = now;
+    this.#isExtended = isExtended;
     this.ballot = ballot;
   }
 
   get seed(): number {
-    this.#seed ??= this.#stamps.seed();
+    this.#seed ??= this.#stamps.draw();
     return this.#seed;
+  }
+
+  get seedExtension(): SeedExtension | undefined {
+    const stamps = this.#stamps;
+    if (this.#isExtended) this.#extension ??= [stamps.draw(), stamps.draw(), stamps.draw()];
+    return this.#extension;
   }
 }

@@ -44,6 +44,10 @@ export interface EngineOptions<C, R, Q, A> extends ReplicaConfig, ServerOptions,
   /** What the other members are to know about this one, besides what `cluster` says. */
   readonly about?: About | undefined;
   readonly leaderOptions?: LeaderOptions | undefined;
+  /** For machines whose commands people edit: notes digests on disk, and compares a replay with them (C2). */
+  readonly checksReplay?: boolean | undefined;
+  /** False if another replica on the same machine reports wrong clocks. Default: true. */
+  readonly reportsClocks?: boolean | undefined;
   /** Only with discovery. */
   readonly policy?: MembershipPolicy | undefined;
   /** The roster's protocol version stays at or below this. Call `reconcile` when it rises. Default: no limit. */

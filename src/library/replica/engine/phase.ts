@@ -21,6 +21,8 @@ export interface ReplicaContext<C, R, Q, A> {
   readonly questions: Questions;
   readonly timer: DueTimer;
   readonly events: EngineEvents;
+  /** Called when commands that wait for the time may be able to go on. */
+  onTime(): void;
   /** Called before the first command is executed. */
   onExecution(execution: Execution<R>): void;
 }

@@ -8,12 +8,13 @@ import type { Event } from "../../../paxos/terms/event.js";
 import type { LeaseTerms } from "../../../paxos/terms/lease-terms.js";
 import { holdersOf } from "../../../paxos/terms/membership.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
-import { fault, replicasOf, type Sentence, say } from "../../faults/sentence.js";
+import { fault, replicasOf, type Sentence, say, worded } from "../../faults/sentence.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import { Divergence } from "../health/divergence.js";
 import { admitted } from "../health/growth.js";
+import { KeptState } from "../health/kept-state.js";
 import { Standstill } from "../health/standstill.js";
 import { PreferredLeader } from "../leadership/preferred-leader.js";
 import { type LocalReplica, MembershipReconciler } from "../members/member-path.js";
@@ -24,6 +25,7 @@ import { REPLICA_SIZES } from "../sizes.js";
 import { LogServer } from "../snapshots/log-server.js";
 import { StateTransfer } from "../snapshots/state-transfer.js";
 import type { StateSnapshot } from "../status.js";
+import { Timekeeper } from "../time/timekeeper.js";
 import { type AppliedListener, CommandPath, type Core } from "./command-path.js";
 import type { Joining } from "./joining.js";
 import type { Phase, PhaseStatus } from "./phase.js";
@@ -44,6 +46,8 @@ export class Running<C, R, Q, A> implements Phase<C> {
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
   readonly reconciler: MembershipReconciler;
   readonly preferred: PreferredLeader;
+  readonly keptState: KeptState;
+  readonly time: Timekeeper;
   /** The roster until one is saved. */
   readonly genesis: Genesis;
   readonly #firstRoster: Roster;
@@ -94,6 +98,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       onNotice: (notice) => this.#onNotice(notice),
       onStep: () => {
         this.#standstill.check();
+        if (executor.digestAtRest()) clock.soon(() => path.execute());
         timer.rearm();
       },
       onBroken: (error) => events.onBroken(error),
@@ -115,8 +120,17 @@ export class Running<C, R, Q, A> implements Phase<C> {
       linked: () => peers.linked,
       idle: () => this.#transfer.idle(),
       isFetching: () => this.#transfer.isFetching,
+      stopFetching: () => this.#transfer.giveUp(),
+      onResumed: () => path.execute(),
       post: (event) => path.post(event),
-      refuseAll: (reason) => this.#refuseAll(reason),
+      refuseAll: () => this.#refuseAll(this.fenceReason!),
+    });
+    this.keptState = new KeptState({
+      clock,
+      questions: context.questions,
+      divergence: this.#divergence,
+      isRebuilding: () => lostData.rebuildingUpTo > 0,
+      reachable: () => [options.id, ...peers.linked],
     });
     const { sizes = REPLICA_SIZES } = options;
     const tailBytes = options.tailBytes ?? TAIL_SEGMENTS * (options.segmentBytes ?? SEGMENT_BYTES);
@@ -193,6 +207,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       isFit: () => this.#isFitToLead,
       onBroken: (error) => events.onBroken(error),
     });
+    this.time = this.#makeTimekeeper();
     this.#version = opened.version();
     path.subscribe(() => this.#noteVersion());
     path.subscribe(() => this.#noteLease());
@@ -220,6 +235,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
         if (event.kind === "linkUp" || event.kind === "linkDown") {
           context.questions.onLink(event.peer);
           tunnel?.onLink(event.peer, event.kind === "linkUp");
+          clock.soon(() => this.time.onPeersChanged());
         } else if (event.kind === "carrying") tunnel?.onCarrying(event.peer);
         const left = admitted(event, { machine, space, wal, core });
         if (left !== null) path.post(left);
@@ -233,6 +249,25 @@ export class Running<C, R, Q, A> implements Phase<C> {
     });
     path.wake();
     this.#checkQuorums();
+  }
+
+  #makeTimekeeper(): Timekeeper {
+    const { context, opened, peers } = this.#joined;
+    const { options, questions, events, proposals } = context;
+    return new Timekeeper({
+      self: options.id,
+      clock: options.clock,
+      machine: opened.machine,
+      questions,
+      events,
+      peers,
+      backupTime: opened.backupTime,
+      reportsClocks: options.reportsClocks !== false,
+      voters: () => this.voters,
+      roster: () => this.roster,
+      propose: (command) => proposals.propose(command, options.clock.now(), undefined),
+      onChange: () => context.onTime(),
+    });
   }
 
   watchRoster(replica: LocalReplica): RosterWatch {
@@ -329,11 +364,12 @@ export class Running<C, R, Q, A> implements Phase<C> {
 
   /** Why this replica rejects all requests; null if it does not. */
   get fenceReason(): string | null {
-    return this.#divergence.reason;
+    const { reason } = this.#divergence;
+    return reason && worded(reason, this.#joined.context.options.wording);
   }
 
   get unsoundReason(): string | null {
-    return this.#divergence.reason ?? this.#joined.unsoundReason;
+    return this.fenceReason ?? this.#joined.unsoundReason;
   }
 
   refusal(command: C): Error | null {
@@ -419,7 +455,13 @@ export class Running<C, R, Q, A> implements Phase<C> {
       isFenced: divergence.isFenced,
       copyProgress: this.#transfer.copyProgress,
       toleratedFailures: Math.max(0, this.#joined.peers.toleratedFailures),
-      alarms: [...divergence.alarms, ...joined.alarms, ...this.#standstill.alarms, ...this.reconciler.alarms],
+      alarms: [
+        ...divergence.alarms,
+        ...joined.alarms,
+        ...this.#standstill.alarms,
+        ...this.reconciler.alarms,
+        ...this.time.alarms,
+      ],
       counters: {
         ...joined.counters,
         ...this.#transfer.counters,
@@ -431,7 +473,6 @@ export class Running<C, R, Q, A> implements Phase<C> {
 
   #refuseAll(reason: string): void {
     const { proposals, reads } = this.#joined.context;
-    this.#transfer.giveUp();
     proposals.giveUpAll(reason);
     reads.failAll(new Unavailable(reason));
   }
@@ -443,6 +484,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       case "memberships":
         this.#joined.peers.know(notice.memberships);
         this.reconciler.onChosen(notice.memberships);
+        this.time.onPeersChanged();
         return;
       case "settled":
         this.reconciler.onSettled(notice.from);
@@ -479,6 +521,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   }
 
   stop(): void {
+    this.time.stop();
     this.preferred.stop();
     this.reconciler.stop();
     this.#path.stop();

@@ -10,14 +10,14 @@ const MEMBERS = [1, 2, 3, 4, 5];
 const DIVERGED = { kind: "diverged", slot: 64, members: [1, 2, 3] } as const;
 
 /** Replica 5 of five. `found`: what its last life left in the file `diverged`. */
-async function fixture(found: Fence | null = null, appliedUpTo = 70) {
+async function fixture(found: Fence | null = null, appliedUpTo = 70, replayDiffersAt = 0) {
   const trace: string[] = [];
   const note = (what: string) => async () => void trace.push(what);
   const world = { linked: [1, 2, 3, 4], isFetching: false };
   const clock = new ManualClock();
   const disk = new MemoryDisk();
   if (found !== null) await disk.open("diverged", true);
-  const executor = { appliedUpTo, isFenced: false, meta: () => new Uint8Array(0) };
+  const executor = { appliedUpTo, isFenced: false, digestAgain: () => void trace.push("digest again") };
   const wal = { compactedUpTo: 0 };
   const opened = {
     identity: { replica: 5 },
@@ -25,7 +25,9 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70) {
     fence: found,
     executor,
     wal,
-    committer: { suspend: note("suspend commits") },
+    replayDiffersAt,
+    digestFile: { forget: note("forget digests") },
+    committer: { suspend: note("suspend commits"), resume: note("resume commits"), hasten: note("commit") },
     space: {
       allocate: async (_what: string, write: () => Promise<unknown>) => {
         await write();
@@ -34,7 +36,7 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70) {
     },
     held: {
       snapshots: {
-        all: [{ slot: 64, bytes: 1, sum: 1 }],
+        all: [{ slot: 64 }, { slot: 99 }],
         remove: async ({ slot }: { slot: number }) => void trace.push(`remove snapshot ${slot}`),
       },
     },
@@ -53,6 +55,8 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70) {
     linked: () => world.linked,
     idle: note("idle"),
     isFetching: () => world.isFetching,
+    stopFetching: () => {},
+    onResumed: () => void trace.push(`execute, fenced: ${executor.isFenced}`),
     post: (event) => void trace.push(event.kind === "fenced" ? `fenced for ${event.members}` : event.kind),
     refuseAll: () => void trace.push(`refuse all, fenced: ${executor.isFenced}`),
   });
@@ -73,16 +77,16 @@ test("a fenced replica stops serving, saves that, asks for another state, and se
   assert.deepEqual([await settle(), divergence.isTrusted, divergence.alarms], [[], true, []]);
   divergence.onNotice(DIVERGED);
   assert.deepEqual([divergence.isFenced, divergence.isTrusted], [true, false]);
-  assert.equal(divergence.isWanted(1, 70), false, "its own snapshots have not been removed");
-  assert.match(divergence.reason!, /after slot 64, so it serves no requests: ask another member$/);
+  assert.equal(divergence.isWanted(1, 70), false, "a commit of its own state may be in progress");
+  assert.match(String(divergence.reason), /after slot 64, so it serves no requests: ask another member$/);
   assert.match(divergence.alarms.join(), /until it has copied the state of replica 1 or 2 or 3$/);
   assert.deepEqual(await settle(), [
+    "fenced for 1,2,3",
     "fault: the state of this member ",
     "refuse all, fenced: true",
     "saved diverged",
     "suspend commits",
     "idle",
-    "remove snapshot 64",
     "ask 1 for 70",
   ]);
   divergence.onNotice(DIVERGED);
@@ -143,7 +147,6 @@ test("a replica that was fenced when it stopped is fenced when it starts", async
     "refuse all, fenced: true",
     "suspend commits",
     "idle",
-    "remove snapshot 64",
     "ask 2 for 1",
   ]);
   divergence.stop();
@@ -172,4 +175,52 @@ test("while states differ, nobody may copy this one, and there is an alarm if no
   assert.deepEqual(await settle(), ["fault: the states of the members"]);
   divergence.onNotice({ kind: "divided", slot: 0, isOpen: false });
   assert.deepEqual([divergence.isTrusted, divergence.alarms], [true, []]);
+});
+
+test("after a replay that differs, it copies from anyone, and writes no file that would fence the previous program", async () => {
+  const { divergence, disk, settle } = await fixture(null, 70, 68);
+  divergence.start();
+  assert.deepEqual(await settle(), [
+    "fenced for ",
+    "fault: replaying the log up to s",
+    "refuse all, fenced: true",
+    "suspend commits",
+    "idle",
+    "ask 1 for 70",
+  ]);
+  assert.deepEqual([disk.names(), divergence.isTrusted], [[], false]);
+  assert.match(String(divergence.reason), /slot 68 .* start the previous program .* call keepState/);
+});
+
+test("the operator's choice replaces the majority's, even while a copy of that is being installed", async () => {
+  const { divergence, executor, settle } = await fixture();
+  divergence.onNotice(DIVERGED);
+  await settle();
+  divergence.copyFrom(4);
+  executor.isFenced = false;
+  divergence.healed();
+  assert.deepEqual([divergence.isFenced, executor.isFenced], [true, true]);
+  assert.equal((await settle()).at(-1), "ask 4 for 70");
+  assert.deepEqual([divergence.isWanted(1, 70), divergence.isWanted(4, 70)], [false, true]);
+  divergence.copyFrom(4);
+  assert.deepEqual(await settle(), []);
+});
+
+test("a fenced replica that is kept drops what it has of other states, and then serves its own", async () => {
+  const { divergence, disk, settle, pass } = await fixture();
+  divergence.onNotice(DIVERGED);
+  await settle();
+  await divergence.keepOwn();
+  assert.deepEqual(await settle(), [
+    "idle",
+    "forget digests",
+    "remove snapshot 99",
+    "resume commits",
+    "digest again",
+    "resynced",
+    "well",
+    "commit",
+    "execute, fenced: false",
+  ]);
+  assert.deepEqual([disk.names(), divergence.isTrusted, await pass(500)], [[], true, []]);
 });

@@ -1,18 +1,23 @@
-// What happens when the states of the replicas differ (C1), from top to bottom. If a majority agrees on another state
-// than this replica's, this replica is fenced: it stops serving, saves that on disk, copies the state of one of that
-// majority, and serves again. If no majority agrees, there is only an alarm.
-// Rule: the file `diverged` exists from before the state is touched until the right one is on disk.
+// What happens when the state of this replica is wrong, from top to bottom. It is fenced: it stops serving, copies the
+// state of another replica, and serves again. There are three reasons:
+//   - a majority agrees on another state (C1). If states differ and no majority agrees, there is only an alarm;
+//   - its replay has given another state than before (C2);
+//   - the operator has named another replica to keep (C3).
+// Rule: a fenced replica saves nothing of its state, and keeps what it had saved until the copy has arrived. The file
+// `diverged` exists from before the state is touched until the right one is on disk. A replay that differs needs no
+// file: the next start finds that again, unless it is of the previous program, and then nothing is wrong.
 
 import { newAbortion } from "../../../base/cancel.js";
 import { sleep } from "../../../base/wait.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
-import { fault, type Words } from "../../faults/sentence.js";
+import { advice, fault, REPLICA, say, type Words } from "../../faults/sentence.js";
 import type { Disk } from "../../wal/disk.js";
 import type { DiskSpace } from "../../wal/disk-space.js";
 import type { Clock, EngineEvents, Network } from "../ports.js";
 import type { Committer } from "../state/committer.js";
+import type { DigestFile } from "../state/digest-file.js";
 import { type Fence, removeFence, untilCopied, writeFence } from "./fence-file.js";
 
 const ASK_AGAIN_MS = 500;
@@ -24,11 +29,16 @@ export interface FencedStorage {
   readonly space: Pick<DiskSpace, "allocate">;
   /** What the start has found. */
   readonly fence: Fence | null;
+  readonly replayDiffersAt: Slot;
+  readonly digestFile: Pick<DigestFile, "forget">;
   readonly wal: { readonly compactedUpTo: Slot };
-  readonly executor: { isFenced: boolean; readonly appliedUpTo: Slot };
-  readonly committer: Pick<Committer, "suspend">;
+  readonly executor: { isFenced: boolean; readonly appliedUpTo: Slot; digestAgain(): void };
+  readonly committer: Pick<Committer, "suspend" | "resume" | "hasten">;
   readonly held: {
-    readonly snapshots: { readonly all: readonly object[]; remove(info: object): Promise<void> };
+    readonly snapshots: {
+      readonly all: readonly { readonly slot: Slot }[];
+      remove(info: { readonly slot: Slot }): Promise<void>;
+    };
   };
 }
 
@@ -42,21 +52,32 @@ export interface DivergencePorts {
   /** Resolves when no snapshot is being made, received or installed. */
   idle(): Promise<void>;
   isFetching(): boolean;
+  stopFetching(): void;
   post(event: Event): void;
-  /** Rejects all requests that are waiting. */
-  refuseAll(reason: string): void;
+  /** Rejects all requests that are waiting, with `reason`. */
+  refuseAll(): void;
+  /** Commands may be executed again. */
+  onResumed(): void;
+}
+
+interface OwnFence extends Fence {
+  readonly cause: "majority" | "replay" | "operator";
 }
 
 export class Divergence {
   readonly #opened: FencedStorage;
   readonly #ports: DivergencePorts;
-  /** Null unless a majority agrees on another state. */
-  #fence: Fence | null = null;
+  /** Null unless the state is known to be wrong. */
+  #fence: OwnFence | null = null;
+  /** The fence whose healing may go on; null while this replica is about to keep its state. */
+  #healing: OwnFence | null = null;
   /** Another state may take the place of the wrong one. */
   #isReplaceable = false;
+  #hasFile: boolean;
   /** Null unless some states differ without a majority. `isOpen`: missing digests may still decide. */
-  #divided: { readonly slot: Slot; readonly isOpen: boolean } | null;
-  #healing: Promise<void> = Promise.resolve();
+  #divided: { readonly slot: Slot; readonly isOpen: boolean } | null = null;
+  /** Settles when all steps on the disk have ended. They run one after the other. */
+  #steps: Promise<void> = Promise.resolve();
   /** Ends the pauses between the requests for a snapshot. */
   #asking = newAbortion();
   #isStopped = false;
@@ -66,54 +87,68 @@ export class Divergence {
   constructor(opened: FencedStorage, ports: DivergencePorts) {
     this.#opened = opened;
     this.#ports = ports;
-    this.#divided = null;
+    this.#hasFile = opened.fence !== null;
   }
 
   /** A replica that was fenced when it stopped still is. */
   start(): void {
-    const { fence } = this.#opened;
-    if (fence === null) return;
-    this.#ports.post({ kind: "fenced", members: fence.members });
-    this.#begin(fence);
+    const { fence, replayDiffersAt } = this.#opened;
+    if (fence !== null) this.#begin({ ...fence, cause: "majority" }, false);
+    else if (replayDiffersAt > 0) this.#begin({ slot: replayDiffersAt, members: [], cause: "replay" }, false);
   }
 
   onNotice(notice: Notice & { readonly kind: "diverged" | "divided" }): void {
     if (notice.kind === "divided") {
       this.#divided = notice.slot === 0 ? null : notice;
-      this.#tell();
+      if (this.#fence === null) this.#tell();
     } else if (this.#fence === null) {
       this.fences += 1;
-      this.#begin({ slot: notice.slot, members: notice.members });
+      this.#begin({ slot: notice.slot, members: notice.members, cause: "majority" }, true);
     }
   }
 
-  #begin(fence: Fence): void {
-    this.#fence = fence;
-    this.#isReplaceable = false;
-    this.#opened.executor.isFenced = true;
-    this.#tell();
-    this.#ports.refuseAll(this.reason!);
-    this.#healing = this.#healing
-      .then(() => this.#heal(fence))
-      .catch((error: Error) => {
-        if (!this.#isStopped) this.#ports.events.onBroken(error);
-      });
+  /** The operator has chosen the state of `kept`. */
+  copyFrom(kept: ReplicaId): void {
+    const { executor } = this.#opened;
+    if (this.#healing?.cause === "operator" && this.#healing.members[0] === kept) return;
+    if (this.#fence === null) this.fences += 1;
+    this.#begin({ slot: executor.appliedUpTo, members: [kept], cause: "operator" }, true);
   }
 
-  async #heal(fence: Fence): Promise<void> {
-    const { disk, space, committer, held } = this.#opened;
-    if (fence !== this.#opened.fence)
+  #begin(fence: OwnFence, savesFile: boolean): void {
+    this.#fence = fence;
+    this.#healing = fence;
+    this.#isReplaceable = false;
+    this.#opened.executor.isFenced = true;
+    this.#asking.abort();
+    this.#ports.post({ kind: "fenced", members: fence.members });
+    this.#tell();
+    this.#ports.stopFetching();
+    this.#ports.refuseAll();
+    this.#enqueue(() => this.#heal(fence, savesFile));
+  }
+
+  #enqueue(step: () => Promise<void>): void {
+    this.#steps = this.#steps.then(step).catch((error: Error) => {
+      if (!this.#isStopped) this.#ports.events.onBroken(error);
+    });
+  }
+
+  async #heal(fence: OwnFence, savesFile: boolean): Promise<void> {
+    const { disk, space, committer } = this.#opened;
+    const goesOn = (): boolean => this.#healing === fence && !this.#isStopped;
+    if (savesFile) {
       await space.allocate("the file diverged", () => writeFence(disk, fence));
+      this.#hasFile = true;
+    }
     await committer.suspend();
     await this.#ports.idle();
-    for (const info of held.snapshots.all) await held.snapshots.remove(info);
-    this.#isReplaceable = true;
+    this.#isReplaceable = goesOn();
     this.#asking = newAbortion();
-    for (let turn = 0; this.#fence === fence && !this.#isStopped; turn += 1) {
+    for (let turn = 0; goesOn(); turn += 1) {
       this.#askFor(turn);
       await sleep(this.#ports.clock, ASK_AGAIN_MS, this.#asking.signal);
     }
-    if (this.#fence !== fence) await removeFence(disk);
   }
 
   /** Asks one replica at a time, because each would write a snapshot. */
@@ -126,7 +161,7 @@ export class Divergence {
     this.#ports.network.send(to, { kind: "snapshotRequest", slot, bytes: 0, sum: 0, offset: 0 });
   }
 
-  /** If the file `diverged` is damaged, any other replica will do. */
+  /** After a replay that differs, or if the file `diverged` is damaged, any replica that trusts its state will do. */
   get #sources(): readonly ReplicaId[] {
     const members = this.#fence?.members ?? [];
     const { replica } = this.#opened.identity;
@@ -147,10 +182,57 @@ export class Divergence {
 
   /** Called when such a snapshot has been installed durably. */
   healed(): void {
-    this.#fence = null;
-    this.#ports.post({ kind: "resynced" });
-    this.#ports.events.onWell("the state of this member matches the majority again");
+    // Another replica was named while it was being installed.
+    if (this.#healing !== null && !this.#isReplaceable) {
+      this.#opened.executor.isFenced = true;
+      return;
+    }
+    const what = this.#fence?.cause === "majority" ? "matches the majority again" : "has been replaced";
+    this.#unfence(`the state of this member ${what}`);
+    this.#enqueue(() => this.#removeFile());
+  }
+
+  /** The operator has chosen the state of this replica. Resolves when the others can copy it. */
+  async keepOwn(): Promise<void> {
+    const { executor, committer, digestFile, held } = this.#opened;
+    this.#healing = null;
+    this.#isReplaceable = false;
     this.#asking.abort();
+    this.#enqueue(async () => {
+      await this.#ports.idle();
+      this.#ports.stopFetching();
+      await digestFile.forget();
+      // Another call has named another replica meanwhile.
+      if (this.#healing !== null || this.#isStopped) return;
+      if (this.#fence !== null) {
+        // A copy that has arrived, but was not installed.
+        for (const info of held.snapshots.all)
+          if (info.slot > executor.appliedUpTo) await held.snapshots.remove(info);
+        await this.#removeFile();
+        if (this.#healing !== null || this.#isStopped) return;
+        executor.isFenced = false;
+        committer.resume(0);
+      }
+      executor.digestAgain();
+      this.#unfence("the state of this member is kept, and the others copy it");
+      committer.hasten(this.#ports.clock.now());
+      this.#ports.onResumed();
+    });
+    await this.#steps;
+  }
+
+  #unfence(news: string): void {
+    this.#fence = null;
+    this.#healing = null;
+    this.#divided = null;
+    this.#ports.post({ kind: "resynced" });
+    this.#ports.events.onWell(news);
+    this.#asking.abort();
+  }
+
+  async #removeFile(): Promise<void> {
+    if (this.#hasFile) await removeFence(this.#opened.disk);
+    this.#hasFile = false;
   }
 
   get isFenced(): boolean {
@@ -163,22 +245,18 @@ export class Divergence {
   }
 
   /** Why this replica serves no requests; null if it does. */
-  get reason(): string | null {
-    if (this.#fence === null) return null;
-    return `${differsFrom(this.#fence)}, so it serves no requests: ask another member`;
+  get reason(): Words | null {
+    const fence = this.#fence;
+    if (fence === null) return null;
+    if (fence.cause === "replay") return replayDiffers(fence);
+    return `${differsFrom(fence)}, so it serves no requests: ask another member`;
   }
 
   get alarms(): readonly Words[] {
-    const alarms: Words[] = [];
-    if (this.#fence !== null)
-      alarms.push(fault("DIVERGED", differsFrom(this.#fence), ": ", untilCopied(this.#fence)));
-    if (this.#divided?.isOpen === false) {
-      alarms.push(
-        `the states of the members differ after slot ${this.#divided.slot}, and no majority agrees on one: start the ` +
-          "members that are down; if none is, find out whose state is right and restore the cluster from a snapshot of it",
-      );
-    }
-    return alarms;
+    const fence = this.#fence;
+    if (fence?.cause === "replay") return [replayDiffers(fence)];
+    if (fence !== null) return [fault("DIVERGED", differsFrom(fence), ": ", untilCopied(fence))];
+    return this.#divided?.isOpen === false ? [noMajority(this.#divided.slot)] : [];
   }
 
   #tell(): void {
@@ -192,11 +270,30 @@ export class Divergence {
 
   /** Call `stop` first. */
   async close(): Promise<void> {
-    await this.#healing;
+    await this.#steps;
   }
 }
 
-function differsFrom({ slot }: Fence): string {
+function differsFrom({ slot, cause }: OwnFence): string {
+  if (cause === "operator") return "the operator has chosen another state than this member's";
   const since = slot === 0 ? "" : ` after slot ${slot}`;
   return `the state of this member differs from the majority's${since}`;
+}
+
+function replayDiffers({ slot }: Fence): Words {
+  return fault(
+    "REPLAY_DIFFERS",
+    `replaying the log up to slot ${slot} gives another state than before this start, probably because a command was `,
+    say`edited: this ${REPLICA} serves no requests until it has copied the state of another. If none has the earlier `,
+    "state, start the previous program on one of them, and close it in order before you deploy again; to accept the ",
+    say`new state instead, ${advice("keepState")}`,
+  );
+}
+
+function noMajority(slot: Slot): Words {
+  return fault(
+    "DIVIDED",
+    `the states of the members differ after slot ${slot}, and no majority agrees on one: start the members that are `,
+    say`down; if none is, ${advice("keepState")}`,
+  );
 }

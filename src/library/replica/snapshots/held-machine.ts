@@ -1,5 +1,6 @@
 // A state machine and where its state is saved: in its own store, or in snapshots that the replica writes.
 
+import { SINCE } from "../../../base/protocol-versions.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { DurableState, StateMachine } from "../../machine/machine.js";
 import type { Disk } from "../../wal/disk.js";
@@ -11,7 +12,8 @@ import type { SnapshotFiles } from "./files.js";
 import { SnapshottedMachine } from "./snapshotted-machine.js";
 
 export const SNAPSHOT_BYTES = 32 << 20;
-const SNAPSHOT_MS = 600_000;
+/** A snapshot follows a command after a second for each 100 kB of the last snapshot, within these limits. */
+const SNAPSHOT_MS = { least: 1000, perByte: 0.01, most: 600_000 };
 const WITNESS_MS = 2_000;
 
 export interface HeldMachine<C, R, Q, A> {
@@ -38,12 +40,14 @@ export interface HoldingOptions {
   readonly onCopied: () => void;
   /** Called before a snapshot is written. */
   readonly beforeWriting: () => Promise<void>;
+  /** The protocol version that the data directory has been raised to. */
+  readonly version: () => number;
 }
 
 export async function hold<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
   snapshots: SnapshotFiles,
-  { clock, disk, snapshotBytes = SNAPSHOT_BYTES, onCopied, beforeWriting }: HoldingOptions,
+  { clock, disk, snapshotBytes = SNAPSHOT_BYTES, onCopied, beforeWriting, version }: HoldingOptions,
 ): Promise<HeldMachine<C, R, Q, A>> {
   if (machine instanceof WitnessMachine)
     return holdNothing(machine, snapshots, await WitnessState.open(disk));
@@ -66,14 +70,23 @@ export async function hold<C, R, Q, A>(
     onCopied,
     beforeWriting,
   });
+  // What is in a snapshot is never executed again, so no later program can change it (C2). But during an upgrade from
+  // 0.2.0 or earlier, and until the cluster has recorded its first state, the log must be able to correct the state.
+  const savesEarly = (): boolean =>
+    version() >= SINCE.firstState && machine.control?.first?.isKnown() !== false;
   const pace: CommitPace = {
     // Larger states are written less often, so that snapshots are at most half of all writes.
     get bytes() {
       return Math.max(snapshotBytes, snapshots.newest?.bytes ?? 0);
     },
-    ms: SNAPSHOT_MS,
+    get ms() {
+      const { least, perByte, most } = SNAPSHOT_MS;
+      return savesEarly() ? Math.min(Math.max(least, perByte * (snapshots.newest?.bytes ?? 0)), most) : most;
+    },
     mostBytes: Number.POSITIVE_INFINITY,
-    atClose: false,
+    get atClose() {
+      return savesEarly();
+    },
   };
   return {
     machine: own,

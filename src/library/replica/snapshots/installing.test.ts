@@ -27,6 +27,8 @@ function fixture(isFenced: boolean) {
   const during = { suspend: () => {}, load: () => {}, restore: () => {}, meta };
   const ports = {
     files: {
+      all: [{ slot: 64 }, { slot: 70 }],
+      remove: async ({ slot }: { slot: number }) => void trace.push(`remove ${slot}`),
       setAside: async ({ slot }: { slot: number }) => void trace.push(`aside ${slot}`),
       load: async () => {
         during.load();
@@ -65,7 +67,14 @@ test("a fenced state is also replaced by one of the same slot, which ends the fe
     const { executor, trace, run } = fixture(true);
     assert.equal(await run(slot), true);
     assert.equal(executor.isFenced, false);
-    assert.deepEqual(trace, [`commit ${slot}`, `compact ${slot}`, `jump ${slot} 7`, `resume ${slot}`]);
+    const removed = slot === 70 ? ["remove 64"] : ["remove 64", "remove 70"];
+    assert.deepEqual(trace, [
+      ...removed,
+      `commit ${slot}`,
+      `compact ${slot}`,
+      `jump ${slot} 7`,
+      `resume ${slot}`,
+    ]);
   }
   const { executor, trace, run } = fixture(true);
   assert.equal(await run(69), false);

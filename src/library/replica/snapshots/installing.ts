@@ -70,6 +70,9 @@ async function restore<C, R, Q, A>(
 ): Promise<StateMeta> {
   const { meta, decoded, chunks } = await loaded(info, files);
   executor.checkVersion(decoded.roster ?? null);
+  // They have the wrong state. Until now they were needed, because the operator might have chosen to keep it.
+  if (executor.isFenced)
+    for (const other of files.all) if (other.slot !== info.slot) await files.remove(other);
   try {
     await machine.restore(chunks, meta);
   } catch (error) {

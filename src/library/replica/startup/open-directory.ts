@@ -30,11 +30,12 @@ import type { ReplicaSizes } from "../sizes.js";
 import { SnapshotFiles } from "../snapshots/files.js";
 import { type HeldMachine, hold } from "../snapshots/held-machine.js";
 import { Committer } from "../state/committer.js";
+import { DigestFile, readDigests } from "../state/digest-file.js";
 import { type Execution, Executor, type Replies } from "../state/executor.js";
 import { decodeMeta, membershipsWith, type StateMeta } from "../state/meta.js";
 import type { ClosingStep } from "./closing.js";
 import { ownerOf, withBackup } from "./decide.js";
-import { recoveredState, replay } from "./replay.js";
+import { checkReplay, recoveredState, replay } from "./replay.js";
 
 /**
  * The log marks the end of a batch this many heartbeat intervals later. By then the next heartbeat has brought a new
@@ -82,6 +83,7 @@ export interface OpeningOptions<R> extends ReplicaConfig {
   readonly sizes?: ReplicaSizes | undefined;
   readonly heartbeatMs: number;
   readonly knownVersion?: number | undefined;
+  readonly checksReplay?: boolean | undefined;
   readonly timeSync?: WalOptions["timeSync"];
   readonly replies: Replies<R>;
   readonly space: DiskSpace;
@@ -99,8 +101,13 @@ export interface Opened<C, R, Q, A> extends Pick<Storage<C, R, Q, A>, "disk" | "
   readonly held: HeldMachine<C, R, Q, A>;
   /** Not null if the state already differed from the majority's when this replica last ran. */
   readonly fence: Fence | null;
+  /** After this slot, the replay has given another state than before (C2); 0 if it has not. */
+  readonly replayDiffersAt: Slot;
+  readonly digestFile: DigestFile;
   readonly identity: Identity;
   readonly isRestored: boolean;
+  /** The time of the backup, if the log was replayed from its state; otherwise 0. */
+  readonly backupTime: number;
   /** The slot of the state from which the log was replayed. */
   readonly heldAtStart: Slot;
   readonly wal: Wal;
@@ -163,9 +170,11 @@ export async function open<C, R, Q, A>(
     onCopied: () => listener.onCopied?.(),
     // Version 0.1.0 cannot read the snapshots of this release.
     beforeWriting: () => raiseVersion(versionInForce(null)),
+    version: () => directory.version,
   });
   const held = heldMachine.durable.held();
   if (isAlone && machine.durable === undefined) await assertReachesBack(disk, held);
+  const backupTime = held.slot === restored?.slot ? (machine.control?.time?.now() ?? 0) : 0;
   const { wal, recovered } = await Wal.open(
     disk,
     {
@@ -189,10 +198,17 @@ export async function open<C, R, Q, A>(
     ...options,
     onCommitted: () => listener.onCommitted?.(),
   });
+  const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
+  const digests = options.checksReplay === true ? await readDigests(disk) : [];
+  const replayDiffersAt = await checkReplay(executor, digests, recovered.chosenUpTo, pause);
+  if (replayDiffersAt > 0) await committer.suspend();
   await replay(executor, recovered.chosenUpTo, () => {
     committer.poke(clock.now());
-    return new Promise((resolve) => clock.soon(resolve));
+    return pause();
   });
+  const digestFile = new DigestFile(disk, digests, (error) => options.onFailed(error));
+  if (options.checksReplay === true) executor.onDigest = (digest) => digestFile.note(digest);
+  options.toClose.push(() => digestFile.close());
   void space.fillReserve();
   const snapshotFaults = heldMachine.snapshots.damaged.map(
     (name) => `a damaged snapshot has been set aside as ${name}`,
@@ -207,11 +223,14 @@ export async function open<C, R, Q, A>(
       knownVersion,
     },
     isRestored: restored !== undefined,
+    backupTime,
     heldAtStart: held.slot,
     disk,
     machine,
     held: heldMachine,
     fence: await readFence(disk),
+    replayDiffersAt,
+    digestFile,
     wal,
     executor,
     committer,

@@ -5,6 +5,7 @@ import type { RecoveredState } from "../../../paxos/roles/state.js";
 import type { Ballot, Slot } from "../../../paxos/terms/ballot.js";
 import type { Recovered } from "../../wal/recovered-state.js";
 import type { Executor } from "../state/executor.js";
+import type { NotedDigest } from "../state/meta.js";
 
 /** Executes everything that the log shows as chosen. `pause` lets other work continue in between. */
 export async function replay<C, R, Q, A>(
@@ -19,6 +20,23 @@ export async function replay<C, R, Q, A>(
     await pause();
   }
   executor.chosenUpTo = executor.appliedUpTo;
+}
+
+/**
+ * Replays up to the newest of `digests` that the log reaches, and compares the state with it (C2). Returns its slot if
+ * they differ, otherwise 0. `pause` must not save the state, because the saved one is the only record of the past.
+ */
+export async function checkReplay<C, R, Q, A>(
+  executor: Executor<C, R, Q, A>,
+  digests: readonly NotedDigest[],
+  chosenUpTo: Slot,
+  pause: () => Promise<void>,
+): Promise<Slot> {
+  const before = digests.findLast(({ slot }) => slot > executor.appliedUpTo && slot <= chosenUpTo);
+  if (before === undefined) return 0;
+  await replay(executor, before.slot, pause);
+  const differs = executor.appliedUpTo === before.slot && (await executor.differsFrom(before, pause));
+  return differs ? before.slot : 0;
 }
 
 /**

@@ -9,6 +9,7 @@ function fixture() {
   const commits: number[] = [];
   const ports = {
     waiting: [] as (() => void)[],
+    lacksSpace: false,
     flushes: 0,
     committed: 0,
     faults: [] as string[],
@@ -39,8 +40,13 @@ function fixture() {
     executor,
     meta: () => new Uint8Array(0),
     space: {
-      lacks: () => new Promise((resolve) => ports.waiting.push(() => resolve(true))),
-      has: () => {},
+      lacks() {
+        ports.lacksSpace = true;
+        return new Promise((resolve) => ports.waiting.push(() => resolve(true)));
+      },
+      has() {
+        ports.lacksSpace = false;
+      },
     },
     onCommitted: () => ports.onCommitted(),
     onFault: (text) => void ports.faults.push(text),
@@ -220,4 +226,29 @@ test("within a slot nothing is committed, not even before closing", async () => 
   executor.isInSlot = false;
   committer.poke(1);
   assert.deepEqual(commits, [6]);
+});
+
+test("a machine that cannot give its state does not keep the disk counted as full", async () => {
+  const { committer, ports, log, executor, store } = fixture();
+  executor.appliedUpTo = log.syncedChosenUpTo = 5;
+  committer.hasten(0);
+  store.finish[0]!(Object.assign(new Error("no space"), { code: "ENOSPC" }));
+  await new Promise(setImmediate);
+  assert.equal(ports.lacksSpace, true);
+  ports.waiting[0]!();
+  await new Promise(setImmediate);
+  committer.poke(1);
+  store.finish[1]!(new StateNotHeld(new Error("no")));
+  await new Promise(setImmediate);
+  assert.equal(ports.lacksSpace, false);
+});
+
+test("a machine that cannot give its state at the close is reported, and does not fail the close", async () => {
+  const { committer, ports, log, executor, store } = fixture();
+  executor.appliedUpTo = log.syncedChosenUpTo = 5;
+  const finished = committer.finish(true);
+  await new Promise(setImmediate);
+  store.finish[0]!(new StateNotHeld(new Error("no")));
+  await finished;
+  assert.match(ports.faults.join(), /cannot write a snapshot of the state \(no\)/);
 });

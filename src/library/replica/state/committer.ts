@@ -169,7 +169,8 @@ export class Committer {
         await this.#durable.commit(executor.appliedUpTo, this.#ports.meta());
       } catch (error) {
         // The next start replays the log instead.
-        if (!isNoSpace(error)) throw error;
+        if (error instanceof StateNotHeld) this.#cannotSave(error);
+        else if (!isNoSpace(error)) throw error;
       }
     }
   }
@@ -211,6 +212,8 @@ export class Committer {
         if (error instanceof StateNotHeld) {
           // Nothing is lost, because the log keeps the commands. The next try comes at the usual time.
           this.#commit = null;
+          // If the last attempt found the disk full, only the next one can say whether it still is.
+          this.#ports.space.has(STATE);
           this.#cannotSave(error);
           this.#tell(error);
           return;

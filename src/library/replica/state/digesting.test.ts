@@ -96,3 +96,29 @@ test("a digest that was computed in another way is not compared, such as one by 
     value: { slot: 20, digest: digestOf(new Sessions(), 5) },
   });
 });
+
+test("between the intervals: every slot of a quiet cluster, round slots under load, and the last one before a pause", () => {
+  let time = 0;
+  const digesting = new Digesting({ machine: { digest: () => 1 }, interval: 1024, now: () => time });
+  const chosen = (from: number, to: number, pauseMs: number) =>
+    Array.from({ length: to - from + 1 }, (_, i) => from + i).filter((slot) => {
+      time += pauseMs;
+      return digesting.isDue(slot) && digesting.compute(slot, new Sessions()).next().done;
+    });
+  assert.deepEqual(chosen(1, 3, 100), [1, 2, 3]);
+  assert.deepEqual(chosen(4, 450, 1), [128, 256, 384]);
+  assert.equal(digesting.isDueAtRest(450), false);
+  time += 50;
+  assert.deepEqual([digesting.isDueAtRest(450), digesting.isDueAtRest(384)], [true, false]);
+});
+
+test("a digest that takes a second follows ten seconds after the last command, and delays none for a hundred", () => {
+  let time = 0;
+  const digest = () => (time += 1000);
+  const digesting = new Digesting({ machine: { digest }, interval: 1024, now: () => time });
+  digesting.compute(1, new Sessions()).next();
+  time += 90_000;
+  assert.deepEqual([digesting.isDue(2), digesting.isDueAtRest(2)], [false, false]);
+  time += 10_000;
+  assert.deepEqual([digesting.isDueAtRest(2), digesting.isDue(4)], [true, true]);
+});

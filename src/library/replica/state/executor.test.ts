@@ -237,7 +237,7 @@ test("damage of the own state is no refusal: the replica stops before it differs
 
 test("a slice ends after its time, at the end of a slot", () => {
   let time = 0;
-  const { executor, entry } = fixture([], () => (time += 3));
+  const { executor, entry } = fixture([], () => (time += 2));
   executor.enqueue([entry(1, ["a", 1], ["b", 2]), entry(2, ["c", 3]), entry(3, ["d", 4])]);
   executor.run();
   assert.equal(executor.appliedUpTo, 2);

@@ -5,12 +5,7 @@
 import { assert } from "../../../base/assert.js";
 import { empty } from "../../../base/empty.js";
 import { messageOf } from "../../../base/thrown.js";
-import {
-  rosterAfter,
-  type SavedRoster,
-  versionInForce,
-  withMixedEngines,
-} from "../../../paxos/cluster/roster.js";
+import { rosterAfter, type SavedRoster, versionInForce } from "../../../paxos/cluster/roster.js";
 import type { Sessions } from "../../../paxos/cluster/sessions.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
@@ -25,7 +20,6 @@ import { releaseTooOld } from "../../wal/data-directory-error.js";
 import { releaseOf } from "../../wire/handshake.js";
 import { CommandRefused } from "../calls/errors.js";
 import { REPLICA_SIZES, type ReplicaSizes } from "../sizes.js";
-import { DigestPace } from "./digest-pace.js";
 import { Digesting } from "./digesting.js";
 import { encodeMeta, membershipsWith, type NotedDigest, periodsOf, type StateMeta } from "./meta.js";
 
@@ -97,12 +91,13 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   isPaused = false;
   /** Nothing is executed while a snapshot replaces the state. */
   isReplacing = false;
-  /** Nothing is executed while the state differs from the majority's. */
+  /** Nothing is executed while the state is known to be wrong. */
   isFenced = false;
   readonly #digesting: Digesting;
-  #pace = new DigestPace();
   /** Computes a digest; nothing is executed until it is done. */
   #steps: Iterator<unknown, NotedDigest | null> | null = null;
+  /** That digest was begun in a pause, and is given up if the pause ends. */
+  #isOfPause = false;
   /** The rest of the slot after `appliedUpTo`, if that has been begun. */
   #slotSteps: Iterator<unknown, void> | null = null;
   /** The rest of the command in which that slot has paused. */
@@ -116,27 +111,28 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   /** Part of the state, too. Null if none has been saved yet. */
   roster: SavedRoster | null = null;
   /** The last digest; saved with the state. */
-  #noted: NotedDigest | null;
+  #noted: NotedDigest | null = null;
   /** Digests that the core has not taken yet. */
-  #untold: NotedDigest[];
+  #untold: NotedDigest[] = [];
   chosenUpTo: Slot;
   appliedUpTo: Slot;
   /** Commands executed since the start, without duplicates. */
   executed = 0;
   revision = 0;
   listener: ExecutionListener<R> | null = null;
+  /** Gets each digest that is computed. */
+  onDigest: (digest: NotedDigest) => void = () => {};
 
   constructor(options: ExecutorOptions<C, R, Q, A>) {
     this.#options = options;
     this.#sizes = options.sizes ?? REPLICA_SIZES;
     const { machine, digestInterval: interval, now } = options;
-    this.#digesting = new Digesting({ machine, interval, now });
+    this.#digesting = new Digesting({ machine, interval, now, version: () => versionInForce(this.roster) });
     this.sessions = options.sessions;
     this.memberships = options.memberships;
     this.checkVersion(options.roster);
     this.#follow(options.roster);
-    this.#noted = this.#digesting.comparable(options.noted);
-    this.#untold = this.#noted === null ? [] : [this.#noted];
+    this.#resumeDigests(options.noted);
     this.chosenUpTo = options.appliedUpTo;
     this.appliedUpTo = options.appliedUpTo;
   }
@@ -144,8 +140,11 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   /** Whether `run` would do something now. A slot that has been begun is finished, whatever else waits. */
   get canRun(): boolean {
     if (this.isInSlot) return true;
-    if (this.isPaused || this.isReplacing || this.isFenced || this.#options.isCopying()) return false;
-    return this.isDigesting || this.#next < this.#queue.length;
+    return !this.#isHeldUp && (this.isDigesting || this.#next < this.#queue.length);
+  }
+
+  get #isHeldUp(): boolean {
+    return this.isPaused || this.isReplacing || this.isFenced || this.#options.isCopying();
   }
 
   /** Whether a part of the slot after `appliedUpTo` has been executed, so that the state belongs to no slot. */
@@ -181,7 +180,6 @@ export class Executor<C, R, Q, A> implements Execution<R> {
 
   #follow(saved: SavedRoster | null): void {
     this.roster = saved;
-    this.#digesting.isForEverySlot = saved !== null && withMixedEngines(saved.roster).length > 0;
     this.#options.machine.durable?.useProtocol?.(versionInForce(saved));
   }
 
@@ -218,6 +216,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
         if (this.#slotSteps.next().done === true) this.#endWaiting();
         break;
       }
+      if (this.#isOfPause && this.#next < this.#queue.length) this.#steps = null;
       if (this.#steps !== null) this.#digest(this.#steps);
       else {
         this.#slotSteps = this.#apply(this.#queue[this.#next]!);
@@ -245,12 +244,44 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.sessions = sessions;
     if (this.memberships !== null) this.memberships = membershipsWith(periods, this.memberships);
     this.#follow(roster ?? null);
-    this.#noted = this.#digesting.comparable(noted);
-    this.#untold = this.#noted === null ? [] : [this.#noted];
-    this.#pace = new DigestPace();
-    this.#steps = null;
+    this.#resumeDigests(noted);
     this.revision += 1;
     this.listener?.replaced(slot);
+  }
+
+  #resumeDigests(noted: NotedDigest | null): void {
+    this.#noted = this.#digesting.comparable(noted);
+    this.#untold = this.#noted === null ? [] : [this.#noted];
+    this.#digesting.resumeFrom(this.#noted?.slot ?? 0);
+    this.#steps = null;
+  }
+
+  /** The others have forgotten the digests of this state, so it gets a new one at the next pause. */
+  digestAgain(): void {
+    this.#resumeDigests(null);
+  }
+
+  /** Begins the digest of the last slot if no command has come for a while. Returns whether `run` must be called. */
+  digestAtRest(): boolean {
+    const isIdle = this.appliedUpTo === this.chosenUpTo && !this.isDigesting && !this.#isHeldUp;
+    if (!isIdle || !this.#digesting.isDueAtRest(this.appliedUpTo)) return false;
+    this.#beginDigest(true);
+    return true;
+  }
+
+  /** Whether the current state has another digest than `before`, which is of the same slot. */
+  async differsFrom(before: NotedDigest, pause: () => Promise<void>): Promise<boolean> {
+    assert(before.slot === this.appliedUpTo && !this.isInSlot, "digests of the same slot are compared");
+    if (this.#digesting.comparable(before) === null) return false;
+    this.#beginDigest(false);
+    for (this.run(); this.isDigesting; this.run()) await pause();
+    return this.#noted?.slot === before.slot && this.#noted.digest !== before.digest;
+  }
+
+  #beginDigest(isOfPause: boolean): Iterator<unknown, NotedDigest | null> {
+    this.#isOfPause = isOfPause;
+    this.#steps = this.#digesting.compute(this.appliedUpTo, this.sessions, versionInForce(this.roster));
+    return this.#steps;
   }
 
   /** Saved together with the machine's state. */
@@ -261,11 +292,9 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     return encodeMeta({ sessions: this.sessions, noted: this.#noted, periods, roster });
   }
 
-  /** New digests, for the core. */
+  /** New digests, for the core. Those of a fenced replica must not outvote anyone. */
   take(): readonly Event[] {
-    const last = this.#pace.takeLast(this.#options.now);
-    if (last !== null) this.#untold.push(last);
-    if (this.#untold.length === 0) return NOTHING;
+    if (this.#untold.length === 0 || this.isFenced) return NOTHING;
     const events = this.#untold.map(({ slot, digest }) => ({ kind: "digest", slot, digest }) as const);
     this.#untold = [];
     return events;
@@ -321,10 +350,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.#next += 1;
     this.#queuedBytes -= entry.value.length;
     this.#slotSteps = null;
-    if (this.#digesting.isDue(entry.slot)) {
-      this.#steps = this.#digesting.compute(entry.slot, this.sessions, versionInForce(roster));
-      this.#digest(this.#steps);
-    }
+    if (this.#digesting.isDue(entry.slot)) this.#digest(this.#beginDigest(false));
   }
 
   #digest(steps: Iterator<unknown, NotedDigest | null>): void {
@@ -333,7 +359,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.#steps = null;
     if (value === null) return;
     this.#noted = value;
-    if (this.#digesting.isForEverySlot && !this.#pace.chooses(value, this.#options.now())) return;
+    this.onDigest(value);
     this.#untold.push(value);
     if (this.#untold.length > UNTOLD) this.#untold.shift();
   }

@@ -84,7 +84,8 @@ test("objects, alarms, effects, results and the time pass through different numb
   const calls: { key: string; now: number }[] = [];
   let restore: string | undefined;
   for (const [step, shards] of [1, 5, 2, 1, 7].entries()) {
-    const node = await start(shards, restore, -step * HOUR);
+    // Each clock is behind the last one, but not so far that the restore would set the time back.
+    const node = await start(shards, restore, -step * 10_000);
     const latest = Math.max(...calls.map(({ now }) => now));
     for (let i = 0; i < 30; i += 1) {
       const [key, item] = [`é/"${random.below(60)}`, calls.length];

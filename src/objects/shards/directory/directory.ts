@@ -2,11 +2,11 @@
 // nodes and its connections are theirs, so a node joins, is recognized and leaves exactly as a replica does.
 import { type EmbeddedReplica, embed } from "../../../library/api/embed.js";
 import { type OwnOptions, type ReplicaOptions, startServerReplica } from "../../../library/create-replica.js";
-import { LIBRARY_WORDING } from "../../../library/faults/wording.js";
 import { jsonMachine } from "../../../library/machine/json-machine.js";
 import type { StateMachine } from "../../../library/machine/machine.js";
 import type { Replica } from "../../../library/replica/replica.js";
 import type { Plan } from "../mesh/view.js";
+import { SHARD_WORDING } from "../wording.js";
 import { DIRECTORY_VOTERS } from "./next-step.js";
 
 /** A stored format. It has an effect only on the plan with this revision, and returns whether it had. */
@@ -49,7 +49,7 @@ export function startDirectory(
     grows: () => false,
   }) as unknown as StateMachine<Command, boolean, "plan", Plan | null>;
   const restoreAlike = `with the same one and the same number of shards (the refusing node has ${shards})`;
-  const wording = { ...LIBRARY_WORDING, advice: { ...LIBRARY_WORDING.advice, restoreAlike } };
+  const wording = { ...SHARD_WORDING, advice: { ...SHARD_WORDING.advice, restoreAlike } };
   // A node without shards must not take this cluster for its own.
   const { token = "synod" } = options;
   const replica = startServerReplica(

@@ -20,6 +20,7 @@ import { Group, type ObjectReplica } from "../../node/group.js";
 import { Watches } from "../../node/watches.js";
 import type { HubPort } from "../mesh/messages.js";
 import { type CopyReport, isFormed, type NodeId, type ShardMember, type View } from "../mesh/view.js";
+import { SHARD_WORDING } from "../wording.js";
 import { Batcher } from "./batcher.js";
 import { copyStart } from "./copy-backups.js";
 import { type Folders, folderOf } from "./copy-folders.js";
@@ -108,6 +109,9 @@ export class Copy {
         restore,
         faults: [],
       }),
+      checksReplay: true,
+      reportsClocks: false,
+      wording: SHARD_WORDING,
       versionLimit: () => this.#view.plan!.version,
       makeCore: (core) => new Paxos(core),
       explainFailure: (error) => ofDataDirectory(error, dataDir),

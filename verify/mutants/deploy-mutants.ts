@@ -1,0 +1,61 @@
+// Ways to let an edited command or a wrong clock do harm (C1 to C3, T1), which `npm run sim:deploys` must find.
+import type { Mutant } from "./mutant.js";
+
+const CLOCK = "src/library/replica/time/cluster-clock.ts";
+
+const BUGS: readonly Mutant[] = [
+  {
+    name: "C1 at rest",
+    what: "the last slot before a pause gets no digest",
+    file: "src/library/replica/state/digesting.ts",
+    find: "if (slot <= this.#lastSlot || !this.#isComparable)",
+    replace: "if (true)",
+  },
+  {
+    name: "C2 unchecked",
+    what: "a replay is not compared with the digest from before the crash",
+    file: "src/library/replica/startup/replay.ts",
+    find: "return differs ? before.slot : 0;",
+    replace: "return 0;",
+  },
+  {
+    name: "C2 saved",
+    what: "a state is saved although its replay has differed",
+    file: "src/library/replica/state/committer.ts",
+    find: "if (!isWell || this.#isSuspended ||",
+    replace: "if (!isWell ||",
+  },
+  {
+    name: "C3 old digests",
+    what: "digests from before the operator's choice still count",
+    file: "src/paxos/steps/diverging.ts",
+    find: "p.digests.forgetAll();",
+    replace: "",
+  },
+  {
+    name: "T1 own clock",
+    what: "a replica goes by its own clock, whatever the others say",
+    file: CLOCK,
+    find: "return wall + this.#correctionMs;",
+    replace: "return wall;",
+  },
+  {
+    name: "T1 later",
+    what: "of two clocks that disagree, the later one counts",
+    file: CLOCK,
+    find: "? later : earlier;",
+    replace: "? later : later;",
+  },
+  {
+    name: "T1 unconfirmed",
+    what: "a command gets its time before another clock has been compared",
+    file: "src/library/replica/time/timekeeper.ts",
+    find: "return this.#clock.isKnown && !this.#hasTimeOfBadBackup;",
+    replace: "return !this.#hasTimeOfBadBackup;",
+  },
+];
+
+export const DEPLOY_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
+  ...bug,
+  program: "verify/deploys/main.ts --seeds 1-300",
+}));
