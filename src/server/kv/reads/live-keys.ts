@@ -20,6 +20,8 @@ export function walkLive(index: KeyIndex, keys: KeysAt, budget: Budget, take: Vi
 
 /** About as many lists can be read page by page at the same time without counting anything twice. */
 const REMEMBERED = 64;
+/** Of both keys together. A client may send keys of a megabyte. */
+const MOST_REMEMBERED_BYTES = 16 << 10;
 
 /** The latest counts, oldest first. What existed at a revision never changes. */
 const counted = new WeakMap<KeyIndex, (KeysAt & { readonly count: number })[]>();
@@ -44,6 +46,7 @@ export function* countLive(index: KeyIndex, keys: KeysAt, budget: Budget): Steps
     });
     count = page === undefined ? walked : page.count - walked;
   }
+  if (start.length + (end?.length ?? 0) > MOST_REMEMBERED_BYTES) return count;
   if (known.push({ start, end, revision, count }) > REMEMBERED) known.shift();
   return count;
 }
