@@ -23,6 +23,7 @@ export {
   type FirstStateControl,
   type MachineControl,
   MachineMismatch,
+  type ManifestControl,
   NotLeading,
   type SeedExtension,
   type Stamp,
@@ -32,6 +33,7 @@ export {
   type StatePlace,
   type TimeControl,
 } from "./library/machine/machine.js";
+export type { MigrationLabel } from "./library/machine/manifest.js";
 export {
   type NamedCommands,
   type NamedCommandsOptions,
@@ -51,7 +53,7 @@ export type {
   ResultOf,
 } from "./library/machine/named-functions.js";
 export type { NamedMachineOptions } from "./library/machine/named-machine.js";
-export type { Migrations, NamedState } from "./library/machine/named-state.js";
+export type { Migrations, NamedState, Scripts } from "./library/machine/named-state.js";
 export type { JsonMachine } from "./library/machine/saving.js";
 export type { MachineSource } from "./library/node/embedded-storage.js";
 export { ListenError } from "./library/node/network/listen-error.js";

@@ -37,6 +37,10 @@ export const SINCE = {
   clusterTime: 7,
   /** The seed of a command has 128 bits. */
   extendedSeeds: 7,
+  /** The log records which migrations have run, with their SQL, and which commands all members know. */
+  manifest: 7,
+  /** `synod/sqlite` plans queries as after a restart, and takes and gives values as better-sqlite3 does. */
+  steadySqlite: 7,
 } as const;
 
 /** The first release with each version. */

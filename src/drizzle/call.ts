@@ -5,6 +5,7 @@ import type { SqlDatabase } from "../sqlite/sql-database.js";
 import type { Tables } from "./tables.js";
 
 export interface Call {
+  readonly name: string;
   readonly db: SqlDatabase;
   /** Null in a query. */
   readonly command: CommandContext | null;

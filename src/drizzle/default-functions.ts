@@ -1,9 +1,10 @@
 // A column's `$defaultFn` and `$onUpdateFn` run on every replica. They see the command's time and random numbers in
 // `Date` and `Math.random`; one that gets them elsewhere is refused.
 import { isDeepStrictEqual } from "node:util";
-import { getTableColumns, getTableName, type Table } from "drizzle-orm";
+import { getTableName, type Table } from "drizzle-orm";
 import { Random } from "../base/random.js";
 import type { CommandContext } from "../library/machine/named-functions.js";
+import { getTableColumns } from "./internals.js";
 
 /** Enough to catch a function that tosses a coin. */
 const TRIALS = 32;

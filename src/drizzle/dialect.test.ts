@@ -222,3 +222,30 @@ test("a migration that was generated again after it had run stops the replica", 
   await assert.rejects(again, /a migration was changed after it had run/);
   await world.close();
 });
+
+test("a command that needs the new tables waits for them, on a replica that is ready before the others", async () => {
+  const next = noting(
+    before,
+    ["CREATE TABLE log (line text)"],
+    (db) => db.run("INSERT INTO log VALUES ('')").changes,
+  );
+  const world = await testCluster({ machine: firstNoting });
+  await world.upgrade(1, next);
+  await world.replica(1).ready();
+  await assert.rejects(world.replica(1).commands.note(), { code: "UNAVAILABLE", message: /uses log/ });
+  const early = world.replica(1).commands.note();
+  for (const id of [2, 3]) await world.upgrade(id, next);
+  assert.equal(await early, 1);
+  await world.settled();
+  await world.close();
+});
+
+test("a changed default that drizzle-kit cannot write into the table stops the new program", () => {
+  const rebuilt = `${FIRST.replace("posts", "next").replace("draft", "open")};
+    INSERT INTO next SELECT * FROM posts; DROP TABLE posts; ALTER TABLE next RENAME TO posts`;
+  const machine = release(postsWith({ state: text({ mode: "json" }).default("open") }), rebuilt);
+  return assert.rejects(
+    putBeside(machine),
+    /uses the default of posts\.state, which a later migration changes/,
+  );
+});

@@ -4,7 +4,6 @@
 import {
   Column,
   type DBQueryConfig,
-  getTableColumns,
   is,
   type QueryWithTypings,
   SQL,
@@ -18,7 +17,6 @@ import {
   type SQLiteDeleteConfig,
   type SQLiteInsertConfig,
   type SQLiteSelectConfig,
-  SQLiteSyncDialect,
   type SQLiteTable,
   type SQLiteUpdateConfig,
   sqliteTable,
@@ -26,10 +24,15 @@ import {
 import { type Call, runningCall, stopReplica } from "./call.js";
 import type { ColumnNames } from "./column-names.js";
 import { callWith, checkFunctions } from "./default-functions.js";
-import { orderSelectedFields, storedNameOf } from "./internals.js";
+import { isMiswritten } from "./defaults.js";
+import { getTableColumns, orderSelectedFields, SQLiteSyncDialect, storedNameOf } from "./internals.js";
 import { kindOf, ROWID, type StoredColumn, type Tables } from "./tables.js";
 
-type Relational = Parameters<SQLiteSyncDialect["buildRelationalQuery"]>[0];
+type BuildRelationalQuery = InstanceType<typeof SQLiteSyncDialect>["buildRelationalQuery"];
+type Relational = Parameters<BuildRelationalQuery>[0];
+
+const KEEP_DEFINITION =
+  "keep the table's earlier definition in the program, and use that until `version` in the command's third parameter is the new one";
 
 /** What an INSERT or UPDATE can set. */
 interface Writable {
@@ -43,10 +46,13 @@ export class Dialect extends SQLiteSyncDialect {
   readonly casing: ColumnNames;
   readonly #writers = new WeakMap<object, () => QueryWithTypings>();
   readonly #writable = new WeakMap<Tables, WeakMap<Table, Writable>>();
+  /** The names of the schema's tables, whose defaults were checked at the start. */
+  readonly #checkedTables: ReadonlySet<string>;
   #functionCalls = 0;
 
-  constructor(names: ColumnNames) {
+  constructor(names: ColumnNames, tables: readonly Table[]) {
     super();
+    this.#checkedTables = new Set(tables.map(storedNameOf));
     this.casing = names;
   }
 
@@ -115,7 +121,7 @@ export class Dialect extends SQLiteSyncDialect {
     });
   }
 
-  override buildRelationalQuery(config: Relational): ReturnType<SQLiteSyncDialect["buildRelationalQuery"]> {
+  override buildRelationalQuery(config: Relational): ReturnType<BuildRelationalQuery> {
     const build = () => super.buildRelationalQuery({ ...config, queryConfig: this.#withoutNew(config) });
     if (config.nestedQueryRelation !== undefined) return build();
     let built: ReturnType<typeof build>;
@@ -167,7 +173,24 @@ export class Dialect extends SQLiteSyncDialect {
 
   #defaultOf(column: Column): SQL | undefined {
     const make = (column.default ?? null) === null ? (column.defaultFn ?? column.onUpdateFn) : undefined;
-    return this.#made(make, column) ?? sql.raw(`(${this.#stored(column)?.default ?? "null"})`);
+    return this.#made(make, column) ?? this.#constantOf(column);
+  }
+
+  /** The table's default, unless drizzle-kit has written a value there that Drizzle would not insert. */
+  #constantOf(column: Column): SQL {
+    const stored = this.#stored(column)?.default ?? null;
+    const tableName = storedNameOf(column.table);
+    if (stored === null || !this.#checkedTables.has(tableName)) return sql.raw(`(${stored ?? "null"})`);
+    if (isMiswritten(column, stored)) return sql`${sql.param(column.default, column)}`;
+    const { newest, command } = runningCall();
+    const name = this.#nameOf(column);
+    // The older table's default is then probably not what the older program has inserted either.
+    if (command !== null && isMiswritten(column, newest.get(tableName.toLowerCase())?.get(name)?.default)) {
+      stopReplica(
+        `a command of version ${command.version} uses the default of ${tableName}.${name}, which a later migration changes: ${KEEP_DEFINITION}`,
+      );
+    }
+    return sql.raw(`(${stored})`);
   }
 
   #made(make: (() => unknown) | undefined, column: Column): SQL | undefined {
@@ -203,8 +226,7 @@ export class Dialect extends SQLiteSyncDialect {
       const own = Object.values(getTableColumns(table)).find((column) => this.#nameOf(column) === name);
       if (own !== undefined && kindOf(own.getSQLType(), own.generated !== undefined) === kind) continue;
       stopReplica(
-        `a command of version ${command!.version} uses the table ${tableName}, whose column ${name} a later migration renames, drops or gives another type: ` +
-          "keep the table's earlier definition in the program, and use that until `version` in the command's third parameter is the new one",
+        `a command of version ${command!.version} uses the table ${tableName}, whose column ${name} a later migration renames, drops or gives another type: ${KEEP_DEFINITION}`,
       );
     }
   }

@@ -1,11 +1,13 @@
 // Drizzle's API on the machine, and what is refused at the start.
 import assert from "node:assert/strict";
 import { randomInt, randomUUID } from "node:crypto";
+import { createRequire } from "node:module";
 import { test } from "node:test";
 import { count, eq, relations, sql, TransactionRollbackError } from "drizzle-orm";
 import {
   alias,
   blob,
+  customType,
   integer,
   numeric,
   real,
@@ -17,6 +19,7 @@ import { driver, execute, NOW } from "../sqlite/machines-for-tests.js";
 import { simulate, testCluster } from "../testing/index.js";
 import { drizzleMachine } from "./drizzle-machine.js";
 import type { DrizzleDatabase } from "./session.js";
+import { checkDrizzleVersion } from "./supported-version.js";
 
 const users = sqliteTable("users", { id: integer().primaryKey(), name: text().notNull().unique() });
 const pets = sqliteTable("pets", {
@@ -295,4 +298,53 @@ test("invalid options are named", () => {
     [{ shema: {} }, /drizzleMachine.*shema/],
   ] as const)
     assert.throws(() => drizzleMachine({ ...options, ...(wrong as object) }), { name: "TypeError", message });
+});
+
+const hex = customType<{ data: string; driverData: Buffer }>({
+  dataType: () => "blob",
+  toDriver: (value) => Buffer.from(value, "hex"),
+  fromDriver: (value) => value.toString("hex"),
+});
+
+test("every default works with the migration that drizzle-kit generates for it, and gives what Drizzle would", async () => {
+  const defaults = {
+    list: "[]",
+    word: "it's",
+    object: { a: [1] },
+    seconds: new Date(5000),
+    hash: "abcd",
+    bytes: Buffer.of(1, 2),
+    flag: true,
+    ratio: -0.5,
+  };
+  const things = sqliteTable("things", {
+    list: text({ mode: "json" }).default(defaults.list),
+    word: text({ mode: "json" }).default(defaults.word),
+    object: text({ mode: "json" }).default(defaults.object),
+    seconds: integer({ mode: "timestamp" }).default(defaults.seconds),
+    hash: hex().default(defaults.hash),
+    bytes: blob({ mode: "buffer" }).default(defaults.bytes),
+    flag: integer({ mode: "boolean" }).default(defaults.flag),
+    ratio: real().default(defaults.ratio),
+  });
+  // Its declarations need packages that are not installed.
+  const kit = createRequire(import.meta.url)("drizzle-kit/api");
+  const generated: string[] = await kit.generateSQLiteMigration(
+    await kit.generateSQLiteDrizzleJson({}),
+    await kit.generateSQLiteDrizzleJson({ things }),
+  );
+  const machine = drizzleMachine({
+    driver,
+    schema: { things },
+    migrations: generated,
+    commands: { add: (db) => db.insert(things).values({}).returning().get() },
+    queries: {},
+  });
+  assert.deepEqual(execute(machine, "add"), defaults);
+});
+
+test("another version of Drizzle is refused with the one that is supported", () => {
+  checkDrizzleVersion("0.45.9");
+  for (const version of ["0.44.7", "1.0.0-rc.6"])
+    assert.throws(() => checkDrizzleVersion(version), /supports drizzle-orm 0\.45, but .* is installed/);
 });

@@ -12,7 +12,6 @@ import type {
   QueryFunctions,
 } from "../library/machine/named-functions.js";
 import { checkSynchronous } from "../library/machine/synchronous.js";
-import { migrationsIn } from "../sqlite/migration-folder.js";
 import type { SqlDatabase } from "../sqlite/sql-database.js";
 import { type SqliteMachine, type SqliteMachineOptions, sqliteMachine } from "../sqlite/sqlite-machine.js";
 import { type Call, during } from "./call.js";
@@ -64,16 +63,15 @@ export function drizzleMachine<
   },
 ): SqliteMachine<Commands, Queries> {
   checkKnown("drizzleMachine", options, OPTIONS);
-  const { schema, casing, commands, queries, migrations: given, ...rest } = options;
+  const { schema, casing, commands, queries, ...rest } = options;
   const tables = Object.values(schema ?? {}).filter((value) => is(value, SQLiteTable));
   if (tables.length === 0)
     throw new TypeError('schema must have the tables of sqliteTable: import * as schema from "./schema.ts"');
   if (casing !== undefined && casing !== "snake_case" && casing !== "camelCase")
     throw new TypeError('casing must be "snake_case" or "camelCase"');
   for (const table of tables) checkFunctions(table);
-  const migrations = typeof given === "string" || given instanceof URL ? migrationsIn(given) : given;
   const machineOf = (commands: AnyFunctions, queries: AnyFunctions) =>
-    sqliteMachine({ ...rest, migrations, commands, queries } as never);
+    sqliteMachine({ ...rest, commands, queries } as never);
 
   const names = columnNames(casing);
   const inspect = (sql: SqlDatabase): Tables => {
@@ -82,13 +80,14 @@ export function drizzleMachine<
     return made;
   };
   // A machine of its own, so that the program's has no query but the program's.
-  const callOf = callsOn(machineOf({}, { inspect }).query("inspect" as never) as Tables, migrations.length);
-  const db = databaseOf(schema, new Dialect(names));
+  const inspector = machineOf({}, { inspect });
+  const callOf = callsOn(inspector.query("inspect" as never) as Tables, inspector.control!.version);
+  const db = databaseOf(schema, new Dialect(names, tables));
   const wrapped = (kind: "commands" | "queries", functions: AnyFunctions) =>
     mapFunctions(functions, (name, run) => {
       checkSynchronous(`${kind}.${name}`, run, NO_AWAIT);
       return (sql: SqlDatabase, argument: never, context: CommandContext) =>
-        during(callOf(sql, context, kind === "commands"), () =>
+        during({ ...callOf(sql, context, kind === "commands"), name }, () =>
           finished(name, run(db as never, argument, context as never)),
         );
     });
@@ -99,7 +98,7 @@ export function drizzleMachine<
 /** `newest`: the tables that the program's `count` migrations make. */
 function callsOn(newest: Tables, count: number) {
   let known: { readonly version: number; readonly tables: Tables } | null = null;
-  return (db: SqlDatabase, context: CommandContext, isCommand: boolean): Call => {
+  return (db: SqlDatabase, context: CommandContext, isCommand: boolean): Omit<Call, "name"> => {
     const { version } = context;
     const isBehind = version < count;
     // Not in a query, which may run before the log has said what the cluster's first tables are.

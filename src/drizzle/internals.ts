@@ -1,7 +1,27 @@
-// What Drizzle exports for its drivers, but leaves out of its declarations. These are why package.json names one minor
-// version of it.
+// What Drizzle exports for its drivers. Some of it is not declared, and 1.0 has replaced most, so one minor version is
+// supported. package.json allows any, because a program may use another one without `synod/drizzle`. Rule: these are
+// not imported by name, which would fail with a SyntaxError before the version is checked.
 import * as drizzle from "drizzle-orm";
 import type { SelectedFieldsOrdered } from "drizzle-orm/sqlite-core";
+import * as sqliteCore from "drizzle-orm/sqlite-core";
+import { npmVersion } from "drizzle-orm/version";
+import { checkDrizzleVersion } from "./supported-version.js";
+
+checkDrizzleVersion(npmVersion);
+
+export const {
+  createTableRelationsHelpers,
+  extractTablesRelationalConfig,
+  fillPlaceholders,
+  getTableColumns,
+} = drizzle;
+export const {
+  BaseSQLiteDatabase: SQLiteDatabase,
+  SQLitePreparedQuery,
+  SQLiteSession,
+  SQLiteSyncDialect,
+  SQLiteTransaction,
+} = sqliteCore;
 
 /** For each table of a join, whether every row has it. */
 export type Joins = Record<string, boolean> | undefined;

@@ -1,28 +1,28 @@
 // Drizzle's driver for the database of the running command or query.
-import {
-  createTableRelationsHelpers,
-  type ExtractTablesWithRelations,
-  extractTablesRelationalConfig,
-  fillPlaceholders,
-  type Query,
-  type RelationalSchemaConfig,
-  type SQL,
-  type TablesRelationalConfig,
+import type {
+  ExtractTablesWithRelations,
+  Query,
+  RelationalSchemaConfig,
+  SQL,
+  TablesRelationalConfig,
 } from "drizzle-orm";
-import {
-  BaseSQLiteDatabase,
-  type SelectedFieldsOrdered,
-  type SQLiteExecuteMethod,
-  SQLitePreparedQuery,
-  SQLiteSession,
-  SQLiteTransaction,
-} from "drizzle-orm/sqlite-core";
+import type { BaseSQLiteDatabase, SelectedFieldsOrdered, SQLiteExecuteMethod } from "drizzle-orm/sqlite-core";
 import { messageOf } from "../base/thrown.js";
 import { checkSynchronous, isPromise } from "../library/machine/synchronous.js";
 import type { RunResult, SqlStatement, SqlValue } from "../sqlite/sql-database.js";
 import { type Call, runningCall, stopReplica } from "./call.js";
 import type { Dialect } from "./dialect.js";
-import { type Joins, mapResultRow } from "./internals.js";
+import {
+  createTableRelationsHelpers,
+  extractTablesRelationalConfig,
+  fillPlaceholders,
+  type Joins,
+  mapResultRow,
+  SQLiteDatabase,
+  SQLitePreparedQuery,
+  SQLiteSession,
+  SQLiteTransaction,
+} from "./internals.js";
 import type { Tables } from "./tables.js";
 
 /** Drizzle's synchronous database: end each statement with `.run()`, `.get()`, `.all()` or `.sync()`. */
@@ -50,7 +50,7 @@ export function databaseOf<Schema extends AnySchema>(
 ): DrizzleDatabase<Schema> {
   const { tables, tableNamesMap } = extractTablesRelationalConfig(schema, createTableRelationsHelpers);
   const relations = { fullSchema: schema, schema: tables, tableNamesMap };
-  const db = new BaseSQLiteDatabase("sync", dialect, new Session(dialect, relations), relations);
+  const db = new SQLiteDatabase("sync", dialect, new Session(dialect, relations), relations);
   return db as unknown as DrizzleDatabase<Schema>;
 }
 
@@ -151,7 +151,7 @@ class Statement extends SQLitePreparedQuery<{
     const { sql, params } = this.#queryFor(call);
     const values = fillPlaceholders(params, given) as SqlValue[];
     try {
-      return call.db.prepare(sql, { arrays })[method](...values);
+      return call.db.prepare(sql, { arrays, buffers: true })[method](...values);
     } catch (error) {
       if (call.command !== null) stopIfMissing(messageOf(error), call);
       throw error;
@@ -167,7 +167,8 @@ class Statement extends SQLitePreparedQuery<{
 }
 
 /** An older program does not name what only this one's migrations make, and so may execute the same command. */
-function stopIfMissing(message: string, { tables, newest, isBehind, command }: Call): void {
+function stopIfMissing(message: string, call: Call): void {
+  const { tables, newest, isBehind } = call;
   const [, path] =
     /(?:no such (?:table|column):|has no column named) (.*?)(?: - should .*)?$/.exec(message) ?? [];
   if (path === undefined) return;
@@ -176,9 +177,11 @@ function stopIfMissing(message: string, { tables, newest, isBehind, command }: C
     table === name ? !tables.has(table) : columns.has(name) && tables.get(table)?.has(name) !== true,
   );
   if (!isMissing) return;
+  const { version } = call.command!;
   stopReplica(
     isBehind
-      ? `a command of version ${command!.version} uses ${name}, which a later migration makes: let it do what it did, or throw if it is new, until \`version\` in its third parameter is the new one`
+      ? `the command ${call.name} at version ${version} uses ${name}, which a later migration makes. If the release before has that command, ` +
+          `let it do what it did while \`version\` in its third parameter is ${version}; if it is new, begin it with: if (version <= ${version}) throw new Error("too early")`
       : `a command uses ${name}, which the cluster's tables lack, because a migration was changed after it had run: put it back, and generate a new one`,
   );
 }

@@ -1,8 +1,9 @@
 // The tables as SQLite has them, and the check at the start that Drizzle's schema describes the same.
-import { type Column, getTableColumns, is, SQL, type Table } from "drizzle-orm";
+import { type Column, is, SQL, type Table } from "drizzle-orm";
 import type { SqlDatabase, SqlValue } from "../sqlite/sql-database.js";
 import type { ColumnNames } from "./column-names.js";
-import { storedNameOf } from "./internals.js";
+import { isInserted, isMiswritten } from "./defaults.js";
+import { getTableColumns, storedNameOf } from "./internals.js";
 
 export interface StoredColumn {
   /** The declared type in lower case, and whether the column is generated. */
@@ -68,7 +69,7 @@ export function checkTable(table: Table, names: ColumnNames, tables: Tables, db:
     if (!hasDefaultOf(column, stored?.default ?? null, db)) {
       throw behind(
         `the default that the schema has for ${tableName}.${name}`,
-        ". If it is a date, bytes or of a custom type, write it as SQL, such as .default(sql`(unixepoch())`)",
+        ". If it is computed at every start, as new Date() is, use $defaultFn, or SQL such as .default(sql`(unixepoch())`)",
       );
     }
   }
@@ -77,8 +78,7 @@ export function checkTable(table: Table, names: ColumnNames, tables: Tables, db:
 function hasDefaultOf(column: Column, stored: string | null, db: SqlDatabase): boolean {
   if (column.default === undefined || column.default === null) return true;
   if (stored === null) return false;
-  if (is(column.default, SQL)) return true;
+  if (is(column.default, SQL) || isMiswritten(column, stored)) return true;
   const { value } = db.prepare<{ value: SqlValue }>(`SELECT ${stored} AS value`, { bigints: true }).get()!;
-  const textOf = (given: unknown) => String(given instanceof Uint8Array ? Buffer.from(given) : given);
-  return textOf(value) === textOf(column.mapToDriverValue(column.default));
+  return isInserted(column, value);
 }

@@ -1,7 +1,7 @@
 // A connection to a database, which keeps the statements that it has prepared.
 import { messageOf } from "../base/thrown.js";
 import type { DriverConnection, DriverStatement, SqliteDriver } from "./driver.js";
-import { Recent } from "./recent.js";
+import { ENTRY_BYTES, Recent } from "./recent.js";
 
 export const PAGE_BYTES = 4096;
 const KEPT_LOG_BYTES = 32 << 20;
@@ -17,18 +17,33 @@ export interface RowForm {
   readonly arrays?: boolean | undefined;
 }
 
+/** What every connection of a program needs. */
+export interface Sqlite {
+  readonly driver: SqliteDriver;
+  readonly extensions: readonly string[];
+  readonly functions: ReadonlyMap<string, (...values: StoredValue[]) => unknown>;
+}
+
 /** One for each form of rows. */
 export class ByForm<Value> {
   readonly #all: readonly Recent<Value>[];
 
-  constructor(make: (sql: string, form: RowForm) => Value) {
+  constructor(make: (sql: string, form: RowForm) => Value, onForget: (value: Value) => void = () => {}) {
     this.#all = [0, 1, 2, 3].map(
-      (i) => new Recent((sql) => make(sql, { bigints: i % 2 === 1, arrays: i >= 2 })),
+      (i) => new Recent((sql) => make(sql, { bigints: i % 2 === 1, arrays: i >= 2 }), onForget),
     );
   }
 
   get(sql: string, form?: RowForm): Value {
-    return this.#all[(form?.bigints === true ? 1 : 0) + (form?.arrays === true ? 2 : 0)]!.get(sql);
+    return this.#of(form).get(sql);
+  }
+
+  forget(sql: string, form?: RowForm): void {
+    this.#of(form).forget(sql);
+  }
+
+  #of(form: RowForm | undefined): Recent<Value> {
+    return this.#all[(form?.bigints === true ? 1 : 0) + (form?.arrays === true ? 2 : 0)]!;
   }
 
   clear(): void {
@@ -38,13 +53,14 @@ export class ByForm<Value> {
 
 export class Connection {
   readonly #db: DriverConnection;
-  readonly #statements = new ByForm((sql, { bigints, arrays }) => {
-    const statement = this.#db.prepare(sql);
-    if (statement.reader === false) return statement;
-    if (bigints === true) (statement.setReadBigInts ?? statement.safeIntegers)!.call(statement, true);
-    if (arrays === true) (statement.setReturnArrays ?? statement.raw)!.call(statement, true);
-    return statement;
-  });
+  readonly #statements = new ByForm(
+    (sql, form) => this.#prepareIn(sql, form),
+    (statement) => void this.#forgotten.push(statement),
+  );
+  /** The garbage collector does not see their memory, and so would be in no hurry to free it. */
+  readonly #forgotten: DriverStatement[] = [];
+  /** How many calls of `use` are running: a function that a statement calls may run another. */
+  #uses = 0;
   readonly isBetterSqlite: boolean;
   #takesNumbersForNames: boolean | undefined;
 
@@ -60,6 +76,26 @@ export class Connection {
         cause,
       });
     }
+  }
+
+  /** A connection with the program's extensions and functions. */
+  static of({ driver, extensions, functions }: Sqlite, path: string): Connection {
+    const connection = new Connection(driver, path, extensions);
+    try {
+      for (const [name, body] of functions) connection.define(name, true, body);
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+    return connection;
+  }
+
+  #prepareIn(sql: string, { bigints, arrays }: RowForm): DriverStatement {
+    const statement = this.#db.prepare(sql);
+    if (statement.reader === false) return statement;
+    if (bigints === true) (statement.setReadBigInts ?? statement.safeIntegers)!.call(statement, true);
+    if (arrays === true) (statement.setReturnArrays ?? statement.raw)!.call(statement, true);
+    return statement;
   }
 
   /** Sets up the database of a state machine. */
@@ -107,6 +143,24 @@ export class Connection {
     return this.#statements.get(sql, form);
   }
 
+  /** For a statement of the program, which may be large, have large `parameters`, and never come again. */
+  use<Result>(
+    sql: string,
+    form: RowForm | undefined,
+    parameters: readonly unknown[],
+    run: (statement: DriverStatement) => Result,
+  ): Result {
+    this.#uses += 1;
+    try {
+      return run(this.statement(sql, form));
+    } finally {
+      this.#uses -= 1;
+      // `node:sqlite` keeps a copy of the values until the statement runs again.
+      if (!this.isBetterSqlite && bytesIn(parameters) > ENTRY_BYTES) this.#statements.forget(sql, form);
+      while (this.#uses === 0 && this.#forgotten.length > 0) this.#forgotten.pop()!.close?.();
+    }
+  }
+
   /** Call this when the schema has changed. */
   forgetStatements(): void {
     this.#statements.clear();
@@ -136,6 +190,17 @@ export class Connection {
   close(): void {
     this.#db.close();
   }
+}
+
+/** Of texts and blobs, also among named parameters. */
+function bytesIn(values: readonly unknown[]): number {
+  let bytes = 0;
+  for (const value of values) {
+    if (typeof value === "string") bytes += value.length;
+    else if (ArrayBuffer.isView(value)) bytes += value.byteLength;
+    else if (typeof value === "object" && value !== null) bytes += bytesIn(Object.values(value));
+  }
+  return bytes;
 }
 
 export function quoted(name: string): string {

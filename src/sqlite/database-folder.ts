@@ -48,6 +48,11 @@ export class DatabaseFolder {
     return join(this.#path, DAMAGED);
   }
 
+  /** For a copy on which migrations are tried. */
+  get trial(): string {
+    return join(this.#path, "state-trial.db");
+  }
+
   /** While it exists, the next start uses it instead of the database. */
   get #fallback(): string {
     return `${this.current}-fallback`;

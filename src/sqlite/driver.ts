@@ -25,6 +25,8 @@ export interface DriverStatement {
   get(...parameters: unknown[]): object | undefined;
   all(...parameters: unknown[]): object[];
   iterate(): Iterable<object>;
+  /** Of later versions of `node:sqlite`. Without it, only the garbage collector frees a statement. */
+  close?(): void;
   /** Of `node:sqlite`. */
   setReadBigInts?(isOn: boolean): void;
   /** The same, of better-sqlite3. */
@@ -37,13 +39,18 @@ export interface DriverStatement {
   readonly reader?: boolean;
 }
 
-/** Throws a `TypeError` if this Node.js has none. */
-export function builtInDriver(caller = "sqliteMachine"): SqliteDriver {
+export function builtInDriverIfAny(): SqliteDriver | undefined {
   const sqlite = process.getBuiltinModule?.("node:sqlite") as
     | { readonly DatabaseSync: SqliteDriver }
     | undefined;
   // That came with 22.16. Earlier versions can lose an error that a function throws.
-  if (sqlite !== undefined && "backup" in sqlite) return sqlite.DatabaseSync;
+  return sqlite !== undefined && "backup" in sqlite ? sqlite.DatabaseSync : undefined;
+}
+
+/** Throws a `TypeError` if this Node.js has none. */
+export function builtInDriver(caller = "sqliteMachine"): SqliteDriver {
+  const driver = builtInDriverIfAny();
+  if (driver !== undefined) return driver;
   throw new TypeError(
     `${caller} needs the node:sqlite of Node.js 22.16 or later, and this is ${process.version}: ` +
       `upgrade Node.js, or install better-sqlite3 and pass it: import driver from "better-sqlite3"; ${caller}({ driver, ... })`,

@@ -1,6 +1,10 @@
 // The durable side of `sqliteMachine`: its database, and the commands that are not committed to it yet.
+import { randomUUID } from "node:crypto";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { isNoSpace, noSpace } from "../base/no-space.js";
-import { SINCE } from "../base/protocol-versions.js";
+import { PROTOCOL_VERSION } from "../base/protocol-versions.js";
+import { messageOf } from "../base/thrown.js";
 import {
   type DurableState,
   MachineMismatch,
@@ -8,12 +12,16 @@ import {
   StateCorrupt,
   type StatePlace,
 } from "../library/machine/machine.js";
+import type { Sqlite } from "./connection.js";
 import { DatabaseFiles } from "./database-files.js";
 import { importDatabase } from "./import-database.js";
-import { type Sqlite, SqlState } from "./sql-state.js";
+import { isUnreadableSchema } from "./integrity.js";
+import type { Migration } from "./migration.js";
+import { rulesOf, SqlState } from "./sql-state.js";
 
 /** The estimate of what was written may be far too high, and more would slow down callers. */
 const MOST_WRITTEN_BYTES = 32 << 20;
+const NEWEST_RULES = rulesOf(PROTOCOL_VERSION);
 const NOTHING = new Uint8Array(0);
 
 /** What the database needs of `namedCommands`. */
@@ -30,24 +38,45 @@ export class DurableDatabase implements DurableState {
   readonly commitAfter = { bytes: 4 << 20, ms: 250 };
   readonly snapshotsLastCommit = true;
   readonly #sqlite: Sqlite;
-  readonly #migrations: readonly string[];
+  readonly #migrations: readonly Migration[];
   readonly #commands: Commands;
   /** In memory until `openIn`; null after `close`. */
   #state: SqlState | null;
   #files: DatabaseFiles | null = null;
-  /** Commands and changes of `isUpgraded`, to repeat if a commit finds the disk full and loses its transaction. */
-  #uncommitted: (Uint8Array | boolean)[] = [];
+  /** Commands and changes of the `rules`, to repeat if a commit finds the disk full and loses its transaction. */
+  #uncommitted: (Uint8Array | number)[] = [];
+  #tell: StatePlace["tell"] = () => {};
   #hasFallback = false;
   #commandBytes = 0;
 
   /** Throws if one of the `migrations` fails. */
-  constructor(sqlite: Sqlite, migrations: readonly string[], commands: Commands) {
+  constructor(sqlite: Sqlite, migrations: readonly Migration[], commands: Commands) {
     this.#sqlite = sqlite;
     this.#migrations = migrations;
     this.#commands = commands;
     this.#state = this.#open(":memory:", false);
-    this.#state.isUpgraded = true;
-    this.#state.start(migrations);
+    this.#start(this.#state);
+  }
+
+  #start(state: SqlState): void {
+    state.rules = NEWEST_RULES;
+    state.start(this.#migrations.map(({ text }) => text));
+  }
+
+  /** Where migrations can be tried on a copy of the database. */
+  get trialPath(): string {
+    return this.#files?.folder.trial ?? join(tmpdir(), `synod-trial-${randomUUID()}.db`);
+  }
+
+  /** Goes on from the last commit of `state`, which a program with other functions may have made. */
+  #resume(state: SqlState): void {
+    this.#commands.resume(state.held!.progress);
+    const rebuilt = state.rebuildStaleIndexes();
+    if (rebuilt.length === 0) return;
+    this.#tell(
+      `an SQL function gives other results than before, so these indexes were built anew: ${rebuilt.join(", ")}. ` +
+        "Replicas can differ until all have the same functions",
+    );
   }
 
   #open(path: string, mustSync: boolean): SqlState {
@@ -76,12 +105,12 @@ export class DurableDatabase implements DurableState {
     this.#hasFallback = true;
   }
 
-  /** A new database is upgraded unless its cluster is older. One with a state never goes back. */
+  /** A new database has the newest rules unless its cluster is older. One with a state never goes back. */
   useProtocol(protocolVersion: number): void {
-    const isUpgraded = protocolVersion >= SINCE.plainSqlite;
-    if (isUpgraded === this.state.isUpgraded || (!isUpgraded && this.held().slot > 0)) return;
-    this.state.isUpgraded = isUpgraded;
-    this.#uncommitted.push(isUpgraded);
+    const rules = rulesOf(protocolVersion);
+    if (rules === this.state.rules || (rules < this.state.rules && this.held().slot > 0)) return;
+    this.state.rules = rules;
+    this.#uncommitted.push(rules);
   }
 
   get state(): SqlState {
@@ -99,6 +128,7 @@ export class DurableDatabase implements DurableState {
       throw new TypeError("sqliteMachine keeps its database in a directory: use dataDir instead of storage");
     if (this.#files !== null || this.#state === null || this.#uncommitted.length > 0)
       throw new TypeError("this state machine has been used before: create a new one for each replica");
+    this.#tell = place.tell;
     const [files, state] = await DatabaseFiles.open(place, "sqlite", (path) =>
       this.#openCurrent(path, place.mustSync),
     );
@@ -106,22 +136,34 @@ export class DurableDatabase implements DurableState {
     this.#state.close();
     this.#state = state;
     // The file of a new database does not say so.
-    if (this.held().slot === 0) this.#uncommitted = [true];
+    if (this.held().slot === 0) this.#uncommitted = [NEWEST_RULES];
   }
 
   #openCurrent(path: string, mustSync: boolean): SqlState {
-    const state = this.#open(path, mustSync);
+    const state = this.#openReadable(path, mustSync);
     try {
-      if (state.held !== null && state.held.slot > 0) this.#commands.resume(state.held.progress);
+      if (state.held !== null && state.held.slot > 0) this.#resume(state);
       else {
-        state.isUpgraded = true;
-        state.start(this.#migrations);
+        this.#start(state);
         state.commit({ slot: 0, meta: NOTHING, progress: this.#commands.progress() }, () => {});
       }
       return state;
     } catch (error) {
       state.close();
       throw error;
+    }
+  }
+
+  #openReadable(path: string, mustSync: boolean): SqlState {
+    try {
+      return this.#open(path, mustSync);
+    } catch (cause) {
+      if (!isUnreadableSchema(cause)) throw cause;
+      throw new MachineMismatch(
+        `this SQLite cannot read the schema of ${path} (${messageOf(cause)}): use the Node.js or the driver that has ` +
+          "written it. If that is this one, remove the folder of that file, which the replica then rebuilds",
+        { cause },
+      );
     }
   }
 
@@ -161,10 +203,10 @@ export class DurableDatabase implements DurableState {
   }
 
   #executeAgain(): void {
-    this.#commands.resume(this.state.held!.progress);
+    this.#resume(this.state);
     for (const command of this.#uncommitted) {
       try {
-        if (typeof command === "boolean") this.state.isUpgraded = command;
+        if (typeof command === "number") this.state.rules = command;
         else this.#commands.execute(command);
       } catch (error) {
         // Any other error is a refusal, which the caller has got already.
@@ -196,11 +238,11 @@ export class DurableDatabase implements DurableState {
       switchTo: (path) => {
         const old = this.state;
         this.#state = this.#open(path, files.mustSync);
-        this.#commands.resume(this.#state.held!.progress);
         this.#uncommitted = [];
         this.#commandBytes = 0;
         this.#hasFallback = false;
         old.close();
+        this.#resume(this.#state);
       },
     });
   }

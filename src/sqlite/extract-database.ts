@@ -1,20 +1,42 @@
-// Turns a backup into an ordinary SQLite file.
+// Turns a backup into an ordinary SQLite file, on which Drizzle's or Prisma's migrator can go on.
 import { rmSync } from "node:fs";
 import { open, rm } from "node:fs/promises";
+import { checkKnown } from "../base/known-options.js";
+import { decodeProgress } from "../library/machine/progress.js";
 import { SQLITE_MAGIC as MAGIC } from "../library/node/database-file.js";
 import { withBackup } from "../library/node/embedded-storage.js";
 import { BadBackup } from "../library/replica/snapshots/bad-backup.js";
+import { Connection } from "./connection.js";
+import { builtInDriverIfAny, checkDriver, type SqliteDriver } from "./driver.js";
+import { writeToolTable } from "./tool-tables.js";
 
 /** Two bytes of the header say whether a database uses a write-ahead log, which needs files beside it. */
 const MODE_AT = 18;
 const WITHOUT_LOG = Uint8Array.of(1, 1);
+const NO_DRIVER =
+  "the extracted file does not tell Drizzle or Prisma which migrations have run: for that, extract it with Node.js " +
+  "22.16 or later, or pass better-sqlite3 to extractDatabase as driver";
+
+export interface ExtractOptions {
+  /** What better-sqlite3 exports. Default: `node:sqlite`. */
+  readonly driver?: SqliteDriver | undefined;
+}
 
 /**
- * Writes the database in `backup`, a file with the pieces of `snapshot()`, to the new file `path`. Rejects with
- * `BadBackup` if it is damaged or of another state machine, and with the code `EEXIST` if `path` exists.
+ * Writes the database in `backup`, a file with the pieces of `snapshot()`, to the new file `path`. If the migrations
+ * came from a folder, it gets the table in which Drizzle or Prisma notes them; without any driver, a process warning
+ * says that it has not. Rejects with `BadBackup` if the backup is damaged or of another state machine, and with the
+ * code `EEXIST` if `path` exists.
  */
-export function extractDatabase(backup: string, path: string): Promise<void> {
-  return withBackup(backup, async (opened) => {
+export async function extractDatabase(
+  backup: string,
+  path: string,
+  options: ExtractOptions = {},
+): Promise<void> {
+  checkKnown("extractDatabase", options, ["driver"]);
+  checkDriver(options.driver);
+  const driver = options.driver ?? builtInDriverIfAny();
+  await withBackup(backup, async (opened) => {
     const file = await open(path, "wx+", 0o600);
     const onExit = (): void => rmSync(path, { force: true });
     process.on("exit", onExit);
@@ -24,6 +46,8 @@ export function extractDatabase(backup: string, path: string): Promise<void> {
       if (buffer.toString("latin1") !== MAGIC)
         throw new BadBackup(`${backup} has no SQLite database: it is a backup of another state machine`);
       await file.write(WITHOUT_LOG, 0, WITHOUT_LOG.length, MODE_AT);
+      if (driver === undefined) process.emitWarning(NO_DRIVER);
+      else handOverToTool(driver, path);
       await file.sync();
     } catch (error) {
       await file.close();
@@ -34,4 +58,22 @@ export function extractDatabase(backup: string, path: string): Promise<void> {
     }
     await file.close();
   });
+}
+
+/** The tool's table replaces ours, which the tool would not keep up to date, and Prisma would report as drift. */
+function handOverToTool(driver: SqliteDriver, path: string): void {
+  const db = new Connection(driver, path);
+  try {
+    // The database of `synod/objects` has no such table.
+    if (db.rows("SELECT 1 FROM sqlite_schema WHERE name = '_synod'").length === 0) return;
+    const [row] = db.rows<{ progress: Uint8Array }>("SELECT progress FROM _synod WHERE rowid = 1");
+    const migrations = decodeProgress(row!.progress).manifest?.migrations ?? [];
+    const labels = migrations.flatMap(({ label }) => label ?? []);
+    if (labels.length === 0 || labels.length < migrations.length) return;
+    db.exec("BEGIN; DROP TABLE _synod");
+    writeToolTable(db, labels, Date.now());
+    db.exec("COMMIT");
+  } finally {
+    db.close();
+  }
 }

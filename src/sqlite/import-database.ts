@@ -1,22 +1,23 @@
 // Turns a copy of any SQLite file into the database of a new cluster. Rule: the result depends only on the file and on
 // how many migrations it has, because each replica does this by itself. The rest of the program can only refuse it.
 
+import { SINCE } from "../base/protocol-versions.js";
 import { messageOf } from "../base/thrown.js";
-import { decodeProgress, encodeProgress, importedProgress } from "../library/machine/progress.js";
+import { encodeProgress, importedProgress } from "../library/machine/progress.js";
 import { renameFile } from "../library/node/directory/file-names.js";
-import { Connection, PAGE_BYTES, quoted } from "./connection.js";
+import { Connection, PAGE_BYTES, quoted, type Sqlite } from "./connection.js";
 import { localErrorOf } from "./driver.js";
+import { HISTORY_TABLES, importedVersion, SAY_HOW_MANY } from "./imported-version.js";
+import type { Migration } from "./migration.js";
 import { LAST_ROWID } from "./row-digest.js";
 import { checkSchema } from "./same-schema.js";
-import { type Sqlite, SqlState } from "./sql-state.js";
+import { SqlState } from "./sql-state.js";
 import { examine } from "./sql-text.js";
-
-const SAY_HOW_MANY = "say how many of the program's migrations it has, with restore: { path, migrations }";
 
 export interface Import {
   readonly sqlite: Sqlite;
   /** Of the program. */
-  readonly migrations: readonly string[];
+  readonly migrations: readonly Migration[];
   /** How many of them the file has, if the program has said so. */
   readonly given: number | undefined;
   readonly mustSync: boolean;
@@ -40,7 +41,8 @@ export async function importDatabase(path: string, options: Import): Promise<voi
   if (isRebuilt) await renameFile(rebuilt, path);
   const state = new SqlState({ sqlite, path, mustSync });
   try {
-    state.isUpgraded = true;
+    // As in Synod 0.4.0, which may have imported the same file for another replica. The log brings later rules.
+    state.rules = SINCE.plainSqlite;
     const progress = encodeProgress(importedProgress(version));
     state.commit({ slot: 1, meta: new Uint8Array(0), progress }, () => {});
   } finally {
@@ -49,9 +51,8 @@ export async function importDatabase(path: string, options: Import): Promise<voi
 }
 
 function connected<T>(sqlite: Sqlite, path: string, use: (db: Connection) => T): T {
-  const db = new Connection(sqlite.driver, path, sqlite.extensions);
+  const db = Connection.of(sqlite, path);
   try {
-    for (const [name, body] of sqlite.functions) db.define(name, true, body);
     db.exec(`
       PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = OFF; PRAGMA journal_mode = DELETE;
       PRAGMA temp_store = MEMORY; PRAGMA cell_size_check = ON; PRAGMA foreign_keys = OFF`);
@@ -70,10 +71,10 @@ function adapt(db: Connection, { sqlite, migrations, given }: Import): number {
       'its text is UTF-16: convert it with sqlite3 old.db ".dump --preserve-rowids" | sqlite3 new.db',
     );
   }
-  const counting = Object.keys(COUNTS).filter(
+  const counting = HISTORY_TABLES.filter(
     (name) => db.rows("SELECT 1 FROM sqlite_schema WHERE name = ?", name).length > 0,
   );
-  const version = given ?? (counting[0] === undefined ? 0 : COUNTS[counting[0]]!(db));
+  const version = given ?? (counting[0] === undefined ? 0 : importedVersion(db, counting[0], migrations));
   if (version === 0) throw new Error(`it has no record of migrations by Drizzle or Prisma: ${SAY_HOW_MANY}`);
   if (version > migrations.length) {
     throw new Error(
@@ -82,8 +83,8 @@ function adapt(db: Connection, { sqlite, migrations, given }: Import): number {
   }
   const expected = new SqlState({ sqlite, path: ":memory:", mustSync: false });
   try {
-    expected.isUpgraded = true;
-    expected.start(migrations.slice(0, version));
+    expected.rules = SINCE.plainSqlite;
+    expected.start(migrations.slice(0, version).map(({ text }) => text));
     const rowsOf = (sql: string) =>
       expected.read(() => expected.execute(examine(sql), "all", []), { now: 0, version }) as object[];
     // They would go stale, unless they are the program's own.
@@ -98,21 +99,6 @@ function adapt(db: Connection, { sqlite, migrations, given }: Import): number {
   checkRows(db);
   return version;
 }
-
-/** By the table that has the count. The first comes from `extractDatabase`, and is newer than the others beside it. */
-const COUNTS: Readonly<Record<string, (db: Connection) => number>> = {
-  _synod: (db) => decodeProgress(firstOf(db, "SELECT progress FROM _synod WHERE rowid = 1")).version,
-  __drizzle_migrations: (db) => firstOf(db, "SELECT count(*) FROM __drizzle_migrations"),
-  _prisma_migrations(db) {
-    const begun = "FROM _prisma_migrations WHERE rolled_back_at IS NULL";
-    const failed = firstOf<string | undefined>(db, `SELECT migration_name ${begun} AND finished_at IS NULL`);
-    if (failed !== undefined)
-      throw new Error(
-        `its migration ${failed} has failed: finish or undo it, and run "prisma migrate resolve"`,
-      );
-    return firstOf(db, `SELECT count(*) ${begun}`);
-  },
-};
 
 /** The file's tables and triggers must follow the same rules as those of a migration. */
 function checkStatements(db: Connection): void {
@@ -155,10 +141,5 @@ function damaged(detail: string): Error {
 }
 
 function pragma(db: Connection, name: string): unknown {
-  return firstOf(db, `PRAGMA ${name}`);
-}
-
-/** The first value of the first row. */
-function firstOf<Value>(db: Connection, sql: string): Value {
-  return Object.values(db.prepare(sql).get() ?? {})[0] as Value;
+  return Object.values(db.prepare(`PRAGMA ${name}`).get() ?? {})[0];
 }

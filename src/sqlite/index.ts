@@ -1,7 +1,7 @@
 // `synod/sqlite`: a state machine whose state is an SQLite database on disk.
 
 export type { SqliteDriver } from "./driver.js";
-export { extractDatabase } from "./extract-database.js";
+export { type ExtractOptions, extractDatabase } from "./extract-database.js";
 export type {
   RunResult,
   SqlDatabase,

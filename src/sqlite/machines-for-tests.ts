@@ -1,9 +1,11 @@
 // Machines for the tests of this folder, on `node:sqlite` or on the driver whose folder is in TEST_SQLITE_DRIVER.
+import { mkdirSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { join } from "node:path";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import type { StateMachine } from "../library/machine/machine.js";
 import { builtInDriver, type DriverConnection, type SqliteDriver } from "./driver.js";
-import type { SqlDatabase } from "./sql-database.js";
+import type { SqlDatabase, SqlValue } from "./sql-database.js";
 import { sqliteMachine } from "./sqlite-machine.js";
 
 const other = process.env.TEST_SQLITE_DRIVER;
@@ -18,11 +20,16 @@ export function plainDatabase(path = ":memory:"): DriverConnection {
 export const ORDERS = "CREATE TABLE orders (id INTEGER PRIMARY KEY, item TEXT NOT NULL, at INTEGER)";
 
 /** Runs any SQL, and so stands for any program. */
-export function anySql(migrations: readonly string[] = [ORDERS], ownDriver = driver) {
+export function anySql(
+  migrations: readonly string[] | string = [ORDERS],
+  ownDriver = driver,
+  functions: Readonly<Record<string, (...values: never[]) => SqlValue>> = {},
+) {
   const all = (db: SqlDatabase, sql: string) => db.prepare(sql).all();
   return sqliteMachine({
     driver: ownDriver,
     migrations,
+    functions,
     commands: {
       all,
       run: (db, sql: string) => db.prepare(sql).run(),
@@ -101,4 +108,31 @@ export function faulty(): {
     };
   }
   return { driver: open as unknown as SqliteDriver, fault };
+}
+
+/** A folder of migrations by name, as Prisma writes it. */
+export function prismaFolder(migrations: Readonly<Record<string, string>>): string {
+  const folder = scratchFolder();
+  writeFileSync(join(folder, "migration_lock.toml"), 'provider = "sqlite"\n');
+  for (const [name, sql] of Object.entries(migrations)) {
+    mkdirSync(join(folder, name));
+    writeFileSync(join(folder, name, "migration.sql"), sql);
+  }
+  return folder;
+}
+
+/** The same as drizzle-kit before 1.0 writes it. Each name begins with the time of its migration, and an underscore. */
+export function drizzleFolder(migrations: Readonly<Record<string, string>>): string {
+  const folder = scratchFolder();
+  const entries = Object.keys(migrations).map((tag) => ({ tag, when: Number.parseInt(tag, 10) }));
+  mkdirSync(join(folder, "meta"));
+  writeFileSync(join(folder, "meta", "_journal.json"), JSON.stringify({ dialect: "sqlite", entries }));
+  for (const [name, sql] of Object.entries(migrations)) writeFileSync(join(folder, `${name}.sql`), sql);
+  return folder;
+}
+
+/** Proposes and executes the library's commands that bring a machine's version in force, with its manifest. */
+export function raiseVersion({ control, apply, decode }: AnySql): void {
+  if (!control!.first!.isKnown()) apply(decode(control!.first!.command()), 1);
+  apply(decode(control!.raise(control!.version, NOW, control!.manifest!.commands)), 1);
 }

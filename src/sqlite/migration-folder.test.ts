@@ -5,7 +5,9 @@ import { dirname, join, relative } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
-import { migrationsIn } from "./migration-folder.js";
+import { migrationsIn as writtenIn } from "./migration-folder.js";
+
+const migrationsIn = (folder: string | URL): string[] => writtenIn(folder).map(({ sql }) => sql);
 
 type Files = Record<string, string | Uint8Array>;
 

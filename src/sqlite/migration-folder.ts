@@ -4,14 +4,26 @@ import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { messageOf } from "../base/thrown.js";
+import type { WrittenMigration } from "./migration.js";
+import { TOOLS, toolHashOf } from "./tool-tables.js";
 
 const JOURNAL = join("meta", "_journal.json");
 const PRISMA_LOCK = "migration_lock.toml";
 /** drizzle-kit writes SQLite's SQL for both. */
 const DIALECTS: readonly unknown[] = ["sqlite", "turso"];
 
-/** The SQL of each migration, in order. Throws a `TypeError` that says what is wrong with the folder. */
-export function migrationsIn(folder: string | URL): string[] {
+/** Drizzle ends a statement at this mark, even one without a semicolon. */
+const BREAKPOINT = "--> statement-breakpoint";
+
+interface MigrationFile {
+  readonly path: string;
+  readonly tool: string;
+  readonly name: string;
+  readonly writtenAt: number;
+}
+
+/** The migrations in order. Throws a `TypeError` that says what is wrong with the folder. */
+export function migrationsIn(folder: string | URL): WrittenMigration[] {
   const isUrl = typeof folder !== "string" || folder.startsWith("file:");
   const path = isUrl ? fileURLToPath(folder) : resolve(folder);
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) {
@@ -25,12 +37,14 @@ export function migrationsIn(folder: string | URL): string[] {
       `${path} has no migrations: make the first with "drizzle-kit generate" or "prisma migrate dev"`,
     );
   }
-  // Drizzle ends a statement at this mark, even one without a semicolon.
-  return files.map((file) => textOf(file).replaceAll("--> statement-breakpoint", ";"));
+  return files.map(({ path, tool, name, writtenAt }) => ({
+    sql: textOf(path).replaceAll(BREAKPOINT, ";"),
+    label: { tool, name, hash: toolHashOf(readFileSync(path)), writtenAt },
+  }));
 }
 
 /** drizzle-kit before 1.0 lists its files in a journal. */
-function filesOfJournal(path: string): string[] {
+function filesOfJournal(path: string): MigrationFile[] {
   const journal = join(path, JOURNAL);
   const { dialect, entries } = jsonOf(journal);
   checkDialect(journal, dialect);
@@ -43,14 +57,19 @@ function filesOfJournal(path: string): string[] {
       `${join(path, unlisted)} is not in ${JOURNAL}, so it would never run: remove it, or add it with "drizzle-kit generate --custom"`,
     );
   }
-  return names.map((name) => join(path, name));
+  return entries.map(({ tag, when }) => ({
+    path: join(path, `${tag}.sql`),
+    tool: TOOLS.drizzle,
+    name: tag,
+    writtenAt: Number(when) || 0,
+  }));
 }
 
 /** Prisma, and drizzle-kit from 1.0 on, make a folder for each migration, whose name begins with the time. */
-function filesOfSubfolders(path: string): string[] {
+function filesOfSubfolders(path: string): MigrationFile[] {
   const lock = join(path, PRISMA_LOCK);
   if (existsSync(lock)) checkDialect(lock, /^provider\s*=\s*"(.*)"/m.exec(textOf(lock))?.[1]);
-  return namesIn(path).flatMap((name) => {
+  const names = namesIn(path).flatMap((name) => {
     if (name.endsWith(".sql")) {
       throw new TypeError(
         `${path} has ${name}, but no ${JOURNAL}: copy the whole folder that drizzle-kit has written, or pass a list of SQL texts`,
@@ -59,8 +78,22 @@ function filesOfSubfolders(path: string): string[] {
     if (!statSync(join(path, name)).isDirectory()) return [];
     const snapshot = join(path, name, "snapshot.json");
     if (existsSync(snapshot)) checkDialect(snapshot, jsonOf(snapshot).dialect);
-    return join(path, name, "migration.sql");
+    return name;
   });
+  const fileOf = (name: string): string => join(path, name, "migration.sql");
+  // A deploy may have left out all files but the SQL.
+  const isOfDrizzle = (name: string): boolean =>
+    existsSync(join(path, name, "snapshot.json")) || textOf(fileOf(name)).includes(BREAKPOINT);
+  const tool = !existsSync(lock) && names.some(isOfDrizzle) ? TOOLS.drizzle1 : TOOLS.prisma;
+  return names.map((name) => ({ path: fileOf(name), tool, name, writtenAt: timeIn(name) }));
+}
+
+/** Of a name such as 20260301120000_credit; 0 for one without a time. */
+function timeIn(name: string): number {
+  const parts = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)/.exec(name);
+  if (parts === null) return 0;
+  const [, year, month, day, hour, minute, second] = parts;
+  return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`) || 0;
 }
 
 /** Without hidden files, which editors, macOS and Kubernetes add. */

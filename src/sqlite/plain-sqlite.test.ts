@@ -234,3 +234,25 @@ test("times that are computed without SQLite are what it would give", () => {
     { numRuns: 3000, seed: Number(process.env.SEED ?? 1) },
   );
 });
+
+test("what better-sqlite3 takes and gives, once no member can run 0.4.0", () => {
+  const large = 1234567890123456789n;
+  const uses = {
+    rowid: (db: SqlDatabase) =>
+      db.prepare("REPLACE INTO orders (id, item) VALUES (?, '')", { bigints: true }).run(large)
+        .lastInsertRowid,
+    array: (db: SqlDatabase) => db.prepare("SELECT ? + ? AS sum").get([1, 2]),
+    more: (db: SqlDatabase) =>
+      db.prepare("SELECT :a + @b AS sum").get({ a: 1, b: 2, unused: new Date() as never }),
+    bytes: (db: SqlDatabase) => Buffer.isBuffer(db.prepare("SELECT x'01' AS b", { buffers: true }).get()!.b),
+  };
+  const machine = sqliteMachine({ driver, migrations: [ORDERS], commands: uses, queries: {} });
+  assert.equal(execute(machine, "rowid"), large);
+  assert.deepEqual(execute(machine, "array"), { sum: 3 });
+  assert.deepEqual(execute(machine, "more"), { sum: 3 });
+  assert.equal(execute(machine, "bytes"), true);
+  machine.durable.useProtocol!(SINCE.plainSqlite);
+  assert.equal(execute(machine, "rowid"), Number(large));
+  for (const name of ["array", "more"] as const) assert.throws(() => execute(machine, name), TypeError);
+  assert.equal(execute(machine, "bytes"), machine.engine.includes("better-sqlite3"));
+});

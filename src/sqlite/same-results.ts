@@ -1,6 +1,6 @@
 // Runs a statement so that every driver, in every version that we accept, gives the same result as SQLite itself.
 import type { Connection, RowForm } from "./connection.js";
-import type { Method } from "./sql-database.js";
+import type { Method, RunResult } from "./sql-database.js";
 import type { Examined } from "./sql-text.js";
 
 /** Unlike other empty arrays it has an address, without which the `node:sqlite` of Node.js 22.16 passes NULL. */
@@ -18,18 +18,26 @@ export function runStatement(
     numbered !== null && connection.takesNumbersForNames ? numbered : null,
   );
   if (method === "run" || !connection.isBetterSqlite)
-    return connection.statement(sql, form)[method](...parameters);
+    return connection.use(sql, form, parameters, (statement) => statement[method](...parameters));
   // Without bigints, better-sqlite3 would round large integers.
-  const statement = connection.statement(sql, { bigints: true, arrays: form?.arrays });
-  if (statement.reader === false) {
+  const found = connection.use(sql, { bigints: true, arrays: form?.arrays }, parameters, (statement) => {
+    if (statement.reader !== false) return statement[method](...parameters);
     statement.run(...parameters);
     return method === "all" ? [] : undefined;
-  }
-  const found = statement[method](...parameters);
+  });
   if (form?.bigints !== true && found !== undefined)
     for (const row of method === "all" ? (found as object[]) : [found])
       toNumbers(row as Record<string, unknown>);
   return found;
+}
+
+/** Both drivers round a rowid beyond 2^53. */
+export function withExactRowid(connection: Connection, result: RunResult): RunResult {
+  if (Number.isSafeInteger(result.lastInsertRowid)) return result;
+  const { rowid } = connection.statement("SELECT last_insert_rowid() AS rowid", { bigints: true }).get() as {
+    rowid: number;
+  };
+  return { changes: result.changes, lastInsertRowid: rowid };
 }
 
 function parametersOf(given: readonly unknown[], numbered: Examined["numbered"]): readonly unknown[] {

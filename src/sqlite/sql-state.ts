@@ -1,23 +1,33 @@
 // One open database. Everything between two commits is one transaction, and each command is a savepoint in it. Rule: an
 // error that other replicas would not have is never a refusal, even if the program catches it: it stops this replica.
 import { noSpace } from "../base/no-space.js";
+import { SINCE } from "../base/protocol-versions.js";
 import { Random } from "../base/random.js";
 import { messageOf } from "../base/thrown.js";
 import { MachineMismatch, StateCorrupt } from "../library/machine/machine.js";
 import type { CommandContext, QueryContext } from "../library/machine/named-functions.js";
-import { Connection, quoted, type RowForm, type StoredValue } from "./connection.js";
-import { localErrorOf, type SqliteDriver, unusable } from "./driver.js";
+import { Connection, quoted, type RowForm, type Sqlite } from "./connection.js";
+import { localErrorOf, unusable } from "./driver.js";
 import { ForeignKeys } from "./foreign-keys.js";
+import { diagnose, staleIndexes } from "./integrity.js";
 import { type DigestState, NO_ROWS, RowDigest } from "./row-digest.js";
-import { runStatement } from "./same-results.js";
-import type { Method, SqlRunner } from "./sql-database.js";
+import { runStatement, withExactRowid } from "./same-results.js";
+import type { Method, RunResult, SqlRunner } from "./sql-database.js";
 import { type Caller, COMMAND, type Examined, examine, keysIn, MIGRATION, QUERY } from "./sql-text.js";
 import { withoutStrayPromises } from "./stray-promises.js";
 import { TimeAndChance } from "./time-and-chance.js";
 
 const CACHE_KIB = 32 << 10;
-/** The same tables. The format says by which rules the next commands are executed. */
-const FORMAT = { old: 1, upgraded: 2 };
+/**
+ * The protocol versions that have changed the results of commands. The format of a file is a position in this list,
+ * from 1: it has the same tables, and says by which rules the next commands are executed.
+ */
+const RULES: readonly number[] = [SINCE.firstState, SINCE.plainSqlite, SINCE.steadySqlite];
+
+/** The latest rules that a cluster with this protocol version has. */
+export function rulesOf(protocolVersion: number): number {
+  return RULES.findLast((since) => since <= protocolVersion) ?? RULES[0]!;
+}
 
 /** What a commit saves beside the rows, in the table `_synod`. */
 export interface Held {
@@ -32,13 +42,6 @@ interface SavedRow extends Held {
   readonly digest: string;
 }
 
-/** What every connection of a program needs. */
-export interface Sqlite {
-  readonly driver: SqliteDriver;
-  readonly extensions: readonly string[];
-  readonly functions: ReadonlyMap<string, (...values: StoredValue[]) => unknown>;
-}
-
 export interface SqlStateOptions {
   readonly sqlite: Sqlite;
   readonly path: string;
@@ -48,14 +51,15 @@ export interface SqlStateOptions {
 }
 
 export class SqlState implements SqlRunner {
+  readonly #sqlite: Sqlite;
   readonly #path: string;
   readonly #beforeEarlyCommit: (() => void) | undefined;
   readonly #connection: Connection;
   readonly #time: TimeAndChance;
   readonly #rows: RowDigest;
   readonly #keys: ForeignKeys;
-  /** Until then, commands and migrations do exactly what they did in Synod 0.3.0, which other replicas may run. */
-  #isUpgraded = false;
+  /** One of `RULES`. Commands and migrations do exactly what they do in the oldest release that a replica may run. */
+  #rules = rulesOf(0);
   /** There was one since the last `commit`, so a rollback does not lead back to `held`. */
   #hasEarlyCommit = false;
   /** Null while no function of the program runs. */
@@ -67,11 +71,11 @@ export class SqlState implements SqlRunner {
 
   /** Throws the driver's errors, and `MachineMismatch`. */
   constructor({ sqlite, path, mustSync, beforeEarlyCommit }: SqlStateOptions) {
+    this.#sqlite = sqlite;
     this.#path = path;
     this.#beforeEarlyCommit = beforeEarlyCommit;
-    this.#connection = new Connection(sqlite.driver, path, sqlite.extensions);
+    this.#connection = Connection.of(sqlite, path);
     try {
-      for (const [name, body] of sqlite.functions) this.#connection.define(name, true, body);
       this.#time = new TimeAndChance(this.#connection, sqlite.driver);
       this.#rows = new RowDigest(this.#connection);
       this.#connection.configure(mustSync, CACHE_KIB);
@@ -91,19 +95,23 @@ export class SqlState implements SqlRunner {
     connection.exec("BEGIN");
     const isSaved = connection.rows("SELECT 1 FROM sqlite_schema WHERE name = '_synod'").length > 0;
     const [row] = isSaved ? connection.rows<SavedRow>("SELECT * FROM _synod WHERE rowid = 1") : [];
-    if (row !== undefined && !Object.values(FORMAT).includes(row.format)) {
+    if (row !== undefined && RULES[row.format - 1] === undefined) {
       throw new MachineMismatch(
-        `${this.#path} has format ${row.format}, but this version of Synod supports ${FORMAT.upgraded}: start a version that supports it`,
+        `${this.#path} has format ${row.format}, but this version of Synod supports ${RULES.length}: start a version that supports it`,
       );
     }
     this.held =
       row === undefined ? null : { slot: row.slot, meta: plain(row.meta), progress: plain(row.progress) };
     this.#rows.state = row === undefined ? { ...NO_ROWS } : (JSON.parse(row.digest) as DigestState);
-    this.#isUpgraded = row?.format === FORMAT.upgraded;
+    this.#rules = RULES[(row?.format ?? 1) - 1]!;
     this.#learnSchema();
   }
 
   #learnSchema(): void {
+    // What a connection knows after changing the schema, such as statistics and the order of triggers, can differ from
+    // what it reads at a start. The savepoint makes full-text indexes write what they have only in memory.
+    if (this.#rules >= SINCE.steadySqlite)
+      this.#connection.exec("SAVEPOINT flush; RELEASE flush; PRAGMA writable_schema = RESET");
     this.#connection.forgetStatements();
     this.#rows.watch(this.#isUpgraded);
     this.#time.learnSchema();
@@ -114,14 +122,45 @@ export class SqlState implements SqlRunner {
     return this.#connection.engine;
   }
 
-  get isUpgraded(): boolean {
-    return this.#isUpgraded;
+  get rules(): number {
+    return this.#rules;
   }
 
-  set isUpgraded(isUpgraded: boolean) {
-    this.#isUpgraded = isUpgraded;
-    this.#rows.readFromStart();
+  set rules(rules: number) {
+    const wasUpgraded = this.#isUpgraded;
+    this.#rules = rules;
+    // The digest covers other tables then.
+    if (this.#isUpgraded !== wasUpgraded) this.#rows.readFromStart();
     this.#own(() => this.#learnSchema());
+  }
+
+  /** Whether no replica runs Synod 0.3.0. */
+  get #isUpgraded(): boolean {
+    return this.#rules >= SINCE.plainSqlite;
+  }
+
+  /** Queries are not replicated, so they need not wait for the other replicas. */
+  get hasSteadyRules(): boolean {
+    return this.#rules >= SINCE.steadySqlite || this.#caller === QUERY;
+  }
+
+  /**
+   * Builds the indexes anew that hold results of another version of one of the program's functions, and returns their
+   * names. Throws `MachineMismatch` if the rows do not allow that.
+   */
+  rebuildStaleIndexes(): string[] {
+    try {
+      const names = this.#refusing(() => staleIndexes(this.#connection, this.#sqlite)) as string[];
+      for (const name of names) this.#refusing(() => this.#connection.exec(`REINDEX main.${quoted(name)}`));
+      return names;
+    } catch (cause) {
+      if (cause instanceof StateCorrupt) throw cause;
+      throw new MachineMismatch(
+        `an SQL function that an index uses has changed, and the rows in ${this.#path} do not allow that (${messageOf(cause)}): ` +
+          "put the function back, and give the new one another name",
+        { cause },
+      );
+    }
   }
 
   /** Whether SQLite has found the file damaged. */
@@ -195,9 +234,13 @@ export class SqlState implements SqlRunner {
     });
   }
 
-  #begin({ now, random }: CommandContext): void {
-    // Otherwise `last_insert_rowid()` and `changes()` would tell of what this connection did before.
+  /** Otherwise `last_insert_rowid()` and `changes()` would tell of what this connection did before. */
+  #forgetLastStatement(): void {
     this.#run("REPLACE INTO _synod_rowid (rowid) VALUES (0)");
+  }
+
+  #begin({ now, random }: CommandContext): void {
+    this.#forgetLastStatement();
     this.#time.begin({ now, random, isReplicated: true, number: this.#rows.state.count });
     this.#caller = COMMAND;
   }
@@ -213,6 +256,16 @@ export class SqlState implements SqlRunner {
       });
       this.#own(() => this.#rows.counted());
       return result;
+    } finally {
+      this.#caller = null;
+    }
+  }
+
+  /** Runs a command, and undoes it. */
+  rehearse(run: () => unknown, context: CommandContext): void {
+    this.#begin(context);
+    try {
+      this.savepoint(() => withoutStrayPromises(run, false), false);
     } finally {
       this.#caller = null;
     }
@@ -266,6 +319,41 @@ export class SqlState implements SqlRunner {
     this.#own(() => this.#rows.counted());
   }
 
+  /** Whether one of the `migrations` needs foreign keys off and another needs them on. */
+  needSeparateTransactions(migrations: readonly string[]): boolean {
+    if (!this.#needKeysOff(migrations, this.#isUpgraded)) return false;
+    return migrations
+      .map(keysIn)
+      .some(({ turnsOff, dropsTable, needsKeys }) => needsKeys && !turnsOff && !dropsTable);
+  }
+
+  /** Opens a copy of the present state, for a trial. */
+  copyTo(path: string): SqlState {
+    this.#commitEarly();
+    try {
+      this.#connection.prepare("VACUUM INTO ?").run(path);
+    } catch (error) {
+      if (localErrorOf(error) !== "full") throw error;
+      throw noSpace(
+        `the migrations of this release need a copy of ${this.#path}: free some space on its disk`,
+        error,
+      );
+    } finally {
+      this.#own(() => this.#connection.exec("BEGIN"));
+    }
+    const copy = new SqlState({ sqlite: this.#sqlite, path, mustSync: false });
+    copy.rules = this.#rules;
+    copy.#rows.state = { ...this.#rows.state };
+    return copy;
+  }
+
+  /** Ends the transaction, although it has no slot. */
+  #commitEarly(): void {
+    this.#beforeEarlyCommit?.();
+    this.#hasEarlyCommit = true;
+    this.#own(() => this.#connection.exec("COMMIT"));
+  }
+
   /** With them, a table that is dropped in order to be rebuilt would take the rows that refer to it along. */
   #needKeysOff(migrations: readonly string[], isUpgraded: boolean): boolean {
     if (!this.#keys.areUsed && !migrations.some((sql) => /references/i.test(sql))) return false;
@@ -275,15 +363,12 @@ export class SqlState implements SqlRunner {
   /** SQLite turns foreign keys off and on only between transactions. */
   #withKeys(areOn: boolean, run: () => unknown): void {
     if (areOn) return void run();
-    this.#beforeEarlyCommit?.();
-    this.#hasEarlyCommit = true;
-    const turn = (to: string) =>
-      this.#own(() => this.#connection.exec(`COMMIT; PRAGMA foreign_keys = ${to}; BEGIN`));
-    turn("OFF");
+    this.#commitEarly();
+    this.#own(() => this.#connection.exec("PRAGMA foreign_keys = OFF; BEGIN"));
     try {
       run();
     } finally {
-      turn("ON");
+      this.#own(() => this.#connection.exec("COMMIT; PRAGMA foreign_keys = ON; BEGIN"));
     }
   }
 
@@ -292,6 +377,8 @@ export class SqlState implements SqlRunner {
     const connection = this.#connection;
     const examined = examine(sql);
     this.#own(() => this.#rows.unwatch());
+    // The migration before it may have run in the same release, or before a restart.
+    if (this.#rules >= SINCE.steadySqlite) this.#forgetLastStatement();
     this.#caller = MIGRATION;
     try {
       this.execute(examined, "exec", []);
@@ -326,7 +413,7 @@ export class SqlState implements SqlRunner {
   /** Runs a statement of the program. */
   execute(statement: Examined, method: Method, parameters: readonly unknown[], form?: RowForm): unknown {
     this.#assertCalled();
-    const { sql, caller, analyzes } = statement;
+    const { sql, caller, analyzes, changesStatistics } = statement;
     if (caller > this.#caller!) {
       throw new Error(
         caller === MIGRATION
@@ -337,13 +424,21 @@ export class SqlState implements SqlRunner {
     const isAsBefore = !this.#isUpgraded && this.#caller !== QUERY;
     if (analyzes && !isAsBefore)
       throw new Error("pragma_optimize would differ between replicas: run ANALYZE in a migration");
+    if (changesStatistics && this.#caller === COMMAND && this.hasSteadyRules)
+      throw new Error(
+        "new statistics would take effect on each replica at its next start: change them in a migration",
+      );
     // 0.3.0 has refused these.
     if (isAsBefore && this.#caller === COMMAND && /^[ \t\r\n]*\ufeff/.test(sql))
       throw new Error("the SQL begins with a byte-order mark: remove it");
     return this.#refusing(() => {
       if (method === "exec") return this.#connection.exec(sql);
-      if (isAsBefore) return this.#connection.statement(sql, form)[method](...parameters);
-      return runStatement(this.#connection, statement, method, parameters, form);
+      if (isAsBefore)
+        return this.#connection.use(sql, form, parameters, (prepared) => prepared[method](...parameters));
+      const result = runStatement(this.#connection, statement, method, parameters, form);
+      return method === "run" && this.hasSteadyRules
+        ? withExactRowid(this.#connection, result as RunResult)
+        : result;
     });
   }
 
@@ -371,7 +466,7 @@ export class SqlState implements SqlRunner {
     this.#assertWell();
     const connection = this.#connection;
     // Slot 0 is made again at each start, so it should not keep an earlier release from starting.
-    const format = this.#isUpgraded && held.slot > 0 ? FORMAT.upgraded : FORMAT.old;
+    const format = held.slot > 0 ? RULES.indexOf(this.#rules) + 1 : 1;
     try {
       if (this.held === null) {
         connection.exec(
@@ -426,8 +521,26 @@ export class SqlState implements SqlRunner {
   }
 
   #fail(cause: unknown): StateCorrupt {
-    this.#failure ??= unusable(this.#path, cause);
+    this.#failure ??= this.#failureOf(cause);
     return this.#failure;
+  }
+
+  /** `isDamaged` goes by its cause. */
+  #failureOf(cause: unknown): StateCorrupt {
+    if (localErrorOf(cause) !== "damaged") return unusable(this.#path, cause);
+    const { isDamaged, staleIndex } = diagnose(this.#connection);
+    if (isDamaged) return unusable(this.#path, cause);
+    const reason =
+      staleIndex === undefined
+        ? "no damage was found in it: start the replica again, and if this repeats, correct the SQL or the function that causes it"
+        : `the index ${staleIndex} holds other results than its functions give now: start the replica again, with the ` +
+          "SQLite and the functions that it had. If none has changed, remove the folder of that file, which the replica then rebuilds";
+    return new StateCorrupt(
+      `cannot use ${this.#path} (${messageOf(cause)}). It has been kept, because ${reason}`,
+      {
+        cause: new Error(messageOf(cause), { cause }),
+      },
+    );
   }
 }
 

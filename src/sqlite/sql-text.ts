@@ -28,7 +28,7 @@ function statementsOf(sql: string): string[][] {
 }
 
 /** The body of a trigger has semicolons of its own. */
-function isInTrigger(words: readonly string[]): boolean {
+export function isInTrigger(words: readonly string[]): boolean {
   const isTrigger = /^CREATE (?:TEMP |TEMPORARY )?TRIGGER /.test(words.slice(0, 4).join(" "));
   return isTrigger && !(words.at(-2) === ";" && words.at(-1) === "END");
 }
@@ -77,6 +77,10 @@ export interface Examined {
   readonly caller: Caller;
   /** It calls `pragma_optimize`, which analyzes the tables that this connection happens to have read. */
   readonly analyzes: boolean;
+  /** It may change the query planner's statistics, which SQLite would read only at the next start. */
+  readonly changesStatistics: boolean;
+  /** Those of its parameters such as `:name`, each with and without its first character. */
+  readonly names: ReadonlySet<string>;
   /** Null unless it has a parameter such as `?1`. Otherwise, whether each parameter is written like that. */
   readonly numbered: readonly boolean[] | null;
 }
@@ -88,7 +92,31 @@ export function examine(sql: string): Examined {
   const caller = statements.reduce<number>((most, words) => Math.max(most, callerOf(words)), QUERY) as Caller;
   const words = statements.flat();
   const analyzes = words.some((word) => unquoted(word) === "PRAGMA_OPTIMIZE");
-  return { sql, count: statements.length, caller, analyzes, numbered: numberedIn(words) };
+  return {
+    sql,
+    count: statements.length,
+    caller,
+    analyzes,
+    changesStatistics: statements.some(changesStatistics),
+    names: words.some(isNamedParameter) ? namesIn(sql) : NO_NAMES,
+    numbered: numberedIn(words),
+  };
+}
+
+function changesStatistics(words: readonly string[]): boolean {
+  if (!words.some((word) => word.includes("SQLITE_STAT"))) return false;
+  const target = /\b(?:INTO|UPDATE(?: OR \w+)?|DELETE FROM) (?:MAIN )?SQLITE_STAT\d\b/;
+  return target.test(words.map(unquoted).join(" "));
+}
+
+const NO_NAMES: ReadonlySet<string> = new Set();
+
+function isNamedParameter(token: string): boolean {
+  return token[0] === ":" || token[0] === "@" || token[0] === "$";
+}
+
+function namesIn(sql: string): Set<string> {
+  return new Set((sql.match(TOKEN) ?? []).filter(isNamedParameter).flatMap((name) => [name, name.slice(1)]));
 }
 
 /** A `?` has the number after the highest one so far. */
@@ -103,13 +131,15 @@ function numberedIn(words: readonly string[]): boolean[] | null {
 }
 
 /** What a migration has to do with foreign keys. */
-export function keysIn(sql: string): Record<"turnsOff" | "defers" | "dropsTable", boolean> {
+export function keysIn(sql: string): Record<"turnsOff" | "defers" | "dropsTable" | "needsKeys", boolean> {
   const starts = statementsOf(sql).map((words) => words.slice(0, 4).map(unquoted).join(" "));
   const has = (pattern: RegExp): boolean => starts.some((start) => pattern.test(start));
   return {
     turnsOff: has(/^PRAGMA FOREIGN_KEYS (?:\( )?(?:OFF|0|FALSE|NO)$/),
     defers: has(/^PRAGMA DEFER_FOREIGN_KEYS /),
     dropsTable: has(/^DROP TABLE /),
+    // It changes rows, or renames a table in the way that updates references only while keys are on.
+    needsKeys: has(/^(?:WITH|INSERT|REPLACE|UPDATE|DELETE|PRAGMA LEGACY_ALTER_TABLE) /),
   };
 }
 

@@ -20,12 +20,16 @@ import type {
 } from "../library/machine/named-functions.js";
 import type { NamedState } from "../library/machine/named-state.js";
 import { makeSlot } from "../library/machine/slot.js";
-import type { StoredValue } from "./connection.js";
+import { Connection, type Sqlite, type StoredValue } from "./connection.js";
+import { withStandardQuotes } from "./double-quotes.js";
 import { builtInDriver, checkDriver, type SqliteDriver } from "./driver.js";
 import { DurableDatabase } from "./durable-database.js";
+import { type Migration, migrationOf, sumOf, type WrittenMigration } from "./migration.js";
+import { runBatch } from "./migration-batch.js";
 import { migrationsIn } from "./migration-folder.js";
 import { withAddress } from "./same-results.js";
 import { boundOf, type SqlDatabase, type SqlValue, sqlDatabase } from "./sql-database.js";
+import { TOOLS } from "./tool-tables.js";
 
 export interface SqliteMachineOptions<
   Commands extends CommandFunctions<SqlDatabase>,
@@ -34,6 +38,7 @@ export interface SqliteMachineOptions<
   /**
    * SQL that makes the schema; an entry may have several statements. A new cluster runs all entries. To change a
    * running one, add an entry at the end: it runs once, when all replicas have it. `version` counts those that ran.
+   * The cluster records them, and a program that would run one twice or skip one does not start.
    * Or the path or URL of a folder of migrations from drizzle-kit or Prisma.
    */
   readonly migrations: readonly string[] | string | { readonly href: string };
@@ -68,6 +73,10 @@ export interface SqliteMachine<Commands extends AnyFunctions, Queries extends An
   readonly engine: string;
 }
 
+/** What SQLite says of a statement that is written for another schema. */
+const OTHER_SCHEMA =
+  /no such (?:table|column|index)|has no column named|has \d+ columns but|ON CONFLICT clause does not match/;
+
 /** The bytes of decoded commands. */
 const sources = makeSlot<Uint8Array>();
 
@@ -86,16 +95,19 @@ export function sqliteMachine<
 ): SqliteMachine<Commands, Queries> {
   checkOptions(options);
   const given = options.migrations;
-  const migrations = isFolder(given)
+  const written = isFolder(given)
     ? migrationsIn(typeof given === "string" ? given : given.href)
-    : [...given];
+    : given.map((sql) => ({ sql }));
   const { driver = builtInDriver(), extensions = [], grows } = options;
   const functions = new Map(
     Object.entries(options.functions ?? {}).map(([name, body]) => [name, forSql(name, body)]),
   );
+  const sqlite: Sqlite = { driver, extensions: [...extensions], functions };
+  let migrations: readonly Migration[];
   let durable: DurableDatabase;
   try {
-    durable = new DurableDatabase({ driver, extensions: [...extensions], functions }, migrations, {
+    migrations = runnable(written, sqlite);
+    durable = new DurableDatabase(sqlite, migrations, {
       progress: () => named.progress(),
       checkProgress: (progress) => named.checkProgress(progress),
       resume: (progress) => named.resume(progress),
@@ -104,7 +116,8 @@ export function sqliteMachine<
   } catch (cause) {
     throw new TypeError(`sqliteMachine cannot make its database: ${messageOf(cause)}`, { cause });
   }
-  const later = migrations.slice(1).map((sql, i) => [i + 2, () => durable.state.migrate(sql)] as const);
+  // Without a manifest, the log only names a migration, which then runs as it is written, as in Synod 0.4.0.
+  const later = migrations.slice(1).map(({ sql }, i) => [i + 2, () => durable.state.migrate(sql)] as const);
   const named = namedCommands<SqlDatabase, Commands, Queries>(
     { commands: options.commands, queries: options.queries, grows, migrations: Object.fromEntries(later) },
     namedStateOf(durable, migrations),
@@ -129,6 +142,17 @@ export function sqliteMachine<
   };
 }
 
+function runnable(written: readonly WrittenMigration[], sqlite: Sqlite): Migration[] {
+  const migrations = written.map(migrationOf);
+  if (written[0]!.label?.tool !== TOOLS.prisma) return migrations;
+  const db = Connection.of(sqlite, ":memory:");
+  try {
+    return withStandardQuotes(migrations, db);
+  } finally {
+    db.close();
+  }
+}
+
 function forSql(name: string, body: (...values: never[]) => SqlValue): (...values: StoredValue[]) => unknown {
   const narrowed = (value: StoredValue) =>
     typeof value === "bigint" && Number.isSafeInteger(Number(value)) ? Number(value) : value;
@@ -136,13 +160,13 @@ function forSql(name: string, body: (...values: never[]) => SqlValue): (...value
     withAddress(boundOf(body(...(values.map(narrowed) as never[])), "the result of", name));
 }
 
-function namedStateOf(durable: DurableDatabase, migrations: readonly string[]): NamedState<SqlDatabase> {
+function namedStateOf(durable: DurableDatabase, migrations: readonly Migration[]): NamedState<SqlDatabase> {
   const db = sqlDatabase(() => durable.state);
   const textsOf = (versions: readonly number[]) =>
-    versions.flatMap((version) => migrations[version - 1] ?? []);
+    versions.flatMap((version) => migrations[version - 1]?.sql ?? []);
   const recordedIn = (first: Uint8Array) => JSON.parse(decodeUtf8(first)!) as string[];
   return {
-    first: encodeUtf8(JSON.stringify(migrations)),
+    first: encodeUtf8(JSON.stringify(migrations.map(({ text }) => text))),
     isFirst: () => durable.state.isFirst,
     start(first) {
       try {
@@ -155,22 +179,39 @@ function namedStateOf(durable: DurableDatabase, migrations: readonly string[]): 
         );
       }
     },
-    complaint(recorded) {
-      const words = (sql = "") => sql.trim().replace(/\s+/g, " ");
-      const at = recordedIn(recorded).findIndex((sql, i) => words(sql) !== words(migrations[i]));
-      if (at < 0) return null;
-      return (
-        `migration ${at + 1} differs from the one that the cluster has run, which has no effect on a running cluster: ` +
-        "put it back, and add the change at the end of migrations"
-      );
+    // The first state is the scripts, which are compared by their sums.
+    complaint: () => null,
+    migrationText: (version) => migrations[version - 1]!.sql,
+    scripts: {
+      all: migrations,
+      sumsIn: (first) => recordedIn(first).map(sumOf),
+      run: (texts, context, keeps) =>
+        runBatch(durable.state, { texts, context, keeps, trialPath: durable.trialPath }),
     },
-    migrationText: (version) => migrations[version - 1]!,
+    lacks(run, context) {
+      try {
+        durable.state.rehearse(() => run(db), context);
+        return null;
+      } catch (error) {
+        // Any other error is the command's own, which its caller gets when it is executed.
+        return error instanceof MachineMismatch || OTHER_SCHEMA.test(messageOf(error))
+          ? messageOf(error)
+          : null;
+      }
+    },
     change: (run, context, versions) =>
       versions === undefined
         ? durable.state.change(() => run(db), context)
         : durable.state.changeSchema(() => run(db), context, textsOf(versions)),
-    rehearse: (run, context, versions = []) =>
-      durable.state.changeSchema(() => run(db), context, textsOf(versions), false),
+    rehearse(run, context, versions = []) {
+      const texts = textsOf(versions);
+      if (durable.state.needSeparateTransactions(texts)) {
+        throw new Error(
+          "one migration of this release needs foreign keys on and another needs them off: first run Synod 0.5.0 or later on all members",
+        );
+      }
+      durable.state.changeSchema(() => run(db), context, texts, false);
+    },
     read: (run, context) => durable.state.read(() => run(db), context),
   };
 }

@@ -210,7 +210,7 @@ export class Cluster {
     for (const { running } of this.running) {
       const control = running!.machine?.control;
       try {
-        if (version !== null) control!.raise(version);
+        if (version !== null) control!.raise(version, undefined, control!.manifest?.commands);
       } catch (error) {
         this.fail(error as Error);
       }

@@ -21,6 +21,8 @@ interface Post {
   readonly tags: readonly unknown[];
 }
 
+const sqlIn = (folder: string): string[] => migrationsIn(folder).map(({ sql }) => sql);
+
 test("the guide shows the files of the example", () => {
   const withoutOpening = (text: string) => text.slice(text.indexOf("\n"));
   for (const [name, text] of programsOf(GUIDE)) {
@@ -44,7 +46,7 @@ test("docs/drizzle.md can be followed: a parent table is rebuilt under load, and
   };
   const folder = join(blog.folder, "drizzle");
   await follow("## The schema");
-  assert.deepEqual(migrationsIn(folder), migrationsIn(join(ROOT, "examples/blog/drizzle")));
+  assert.deepEqual(sqlIn(folder), sqlIn(join(ROOT, "examples/blog/drizzle")));
 
   for (const id of IDS) blog.launch(id);
   await blog.allSay("listening");
@@ -91,7 +93,7 @@ test("docs/drizzle.md can be followed: a parent table is rebuilt under load, and
   }
   blog.write("schema.ts", schema);
   await follow("## Changing the schema");
-  assert.match(migrationsIn(folder).at(-1)!, /DROP TABLE `users`/);
+  assert.match(sqlIn(folder).at(-1)!, /DROP TABLE `users`/);
   for (const id of IDS) {
     await blog.kill(id, id === 2 ? "SIGKILL" : "SIGINT");
     blog.launch(id);

@@ -10,6 +10,8 @@ import { Overloaded, Unavailable } from "../replica/calls/errors.js";
 import type { Clock } from "../replica/ports.js";
 import type { Replica } from "../replica/replica.js";
 import { failsUnlessBusy } from "./busy.js";
+import { proposeInTime } from "./early-commands.js";
+import { isProgramRecorded } from "./version.js";
 import { pause, waitUntil } from "./waiting.js";
 
 /** A new cluster has recorded its first state a few round trips after it has a leader, unless a member is older. */
@@ -52,6 +54,7 @@ export class ClusterStart<C, R, Q, A> {
       try {
         if (!this.#mustWait()) {
           await replica.catchUp(signal);
+          await this.#programRecorded(signal);
           this.#hasCaughtUp = true;
           return;
         }
@@ -69,11 +72,21 @@ export class ClusterStart<C, R, Q, A> {
     }
   }
 
+  /** On the last replica of a deploy, the first request should find the new version. On the others it cannot. */
+  async #programRecorded(signal: CancelSignal | undefined): Promise<void> {
+    const replica = this.#replica;
+    // A cluster that starts from a backup or a database learns only now which protocol version all members know.
+    const awaitsProtocol = (): boolean =>
+      replica.control?.first?.isKnown() === true && !allKnow(replica.roster, "manifest");
+    const isRecorded = (): boolean => !awaitsProtocol() && isProgramRecorded(replica);
+    await waitUntil(replica, isRecorded, { at: this.clock.now() + PATIENCE_MS, signal });
+  }
+
   propose(command: C, options: ProposeOptions = {}): Promise<R> {
-    if (this.#isFree()) return this.#replica.propose(command, options);
+    if (this.#isFree()) return proposeInTime(this.#replica, command, options);
     // The caller may change it while it waits.
     const copy = copyOf(command);
-    return this.#later(options, () => this.#replica.propose(copy, options));
+    return this.#later(options, () => proposeInTime(this.#replica, copy, options));
   }
 
   read(query: Q, options: ReadOptions = {}): Promise<A> {

@@ -4,6 +4,7 @@ import { concatBytes } from "../../base/bytes.js";
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import { stateIn } from "./json-state.js";
 import type { SeedExtension, Stamp } from "./machine.js";
+import type { Manifest } from "./manifest.js";
 import { FORMAT } from "./state-format.js";
 
 /** Followed by the time and the seed. */
@@ -14,7 +15,7 @@ const TIED_COMMAND = 2;
 const BEGIN = 3;
 /** Followed by a version. */
 const RAISE = 4;
-/** Followed by a version, and as JSON the numbers of the migrations that lead to it, or `{ migrations, now }`. */
+/** Followed by a version, and as JSON the numbers of the migrations that lead to it, or the rest of a `Raise`. */
 const MIGRATE = 5;
 /** Followed by a version and its first state, which becomes the state if no command has been executed. */
 const START = 6;
@@ -64,6 +65,10 @@ export interface Raise {
   readonly migrations: readonly number[];
   /** The time for the migrations. Synod 0.3.0 cannot read a command that has it. */
   readonly now?: number | undefined;
+  /** What the cluster records from then on. Synod 0.4.0 would ignore it, and `scripts` too. */
+  readonly manifest?: Manifest | undefined;
+  /** The text of each of the `migrations`, if they are scripts and not too large. */
+  readonly scripts?: readonly string[] | undefined;
 }
 
 export function encodeStamped(call: string | Uint8Array, stamp: Stamp): Uint8Array {
@@ -94,11 +99,16 @@ export function encodeControl(control: Control): Uint8Array {
     head[0] = control.kind === "start" ? START : RECORD;
     return concatBytes([head.subarray(0, SEED_AT), control.first]);
   }
-  const migrates = control.kind === "raise" && control.migrations.length > 0;
+  const migrates =
+    control.kind === "raise" && (control.migrations.length > 0 || control.manifest !== undefined);
   head[0] = control.kind === "begin" ? BEGIN : migrates ? MIGRATE : RAISE;
   if (!migrates) return withHead(SEED_AT, "");
-  const { migrations, now } = control;
-  return withHead(SEED_AT, JSON.stringify(now === undefined ? migrations : { migrations, now }));
+  const { migrations, now, manifest, scripts } = control;
+  const hasOnlyNumbers = now === undefined && manifest === undefined;
+  return withHead(
+    SEED_AT,
+    JSON.stringify(hasOnlyNumbers ? migrations : { migrations, now, manifest, scripts }),
+  );
 }
 
 function withHead(headBytes: number, json: string): Uint8Array {
@@ -167,7 +177,7 @@ export function decodeStamped(bytes: Uint8Array): Encoded {
   if (kind === START || kind === RECORD)
     return { kind: kind === START ? "start" : "record", number, first: bytes.slice(headBytes) };
   if (kind === MIGRATE) {
-    const json = jsonIn(bytes, headBytes) as number[] | Pick<Raise, "migrations" | "now">;
+    const json = jsonIn(bytes, headBytes) as number[] | Omit<Raise, "kind" | "number">;
     return { kind: "raise", number, ...(Array.isArray(json) ? { migrations: json } : json) };
   }
   if (kind === RESET_TIME) return { kind: "resetTime", from: number, to: view.getFloat64(SEED_AT) };

@@ -85,14 +85,35 @@ export interface MachineControl {
   /**
    * An encoded command that puts `version` in force. Propose it when every replica's program has this version. Throws
    * if the state cannot be brought to that version now. `now` is this replica's clock, as in a `Stamp`.
+   * With `commands`, the names that all members know, it also records the `manifest`.
    */
-  raise(version: number, now?: number): Uint8Array;
+  raise(version: number, now?: number, commands?: readonly string[]): Uint8Array;
   /** A checksum of each migration, by its version. That comes into force only if all replicas have the same. */
   readonly migrationSums?: ReadonlyMap<number, number> | undefined;
   /** Without it, each replica starts from the first state of its own program. */
   readonly first?: FirstStateControl | undefined;
   /** Without it, `resetTime` has no effect. */
   readonly time?: TimeControl | undefined;
+  /** Without it, no command waits for its version. */
+  readonly manifest?: ManifestControl | undefined;
+}
+
+/** Records in the log which migrations have run, and which commands all members know. */
+export interface ManifestControl {
+  /** The names of this program's commands, sorted. */
+  readonly commands: readonly string[];
+  /** Those that the cluster has recorded; null if it has no manifest yet. */
+  recordedCommands(): readonly string[] | null;
+  /** Whether a cluster with this version of Synod's protocol has a manifest, or can get one now. */
+  isUsed(protocolVersion: number): boolean;
+  /** Whether the manifest has exactly this program's commands. */
+  hasCommands(): boolean;
+  /** Whether it calls the migrations what this program does. */
+  hasLabels(): boolean;
+  /** Whether this program's version is not in force, or its commands are not the recorded ones. */
+  isAhead(): boolean;
+  /** Why the cluster cannot execute `command` yet, or null if it can. Throws if the command is invalid. */
+  reasonToWait(command: unknown, now: number): string | null;
 }
 
 /** Records in the log with which state and version a cluster starts, so that later programs start from the same. */

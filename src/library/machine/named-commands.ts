@@ -89,7 +89,16 @@ export function namedCommands<View, Commands extends AnyFunctions, Queries exten
   if (options.grows !== undefined && typeof options.grows !== "function") {
     throw new TypeError("grows must be a function: (command) => whether it may make the state larger");
   }
-  const versions = new Versions(options, state, (bytes) => apply(decode(bytes)));
+  const versions = new Versions(options, state, {
+    names: Object.keys(options.commands),
+    apply: (bytes) => apply(decode(bytes)),
+    bind(command) {
+      // The command gets its argument as it would from the log, and may change it.
+      const [name, argument] = commands.parse(commandIn(encode(command as Command)));
+      const method = commands.get(name)!;
+      return { name, run: (view, context) => method(view as never, argument as never, context as never) };
+    },
+  });
 
   let running = NO_STAMP;
   let generator: (() => number) | null = null;
@@ -129,6 +138,7 @@ export function namedCommands<View, Commands extends AnyFunctions, Queries exten
       );
     }
     const name = nameOf(command);
+    versions.checkRecorded(name);
     const method = commands.get(name);
     if (method === undefined) {
       throw new MachineMismatch(

@@ -1,8 +1,9 @@
 // Executes the library's own commands in a machine with named commands: ballots, versions with their migrations, and
-// the first state. Rule: the log says what happens, not the program. It names the migrations that run and contains the
-// first state, so a later program replays it to the same state.
+// the first state. Rule: the log says what happens, not the program. It contains the first state, and names or
+// contains the migrations that run, so a later program replays it to the same state.
 import { bytesEqual } from "../../base/bytes.js";
 import { crc32 } from "../../base/crc32.js";
+import { SINCE } from "../../base/protocol-versions.js";
 import { Random } from "../../base/random.js";
 import { messageOf } from "../../base/thrown.js";
 import { encodeUtf8 } from "../../base/utf8.js";
@@ -11,9 +12,13 @@ import {
   type FirstStateControl,
   type MachineControl,
   MachineMismatch,
+  type ManifestControl,
   StateCorrupt,
   StateNotWritable,
 } from "./machine.js";
+import { type Conflict, continues, type Manifest } from "./manifest.js";
+import { ManifestKeeper } from "./manifest-keeper.js";
+import { MigrationFailed } from "./migration-failed.js";
 import type { CommandContext } from "./named-functions.js";
 import type { Migrations, NamedState } from "./named-state.js";
 import { decodeProgress, encodeProgress, IMPORTED_AT, NO_PROGRESS, type Progress } from "./progress.js";
@@ -21,6 +26,8 @@ import { checkSynchronous, isPromise } from "./synchronous.js";
 
 /** A larger first state would delay the start of the cluster, and each digest. */
 const MOST_FIRST_BYTES = 4 << 20;
+/** Larger scripts stay out of the log, where all commands would wait behind them. */
+const MOST_SCRIPT_CHARACTERS = 4 << 20;
 /** More than a log has before its beginning is removed. */
 const MOST_KEPT_BYTES = 128 << 20;
 /** What a kept command takes beside its bytes. */
@@ -34,6 +41,15 @@ interface VersionsOptions<View> {
   readonly migrations?: Migrations<View> | undefined;
 }
 
+/** The program's commands. */
+interface Commands<View> {
+  readonly names: readonly string[];
+  /** Executes an encoded command. */
+  apply(command: Uint8Array): unknown;
+  /** The function of a command, with its argument. Throws if the command is invalid. */
+  bind(command: unknown): { readonly name: string; run(view: View, context: CommandContext): unknown };
+}
+
 export class Versions<View> {
   readonly control: MachineControl;
   progress: { -readonly [Name in keyof Progress]: Progress[Name] } = { ...NO_PROGRESS };
@@ -42,7 +58,8 @@ export class Versions<View> {
   /** Of the migrations, in order. */
   readonly #numbers: readonly number[];
   readonly #state: NamedState<View>;
-  readonly #apply: (command: Uint8Array) => unknown;
+  readonly #commands: Commands<View>;
+  readonly #keeper: ManifestKeeper;
   /**
    * A log of Synod 0.2.0 gets its first state only with the upgrade. The commands before that are executed again then,
    * if this program has started from another. Null if the state does not come from this program's first one.
@@ -59,27 +76,26 @@ export class Versions<View> {
   };
 
   /** Throws a `TypeError` that names an invalid option. */
-  constructor(
-    options: VersionsOptions<View>,
-    state: NamedState<View>,
-    apply: (command: Uint8Array) => unknown,
-  ) {
+  constructor(options: VersionsOptions<View>, state: NamedState<View>, commands: Commands<View>) {
     const { migrations = {} } = options;
     const { version, numbers } = versionsOf(options);
     this.#numbers = numbers;
     this.#version = version;
     this.#migrations = { ...migrations };
     this.#state = state;
-    this.#apply = apply;
+    this.#commands = commands;
     const textOf = (number: number): string => state.migrationText?.(number) ?? String(migrations[number]);
     const sumOf = (number: number): number => crc32(encodeUtf8(textOf(number).trim().replace(/\s+/g, " ")));
+    const functions = numbers.map((number) => ({ version: number, sum: sumOf(number) }));
+    this.#keeper = new ManifestKeeper(commands.names, functions, state.scripts);
     this.control = {
-      migrationSums: new Map(this.#numbers.map((number) => [number, sumOf(number)])),
+      migrationSums: new Map(functions.map(({ version, sum }) => [version, sum])),
       begin: (number) => encodeControl({ kind: "begin", number }),
       version,
       inForce: () => this.progress.version,
-      raise: (to, now) => this.#raiseCommand(to, now),
+      raise: (to, now, names) => this.#raiseCommand(to, now, names),
       first: this.#firstControl(),
+      manifest: this.#manifestControl(),
     };
   }
 
@@ -107,6 +123,7 @@ export class Versions<View> {
   checked(saved: Uint8Array): Progress {
     const progress = decodeProgress(saved);
     this.#checkVersion(progress.version);
+    if (progress.manifest !== null) this.#checkMigrations(progress.manifest, progress.version);
     return progress;
   }
 
@@ -121,37 +138,94 @@ export class Versions<View> {
     else this.#record(control.number, control.first, control.kind === "start");
   }
 
-  #raiseCommand(number: number, present?: number): Uint8Array {
-    // Migrations get the time of the last command. An imported state has rows to change before there was any.
-    const now = this.progress.now === IMPORTED_AT ? present : undefined;
-    const migrations = this.#numbers.filter((each) => each > this.progress.version && each <= number);
-    if (migrations.length > 0) {
-      if (this.progress.first === null) throw new Error(TOO_LATE);
-      // One that fails in the log would stop every replica.
-      const context = this.#contextOf(number, now);
-      this.#state.rehearse((view) => this.#migrate(view, migrations, context), context, migrations);
-    }
-    return encodeControl({ kind: "raise", number, migrations, now });
+  /** Throws unless all members know the command, so that those who do not can refuse it too. */
+  checkRecorded(name: string): void {
+    if (!this.#isRecorded(name)) throw new Error(this.#notRecorded(name));
   }
 
-  #raise({ number: version, migrations, now }: Raise): void {
+  #isRecorded(name: string): boolean {
+    return this.progress.manifest?.commands.includes(name) ?? true;
+  }
+
+  #notRecorded(name: string): string {
+    return `the command ${JSON.stringify(name)} cannot be used until all members run a program that has it, and that program's version is in force`;
+  }
+
+  #raiseCommand(number: number, present?: number, names?: readonly string[]): Uint8Array {
+    const { progress } = this;
+    const migrations = this.#numbers.filter((each) => each > progress.version && each <= number);
+    const commands = names ?? progress.manifest?.commands;
+    const manifest = commands && this.#keeper.next(progress, number, commands);
+    if (migrations.length === 0) return encodeControl({ kind: "raise", number, migrations, manifest });
+    if (progress.first === null) throw new Error(TOO_LATE);
+    const conflict = this.#conflict;
+    if (conflict?.isFatal === true) throw new Error(conflict.text);
+    // Migrations get the time of the last command. An imported state has rows to change before there was any.
+    const now = progress.now === IMPORTED_AT ? present : undefined;
+    const raise: Raise = { kind: "raise", number, migrations, now, manifest };
+    // A function that fails in the log would stop every replica.
+    this.#run(raise, migrations, false);
+    const scripts =
+      manifest && this.#state.scripts?.all.slice(progress.version, number).map(({ text }) => text);
+    const isSmall = scripts !== undefined && scripts.join("").length <= MOST_SCRIPT_CHARACTERS;
+    return encodeControl(isSmall ? { ...raise, scripts } : raise);
+  }
+
+  /** Runs the migrations that are `due`. Without `keeps`, nothing changes. */
+  #run(raise: Raise, due: readonly number[], keeps: boolean): void {
+    const state = this.#state;
+    const contextOf = (): CommandContext => this.#contextOf(raise.number, raise.now);
+    if (state.scripts !== undefined && raise.manifest !== undefined) {
+      const texts = due.map((version) => this.#scriptOf(raise, version));
+      state.scripts.run(texts, contextOf, keeps);
+      return;
+    }
+    const context = contextOf();
+    const run = (view: View): void => this.#migrate(view, due, context);
+    if (keeps) state.change(run, context, due);
+    else state.rehearse(run, context, due);
+  }
+
+  #scriptOf({ migrations, scripts, manifest }: Raise, version: number): string {
+    if (scripts !== undefined) return scripts[migrations.indexOf(version)]!;
+    const own = this.#state.scripts!.all[version - 1]!;
+    if (own.sum === manifest!.migrations[version - 1]!.sum) return own.text;
+    throw new Error(`the log needs migration ${version} as it was: put it back into the program`);
+  }
+
+  #raise(raise: Raise): void {
+    const { number: version, migrations, manifest } = raise;
     this.#checkVersion(version);
+    // An earlier leader may have proposed it before another one was executed.
+    if (!this.#fitsManifest(raise)) return;
+    // A function has to be the program's, so it must be the right one. A script is in the log.
+    if (manifest !== undefined && this.#state.scripts === undefined) this.#checkMigrations(manifest, version);
     const due = migrations.filter((number) => number > this.progress.version);
-    const context = this.#contextOf(version, now);
+    const context = this.#contextOf(version, raise.now);
     try {
-      if (due.length > 0) this.#state.change((view) => this.#migrate(view, due, context), context, due);
+      if (due.length > 0) this.#run(raise, due, true);
     } catch (error) {
       if (error instanceof StateCorrupt) throw error;
+      // The same script fails on every replica and in every replay, so the old version can stay in force.
+      if (error instanceof MigrationFailed && manifest !== undefined && this.#state.scripts !== undefined)
+        throw error;
       // Skipping it would make this replica differ from one that replays the log with a corrected program.
       throw new MachineMismatch(`cannot continue with version ${version}: ${messageOf(error)}`, {
         cause: error,
       });
     }
+    if (manifest !== undefined) this.progress.manifest = manifest;
     this.progress.now = context.now;
     const { first } = this.progress;
     // It no longer says what the state should look like.
     if (first !== null && due.length > 0) this.progress.first = { ...first, bytes: new Uint8Array(0) };
     this.progress.version = Math.max(this.progress.version, version);
+  }
+
+  #fitsManifest({ number, manifest: next }: Raise): boolean {
+    const { first, manifest, version } = this.progress;
+    if (next === undefined) return manifest === null;
+    return first !== null && number >= version && continues(next.migrations, manifest?.migrations ?? []);
   }
 
   #contextOf(version: number, proposedAt = 0): CommandContext {
@@ -169,12 +243,7 @@ export class Versions<View> {
         if (isPromise(migration(view, { ...context, version }))) throw new TypeError("it must not be async");
       } catch (error) {
         if (error instanceof StateCorrupt) throw error;
-        throw new Error(
-          `migration ${version} has failed (${messageOf(error)}): correct it, and start again`,
-          {
-            cause: error,
-          },
-        );
+        throw new MigrationFailed(version, error);
       }
     }
   }
@@ -207,7 +276,7 @@ export class Versions<View> {
     this.progress = { ...NO_PROGRESS };
     for (const command of commands) {
       try {
-        this.#apply(command);
+        this.#commands.apply(command);
       } catch (error) {
         // Any other error is a refusal, which the caller got long ago.
         if (error instanceof StateCorrupt || error instanceof MachineMismatch) throw error;
@@ -244,6 +313,38 @@ export class Versions<View> {
     };
   }
 
+  #manifestControl(): ManifestControl {
+    const hasCommands = (): boolean => this.#keeper.compare(this.progress).hasCommands;
+    return {
+      commands: this.#keeper.commands,
+      recordedCommands: () => this.progress.manifest?.commands ?? null,
+      // The first manifest must not hide that the program's migrations are not those that have run.
+      isUsed: (protocolVersion) =>
+        this.progress.manifest !== null ||
+        (protocolVersion >= SINCE.manifest && this.progress.first !== null && this.#conflict === null),
+      hasCommands,
+      hasLabels: () => this.#keeper.compare(this.progress).hasLabels,
+      isAhead: () =>
+        this.progress.version < this.#version || (this.progress.manifest !== null && !hasCommands()),
+      reasonToWait: (command, now) => this.#reasonToWait(command, now),
+    };
+  }
+
+  #reasonToWait(command: unknown, now: number): string | null {
+    const { name, run } = this.#commands.bind(command);
+    if (!this.#isRecorded(name)) return this.#notRecorded(name);
+    const { version } = this.progress;
+    if (version >= this.#version) return null;
+    const context = this.#contextOf(version, now);
+    const lack = this.#state.lacks?.((view) => run(view, context), context) ?? null;
+    if (lack === null) return null;
+    return `the command ${JSON.stringify(name)} needs version ${this.#version}, which comes into force when all members have it and its migrations succeed (${lack})`;
+  }
+
+  get #conflict(): Conflict | null {
+    return this.#keeper.compare(this.progress).conflict;
+  }
+
   get #isFromProgram(): boolean {
     return this.#kept !== null && this.progress.now > 0;
   }
@@ -255,6 +356,10 @@ export class Versions<View> {
 
   #complaint(): string | null {
     if (this.#isTooLate) return TOO_LATE;
+    return this.#firstComplaint() ?? this.#conflict?.text ?? null;
+  }
+
+  #firstComplaint(): string | null {
     const { first } = this.progress;
     if (first === null || first.bytes.length === 0 || first.version > this.#version) return null;
     if (this.#compared.first !== first) {
@@ -264,10 +369,17 @@ export class Versions<View> {
     return this.#compared.complaint;
   }
 
+  #checkMigrations({ migrations }: Manifest, inForce: number): void {
+    const conflict = this.#keeper.conflictWith(migrations, inForce);
+    if (conflict?.isFatal === true) throw new MachineMismatch(conflict.text);
+  }
+
   #checkVersion(inForce: number): void {
     if (inForce <= this.#version) return;
+    const advice =
+      this.#state.scripts === undefined ? "" : ", or put back the migrations that were removed or squashed";
     throw new MachineMismatch(
-      `the cluster runs version ${inForce} of its state machine, but this program has version ${this.#version}: start the newer program here`,
+      `the cluster runs version ${inForce} of its state machine, but this program has version ${this.#version}: start the newer program here${advice}`,
     );
   }
 }

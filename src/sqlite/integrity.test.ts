@@ -1,0 +1,110 @@
+// What SQLite calls a malformed database, although the disk has done nothing wrong.
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { scratchFolder } from "../../test/support/scratch-folder.js";
+import { type AnySql, anySql, column, driver, execute, opened } from "./machines-for-tests.js";
+import type { SqlValue } from "./sql-database.js";
+
+const META = Uint8Array.of(7);
+const POSTS = `CREATE TABLE posts (id INTEGER PRIMARY KEY, title TEXT, short AS (slug(title)));
+  CREATE INDEX slugs ON posts (slug(title)); CREATE UNIQUE INDEX shorts ON posts (short);
+  CREATE INDEX long ON posts (id) WHERE length(slug(title)) > 4; CREATE INDEX titles ON posts (title)`;
+
+const lower = (title: string) => title.toLowerCase();
+const blog = (slug: (title: string) => SqlValue) => anySql([POSTS], driver, { slug });
+const filesIn = (folder: string) => readdirSync(join(folder, "sqlite"));
+
+async function written(machine: AnySql): Promise<string> {
+  const folder = scratchFolder();
+  await opened(machine, folder);
+  execute(machine, { exec: "INSERT INTO posts (title) VALUES ('Hello you'), ('Hello all')" });
+  await machine.durable.commit(1, META);
+  await machine.durable.close();
+  return folder;
+}
+
+async function stop(machine: AnySql): Promise<void> {
+  await machine.durable.condemn!("");
+  await machine.durable.close();
+}
+
+test("indexes follow a changed function, at a start and in a snapshot", async () => {
+  const folder = await written(blog(lower));
+  const faults: string[] = [];
+  const old = await opened(blog(lower), folder, faults);
+  assert.deepEqual(faults, []);
+  const lastWord = (title: string) => title.slice(-3);
+  const copy = await opened(blog(lastWord), scratchFolder(), faults);
+  await copy.restore(old.snapshot());
+  await old.durable.close();
+  for (const machine of [copy, await opened(blog(lastWord), folder, faults)]) {
+    assert.match(faults.pop()!, /these indexes were built anew: slugs, shorts, long/);
+    assert.deepEqual(column(machine.query({ all: "SELECT id FROM posts WHERE slug(title) = 'all'" })), [2]);
+    execute(machine, { exec: "DELETE FROM posts WHERE id = 2" });
+    assert.deepEqual(column(machine.query({ all: "SELECT * FROM pragma_integrity_check" })), ["ok"]);
+    await machine.durable.close();
+  }
+});
+
+test("a changed function that the rows do not allow is refused at the start, and the old one still works", async () => {
+  const folder = await written(blog(lower));
+  const firstWord = (title: string) => title.slice(0, 5);
+  await assert.rejects(opened(blog(firstWord), folder), {
+    code: "MACHINE_MISMATCH",
+    message: /UNIQUE constraint failed.*put the function back/,
+  });
+  const machine = await opened(blog(lower), folder);
+  execute(machine, { exec: "DELETE FROM posts WHERE short = 'hello all'" });
+  assert.deepEqual(column(machine.query({ all: "SELECT id FROM posts" })), [1]);
+  await machine.durable.close();
+});
+
+test("a function that changes while the replica runs, or reports damage of its own, costs no data", async () => {
+  const failures: [() => string, RegExp][] = [
+    [() => "other", /has been kept, because the index \w+ holds other results/],
+    [
+      () => {
+        throw Object.assign(new Error("another file is malformed"), { code: "SQLITE_CORRUPT" });
+      },
+      /has been kept, because no damage was found/,
+    ],
+  ];
+  for (const [changed, message] of failures) {
+    const folder = await written(blog(lower));
+    let slug = lower;
+    const machine = await opened(
+      blog((title) => slug(title)),
+      folder,
+    );
+    execute(machine, { exec: "INSERT INTO posts VALUES (3, 'Hi')" });
+    slug = changed;
+    assert.throws(() => execute(machine, { attempt: "DELETE FROM posts WHERE id = 3" }), { message });
+    await stop(machine);
+    assert.deepEqual(filesIn(folder), ["state-1.db"]);
+  }
+});
+
+test("a row that no longer matches an ordinary index is damage", async () => {
+  const program = () => anySql(["CREATE TABLE posts (title TEXT UNIQUE)"]);
+  const folder = await written(program());
+  const path = join(folder, "sqlite/state-1.db");
+  writeFileSync(path, readFileSync(path, "latin1").replace("Hello all", "Hello alm"), "latin1");
+  const machine = await opened(program(), folder);
+  assert.throws(() => execute(machine, { exec: "DELETE FROM posts WHERE rowid = 2" }), /which rebuilds it/);
+  await stop(machine);
+  assert.ok(filesIn(folder).includes("state-2.db"));
+});
+
+test("a schema that this SQLite cannot parse is kept for one that can", async () => {
+  const folder = await written(blog(lower));
+  const path = join(folder, "sqlite/state-1.db");
+  const newer = readFileSync(path, "latin1").replaceAll("CREATE INDEX titles", "CREATE NOVEL titles");
+  writeFileSync(path, newer, "latin1");
+  await assert.rejects(
+    opened(blog(lower), folder),
+    /cannot read the schema .* use the Node.js or the driver/,
+  );
+  assert.equal(readFileSync(path, "latin1"), newer);
+});
