@@ -1,5 +1,6 @@
 // One run: the same random commands, queries and migrations on SQLite alone and on a simulated cluster, whose replicas
-// crash, are cut off, catch up from snapshots and are upgraded. Results, errors and rows must be equal.
+// crash, are cut off, catch up from snapshots and are upgraded. Results, errors and rows must be equal. Then a careless
+// developer gets a cluster of their own.
 import assert from "node:assert/strict";
 import { CommandRefused } from "../../src/index.js";
 import { type SqlDatabase, sqliteMachine } from "../../src/sqlite/index.js";
@@ -7,6 +8,7 @@ import { driver } from "../../src/sqlite/machines-for-tests.js";
 import { type TestCluster, testCluster } from "../../src/testing/index.js";
 import { Dice } from "../server/world/dice.js";
 import { Alone } from "./alone.js";
+import { CarelessDeveloper, HABITS } from "./careless-developer.js";
 import { Schema } from "./schema.js";
 import {
   drawStatement,
@@ -25,6 +27,7 @@ export const SITUATIONS = [
   "a migration fails on the rows",
   "a replica crashes",
   "a replica installs a snapshot",
+  ...HABITS,
 ] as const;
 type Situation = (typeof SITUATIONS)[number];
 
@@ -183,7 +186,9 @@ export async function runSqlite(seed: number): Promise<{ failure: Error | null; 
   const run = new Run(seed);
   try {
     await run.all(seed);
-    return { failure: null, reached: run.reached };
+    const developer = new CarelessDeveloper(seed);
+    await developer.run();
+    return { failure: null, reached: new Set([...run.reached, ...developer.reached]) };
   } catch (error) {
     return { failure: error as Error, reached: run.reached };
   } finally {
