@@ -21,7 +21,7 @@ import {
   sendPrepare,
   transfer,
 } from "./steps/leadership.js";
-import { onLearn, onLearned } from "./steps/learning.js";
+import { onLearn, onLearned, onRecalled } from "./steps/learning.js";
 import { isBarred, noteWrites } from "./steps/leasing.js";
 import { onAccepted, onSynced, proposeWaiting, watchProposals } from "./steps/proposing.js";
 import {
@@ -203,6 +203,9 @@ export class Paxos {
         return;
       case "resynced":
         onResynced(p, now, outbox);
+        return;
+      case "recalled":
+        onRecalled(p, event.entries, now, outbox);
         return;
       case "mayLearn":
         p.catchUp.startOver(now);

@@ -377,3 +377,22 @@ test("a fenced replica that also loses its store serves no requests until it has
   await lab.assertSame();
   await lab.c.closeAll();
 });
+
+test("two lost stores are rebuilt from a third that is behind, and from logs too long to be held in memory", async () => {
+  for (const missed of [1, 20, 60]) {
+    const lab = new Lab(3, 1 << 19);
+    for (const id of [1, 2]) lab.differing.set(id, { learnedBytes: 20_000 });
+    await lab.c.startAll();
+    await lab.put(1, 300);
+    lab.c.crash(3, false);
+    await lab.put(1, missed);
+    for (const id of [1, 2]) {
+      await lab.stop(id);
+      lab.media.delete(id);
+    }
+    await lab.c.startAll();
+    await lab.assertSame();
+    assert.equal(await lab.revisionOf(3, `key-${(missed - 1) % KEYS}`), 301 + missed);
+    assert.equal(lab.c.replica(1).status().counters.snapshotsInstalled, 1);
+  }
+});

@@ -238,8 +238,9 @@ export class SlotIndex {
 
   /**
    * A4: all slots after `chosenUpTo` that may have lost a record, in ascending order, as ranges with the same ballot.
+   * The `unread` ones count as such too.
    */
-  faultyAfter(chosenUpTo: Slot): Faulty[] {
+  faultyAfter(chosenUpTo: Slot, unread: ReadonlySet<Slot> = new Set()): Faulty[] {
     const ranges: { from: Slot; to: Slot; ballot: Ballot }[] = [];
     const add = (from: Slot, to: Slot, ballot: Ballot) => {
       const last = ranges.at(-1);
@@ -252,6 +253,7 @@ export class SlotIndex {
     for (const slot of this.slotsAfter(chosenUpTo)) {
       if (next <= Math.min(slot - 1, holesUpTo)) add(next, Math.min(slot - 1, holesUpTo), 0);
       if (this.state(slot) === FAULTY) add(slot, slot, this.ballot(slot));
+      else if (unread.has(slot)) add(slot, slot, 0);
       next = slot + 1;
     }
     if (next <= holesUpTo && next <= LAST_SLOT) add(next, holesUpTo, 0);

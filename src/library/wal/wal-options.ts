@@ -25,6 +25,8 @@ export interface WalOptions {
    * are not urgent wait just as long.
    */
   readonly markAfterMs?: number;
+  /** The most bytes of chosen values after a gap that the start reads into memory; by default 64 MiB. */
+  readonly learnedBytes?: number | undefined;
   readonly clock: WalClock;
   /** Called when the sync of a batch begins. The function it returns is called when the sync ends, and calls `done`. */
   readonly timeSync?: ((done: DiskCallback) => DiskCallback) | undefined;

@@ -107,7 +107,7 @@ export class Wal {
     );
     wal = new Wal(options, parts, space);
     if (parts.opening !== null) await wal.#writeOpening(parts.opening);
-    const recovered = await recoveredState(parts, wal.#reader, appliedUpTo);
+    const recovered = await recoveredState(parts, wal.#reader, appliedUpTo, options.learnedBytes);
     return { wal, recovered };
   }
 

@@ -84,13 +84,28 @@ export function onLearn(p: PaxosState, from: ReplicaId, m: LearnMessage, out: Ou
 }
 
 export function onLearned(p: PaxosState, m: LearnedMessage, now: number, out: Outbox): void {
+  learn(p, m.entries, false, now, out);
+}
+
+/** The own log has these values already, and shows them as chosen. */
+export function onRecalled(p: PaxosState, entries: readonly ChosenEntry[], now: number, out: Outbox): void {
+  learn(p, entries, true, now, out);
+}
+
+function learn(
+  p: PaxosState,
+  entries: readonly ChosenEntry[],
+  areInLog: boolean,
+  now: number,
+  out: Outbox,
+): void {
   const before = p.learner.chosenUpTo;
-  for (const { slot, value } of m.entries) {
+  for (const { slot, value } of entries) {
     if (p.learner.isChosen(slot)) continue;
     const proposal = p.proposer.inFlight.get(slot);
     if (proposal !== undefined && !sameValue(proposal.value, value)) stopLeading(p, now, true);
     const vote = p.acceptor.votes.get(slot);
-    if (vote === undefined || !sameValue(vote.value, value)) {
+    if (!areInLog && (vote === undefined || !sameValue(vote.value, value))) {
       out.records.push({ kind: "learned", slot, value });
     }
     p.acceptor.heal(slot);

@@ -2,7 +2,7 @@
 import type { ReplicaId, Slot } from "./ballot.js";
 import type { LeaseTerms } from "./lease-terms.js";
 import type { Membership, Memberships } from "./membership.js";
-import type { Message } from "./message.js";
+import type { ChosenEntry, Message } from "./message.js";
 import type { Value } from "./value.js";
 
 export type Event =
@@ -55,6 +55,8 @@ export type Event =
   | { readonly kind: "fenced"; readonly members: readonly ReplicaId[] }
   /** Its state has been replaced by a right one, or the operator has chosen to keep it. */
   | { readonly kind: "resynced" }
+  /** Chosen values from this replica's own log, whose slots the start has reported as faulty since it left them out. */
+  | { readonly kind: "recalled"; readonly entries: readonly ChosenEntry[] }
   /** The `learn` messages were held back until now, as by a witness (W3), so nobody has failed to answer them. */
   | { readonly kind: "mayLearn" }
   /** Whether this replica's disk is full. Until the first such event, it counts as not full. */

@@ -34,6 +34,8 @@ export interface SearchOptions {
   readonly tailBytes?: number;
   /** A volatile machine is written to a snapshot after so many bytes of commands, or as many as it has; 32 MiB. */
   readonly snapshotBytes?: number;
+  /** As `WalOptions` has it. */
+  readonly learnedBytes?: number;
   /** Default: `REPLICA_SIZES`. */
   readonly sizes?: ReplicaSizes | undefined;
   /** The newest protocol version that this program claims to know. Default: `PROTOCOL_VERSION`. */

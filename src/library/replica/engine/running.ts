@@ -22,6 +22,7 @@ import { quorumsOf } from "../members/quorum-status.js";
 import { decodeRequest, encodeAnswer } from "../members/requests.js";
 import { RosterWatch } from "../members/roster-watch.js";
 import { REPLICA_SIZES } from "../sizes.js";
+import { LogRecall } from "../snapshots/log-recall.js";
 import { LogServer } from "../snapshots/log-server.js";
 import { StateTransfer } from "../snapshots/state-transfer.js";
 import type { StateSnapshot } from "../status.js";
@@ -41,6 +42,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   readonly #transfer: StateTransfer<C, R, Q, A>;
   readonly #divergence: Divergence;
   readonly #logServer: LogServer;
+  readonly #recall: LogRecall;
   readonly #standstill: Standstill;
   /** Null unless this replica is a witness. */
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
@@ -98,6 +100,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       onNotice: (notice) => this.#onNotice(notice),
       onStep: () => {
         this.#standstill.check();
+        this.#recall.follow(core.chosenUpTo);
         if (executor.digestAtRest()) clock.soon(() => path.execute());
         timer.rearm();
       },
@@ -177,6 +180,12 @@ export class Running<C, R, Q, A> implements Phase<C> {
       network,
       readChosen: (fromSlot) => wal.readChosen(fromSlot, sizes.catchUpBytes),
       onFault: (text) => events.onFault(text),
+    });
+    this.#recall = new LogRecall({
+      upTo: opened.unreadUpTo,
+      readChosen: (fromSlot) => wal.readChosen(fromSlot, sizes.catchUpBytes),
+      post: (event) => path.post(event),
+      onBroken: (error) => events.onBroken(error),
     });
     const catchUp = () => reads.catchUp(clock.now());
     this.reconciler = new MembershipReconciler({
@@ -528,6 +537,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.#divergence.stop();
     this.#joined.stop();
     this.#logServer.stop();
+    this.#recall.stop();
     this.#keeper?.stop();
     this.#transfer.stop();
     this.#joined.opened.executor.stop();

@@ -80,6 +80,7 @@ export interface OpeningOptions<R> extends ReplicaConfig {
   /** Size of a log file. Default: 16 MiB. */
   readonly segmentBytes?: number | undefined;
   readonly snapshotBytes?: number | undefined;
+  readonly learnedBytes?: number | undefined;
   readonly sizes?: ReplicaSizes | undefined;
   readonly heartbeatMs: number;
   readonly knownVersion?: number | undefined;
@@ -114,6 +115,8 @@ export interface Opened<C, R, Q, A> extends Pick<Storage<C, R, Q, A>, "disk" | "
   readonly executor: Executor<C, R, Q, A>;
   readonly committer: Committer;
   readonly recovered: RecoveredState;
+  /** The log has chosen values up to this slot that `recovered` lacks; 0 if it has none. */
+  readonly unreadUpTo: Slot;
   readonly bootstrap: Bootstrap;
   /** Everything up to this slot is chosen. If the machine could not reach it, its state or the log is damaged. */
   readonly rebuildUpTo: Slot;
@@ -180,6 +183,7 @@ export async function open<C, R, Q, A>(
     {
       ...(segmentBytes === undefined ? {} : { segmentBytes }),
       appliedUpTo: held.slot,
+      learnedBytes: options.learnedBytes,
       markAfterMs: MARK_AFTER_HEARTBEATS * options.heartbeatMs,
       clock,
       space,
@@ -235,6 +239,7 @@ export async function open<C, R, Q, A>(
     executor,
     committer,
     recovered: recoveredState(recovered, executor.appliedUpTo, restored?.above),
+    unreadUpTo: recovered.unreadUpTo ?? 0,
     rebuildUpTo: wal.syncedChosenUpTo,
     faults: [...faults, ...snapshotFaults],
     bootstrap: new Bootstrap(id, diskId, cluster, directory.genesis, hasVoted || options.isFormed === true),
