@@ -35,6 +35,8 @@ export const SINCE = {
   backupRecord: 7,
   /** Replicas compare their clocks, and the time of a state can be reset (T1, T2). */
   clusterTime: 7,
+  /** A replay is compared with a digest, and replicas vouch for the past (C2). */
+  checkedReplays: 7,
   /** The seed of a command has 128 bits. */
   extendedSeeds: 7,
   /** The log records which migrations have run, with their SQL, and which commands all members know. */

@@ -33,6 +33,7 @@ export function serverWording(names: Names = NO_NAMES): Wording {
       restoreAlike: "with the same one and the same --bump-revision",
       replaceOusted: replace(names.own, "that cluster"),
       keepState: "find out whose state is right and restore the cluster from a snapshot of it",
+      acceptReplay: "restore the cluster from a backup",
       resetTime: "restore the cluster from a backup",
     },
     replace: (id) => replace(id === undefined ? names.own : names.handleOf(id), "the other members"),

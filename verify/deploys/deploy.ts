@@ -24,6 +24,16 @@ export class Developer {
     this.#world = world;
   }
 
+  /** It misses the next deposits, and executes them with the next release. */
+  async stopOne(): Promise<void> {
+    const world = this.#world;
+    const machine = world.site.dice.pick(world.withState);
+    await machine.close();
+    world.lagging = machine;
+    world.reached.add("a replica that is behind starts with an edited command");
+    await world.until(() => world.running.every((ledger) => ledger.status().leader !== 0), "progress");
+  }
+
   async deploy(): Promise<void> {
     const world = this.#world;
     const { dice, log } = world.site;
@@ -47,6 +57,7 @@ export class Developer {
     if (!world.isWell) await this.#takeWayOut(previousFee, fee);
     await world.until(() => world.isWell, "hasWayOut: the cluster does not recover");
     isOver = true;
+    world.lagging = null;
     const wasTold = world.faults.slice(faultsBefore).some(({ code }) => OF_STATES.includes(code ?? ""));
     await this.settle(wasTold);
   }
@@ -85,7 +96,7 @@ export class Developer {
     const replaysDiffer = world.withState.every(hasOtherReplay);
     const isDivided = world.withState.some(({ faults }) => faults.some(({ code }) => code === "DIVIDED"));
     if (replaysDiffer && dice.chance(0.6)) {
-      const machine = dice.pick(world.withState);
+      const machine = dice.pick(world.withState.filter((one) => one !== world.lagging));
       await restart(machine, previousFee);
       // The others may have noted commands that this one had not executed yet, with the new release.
       if (await world.within(NOTICED_MS, () => world.isWell)) {
@@ -105,7 +116,7 @@ export class Developer {
     const world = this.#world;
     const { dice, log } = world.site;
     const choose = (among: readonly LedgerMachine[]): LedgerMachine => {
-      const intact = among.filter((machine) => !hasOtherReplay(machine));
+      const intact = among.filter((machine) => !hasOtherReplay(machine) && machine !== world.lagging);
       world.mayRewrite ||= intact.length === 0;
       return dice.pick(intact.length > 0 ? intact : among);
     };
@@ -135,7 +146,7 @@ export class Developer {
     const world = this.#world;
     const shown: Entries[] = [];
     // A deposit whose outcome is unknown may take effect between two reads.
-    await world.depositAt(world.withState[0]!);
+    await world.depositAt(world.withState.find(({ ledger }) => ledger !== null)!);
     for (const ledger of world.running) shown.push(await ledger.queries.entries());
     const entries = shown[0]!;
     demand(
@@ -156,7 +167,7 @@ export class Developer {
     }
     const hasCopied = ({ faults, ledger }: LedgerMachine): boolean =>
       faults.some(({ code }) => code === "REPLAY_DIFFERS") &&
-      ledger!.status().counters.snapshotsInstalled! > 0;
+      Boolean(ledger?.status().counters.snapshotsInstalled);
     if (world.withState.some(hasCopied))
       world.reached.add("a replica copies the state after its replay has differed");
     world.agreed = entries;

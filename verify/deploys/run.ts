@@ -28,10 +28,12 @@ async function play(world: World): Promise<void> {
   await world.until(() => world.isWell, "progress: the cluster does not form");
   for (let count = 0; count < MISTAKES; count += 1) {
     await Promise.all(world.running.map((ledger) => ledger.ready()));
+    const isDeploy = dice.chance(0.7);
+    if (isDeploy && size >= 3 && dice.chance(0.3)) await developer.stopOne();
     await world.depositFor(dice.below(1500));
     await log.sleep(dice.below(dice.pick([100, 1500])));
     await developer.settle();
-    if (dice.chance(0.7)) await developer.deploy();
+    if (isDeploy) await developer.deploy();
     else await setWrongClock(world);
   }
   await developer.settle();

@@ -4,6 +4,7 @@ export const SITUATIONS = [
   "an edited command is deployed after an orderly stop",
   "an edited command is deployed after a kill",
   "an edited command is deployed under load",
+  "a replica that is behind starts with an edited command",
   "a release is rolled back",
   "a replica copies the state after its replay has differed",
   "the replays of all replicas differ, and the previous release brings the past back",

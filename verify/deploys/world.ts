@@ -32,6 +32,8 @@ export class World {
   agreed: Entries = new Map();
   /** Whether a read may show other entries than those: the operator has chosen a replay that differs. */
   mayRewrite = false;
+  /** It has missed deposits before a deploy, and may show other results for them until it has been compared. */
+  lagging: LedgerMachine | null = null;
   #deposits = 0;
 
   constructor(seed: number, trace?: (line: string) => void) {
@@ -115,7 +117,7 @@ export class World {
   async watchThePast(isOver: () => boolean): Promise<void> {
     const { dice, log } = this.site;
     for (; !isOver(); await log.sleep(dice.below(150))) {
-      const { ledger, name } = dice.pick(this.withState);
+      const { ledger, name } = dice.pick(this.withState.filter((machine) => machine !== this.lagging));
       const { agreed } = this;
       ledger?.queries
         .entries(undefined, { local: dice.chance(0.5) })

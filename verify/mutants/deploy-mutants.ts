@@ -15,8 +15,15 @@ const BUGS: readonly Mutant[] = [
     name: "C2 unchecked",
     what: "a replay is not compared with the digest from before the crash",
     file: "src/library/replica/startup/replay.ts",
-    find: "return differs ? before.slot : 0;",
-    replace: "return 0;",
+    find: "if (await executor.differsFrom(before, pause))",
+    replace: "if (false)",
+  },
+  {
+    name: "C2 behind",
+    what: "a replica that has caught up with the edited program vouches for the past",
+    file: "src/library/replica/health/known-past.ts",
+    find: "if (slot > this.#missedUpTo)",
+    replace: "if (true)",
   },
   {
     name: "C2 saved",
@@ -43,8 +50,8 @@ const BUGS: readonly Mutant[] = [
     name: "T1 later",
     what: "of two clocks that disagree, the later one counts",
     file: CLOCK,
-    find: "? later : earlier;",
-    replace: "? later : later;",
+    find: "clocks[Math.floor((clocks.length - 1) / 2)]",
+    replace: "clocks[Math.floor(clocks.length / 2)]",
   },
   {
     name: "T1 unconfirmed",

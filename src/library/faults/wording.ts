@@ -12,6 +12,7 @@ const ADVICE = {
   replaceOusted:
     "call addMember with replaces on a member of that cluster, and start this one with join and another dataDir",
   keepState: "call keepState with the id of the replica whose state is to count, and the others copy it",
+  acceptReplay: "call keepState with the id of the replica whose state is to count",
   resetTime: "call resetTime",
 };
 

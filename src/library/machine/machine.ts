@@ -145,7 +145,8 @@ export interface FirstStateControl {
 export interface StateMachine<Command, Result, Query, Answer> {
   /**
    * Encodes a command for the disk and the network. Throws if the command is invalid. A machine that needs the time or
-   * random numbers includes the `stamp`.
+   * random numbers includes the `stamp`. Declare that parameter without a default value: a machine that has neither it
+   * nor `control` counts as not using the time, and its replicas do not compare their clocks.
    */
   encode(command: Command, stamp?: Stamp): Uint8Array;
   /** The inverse of `encode`. Bytes that are not a command must make it throw on every replica. */

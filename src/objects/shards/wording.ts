@@ -5,7 +5,8 @@ export const SHARD_WORDING: Wording = {
   ...LIBRARY_WORDING,
   advice: {
     ...LIBRARY_WORDING.advice,
-    keepState: "restore a backup into a new cluster",
+    keepState: "take a backup and restore it into a new cluster",
+    acceptReplay: `stop the nodes, delete the file "digests" in this shard's folder on each, and start them again`,
     resetTime: "take a backup and restore it into a new cluster, which starts at the time of its clocks",
   },
 };

@@ -29,6 +29,8 @@ export const Topic = {
   keptState: 16,
   /** To any member. Its time of day: see `time/cluster-clock.ts`. */
   clock: 17,
+  /** To any member. Whether its state has a slot as it was first executed: see `health/known-past.ts`. */
+  past: 18,
   /** From here on, those of the server, which also uses `program` for leases. See `alarm-board.ts`. */
   alarms: 64,
   /** The library uses this one too: see `backup-turns.ts`. */

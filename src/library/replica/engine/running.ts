@@ -1,6 +1,7 @@
 // The third phase of a replica: it takes part in the protocol. `command-path.ts` shows what happens to a command. This
 // file connects the parts around it, and passes on what the core reports.
 
+import { SINCE } from "../../../base/protocol-versions.js";
 import { type Genesis, membershipsOf } from "../../../paxos/cluster/genesis.js";
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
@@ -15,6 +16,7 @@ import { Topic } from "../calls/questions.js";
 import { Divergence } from "../health/divergence.js";
 import { admitted } from "../health/growth.js";
 import { KeptState } from "../health/kept-state.js";
+import { KnownPast } from "../health/known-past.js";
 import { Standstill } from "../health/standstill.js";
 import { PreferredLeader } from "../leadership/preferred-leader.js";
 import { type LocalReplica, MembershipReconciler } from "../members/member-path.js";
@@ -41,6 +43,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   readonly #path: CommandPath;
   readonly #transfer: StateTransfer<C, R, Q, A>;
   readonly #divergence: Divergence;
+  readonly #past: KnownPast;
   readonly #logServer: LogServer;
   readonly #recall: LogRecall;
   readonly #standstill: Standstill;
@@ -124,15 +127,30 @@ export class Running<C, R, Q, A> implements Phase<C> {
       idle: () => this.#transfer.idle(),
       isFetching: () => this.#transfer.isFetching,
       stopFetching: () => this.#transfer.giveUp(),
-      onResumed: () => path.execute(),
+      hasPast: async (peer, digest) => this.voters.includes(peer) && this.#past.isAt(peer, digest),
+      onKept: () => {
+        this.#past.kept();
+        path.execute();
+      },
       post: (event) => path.post(event),
       refuseAll: () => this.#refuseAll(this.fenceReason!),
+    });
+    this.#past = new KnownPast({
+      clock,
+      questions: context.questions,
+      executor,
+      checkedUpTo: opened.replayCheck.checkedUpTo,
+      catchUp: () => reads.catchUp(clock.now()),
+      knowsPast: (peer) => peers.knownVersion(peer) >= SINCE.checkedReplays,
+      onDoubt: (past) => this.#divergence.doubt(past),
     });
     this.keptState = new KeptState({
       clock,
       questions: context.questions,
       divergence: this.#divergence,
       isRebuilding: () => lostData.rebuildingUpTo > 0,
+      executor,
+      wal,
       reachable: () => [options.id, ...peers.linked],
     });
     const { sizes = REPLICA_SIZES } = options;
@@ -170,7 +188,10 @@ export class Running<C, R, Q, A> implements Phase<C> {
       isTrusted: () => this.#divergence.isTrusted,
       linked: () => peers.linked,
       onHealed: () => this.#divergence.healed(),
-      onInstalled: (hasExecuted) => proposals.superseded(hasExecuted),
+      onInstalled: (hasExecuted) => {
+        this.#past.copied();
+        proposals.superseded(hasExecuted);
+      },
       onEnded: () => path.execute(),
       onDeadline: () => timer.rearm(),
       onFault: (text) => events.onFault(text),
@@ -257,6 +278,8 @@ export class Running<C, R, Q, A> implements Phase<C> {
       onProgram: (from, message) => context.questions.onMessage(from, message, clock.now()),
     });
     path.wake();
+    if (options.checksReplay === true && witness === undefined)
+      this.#past.start().catch((error: Error) => events.onBroken(error));
     this.#checkQuorums();
   }
 
@@ -535,6 +558,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.reconciler.stop();
     this.#path.stop();
     this.#divergence.stop();
+    this.#past.stop();
     this.#joined.stop();
     this.#logServer.stop();
     this.#recall.stop();

@@ -25,9 +25,9 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70, replayDiffe
     fence: found,
     executor,
     wal,
-    replayDiffersAt,
+    replayCheck: { unmatched: replayDiffersAt === 0 ? null : { slot: replayDiffersAt, digest: 7 } },
     digestFile: { forget: note("forget digests") },
-    committer: { suspend: note("suspend commits"), resume: note("resume commits"), hasten: note("commit") },
+    committer: { suspend: note("suspend commits"), resume: note("resume commits"), lost: note("commit") },
     space: {
       allocate: async (_what: string, write: () => Promise<unknown>) => {
         await write();
@@ -35,8 +35,9 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70, replayDiffe
       },
     },
     held: {
+      isSnapshotted: true,
       snapshots: {
-        all: [{ slot: 64 }, { slot: 99 }],
+        all: [{ slot: 64 }, { slot: 70 }],
         remove: async ({ slot }: { slot: number }) => void trace.push(`remove snapshot ${slot}`),
       },
     },
@@ -56,7 +57,8 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70, replayDiffe
     idle: note("idle"),
     isFetching: () => world.isFetching,
     stopFetching: () => {},
-    onResumed: () => void trace.push(`execute, fenced: ${executor.isFenced}`),
+    hasPast: async (peer) => peer === 3,
+    onKept: () => void trace.push(`execute, fenced: ${executor.isFenced}`),
     post: (event) => void trace.push(event.kind === "fenced" ? `fenced for ${event.members}` : event.kind),
     refuseAll: () => void trace.push(`refuse all, fenced: ${executor.isFenced}`),
   });
@@ -143,7 +145,7 @@ test("a replica that was fenced when it stopped is fenced when it starts", async
   divergence.start();
   assert.deepEqual(await settle(), [
     "fenced for 2",
-    "fault: the state of this member ",
+    "fault: the operator has chosen a",
     "refuse all, fenced: true",
     "suspend commits",
     "idle",
@@ -177,7 +179,7 @@ test("while states differ, nobody may copy this one, and there is an alarm if no
   assert.deepEqual([divergence.isTrusted, divergence.alarms], [true, []]);
 });
 
-test("after a replay that differs, it copies from anyone, and writes no file that would fence the previous program", async () => {
+test("after a replay that differs, it copies from one that has the past, and writes no file", async () => {
   const { divergence, disk, settle } = await fixture(null, 70, 68);
   divergence.start();
   assert.deepEqual(await settle(), [
@@ -186,8 +188,9 @@ test("after a replay that differs, it copies from anyone, and writes no file tha
     "refuse all, fenced: true",
     "suspend commits",
     "idle",
-    "ask 1 for 70",
+    "ask 3 for 70",
   ]);
+  assert.deepEqual([divergence.isWanted(1, 70), divergence.isWanted(3, 70)], [false, true]);
   assert.deepEqual([disk.names(), divergence.isTrusted], [[], false]);
   assert.match(String(divergence.reason), /slot 68 .* start the previous program .* call keepState/);
 });
@@ -213,13 +216,12 @@ test("a fenced replica that is kept drops what it has of other states, and then 
   await divergence.keepOwn();
   assert.deepEqual(await settle(), [
     "idle",
-    "forget digests",
-    "remove snapshot 99",
+    "remove snapshot 70",
     "resume commits",
+    "commit",
     "digest again",
     "resynced",
     "well",
-    "commit",
     "execute, fenced: false",
   ]);
   assert.deepEqual([disk.names(), divergence.isTrusted, await pass(500)], [[], true, []]);

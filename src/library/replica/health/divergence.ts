@@ -1,7 +1,7 @@
 // What happens when the state of this replica is wrong, from top to bottom. It is fenced: it stops serving, copies the
 // state of another replica, and serves again. There are three reasons:
 //   - a majority agrees on another state (C1). If states differ and no majority agrees, there is only an alarm;
-//   - its replay has given another state than before (C2);
+//   - its replay has given another state than before, or another replica's has and this one was behind (C2);
 //   - the operator has named another replica to keep (C3).
 // Rule: a fenced replica saves nothing of its state, and keeps what it had saved until the copy has arrived. The file
 // `diverged` exists from before the state is touched until the right one is on disk. A replay that differs needs no
@@ -18,6 +18,7 @@ import type { DiskSpace } from "../../wal/disk-space.js";
 import type { Clock, EngineEvents, Network } from "../ports.js";
 import type { Committer } from "../state/committer.js";
 import type { DigestFile } from "../state/digest-file.js";
+import type { NotedDigest } from "../state/meta.js";
 import { type Fence, removeFence, untilCopied, writeFence } from "./fence-file.js";
 
 const ASK_AGAIN_MS = 500;
@@ -29,12 +30,13 @@ export interface FencedStorage {
   readonly space: Pick<DiskSpace, "allocate">;
   /** What the start has found. */
   readonly fence: Fence | null;
-  readonly replayDiffersAt: Slot;
+  readonly replayCheck: { readonly unmatched: NotedDigest | null };
   readonly digestFile: Pick<DigestFile, "forget">;
   readonly wal: { readonly compactedUpTo: Slot };
   readonly executor: { isFenced: boolean; readonly appliedUpTo: Slot; digestAgain(): void };
-  readonly committer: Pick<Committer, "suspend" | "resume" | "hasten">;
+  readonly committer: Pick<Committer, "suspend" | "resume" | "lost">;
   readonly held: {
+    readonly isSnapshotted: boolean;
     readonly snapshots: {
       readonly all: readonly { readonly slot: Slot }[];
       remove(info: { readonly slot: Slot }): Promise<void>;
@@ -51,17 +53,21 @@ export interface DivergencePorts {
   linked(): readonly ReplicaId[];
   /** Resolves when no snapshot is being made, received or installed. */
   idle(): Promise<void>;
+  /** Whether `peer` has the past of which `digest` was noted. */
+  hasPast(peer: ReplicaId, digest: NotedDigest): Promise<boolean>;
   isFetching(): boolean;
   stopFetching(): void;
   post(event: Event): void;
   /** Rejects all requests that are waiting, with `reason`. */
   refuseAll(): void;
-  /** Commands may be executed again. */
-  onResumed(): void;
+  /** The operator has chosen this state, and commands may be executed again. */
+  onKept(): void;
 }
 
 interface OwnFence extends Fence {
-  readonly cause: "majority" | "replay" | "operator";
+  readonly cause: "majority" | "replay" | "doubt" | "operator";
+  /** If present, only a replica that has this past may be copied. */
+  readonly past?: NotedDigest;
 }
 
 export class Divergence {
@@ -74,6 +80,10 @@ export class Divergence {
   /** Another state may take the place of the wrong one. */
   #isReplaceable = false;
   #hasFile: boolean;
+  /** The file `digests` is not of the current state. */
+  #hasOtherPast: boolean;
+  /** The replicas that have said that they have the `past` of the fence. */
+  #vouching = new Set<ReplicaId>();
   /** Null unless some states differ without a majority. `isOpen`: missing digests may still decide. */
   #divided: { readonly slot: Slot; readonly isOpen: boolean } | null = null;
   /** Settles when all steps on the disk have ended. They run one after the other. */
@@ -88,13 +98,21 @@ export class Divergence {
     this.#opened = opened;
     this.#ports = ports;
     this.#hasFile = opened.fence !== null;
+    this.#hasOtherPast = opened.replayCheck.unmatched !== null;
   }
 
   /** A replica that was fenced when it stopped still is. */
   start(): void {
-    const { fence, replayDiffersAt } = this.#opened;
-    if (fence !== null) this.#begin({ ...fence, cause: "majority" }, false);
-    else if (replayDiffersAt > 0) this.#begin({ slot: replayDiffersAt, members: [], cause: "replay" }, false);
+    const { fence } = this.#opened;
+    const past = this.#opened.replayCheck.unmatched;
+    if (fence !== null) this.#begin({ ...fence, cause: causeOf(fence) }, false);
+    else if (past !== null) this.#begin({ slot: past.slot, members: [], cause: "replay", past }, false);
+  }
+
+  /** Another replica's replay has not matched `past`, and this one cannot show that its state does. */
+  doubt(past: NotedDigest): void {
+    this.fences += 1;
+    this.#begin({ slot: past.slot, members: [], cause: "doubt", past }, true);
   }
 
   onNotice(notice: Notice & { readonly kind: "diverged" | "divided" }): void {
@@ -119,6 +137,7 @@ export class Divergence {
     this.#fence = fence;
     this.#healing = fence;
     this.#isReplaceable = false;
+    this.#vouching = new Set();
     this.#opened.executor.isFenced = true;
     this.#asking.abort();
     this.#ports.post({ kind: "fenced", members: fence.members });
@@ -146,8 +165,23 @@ export class Divergence {
     this.#isReplaceable = goesOn();
     this.#asking = newAbortion();
     for (let turn = 0; goesOn(); turn += 1) {
+      if (fence.past !== undefined) this.#askWhoHas(fence.past);
       this.#askFor(turn);
       await sleep(this.#ports.clock, ASK_AGAIN_MS, this.#asking.signal);
+    }
+  }
+
+  #askWhoHas(past: NotedDigest): void {
+    const { linked, hasPast, events } = this.#ports;
+    const vouching = this.#vouching;
+    for (const peer of linked().filter((other) => !vouching.has(other))) {
+      hasPast(peer, past)
+        .then((has) => {
+          if (!has) return;
+          vouching.add(peer);
+          if (vouching.size === 1 && vouching === this.#vouching && this.#isReplaceable) this.#askFor(0);
+        })
+        .catch((error: Error) => events.onBroken(error));
     }
   }
 
@@ -161,8 +195,9 @@ export class Divergence {
     this.#ports.network.send(to, { kind: "snapshotRequest", slot, bytes: 0, sum: 0, offset: 0 });
   }
 
-  /** After a replay that differs, or if the file `diverged` is damaged, any replica that trusts its state will do. */
+  /** If the file `diverged` names none, any replica that trusts its state will do. */
   get #sources(): readonly ReplicaId[] {
+    if (this.#fence?.past !== undefined) return [...this.#vouching];
     const members = this.#fence?.members ?? [];
     const { replica } = this.#opened.identity;
     return (members.length > 0 ? members : this.#ports.members()).filter((member) => member !== replica);
@@ -182,6 +217,7 @@ export class Divergence {
 
   /** Called when such a snapshot has been installed durably. */
   healed(): void {
+    this.#hasOtherPast = false;
     // Another replica was named while it was being installed.
     if (this.#healing !== null && !this.#isReplaceable) {
       this.#opened.executor.isFenced = true;
@@ -198,25 +234,28 @@ export class Divergence {
     this.#healing = null;
     this.#isReplaceable = false;
     this.#asking.abort();
+    if (this.#fence !== null) this.#ports.stopFetching();
     this.#enqueue(async () => {
       await this.#ports.idle();
-      this.#ports.stopFetching();
-      await digestFile.forget();
-      // Another call has named another replica meanwhile.
-      if (this.#healing !== null || this.#isStopped) return;
+      // Another call may have named another replica meanwhile.
+      const isCalledOff = (): boolean => this.#healing !== null || this.#isStopped;
+      if (isCalledOff()) return;
       if (this.#fence !== null) {
-        // A copy that has arrived, but was not installed.
+        // A copy may have arrived without being installed. In a quiet cluster, it has the same slot as this state.
         for (const info of held.snapshots.all)
-          if (info.slot > executor.appliedUpTo) await held.snapshots.remove(info);
+          if (info.slot >= executor.appliedUpTo) await held.snapshots.remove(info);
+        if (this.#hasOtherPast) await digestFile.forget();
+        this.#hasOtherPast = false;
         await this.#removeFile();
-        if (this.#healing !== null || this.#isStopped) return;
+        if (isCalledOff()) return;
         executor.isFenced = false;
         committer.resume(0);
+        const savedUpTo = held.isSnapshotted ? (held.snapshots.all.at(-1)?.slot ?? 0) : executor.appliedUpTo;
+        committer.lost(savedUpTo, this.#ports.clock.now());
       }
       executor.digestAgain();
       this.#unfence("the state of this member is kept, and the others copy it");
-      committer.hasten(this.#ports.clock.now());
-      this.#ports.onResumed();
+      this.#ports.onKept();
     });
     await this.#steps;
   }
@@ -248,13 +287,13 @@ export class Divergence {
   get reason(): Words | null {
     const fence = this.#fence;
     if (fence === null) return null;
-    if (fence.cause === "replay") return replayDiffers(fence);
+    if (fence.cause === "replay" || fence.cause === "doubt") return replayDiffers(fence);
     return `${differsFrom(fence)}, so it serves no requests: ask another member`;
   }
 
   get alarms(): readonly Words[] {
     const fence = this.#fence;
-    if (fence?.cause === "replay") return [replayDiffers(fence)];
+    if (fence?.cause === "replay" || fence?.cause === "doubt") return [replayDiffers(fence)];
     if (fence !== null) return [fault("DIVERGED", differsFrom(fence), ": ", untilCopied(fence))];
     return this.#divided?.isOpen === false ? [noMajority(this.#divided.slot)] : [];
   }
@@ -280,13 +319,22 @@ function differsFrom({ slot, cause }: OwnFence): string {
   return `the state of this member differs from the majority's${since}`;
 }
 
-function replayDiffers({ slot }: Fence): Words {
+/** Of a fence that the start has found. A majority has several members, and a damaged file has no slot. */
+function causeOf({ slot, members }: Fence): OwnFence["cause"] {
+  if (members.length === 1) return "operator";
+  return members.length === 0 && slot > 0 ? "doubt" : "majority";
+}
+
+function replayDiffers({ slot, cause }: OwnFence): Words {
+  const what =
+    cause === "replay"
+      ? `replaying the log up to slot ${slot} gives another state than before this start`
+      : say`this ${REPLICA} has caught up to slot ${slot} with a program that gives another ${REPLICA} a different state than before`;
   return fault(
     "REPLAY_DIFFERS",
-    `replaying the log up to slot ${slot} gives another state than before this start, probably because a command was `,
-    say`edited: this ${REPLICA} serves no requests until it has copied the state of another. If none has the earlier `,
-    "state, start the previous program on one of them, and close it in order before you deploy again; to accept the ",
-    say`new state instead, ${advice("keepState")}`,
+    say`${what}, probably because a command was edited: it serves no requests until it has copied the earlier state. `,
+    say`If no ${REPLICA} has that, start the previous program on one whose replay differs, and close it in order before `,
+    say`you deploy again; to accept the new state instead, ${advice("acceptReplay")}`,
   );
 }
 

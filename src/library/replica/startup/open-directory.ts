@@ -35,7 +35,7 @@ import { type Execution, Executor, type Replies } from "../state/executor.js";
 import { decodeMeta, membershipsWith, type StateMeta } from "../state/meta.js";
 import type { ClosingStep } from "./closing.js";
 import { ownerOf, withBackup } from "./decide.js";
-import { checkReplay, recoveredState, replay } from "./replay.js";
+import { checkReplay, type ReplayCheck, recoveredState, replay } from "./replay.js";
 
 /**
  * The log marks the end of a batch this many heartbeat intervals later. By then the next heartbeat has brought a new
@@ -102,8 +102,7 @@ export interface Opened<C, R, Q, A> extends Pick<Storage<C, R, Q, A>, "disk" | "
   readonly held: HeldMachine<C, R, Q, A>;
   /** Not null if the state already differed from the majority's when this replica last ran. */
   readonly fence: Fence | null;
-  /** After this slot, the replay has given another state than before (C2); 0 if it has not. */
-  readonly replayDiffersAt: Slot;
+  readonly replayCheck: ReplayCheck;
   readonly digestFile: DigestFile;
   readonly identity: Identity;
   readonly isRestored: boolean;
@@ -204,8 +203,9 @@ export async function open<C, R, Q, A>(
   });
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   const digests = options.checksReplay === true ? await readDigests(disk) : [];
-  const replayDiffersAt = await checkReplay(executor, digests, recovered.chosenUpTo, pause);
-  if (replayDiffersAt > 0) await committer.suspend();
+  const replayCheck = await checkReplay(executor, digests, recovered.chosenUpTo, pause);
+  const fence = await readFence(disk);
+  if (fence !== null || replayCheck.unmatched !== null) await committer.suspend();
   await replay(executor, recovered.chosenUpTo, () => {
     committer.poke(clock.now());
     return pause();
@@ -232,8 +232,8 @@ export async function open<C, R, Q, A>(
     disk,
     machine,
     held: heldMachine,
-    fence: await readFence(disk),
-    replayDiffersAt,
+    fence,
+    replayCheck,
     digestFile,
     wal,
     executor,

@@ -22,21 +22,30 @@ export async function replay<C, R, Q, A>(
   executor.chosenUpTo = executor.appliedUpTo;
 }
 
+export interface ReplayCheck {
+  /** Up to this slot, the state is known to be the one from before the start. */
+  readonly checkedUpTo: Slot;
+  /** The digest from before the start that the replay has not matched; null if there is none. */
+  readonly unmatched: NotedDigest | null;
+}
+
 /**
- * Replays up to the newest of `digests` that the log reaches, and compares the state with it (C2). Returns its slot if
- * they differ, otherwise 0. `pause` must not save the state, because the saved one is the only record of the past.
+ * Replays up to the newest of `digests` that the log reaches, and compares the state with it (C2). `pause` must not
+ * save the state, because the saved one is the only record of the past.
  */
 export async function checkReplay<C, R, Q, A>(
   executor: Executor<C, R, Q, A>,
   digests: readonly NotedDigest[],
   chosenUpTo: Slot,
   pause: () => Promise<void>,
-): Promise<Slot> {
+): Promise<ReplayCheck> {
+  const unchecked = { checkedUpTo: executor.appliedUpTo, unmatched: null };
   const before = digests.findLast(({ slot }) => slot > executor.appliedUpTo && slot <= chosenUpTo);
-  if (before === undefined) return 0;
+  if (before === undefined) return unchecked;
   await replay(executor, before.slot, pause);
-  const differs = executor.appliedUpTo === before.slot && (await executor.differsFrom(before, pause));
-  return differs ? before.slot : 0;
+  if (executor.appliedUpTo !== before.slot) return unchecked;
+  if (await executor.differsFrom(before, pause)) return { ...unchecked, unmatched: before };
+  return { checkedUpTo: before.slot, unmatched: null };
 }
 
 /**

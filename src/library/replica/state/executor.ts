@@ -168,6 +168,11 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     for (const task of this.#afterSlot.splice(0)) task();
   }
 
+  /** The last digest. */
+  get noted(): NotedDigest | null {
+    return this.#noted;
+  }
+
   get isDigesting(): boolean {
     return this.#steps !== null;
   }
@@ -216,7 +221,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
         if (this.#slotSteps.next().done === true) this.#endWaiting();
         break;
       }
-      if (this.#isOfPause && this.#next < this.#queue.length) this.#steps = null;
+      if (this.#isOfPause && this.#next < this.#queue.length) this.#abandonDigest();
       if (this.#steps !== null) this.#digest(this.#steps);
       else {
         this.#slotSteps = this.#apply(this.#queue[this.#next]!);
@@ -253,6 +258,12 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.#noted = this.#digesting.comparable(noted);
     this.#untold = this.#noted === null ? [] : [this.#noted];
     this.#digesting.resumeFrom(this.#noted?.slot ?? 0);
+    this.#abandonDigest();
+  }
+
+  /** The machine may hold something until its iterator ends. */
+  #abandonDigest(): void {
+    this.#steps?.return?.();
     this.#steps = null;
   }
 

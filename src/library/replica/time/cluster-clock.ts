@@ -13,8 +13,6 @@ import { spanText } from "./span-text.js";
 
 /** Clocks that are closer than this agree. */
 const TOLERANCE_MS = 2000;
-/** No skew of right clocks explains a state's time that is so far ahead of a clock. */
-export const FAR_AHEAD_MS = 60_000;
 /** The time of day has jumped if it has moved this far against the monotonic clock. */
 const JUMP_MS = 500;
 const COMPARE_MS = 10_000;
@@ -152,18 +150,26 @@ export class ClusterClock {
     if (hasJumped(own, this.#own)) this.#askedAllAt = clock.now();
     const theirs = others.flatMap((replica) => this.#clockOf(replica, own) ?? []);
     const clocks = [{ replica: self, aheadMs: 0 }, ...theirs].sort((a, b) => a.aheadMs - b.aheadMs);
-    const median = this.#medianOf(clocks);
+    // Of two in the middle, the earlier, because a time that is too late cannot be taken back.
+    const median = clocks[Math.floor((clocks.length - 1) / 2)]!;
     this.#own = own;
     this.#correctionMs = agree(median.aheadMs, 0) ? 0 : Math.round(median.aheadMs);
 
     // If the own clock has jumped since a reading, the other one may have jumped too.
     const current = others.filter((peer) => !hasJumped(own, this.#readings.get(peer)?.own ?? Number.NaN));
-    const awaited = this.#askable.filter((peer) => !current.includes(peer));
-    const isAwaiting = awaited.length > 0 && clock.now() < this.#askedAllAt + PATIENCE_MS;
     const isConfirmed = theirs.some(({ aheadMs }) => agree(aheadMs, 0));
+    const awaited = this.#askable.filter((peer) => !current.includes(peer));
+    // Two clocks that disagree need a third, whose replica may be about to connect.
+    const isTied = !isConfirmed && current.length === 1 && others.length > 1;
+    const isAwaiting = (awaited.length > 0 || isTied) && clock.now() < this.#askedAllAt + PATIENCE_MS;
     const cannotCompare = others.length === 0 || others.some((peer) => isLinked(peer) && !tellsTime(peer));
+    // A tie that has been decided for lack of a third clock stays so during the next round.
+    const staysKnown = this.#isKnown && current.length > 0;
     this.#isKnown =
-      isConfirmed || current.length >= 2 || (!isAwaiting && (theirs.length > 0 || cannotCompare));
+      staysKnown ||
+      isConfirmed ||
+      current.length >= 2 ||
+      (!isAwaiting && (theirs.length > 0 || cannotCompare));
     if (isAwaiting || (awaited.length > 0 && !this.#isKnown)) this.#askAgain(awaited);
     if (!isAwaiting) this.#judge(clocks, median);
     this.#ports.onCompared();
@@ -182,15 +188,6 @@ export class ClusterClock {
       for (const peer of this.#askable) if (peers.includes(peer)) this.#ask(peer);
       this.#compare();
     });
-  }
-
-  /** Of two in the middle, the earlier, because a time that is too late cannot be taken back. */
-  #medianOf(clocks: readonly KnownClock[]): KnownClock {
-    const earlier = clocks[Math.floor((clocks.length - 1) / 2)]!;
-    const later = clocks[Math.floor(clocks.length / 2)]!;
-    const lastCommandMs = this.#ports.stateTime() - this.#ports.clock.wallNow();
-    const isPast = ({ aheadMs }: KnownClock): boolean => aheadMs < lastCommandMs - FAR_AHEAD_MS;
-    return isPast(earlier) && !isPast(later) ? later : earlier;
   }
 
   #judge(clocks: readonly KnownClock[], median: KnownClock): void {

@@ -11,9 +11,11 @@ import type { StateMachine, TimeControl } from "../../machine/machine.js";
 import { isBusy, Unavailable } from "../calls/errors.js";
 import type { Questions } from "../calls/questions.js";
 import type { Clock, EngineEvents } from "../ports.js";
-import { type ClockAlarm, ClusterClock, FAR_AHEAD_MS } from "./cluster-clock.js";
+import { type ClockAlarm, ClusterClock } from "./cluster-clock.js";
 import { spanText } from "./span-text.js";
 
+/** No skew of right clocks explains a state's time that is so far ahead of them. */
+const FAR_AHEAD_MS = 60_000;
 const RETRY_MS = 100;
 
 type Machine = Pick<StateMachine<never, unknown, never, unknown>, "control" | "encode">;

@@ -1,0 +1,119 @@
+// Whether this replica's state has the past as it was, for one that wants a copy after its replay has differed (C2).
+// Rule: a replica that was behind at its start proves nothing about the slots that it has caught up on, because its
+// program may be the edited one too. Then it is fenced as well, so that its results do not count.
+
+import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import { sleep } from "../../../base/wait.js";
+import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
+import { isBusy } from "../calls/errors.js";
+import { type Questions, Topic } from "../calls/questions.js";
+import type { Clock } from "../ports.js";
+import type { NotedDigest } from "../state/meta.js";
+
+const RETRY_MS = 200;
+
+export interface KnownPastPorts {
+  readonly clock: Clock;
+  readonly questions: Pick<Questions, "askMember" | "answerWith">;
+  readonly executor: {
+    readonly appliedUpTo: Slot;
+    readonly noted: NotedDigest | null;
+    readonly isFenced: boolean;
+  };
+  /** The start has found the state up to this slot saved, or has checked its replay. */
+  readonly checkedUpTo: Slot;
+  /** Resolves when everything that was chosen before the call is executed. */
+  catchUp(): Promise<unknown>;
+  /** Whether the release of `peer` answers such questions. */
+  knowsPast(peer: ReplicaId): boolean;
+  /** The state here may differ from the one that had `digest`. */
+  onDoubt(digest: NotedDigest): void;
+}
+
+export class KnownPast {
+  readonly #ports: KnownPastPorts;
+  #checkedUpTo: Slot;
+  /** Slots up to this one may have been chosen before the start. Null until that is known. */
+  #missedUpTo: Slot | null = null;
+  #isStarted = false;
+  #isStopped = false;
+
+  constructor(ports: KnownPastPorts) {
+    this.#ports = ports;
+    this.#checkedUpTo = ports.checkedUpTo;
+    ports.questions.answerWith(Topic.past, async (question) =>
+      Uint8Array.of(Number(this.#has(decode(question)))),
+    );
+  }
+
+  /** Finds out what this replica has missed. Resolves when it knows, or has stopped. */
+  async start(): Promise<void> {
+    const { clock, executor, catchUp } = this.#ports;
+    this.#isStarted = true;
+    while (this.#missedUpTo === null && !this.#isStopped) {
+      try {
+        await catchUp();
+        this.#missedUpTo ??= executor.appliedUpTo;
+      } catch (error) {
+        if (!isBusy(error)) throw error;
+        if (!this.#isStopped) await sleep(clock, RETRY_MS);
+      }
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** The state is a copy of another replica's. */
+  copied(): void {
+    this.#checkedUpTo = this.#ports.executor.appliedUpTo;
+  }
+
+  /** The operator has chosen this state, so whatever it makes of the log counts. */
+  kept(): void {
+    this.#missedUpTo = 0;
+    this.#checkedUpTo = Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether `peer` has the past of which `digest` was noted here. False if it cannot tell yet. */
+  async isAt(peer: ReplicaId, digest: NotedDigest): Promise<boolean> {
+    const { clock, questions, knowsPast } = this.#ports;
+    // Its release is the one from before the deploy.
+    if (!knowsPast(peer)) return true;
+    try {
+      return (await questions.askMember(peer, Topic.past, encode(digest), clock.now()))[0] === 1;
+    } catch (error) {
+      if (!isBusy(error)) throw error;
+      return false;
+    }
+  }
+
+  #has(past: NotedDigest): boolean {
+    const { executor, onDoubt } = this.#ports;
+    const { noted, appliedUpTo, isFenced } = executor;
+    const { slot } = past;
+    // A witness has neither a state nor digests.
+    if (isFenced || !this.#isStarted) return false;
+    if (slot <= this.#checkedUpTo || (noted?.slot === slot && noted.digest === past.digest)) return true;
+    const mayGetDigest = appliedUpTo <= slot && noted?.slot !== slot;
+    if (this.#missedUpTo === null || (slot <= this.#missedUpTo && mayGetDigest)) return false;
+    if (slot > this.#missedUpTo) return true;
+    onDoubt(past);
+    return false;
+  }
+}
+
+function encode({ slot, digest }: NotedDigest): Uint8Array {
+  const writer = new ByteWriter(16);
+  writer.varint(slot);
+  writer.varint(digest);
+  return writer.finish();
+}
+
+function decode(bytes: Uint8Array): NotedDigest {
+  const reader = new ByteReader(bytes);
+  const digest = { slot: reader.varint(), digest: reader.varint() };
+  if (reader.failed) throw new TypeError("not a digest");
+  return digest;
+}
