@@ -30,9 +30,11 @@ const NEVER = new AbortController().signal;
 
 const bucket = await startMockBucket();
 for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name];
-Object.assign(process.env, bucket.env, { HOME: scratchFolder(), TMPDIR: scratchFolder() });
+Object.assign(process.env, bucket.env, { HOME: "", USERPROFILE: "", TMPDIR: scratchFolder() });
 // Outages are counted in tries, and a job that has crashed must not time out.
 Object.assign(PATIENCE, { pauseMs: 0, idleMs: HOUR_MS });
+// Each job that has crashed still waits to delete its temporary files.
+process.setMaxListeners(3 * JOBS);
 mock.timers.enable({ apis: ["Date"] });
 after(() => bucket.close());
 
@@ -65,8 +67,9 @@ interface Job {
 }
 
 /** The place of a scheduled backup's name in a cluster's history; -1 if the cluster has never picked that name. */
-function turnOf({ history }: Cluster, { at, member }: Job): number {
-  return history.findLastIndex((job) => job.at === at && job.member === member);
+function turnOf({ history }: Cluster, job: Job): number {
+  if (history.includes(job)) return history.indexOf(job);
+  return history.findIndex(({ at, member }) => at === job.at && member === job.member);
 }
 
 /** Twins have picked the same name, and this one has failed before it saw that. It takes the backup for its own. */

@@ -36,6 +36,8 @@ export class Bucket {
   readonly #patience: Patience;
   readonly #credentials = new Credentials();
   readonly #warn: (text: string) => void;
+  /** Deriving one costs more than signing with it. A `Bucket` serves one backup, so there are few. */
+  readonly #signingKeys = new Map<string, ArrayBuffer>();
   #hasCheckedSettings = false;
   /** The store's time at its last answer, in milliseconds since 1970; NaN if it has not told it. */
   storeTime: number = Number.NaN;
@@ -168,7 +170,15 @@ export class Bucket {
     this.#hasCheckedSettings = true;
     const attempt = async (): Promise<Answer> => {
       const keys = await this.#credentials.keys(settings, limits);
-      const signer = new AwsV4Signer({ ...keys, method, url: url.href, headers, service: "s3", region });
+      const signer = new AwsV4Signer({
+        ...keys,
+        method,
+        url: url.href,
+        headers,
+        service: "s3",
+        region,
+        cache: this.#signingKeys,
+      });
       const signed = Object.fromEntries((await signer.sign()).headers);
       return send({ ...limits, method, url, headers: signed, body, ca });
     };
