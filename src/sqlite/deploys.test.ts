@@ -177,6 +177,7 @@ test("a command that needs a new table waits for it, and is refused before the l
     message: /"exec" needs version 2.*no such table: tags/,
   });
   assert.doesNotMatch(world.history(), /tags/);
+  await assert.rejects(world.replica(1).commands.exec("DELETE FROM typo"), { code: "COMMAND_REFUSED" });
   await Promise.all([tag(2), world.upgrade(3, () => anySql([USERS, TAGS]))]);
   assert.deepEqual(column(await world.replica(3).queries.all("SELECT * FROM tags")), ["new"]);
   assert.deepEqual(column(await world.replica(3).queries.all("SELECT name FROM users")), ["ann", "eve"]);

@@ -24,6 +24,7 @@ import { Connection, type Sqlite, type StoredValue } from "./connection.js";
 import { withStandardQuotes } from "./double-quotes.js";
 import { builtInDriver, checkDriver, type SqliteDriver } from "./driver.js";
 import { DurableDatabase } from "./durable-database.js";
+import { awaitsMigration } from "./later-schema.js";
 import { type Migration, migrationOf, sumOf, type WrittenMigration } from "./migration.js";
 import { runBatch } from "./migration-batch.js";
 import { migrationsIn } from "./migration-folder.js";
@@ -72,10 +73,6 @@ export interface SqliteMachine<Commands extends AnyFunctions, Queries extends An
   readonly durable: DurableState;
   readonly engine: string;
 }
-
-/** What SQLite says of a statement that is written for another schema. */
-const OTHER_SCHEMA =
-  /no such (?:table|column|index)|has no column named|has \d+ columns but|ON CONFLICT clause does not match/;
 
 /** The bytes of decoded commands. */
 const sources = makeSlot<Uint8Array>();
@@ -193,10 +190,10 @@ function namedStateOf(durable: DurableDatabase, migrations: readonly Migration[]
         durable.state.rehearse(() => run(db), context);
         return null;
       } catch (error) {
+        const message = messageOf(error);
+        const pending = migrations.slice(context.version).map(({ text }) => text);
         // Any other error is the command's own, which its caller gets when it is executed.
-        return error instanceof MachineMismatch || OTHER_SCHEMA.test(messageOf(error))
-          ? messageOf(error)
-          : null;
+        return error instanceof MachineMismatch || awaitsMigration(message, pending) ? message : null;
       }
     },
     change: (run, context, versions) =>
