@@ -15,6 +15,13 @@ import { examine } from "./sql-text.js";
 
 const UNKNOWN_WORD = /no such column: "([\s\S]*)" - should this be a string literal/;
 
+/** A row of `sqlite_schema`. */
+interface ViewOrTrigger {
+  readonly type: string;
+  readonly name: string;
+  readonly tbl_name: string;
+}
+
 /** `db` must be empty. A migration that fails, and those after it, are left for the machine to report. */
 export function withStandardQuotes(migrations: readonly Migration[], db: Connection): Migration[] {
   let hasFailed = false;
@@ -71,12 +78,32 @@ function compile(sql: string, { words }: Statement, db: Connection): string | nu
 }
 
 function errorOfUsingNewest(db: Connection): string | null {
-  const [newest] = db.rows<{ type: string; tbl_name: string }>(
-    "SELECT type, tbl_name FROM sqlite_schema ORDER BY rowid DESC LIMIT 1",
+  const [newest] = db.rows<ViewOrTrigger>(
+    "SELECT type, name, tbl_name FROM sqlite_schema ORDER BY rowid DESC LIMIT 1",
   );
-  const table = quoted(newest!.tbl_name);
-  if (newest!.type === "view") return errorOf(() => db.prepare(`SELECT * FROM ${table}`));
-  const columns = db.rows<{ name: string }>("SELECT name FROM pragma_table_info(?)", newest!.tbl_name);
+  return errorOfUsing(newest!, db);
+}
+
+/** Throws if a view or trigger of an existing database would fail whenever it is used. */
+export function checkQuotes(db: Connection): void {
+  const objects = db.rows<ViewOrTrigger>(
+    "SELECT type, name, tbl_name FROM sqlite_schema WHERE type IN ('view', 'trigger')",
+  );
+  for (const object of objects) {
+    const word = UNKNOWN_WORD.exec(errorOfUsing(object, db) ?? "")?.[1];
+    if (word === undefined) continue;
+    const where =
+      object.type === "view" ? `its view ${object.name}` : `a trigger on its table ${object.tbl_name}`;
+    throw new Error(
+      `${where} has the text "${word}" in double quotes: create it again in the file, with single quotes`,
+    );
+  }
+}
+
+function errorOfUsing({ type, tbl_name: name }: ViewOrTrigger, db: Connection): string | null {
+  const table = quoted(name);
+  if (type === "view") return errorOf(() => db.prepare(`SELECT * FROM ${table}`));
+  const columns = db.rows<{ name: string }>("SELECT name FROM pragma_table_info(?)", name);
   const uses = [
     `INSERT INTO ${table} DEFAULT VALUES`,
     `UPDATE ${table} SET ${columns.map(({ name }) => `${quoted(name)} = NULL`).join(", ")}`,

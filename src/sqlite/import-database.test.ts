@@ -162,6 +162,11 @@ test("a file that cannot be used is refused with the way out, and the directory 
       fileOf(`PRAGMA foreign_keys = OFF; ${good} INSERT INTO lines VALUES (7, 7)`),
       /lines has no parent in orders/,
     ],
+    [fileOf(`${good} CREATE VIEW teas AS SELECT "tea"`), /its view teas has the text "tea" in double quotes/],
+    [
+      fileOf(`${good} CREATE TRIGGER gone AFTER DELETE ON lines BEGIN UPDATE orders SET item = "none"; END`),
+      /a trigger on its table lines has the text "none"/,
+    ],
     [fileOf(`${good} UPDATE orders SET id = 9223372036854775807`), /a row of orders has the rowid/],
     [changed((bytes) => bytes.subarray(0, -4096)), /it is damaged/],
     [changed((bytes) => bytes.subarray(0, 20)), /it is damaged/],

@@ -6,6 +6,7 @@ import { messageOf } from "../base/thrown.js";
 import { encodeProgress, importedProgress } from "../library/machine/progress.js";
 import { renameFile } from "../library/node/directory/file-names.js";
 import { Connection, PAGE_BYTES, quoted, type Sqlite } from "./connection.js";
+import { checkQuotes } from "./double-quotes.js";
 import { localErrorOf } from "./driver.js";
 import { HISTORY_TABLES, importedVersion, SAY_HOW_MANY } from "./imported-version.js";
 import type { Migration } from "./migration.js";
@@ -92,6 +93,7 @@ function adapt(db: Connection, { sqlite, migrations, given }: Import): number {
       if (name === "_synod" || rowsOf(`SELECT 1 FROM sqlite_schema WHERE name = '${name}'`).length === 0)
         db.exec(`DROP TABLE ${name}`);
     checkStatements(db);
+    checkQuotes(db);
     checkSchema((sql) => db.rows(sql), rowsOf, version);
   } finally {
     expected.close();
