@@ -5,7 +5,7 @@ import { assert, unreachable } from "../base/assert.js";
 import { describeState, digestState } from "./describe.js";
 import { type PaxosOptions, PaxosState } from "./roles/state.js";
 import { changeMembers, syncedUpTo, watchChange } from "./steps/changing.js";
-import { watchDiskSpace } from "./steps/disk-space.js";
+import { forgetHandovers, watchDiskSpace } from "./steps/disk-space.js";
 import { onDigest, onFenced, onResynced, watchDigests } from "./steps/diverging.js";
 import { onAccept, onHeartbeat, onPrepare } from "./steps/following.js";
 import { onInstalled, onOffered } from "./steps/installing.js";
@@ -126,6 +126,11 @@ export class Paxos {
     return this.awaitsGrant(replica) || (this.isLeading && isSilent);
   }
 
+  /** Whether this replica leads, and `replica` has told it that its disk is full. */
+  knowsToBeFull(replica: ReplicaId): boolean {
+    return this.isLeading && this.state.heartbeats.full.has(replica);
+  }
+
   /** Whether it cannot vote for the present leader, because it may have granted a lease to an earlier one (R4). */
   waitsToVote(now: number): boolean {
     return isBarred(this.state, this.state.election.leaderBallot, now);
@@ -212,7 +217,7 @@ export class Paxos {
         return;
       case "room":
         p.isFull = event.isFull;
-        p.leadFullUntil = now;
+        forgetHandovers(p, now);
         return;
       case "stalled":
         discountPause(p, event.ms);
@@ -340,6 +345,7 @@ function onMessage(p: PaxosState, from: ReplicaId, m: Message, now: number, out:
 /** Handles a new connection. Messages sent over the old one may be lost (P7). */
 function onLinkUp(p: PaxosState, peer: ReplicaId, now: number, out: Outbox): void {
   p.election.linkUp(peer, now);
+  if (p.isFull) forgetHandovers(p, now);
   if (p.catchUp.isBehind(p.learner.chosenUpTo)) p.catchUp.askSoon(now + p.heartbeatMs);
   if (p.isLeading) {
     sendHeartbeat(p, now, out);

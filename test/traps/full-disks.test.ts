@@ -99,15 +99,44 @@ test("a full leader hands over to a replica with disk space, and stays if there 
   assert.equal(leader(), 1);
 });
 
-test("if the replica with disk space cannot lead, a full leader tries to hand over only once a minute", () => {
+test("a leader that stops does not choose a full successor, and a full replica lets the others win an election", () => {
+  for (const fullId of [2, 3]) {
+    for (const stops of [true, false]) {
+      const { cluster, full } = led(3);
+      full(fullId, true);
+      if (stops) cluster.step(1, { kind: "leave" });
+      else cluster.crash(1);
+      cluster.run(2000);
+      assert.equal(cluster.core(5 - fullId).isLeading, true);
+      assert.equal(cluster.core(fullId).state.proposer.ballot, 0);
+    }
+  }
+});
+
+test("a full replica that had to lead hands over as soon as one with disk space is back, every time", () => {
+  const { cluster, full } = led(3);
+  full(3, true);
+  full(2, true);
+  for (let round = 0; round < 10; round += 1) {
+    cluster.crash(1);
+    cluster.run(3000);
+    assert.ok(cluster.core(2).isLeading || cluster.core(3).isLeading);
+    cluster.restart(1);
+    cluster.run(300);
+    assert.equal(cluster.core(1).isLeading, true);
+  }
+});
+
+test("if the replica with disk space cannot lead, a full leader tries to hand over less and less often", () => {
   const { cluster, full } = led(3);
   cluster.step(2, { kind: "fenced", members: [1, 3] });
   for (const id of [1, 3]) full(id, true);
-  cluster.run(10_000);
-  const { ballot } = cluster.core(1);
-  assert.ok(ballot > 0);
-  cluster.run(40_000);
-  assert.equal(cluster.core(1).ballot, ballot);
-  cluster.run(30_000);
-  assert.ok(cluster.core(1).ballot > ballot);
+  cluster.run(300_000);
+  const ballots = new Set<number>();
+  for (let second = 0; second < 180; second += 1) {
+    cluster.run(1000);
+    ballots.add(cluster.core(2).ballot);
+  }
+  // Each of the two tries once a minute.
+  assert.ok(ballots.size > 1 && ballots.size <= 8, `${ballots.size} ballots`);
 });

@@ -9,6 +9,7 @@ import type { Ground } from "./clients/ground.js";
 import { Workload } from "./clients/workload.js";
 import { runClone, runTwin } from "./copies.js";
 import { FAULTS_MS, Faults } from "./faults.js";
+import { restartBesideFullDisk } from "./full-neighbour.js";
 import { checkHealed } from "./healed.js";
 import { Operator } from "./operator.js";
 import { checkOrderlyStop } from "./orderly-stop.js";
@@ -94,6 +95,8 @@ class Run {
     );
     if (settings.witness !== undefined) log.reach("a cluster with a witness is whole in the end");
     await checkOrderlyStop(this.#ground, this.#workload.root);
+    if (site.machines.length < 3 || settings.quotaBytes > 0 || !dice.chance(0.5)) return;
+    if (await this.#heal()) await restartBesideFullDisk(this.#ground, this.#workload.root);
   }
 
   /** Lets time pass until `isDone`, or for `ms`. Resolves with whether it is done. */

@@ -84,7 +84,11 @@ export const SITUATIONS = {
   ],
   "snapshots between members": ["a member installs a snapshot"],
   "repair of a store": ["a member restarts to rebuild its store"],
-  "full disks and memory": ["a member has a full disk", "a write is refused for lack of memory"],
+  "full disks and memory": [
+    "a member has a full disk",
+    "the leader restarts beside a full disk",
+    "a write is refused for lack of memory",
+  ],
 } as const;
 
 export type Situation = (typeof SITUATIONS)[keyof typeof SITUATIONS][number];

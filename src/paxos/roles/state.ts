@@ -104,6 +104,10 @@ export class PaxosState {
   /** Whether this replica's disk is full; and until when it leads even so, because a handover has just failed. */
   isFull = false;
   leadFullUntil: number;
+  /** How often it has handed over because of that. */
+  fullHandovers = 0;
+  /** Whether it has delayed its candidacy because of that, since it last heard a leader. */
+  hasLetOthersRun = false;
   /**
    * Whether too few replicas for a quorum have free disk space, according to the leader; and what was last reported.
    */

@@ -1,31 +1,45 @@
 // Watches which replicas have free disk space (F29). A leader whose disk is full lets one with free space lead. If too
 // few replicas for a quorum have some, the leader rejects commands that grow the state, even if its own disk has room,
 // and so do all others. Otherwise the full replicas would use up their reserves, and then not even a deletion could be
-// chosen.
+// chosen. A full replica is also the last choice in a handover and in an election (`leadership.ts`).
 
 import type { PaxosState } from "../roles/state.js";
-import type { ReplicaId } from "../terms/ballot.js";
 import { makesPhase2Quorum } from "../terms/membership.js";
 import type { Outbox } from "../terms/outbox.js";
 import { transfer } from "./leadership.js";
 
-/** How long to lead in spite of a full disk if another replica was asked to take over and did not keep the lead. */
-const LEAD_FULL_MS = 60_000;
+/**
+ * A full replica that leads again after a handover has found no other that can. Each attempt interrupts the commands
+ * that still work, so it waits T before the next, and twice as long each time, up to this.
+ */
+const LONGEST_WAIT_MS = 60_000;
 
 /** Call this once a turn, before heartbeats are sent. */
 export function watchDiskSpace(p: PaxosState, now: number, out: Outbox): void {
-  if (p.isLeading && p.isFull && now >= p.leadFullUntil) {
-    const { acked, full } = p.heartbeats;
-    const hasSpace = (peer: ReplicaId) => acked.has(peer) && !full.has(peer);
-    if (p.others.some((peer) => hasSpace(peer) && transfer(p, peer, now, out)))
-      p.leadFullUntil = now + LEAD_FULL_MS;
-  }
+  if (p.isLeading && p.isFull && now >= p.leadFullUntil) handOverToRoomy(p, now, out);
+  if (p.hasLetOthersRun && (p.isLeading || p.election.hearsLeader(now))) p.hasLetOthersRun = false;
   if (p.isLeading) p.isQuorumFull = !hasQuorumSpace(p);
   // The leader decides. Once it is no longer heard, what it last said may be out of date.
   else if (p.isQuorumFull && !p.election.hearsLeader(now)) p.isQuorumFull = false;
   if (p.isQuorumFull === p.noticedFull) return;
   p.noticedFull = p.isQuorumFull;
   out.notices.push({ kind: "full", isFull: p.isQuorumFull });
+}
+
+/** This replica's disk has changed, or a peer has connected, so an earlier attempt to hand over says nothing. */
+export function forgetHandovers(p: PaxosState, now: number): void {
+  p.leadFullUntil = now;
+  p.fullHandovers = 0;
+}
+
+/** To the one that is furthest, because one that needs a snapshot would hand back. */
+function handOverToRoomy(p: PaxosState, now: number, out: Outbox): void {
+  const { acked, full, synced } = p.heartbeats;
+  const roomy = p.others.filter((peer) => acked.has(peer) && !full.has(peer));
+  roomy.sort((a, b) => (synced.get(b) ?? 0) - (synced.get(a) ?? 0));
+  if (!roomy.some((peer) => transfer(p, peer, now, out))) return;
+  p.leadFullUntil = now + Math.min(p.electionMs * 2 ** p.fullHandovers, LONGEST_WAIT_MS);
+  p.fullHandovers += 1;
 }
 
 /** Replicas that have not reported a full disk count as having room. */

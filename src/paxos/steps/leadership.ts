@@ -168,22 +168,24 @@ function sendRound(p: PaxosState, round: number, to: readonly ReplicaId[], now: 
 }
 
 /**
- * Hands leadership over to `to`, or if that is 0, to the voter heard from last. Returns false if nobody can take over.
+ * Hands leadership over to `to`. If that is 0, it prefers a voter with disk space (F29), then one that has granted a
+ * lease, then the one heard from last. Returns false if nobody can take over.
  */
 export function transfer(p: PaxosState, to: ReplicaId, now: number, out: Outbox): boolean {
   if (!p.isLeading) return false;
   let target: ReplicaId = 0;
   let heard = Number.NEGATIVE_INFINITY;
-  let hasGranted = false;
+  let best = 0;
   for (const voter of p.others) {
     if (!p.election.linked.has(voter) || (to !== 0 && voter !== to)) continue;
     if (!p.membership.voters.includes(voter) || isWitness(p, voter)) continue;
     const at = p.heartbeats.ackedSentAt.get(voter) ?? Number.NEGATIVE_INFINITY;
     // One that has granted no lease may still be bound to an earlier leader (R4).
     const grants = p.lease.isGrantedBy(voter, now);
-    if (target === 0 || (grants === hasGranted ? at > heard : grants)) {
+    const fitness = (p.heartbeats.full.has(voter) ? 0 : 2) + (grants ? 1 : 0);
+    if (target === 0 || (fitness === best ? at > heard : fitness > best)) {
       target = voter;
-      hasGranted = grants;
+      best = fitness;
       heard = at;
     }
   }
@@ -251,6 +253,10 @@ function elapseIdle(p: PaxosState, now: number, out: Outbox): void {
       election.postpone(election.heardAt, p.electionMs, 2 * p.electionMs);
     } else if (isBound && !election.isSuspected) {
       election.postpone(p.grant.until, 0, p.heartbeatMs);
+    } else if (p.isFull && !p.hasLetOthersRun && p.others.length > 0) {
+      // As the leader, it would refuse the commands that the others have room for (F29).
+      p.hasLetOthersRun = true;
+      election.postpone(now, p.electionMs, 1.5 * p.electionMs);
     } else {
       const round = election.begin(now);
       const chosenUpTo = p.learner.chosenUpTo;

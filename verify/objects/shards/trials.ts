@@ -22,8 +22,6 @@ const SPACE_NOTICED_MS = 3000;
 interface Exceptions {
   /** The rooms of this shard must fail instead. */
   readonly down?: number;
-  /** The rooms of these shards are not called. */
-  readonly skipped?: ReadonlySet<number>;
   /** No call goes through this node. */
   readonly unused?: ShardMachine;
 }
@@ -33,7 +31,7 @@ async function allServe(
   cluster: ShardCluster,
   callers: Callers,
   when: string,
-  { down, skipped, unused }: Exceptions = {},
+  { down, unused }: Exceptions = {},
 ): Promise<void> {
   const { dice, log } = cluster.site;
   const begun = log.now;
@@ -55,7 +53,7 @@ async function allServe(
       () => `keepsServing: a shard that is down gives ${error}`,
     );
   };
-  await Promise.all(KEYS.filter((key) => !skipped?.has(shardOf(idOf("room", key), cluster.shards))).map(use));
+  await Promise.all(KEYS.map(use));
 }
 
 async function nothingMoves(cluster: ShardCluster): Promise<void> {
@@ -131,20 +129,12 @@ async function followerIsFull(cluster: ShardCluster, callers: Callers): Promise<
   const { dice, log } = cluster.site;
   const { shard, leader } = await ledShard(cluster);
   const follower = dice.pick(cluster.holdersOf(shard).filter((one) => one !== leader));
-  // A full replica hands over at most once a minute (F29), so a shard that it has led meanwhile may refuse calls.
-  const skipped = new Set<number>();
   await cluster.withFullDisks([follower], async () => {
     follower.stop(false);
-    cluster.onReport = ({ copies }) => {
-      for (const copy of copies)
-        if (copy.members.some(({ id, node }) => id === copy.leader && node === follower.id))
-          skipped.add(copy.shard);
-    };
     await log.sleep(900);
-    cluster.onReport = null;
     leader.stop(false);
     // It may have too little space even to start.
-    await allServe(cluster, callers, `with the disk of ${follower.name} full`, { skipped, unused: follower });
+    await allServe(cluster, callers, `with the disk of ${follower.name} full`, { unused: follower });
   });
   cluster.reach("a leader stops while a follower's disk is full");
 }

@@ -119,14 +119,14 @@ export class Client {
     const { log } = this.#site;
     log.tell(`client ${this.user}`, `${name} at ${at.name}: ${error.message}`);
     if (error.code === GrpcCode.internal) log.violate(`staysUp: ${name} at ${at.name}: ${error.message}`);
-    if (isRefusal(error, "userEmpty") || isRefusal(error, "invalidToken")) await this.logIn();
+    if (isRefusal(error, "userEmpty") || isRefusal(error, "invalidToken")) await this.logIn(at);
     throw error;
   }
 
   /** Resolves also if it fails. */
-  async logIn(): Promise<void> {
+  async logIn(at?: Machine): Promise<void> {
     if (this.hasCertificate) return;
-    this.#login ??= this.call(AUTH.authenticate, { name: this.user, password: this.user })
+    this.#login ??= this.call(AUTH.authenticate, { name: this.user, password: this.user }, at && { at })
       .then(({ token }) => {
         if (this.#token !== undefined) this.#site.log.reach("a user logs in again");
         this.#token = token;

@@ -29,6 +29,7 @@ function fixture(step: Step, isProposing = true) {
     syncedUpTo: () => 0,
     holdsLease: () => false,
     mayRefuse: () => false,
+    knowsToBeFull: () => false,
     waitsToVote: () => false,
   };
   const requests: Event[] = [];

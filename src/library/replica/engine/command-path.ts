@@ -39,6 +39,7 @@ export interface Core {
   syncedUpTo(replica: ReplicaId): Slot;
   holdsLease(now: number): boolean;
   mayRefuse(replica: ReplicaId, now: number): boolean;
+  knowsToBeFull(replica: ReplicaId): boolean;
   waitsToVote(now: number): boolean;
 }
 

@@ -430,6 +430,11 @@ export class Running<C, R, Q, A> implements Phase<C> {
     return this.canBeReplaced && others.every((voter) => this.mayRefuse(voter));
   }
 
+  /** Whether `to` could not take commands that add data, although this leader can. */
+  lacksSpace(to: ReplicaId): boolean {
+    return this.#core.knowsToBeFull(to) && !this.#joined.opened.space.isFull;
+  }
+
   /** Hands leadership over to `to`, or to the most suitable replica if that is 0. */
   transfer(to: ReplicaId): void {
     this.#path.post({ kind: "transfer", to });

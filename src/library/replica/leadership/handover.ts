@@ -14,6 +14,7 @@ export interface Leadership {
   readonly roster: Roster;
   readonly voters: readonly ReplicaId[];
   mayRefuse(to: ReplicaId): boolean;
+  lacksSpace(to: ReplicaId): boolean;
   transfer(to: ReplicaId): void;
   leave(): void;
 }
@@ -46,6 +47,8 @@ export async function transferLeadership(
   if (replica.members().some((member) => member.id === to && member.isWitness)) {
     throw new Unavailable(`replica ${to} is a witness, which never leads: choose another one`);
   }
+  if (leadership.lacksSpace(to))
+    throw new Unavailable(`the disk of replica ${to} is full, so it would refuse writes: choose another one`);
   const successor = to === 0 ? "the successor" : `replica ${to}`;
   for (let ms = 0; leadership.mayRefuse(to) && replica.isOpen; ms += heartbeatMs) {
     if (ms >= requestTimeoutMs) {
