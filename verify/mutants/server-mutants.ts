@@ -107,6 +107,20 @@ const BUGS: readonly Mutant[] = [
     find: "if (age >= maxAgeMs)",
     replace: "if (age === Infinity)",
   },
+  {
+    name: "G4 mark first",
+    what: "an ousted member moves its mark together with its data, so that an interruption splits the data",
+    file: "src/server/member/disk-replacement.ts",
+    find: "[names, [OUSTED_NAME]]",
+    replace: "[[OUSTED_NAME, ...names]]",
+  },
+  {
+    name: "G4 remains",
+    what: "a member that was interrupted while it set its data aside is refused for its missing identity",
+    file: "src/library/node/directory/whole-directory.ts",
+    find: "if ((await disk.list()).includes(OUSTED_NAME))",
+    replace: "if (false)",
+  },
 ];
 
 export const SERVER_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({

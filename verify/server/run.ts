@@ -11,6 +11,7 @@ import { runClone, runTwin } from "./copies.js";
 import { FAULTS_MS, Faults } from "./faults.js";
 import { restartBesideFullDisk } from "./full-neighbour.js";
 import { checkHealed } from "./healed.js";
+import { loseDisk } from "./lost-disk.js";
 import { Operator } from "./operator.js";
 import { checkOrderlyStop } from "./orderly-stop.js";
 import { replaceAll } from "./rolling-replacement.js";
@@ -34,7 +35,10 @@ export interface Outcome {
 export async function runServer(seed: number, trace?: (line: string) => void): Promise<Outcome> {
   const log = new RunLog(trace);
   await log.play(() => new Run(log, seed).play());
-  return { violation: log.violation, reached: [...log.reached] };
+  if (log.violation !== null) return { violation: log.violation, reached: [...log.reached] };
+  const second = new RunLog(trace);
+  await second.play(() => loseDisk(second, seed));
+  return { violation: second.violation, reached: [...new Set([...log.reached, ...second.reached])] };
 }
 
 class Run {

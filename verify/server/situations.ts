@@ -30,6 +30,11 @@ export const SITUATIONS = {
     "an operator promotes a learner",
     "an operator removes a member",
   ],
+  "replacement of a lost disk": [
+    "a refused member joins once it is replaced",
+    "an ousted member sets acknowledged writes aside",
+    "a member crashes while it sets its data aside",
+  ],
   witnesses: ["a cluster with a witness is whole in the end"],
   upgrades: ["a cluster is upgraded while it serves", "a call is refused until all members are upgraded"],
   "users and rights": [

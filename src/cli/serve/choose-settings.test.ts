@@ -11,6 +11,7 @@ import { clusterIdOf, defaultConfig, encodeGenesis, makeGenesis } from "../../pa
 import type { Environment } from "../variables.js";
 import { chooseSettings } from "./choose-settings.js";
 import { judgeForeign } from "./foreign-settings.js";
+import { peekOnce } from "./peek.js";
 import { identityOf } from "./serve-plan.js";
 import { gatherSettings } from "./settings-sources.js";
 
@@ -41,6 +42,7 @@ async function make(path: string, token: string, members: number, hasMet = true)
 async function choose(flags: Record<string, string>, environment: Environment = {}) {
   const { settings, note } = await chooseSettings(
     gatherSettings(new Map(Object.entries(flags)), environment),
+    peekOnce(),
   );
   const { dataDir, token, peers } = identityOf(settings);
   return { dataDir, token, members: peers.length, warning: note?.text ?? "" };
@@ -113,7 +115,10 @@ describe("settings of a member that already has data", () => {
     const environment = { ETCD_WAL_DIR: "/wal", ETCD_DATA_DIR: `${directory}-etcd` };
     const flags = { name: directory };
     const refusals = async () => {
-      const { settings } = await chooseSettings(gatherSettings(new Map(Object.entries(flags)), environment));
+      const { settings } = await chooseSettings(
+        gatherSettings(new Map(Object.entries(flags)), environment),
+        peekOnce(),
+      );
       return judgeForeign(settings).refusals.map(({ source }) => source);
     };
     assert.deepEqual(await refusals(), ["ETCD_WAL_DIR"]);

@@ -2,13 +2,14 @@
 // some texts in the file as numbers. Rule: a member never loses its data because its settings are now read differently.
 
 import { resolve } from "node:path";
-import { peekInto } from "../../library/node/directory/whose-directory.js";
 import { accepts } from "../../library/replica/startup/decide.js";
+import type { StoredIdentity } from "../../library/wal/identity.js";
 import { hasData } from "./data-dir-failure.js";
 import type { Note } from "./foreign-settings.js";
 import { laterStart, valid } from "./later-start.js";
+import type { Peek } from "./peek.js";
 import { numberedPeers } from "./peer-urls.js";
-import { type Identity, identityOf } from "./serve-plan.js";
+import { homeOf, type Identity, identityOf } from "./serve-plan.js";
 import type { AllSettings, GatheredSettings } from "./settings-sources.js";
 
 export interface Choice {
@@ -17,24 +18,32 @@ export interface Choice {
   readonly note: Note | null;
 }
 
-export async function chooseSettings(gathered: GatheredSettings): Promise<Choice> {
+export async function chooseSettings(gathered: GatheredSettings, peek: Peek): Promise<Choice> {
   const given = { settings: gathered.now, note: null };
   const then = valid(() => identityOf(gathered.before));
   const changes = changesIn(gathered);
   if (then === undefined || changes.length === 0 || !(await hasData(then.dataDir))) return given;
-  const now = (await laterStart(gathered.now)).later ?? valid(() => identityOf(gathered.now));
+  const now =
+    laterStart(gathered.now, await storedFor(gathered.now, peek)).later ??
+    valid(() => identityOf(gathered.now));
   const isElsewhere = now !== undefined && resolve(now.dataDir) !== resolve(then.dataDir);
   if (isElsewhere && (await hasData(now.dataDir))) return given;
-  if (!isElsewhere && ((now && (await isAccepted(now))) || !(await isAccepted(then)))) return given;
+  const stored = await peek(then.dataDir);
+  if (!isElsewhere && ((now && isAccepted(now, stored)) || !isAccepted(then, stored))) return given;
   const text =
     `continuing with the existing data in ${then.dataDir}. An earlier version created it and read settings differently, ` +
     `so ${changes.join(", ")}. To create a new member with these settings, choose another --data-dir`;
   return { settings: gathered.before, note: { level: "warn", text } };
 }
 
+/** What the data directory of the settings has. Null if they name none, or it cannot be read. */
+export async function storedFor(settings: AllSettings, peek: Peek): Promise<StoredIdentity | null> {
+  const home = valid(() => homeOf(settings));
+  return home === undefined ? null : peek(home.dataDir);
+}
+
 /** Whether a start as this member would accept the data as its own. */
-export async function isAccepted({ dataDir, replica, token, peers }: Identity): Promise<boolean> {
-  const stored = await peekInto(dataDir);
+export function isAccepted({ replica, token, peers }: Identity, stored: StoredIdentity | null): boolean {
   return stored !== null && accepts({ id: replica, token, members: numberedPeers(peers) }, stored);
 }
 

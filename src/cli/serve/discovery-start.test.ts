@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { hostname } from "node:os";
 import { test } from "node:test";
 import { planDiscovery, usesDiscovery } from "./discovery-start.js";
+import { peekOnce } from "./peek.js";
 import { gatherSettings } from "./settings-sources.js";
 
 const SHARED = { discover: "127.0.0.1", "cluster-size": "3", "peer-secret-file": "peer.secret" };
@@ -15,7 +16,7 @@ function settingsOf(flags: Readonly<Record<string, string | undefined>>) {
 }
 
 const planOf = (more: Readonly<Record<string, string | undefined>>) =>
-  planDiscovery(settingsOf({ ...SHARED, ...more }));
+  planDiscovery(settingsOf({ ...SHARED, ...more }), peekOnce());
 
 test("a member has the name and the address of its machine, and advertises that to clients too", async () => {
   const plan = await planOf({ "listen-client-urls": "http://0.0.0.0:2379" });

@@ -9,6 +9,7 @@ import { CommandFailed, UsageError } from "../failures.js";
 import { parseDuration } from "../format/go-duration.js";
 import { splitList } from "../format/lists.js";
 import { knownIn } from "./later-start.js";
+import type { Peek } from "./peek.js";
 import { parsePeerUrls } from "./peer-urls.js";
 import { planServe, quorumsOf, type ServePlan } from "./serve-plan.js";
 import type { Given, SettingName } from "./settings.js";
@@ -26,7 +27,7 @@ export function usesDiscovery(settings: AllSettings): boolean {
 }
 
 /** Throws `UsageError`. */
-export async function planDiscovery(given: AllSettings): Promise<ServePlan> {
+export async function planDiscovery(given: AllSettings, peek: Peek): Promise<ServePlan> {
   const listed = given.get("initial-cluster");
   if (listed !== undefined)
     throw new UsageError(`with --discover, the members find each other: remove ${listed.source}`);
@@ -50,7 +51,7 @@ export async function planDiscovery(given: AllSettings): Promise<ServePlan> {
   );
   // A container that is created anew has another host name, but may have the same data.
   fill("data-dir", `${given.get("name")?.text ?? "default"}.synod`);
-  fill("name", (await knownIn(settings.get("data-dir")!.text))?.own.name ?? hostname());
+  fill("name", knownIn(await peek(settings.get("data-dir")!.text))?.own.name ?? hostname());
   const clients = given.get("listen-client-urls");
   const clientUrls = clients === undefined ? [] : parseUrls(clients.text, clients.source, parseClientUrl);
   if (clientUrls.some(isWildcard))

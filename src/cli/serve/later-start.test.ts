@@ -9,6 +9,7 @@ import {
   makeDirectory,
   trialStart,
 } from "../../../test/support/trial-start.js";
+import { peekInto } from "../../library/node/directory/whose-directory.js";
 import { isAccepted } from "./choose-settings.js";
 import { laterStart } from "./later-start.js";
 import { planServe } from "./serve-plan.js";
@@ -26,12 +27,13 @@ async function member({ size = 3, ...history }: History = {}) {
   return async (flags: Record<string, string> = {}) => {
     const all = new Map(Object.entries({ name: "a", "data-dir": dataDir, ...flags }));
     const settings = gatherSettings(all, {}).now;
-    const { later, warnings, keepsUrl } = await laterStart(settings);
+    const stored = await peekInto(dataDir);
+    const { later, warnings, keepsUrl } = laterStart(settings, stored);
     const plan = planServe(settings, later);
     return {
       ...{ ...plan, warnings, keepsUrl },
       cluster: plan.members.map(({ name, peerUrl }) => `${name}=${peerUrl.text}`).join(),
-      isAccepted: await isAccepted({ ...plan, peers: plan.members }),
+      isAccepted: isAccepted({ ...plan, peers: plan.members }, stored),
       outcome: () => trialStart(Object.fromEntries(all)),
     };
   };

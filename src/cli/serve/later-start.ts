@@ -5,8 +5,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { hostPortText } from "../../base/host-port.js";
-import { peekInto } from "../../library/node/directory/whose-directory.js";
-import type { IdentityFile } from "../../library/wal/identity.js";
+import type { IdentityFile, StoredIdentity } from "../../library/wal/identity.js";
 import { foundersOf } from "../../library/wal/ownership.js";
 import { UsageError } from "../failures.js";
 import { type Peer, parsePeers, parsePeerUrls, peerAt } from "./peer-urls.js";
@@ -55,9 +54,10 @@ interface Known extends Pick<IdentityFile, "given" | "restored"> {
   readonly isSoleFounder: boolean;
 }
 
-export async function laterStart(settings: AllSettings): Promise<LaterStart> {
+/** `stored` is what the data directory of the settings has; null if it cannot be read. */
+export function laterStart(settings: AllSettings, stored: StoredIdentity | null): LaterStart {
   const home = valid(() => homeOf(settings));
-  const known = home && (await knownIn(home.dataDir));
+  const known = home && knownIn(stored);
   const name = known && isUnnamed(settings, known.own) ? known.own.name : home?.name;
   const said = saidIn(settings, name);
   const given = { peerUrl: said.urls[0]?.text, token: said.token };
@@ -94,8 +94,8 @@ export async function laterStart(settings: AllSettings): Promise<LaterStart> {
 }
 
 /** Undefined unless the member was restored or its cluster is formed, and for version 0.1.0. */
-export async function knownIn(dataDir: string): Promise<Known | undefined> {
-  const { identity, genesis = null } = (await peekInto(dataDir)) ?? {};
+export function knownIn(stored: StoredIdentity | null): Known | undefined {
+  const { identity, genesis = null } = stored ?? {};
   const isFormed = genesis !== null;
   if (identity?.cluster === undefined || (!isFormed && identity.restored === undefined)) return undefined;
   const members = identity.cluster.members.flatMap(({ name, ...rest }) => (name ? [{ name, ...rest }] : []));

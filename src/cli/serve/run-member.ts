@@ -7,6 +7,7 @@ import { NODE_PLATFORM } from "../../library/node/platform.js";
 import { Unavailable } from "../../library/replica/calls/errors.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import { UnknownStoreFormat } from "../../server/kv/records/record-store.js";
+import { CannotRejoin, DiskReplacement } from "../../server/member/disk-replacement.js";
 import type { Member } from "../../server/member/member.js";
 import { DamagedAgain, keepRunning, MemberCrashed, STOP_MS } from "../../server/member/restarts.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
@@ -17,7 +18,7 @@ import { useFastChecksums } from "./fast-checksums.js";
 import type { Note } from "./foreign-settings.js";
 import { keepReturningFreedMemory } from "./freed-memory.js";
 import { isJsonLog, relayNativeText } from "./log-output.js";
-import { DiskReplacement } from "./lost-disk.js";
+import { placeOf, planAfter, replacementHostOf } from "./lost-disk.js";
 import { memoryLimit } from "./process-memory.js";
 import type { ServePlan } from "./serve-plan.js";
 import { stopAsked } from "./signals.js";
@@ -51,10 +52,10 @@ export async function runMember(plan: ServePlan, logger: Logger, notes: readonly
   }
   const systemd = new Systemd(process.env.NOTIFY_SOCKET, (text) => logger.warn({}, text));
   void stop.then(() => systemd.stopping());
-  const lostDisk = new DiskReplacement(plan, logger, stop);
+  const lostDisk = new DiskReplacement(placeOf(plan), replacementHostOf(plan), logger, stop);
   await keepRunning({
     ...{ clock: NODE_PLATFORM.clock, logger, stop, onReady: announcement(plan, logger, systemd) },
-    start: () => startMember(lostDisk.plan, logger, stop),
+    start: () => startMember(planAfter(plan, lostDisk.rejoining), logger, stop),
     onStuck: () => {
       logger.error({}, `shutdown took more than ${STOP_MS / 1000} s; exiting without finishing it`);
       process.exit(1);
@@ -98,6 +99,7 @@ function failureOf(error: unknown, { dataDir, discover }: ServePlan): unknown {
     return fileErrorIn(cause) === null ? new CommandFailed(error.message) : dataDirFailure(cause, dataDir);
   if (error instanceof ListenError || error instanceof CertificateError || error instanceof Unavailable)
     return new CommandFailed(error.message);
+  if (error instanceof CannotRejoin) return new CommandFailed(error.message);
   if (error instanceof DamagedAgain) return new CommandFailed(`--data-dir ${dataDir}: ${error.message}`);
   if (error instanceof UnknownStoreFormat)
     return new CommandFailed(`--data-dir ${dataDir}, store: ${error.message}`);

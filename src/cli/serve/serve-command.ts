@@ -4,12 +4,13 @@ import { Command } from "commander";
 import { explained } from "../failures.js";
 import { CLIENT_SETTINGS, type Environment, strayVariables } from "../variables.js";
 import { joinRecipients } from "./backup-settings.js";
-import { chooseSettings } from "./choose-settings.js";
+import { chooseSettings, storedFor } from "./choose-settings.js";
 import { planDiscovery, usesDiscovery } from "./discovery-start.js";
 import { ETCD_SETTINGS, isSwitch } from "./etcd-settings.js";
 import { judgeForeign, type Note, throwRefusals } from "./foreign-settings.js";
 import { laterStart } from "./later-start.js";
 import { earlyLogFormat, isJsonLog } from "./log-output.js";
+import { type Peek, peekOnce } from "./peek.js";
 import { checkMachine } from "./preflight.js";
 import { planServe, type ServePlan } from "./serve-plan.js";
 import { SETTINGS, type Settings } from "./settings.js";
@@ -100,25 +101,29 @@ async function serve(flags: ReadonlyMap<string, string>, environment: Environmen
 /** Adds what should be logged to `notes`. */
 export async function planOf(gathered: GatheredSettings, notes: Note[]): Promise<ServePlan> {
   if (gathered.warning !== null) notes.push({ level: "warn", text: gathered.warning });
+  const peek = peekOnce();
   const discovers = usesDiscovery(gathered.now);
   const { settings, note } = discovers
     ? { settings: gathered.now, note: null }
-    : await chooseSettings(gathered);
+    : await chooseSettings(gathered, peek);
   const judgement = judgeForeign(settings);
   notes.push(...judgement.notes);
   if (note !== null) notes.push(note);
   throwRefusals(judgement.refusals);
   const { plan, warnings } = discovers
-    ? { plan: await planDiscovery(settings), warnings: [] }
-    : await planListed(settings);
+    ? { plan: await planDiscovery(settings, peek), warnings: [] }
+    : await planListed(settings, peek);
   notes.push(
     ...[...warnings, ...shortcomingsOf(plan, settings)].map((text): Note => ({ level: "warn", text })),
   );
   return plan;
 }
 
-async function planListed(given: AllSettings): Promise<{ plan: ServePlan; warnings: readonly string[] }> {
-  const { later, warnings, ...urlNews } = await laterStart(given);
+async function planListed(
+  given: AllSettings,
+  peek: Peek,
+): Promise<{ plan: ServePlan; warnings: readonly string[] }> {
+  const { later, warnings, ...urlNews } = laterStart(given, await storedFor(given, peek));
   return { plan: { ...planServe(given, later), ...urlNews }, warnings };
 }
 

@@ -7,6 +7,7 @@ import { StateCorrupt } from "../../library/machine/machine.js";
 import { Ousted } from "../../library/replica/health/ousted-file.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import type { Logger } from "../../library/replica/status.js";
+import type { DiskReplacement } from "./disk-replacement.js";
 import type { Member } from "./member.js";
 
 /** After this time a graceful shutdown is abandoned. */
@@ -30,19 +31,12 @@ export interface RestartPorts {
   /** Called after `STOP_MS` of a shutdown. */
   onStuck(): void;
   /** Without this, the loss of the disk is a crash. */
-  readonly lostDisk?: LostDisk;
+  readonly lostDisk?: DiskReplacement;
 }
 
-export interface LostDisk {
-  /** Whether the next start may be the first after the loss. */
-  isPossible(): Promise<boolean>;
-  /** True once the others have reserved an id for this member's address; false after the signal. */
-  untilReplaced(signal: AbortSignal): Promise<boolean>;
-  /** Resolves with true when the next start can join the cluster, or with false if the member is stopped first. */
-  rejoin(sign: Ousted | "replaced"): Promise<boolean>;
-}
-
-/** Resolves after an orderly stop. Rejects with the error of a start, `MemberCrashed` or `DamagedAgain`. */
+/**
+ * Resolves after an orderly stop. Rejects with the error of a start, `MemberCrashed`, `DamagedAgain` or `CannotRejoin`.
+ */
 export async function keepRunning(ports: RestartPorts): Promise<void> {
   const { clock, logger } = ports;
   let repairs: number[] = [];

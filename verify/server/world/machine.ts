@@ -5,11 +5,13 @@ import { Unavailable } from "../../../src/library/replica/calls/errors.js";
 import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
 import type { Logger } from "../../../src/library/replica/status.js";
 import { MemoryMedium } from "../../../src/server/kv/records/memory-record-store.js";
+import { DiskReplacement, type Rejoining } from "../../../src/server/member/disk-replacement.js";
 import type { MemberHost } from "../../../src/server/member/host.js";
 import { LISTED_MS, Member, type MemberPlan } from "../../../src/server/member/member.js";
 import { keepRunning } from "../../../src/server/member/restarts.js";
 import { SimDisk } from "../../sim/world/disk.js";
 import { drawReplicaSizes, drawSegmentBytes } from "../../sizes.js";
+import { SimDirectory } from "./directory.js";
 import { type HostSite, Process } from "./process.js";
 import { nameOf } from "./settings.js";
 
@@ -27,6 +29,8 @@ export interface MachineContext extends HostSite {
   /** The addresses of the first members, if they are listed. */
   readonly listed: readonly string[];
   onRemoved(machine: Machine): void;
+  /** Whether it has last run with an id that belongs to another disk. */
+  isStray(machine: Machine): boolean;
   /** For tests that give the member another plan or other ports. */
   assemble?(machine: Machine, plan: MemberPlan, host: MemberHost): Member;
 }
@@ -37,6 +41,7 @@ export class Machine {
   address: string;
   disk!: SimDisk;
   medium!: MemoryMedium;
+  directory!: SimDirectory;
   /** The newest protocol version that its release knows. */
   version: number;
   readonly priority: number;
@@ -65,6 +70,9 @@ export class Machine {
     // On a slow disk, crashes often fall between the steps of a pledge.
     this.disk.manners.slowness = dice.chance(0.3) ? 8 : 0.2;
     this.medium = new MemoryMedium();
+    this.directory = new SimDirectory(this, () => {
+      if (!this.#site.isStray(this)) log.violate(`keepsRightDisk: ${this.name} sets its data aside`);
+    });
   }
 
   /** Like a snapshot of a volume. */
@@ -86,14 +94,20 @@ export class Machine {
     const { life, stopAsked: stop } = process;
     const [plan, logger] = [this.#plan(), this.#logger()];
     const startedAt = life.now();
+    const lostDisk = this.#replacement(process, logger);
     this.process = process;
     this.tell(`* starts with protocol version ${this.version}`);
     keepRunning({
-      ...{ clock: life, logger, stop },
+      clock: life,
+      logger,
+      stop,
+      lostDisk,
       start: async () => {
-        if (process.member !== undefined) log.reach("a member restarts to rebuild its store");
+        if (process.member !== undefined && lostDisk.rejoining === null)
+          log.reach("a member restarts to rebuild its store");
         const host = process.host();
-        process.member = this.#site.assemble?.(this, plan, host) ?? new Member(plan, host, logger);
+        const next = planAfter(plan, lostDisk.rejoining);
+        process.member = this.#site.assemble?.(this, next, host) ?? new Member(next, host, logger);
         return (await process.member.start(stop)) ? process.member : null;
       },
       onReady: () => {
@@ -105,6 +119,22 @@ export class Machine {
     }).then(
       () => this.#exit(process, EXIT_MS),
       (error: Error) => this.#onFailed(process, error),
+    );
+  }
+
+  #replacement({ life, stopAsked }: Process, logger: Logger): DiskReplacement {
+    const site = this.#site;
+    const { address, joins } = this;
+    const others = site.settings.discovers ? [] : site.listed.filter((other) => other !== address);
+    return new DiskReplacement(
+      { peerUrl: `http://${address}`, address, own: [address], others, joins },
+      {
+        clock: life,
+        directory: this.directory.view(life),
+        openAsking: async () => (other, inquiry) => site.ask(this, life, other, inquiry),
+      },
+      logger,
+      stopAsked,
     );
   }
 
@@ -122,7 +152,9 @@ export class Machine {
     return {
       ...{ name: this.name, dataDir: this.name, peerPlaces: this.address, members: () => [] },
       ...{ electionMs: 500, maxRequestBytes: 1 << 20, watchProgressMs: 700 },
-      ...{ replica: { ...replica, clientUrls: [`https://${this.address}`] }, ownOptions },
+      replica: { ...replica, clientUrls: [`https://${this.address}`] },
+      // As in `synod serve`, a listed member is known by its name, so that it can have another id later.
+      ownOptions: { ...ownOptions, byName: replica.id === undefined ? undefined : { join: [] } },
       auth: () => ({ hasCertificateUsers: true, tokenTtlMs: 5000 }),
       hasLeaseCheckpoints: dice.chance(0.5),
       limitFlags: {
@@ -173,8 +205,9 @@ export class Machine {
       info: (_, text) => this.tell(text),
       warn: (_, text) => this.tell(`warns: ${text}`),
       error: ({ error }: { error?: Error }, text) => {
-        // A damaged store is logged as an error, and repaired.
-        if (!(error instanceof StateCorrupt))
+        // A damaged store is logged as an error, and repaired. So is being ousted.
+        if (error === undefined && this.#site.isStray(this)) this.tell(`reports: ${text}`);
+        else if (!(error instanceof StateCorrupt))
           this.#site.log.violate(`staysUp: ${this.name}: ${text}: ${error?.stack}`);
       },
     };
@@ -210,6 +243,7 @@ export class Machine {
     this.process = null;
     process.end();
     this.disk.end(losesPower, true);
+    if (losesPower) this.directory.onPowerFailure(this.#site.dice);
   }
 
   wipe(): void {
@@ -218,4 +252,9 @@ export class Machine {
     this.#newDisk();
     this.version = this.#site.settings.versions[1];
   }
+}
+
+function planAfter(plan: MemberPlan, rejoining: Rejoining | null): MemberPlan {
+  if (rejoining === null) return plan;
+  return { ...plan, ownOptions: { ...plan.ownOptions, byName: { join: rejoining.addresses } } };
 }

@@ -4,10 +4,12 @@ import { hostPortText } from "../../../src/base/host-port.js";
 import { sleep } from "../../../src/base/wait.js";
 import { StateCorrupt } from "../../../src/library/machine/machine.js";
 import type { Directory } from "../../../src/library/node/backup/scheduled-backups.js";
+import { assertNoRemains } from "../../../src/library/node/directory/whole-directory.js";
 import type { Platform } from "../../../src/library/node/platform.js";
 import type { PortHandlers } from "../../../src/library/replica/discovery/settings.js";
-import type { Identity, Network } from "../../../src/library/replica/ports.js";
+import type { Identity, Network, NetworkHandlers } from "../../../src/library/replica/ports.js";
 import { WitnessMachine } from "../../../src/library/replica/state/witness-machine.js";
+import { IDENTITY_NAME } from "../../../src/library/wal/open-log.js";
 import type { Inquiry, Reply } from "../../../src/library/wire/newcomer.js";
 import type { EtcdApi } from "../../../src/server/etcd/api.js";
 import { DEFAULT_LIMITS } from "../../../src/server/etcd/calls/limits.js";
@@ -21,6 +23,7 @@ import { ProcessLife } from "../../../src/testing/virtual/process-life.js";
 import type { SimDisk } from "../../sim/world/disk.js";
 import { drawStoreSizes } from "../../sizes.js";
 import { Dice } from "./dice.js";
+import { storesOf } from "./directory.js";
 import type { RunLog } from "./run-log.js";
 import type { Settings } from "./settings.js";
 
@@ -93,6 +96,8 @@ export class Process {
   port: PortHandlers | null = null;
   /** Null until it has a place. */
   identity: Identity | null = null;
+  /** What its replica has given the network; null until it has a place. */
+  handlers: NetworkHandlers | null = null;
   /** Where it tries to reach the others. */
   peers: ReadonlyMap<number, string> = new Map();
   /** Whether it would go on with the handshake of `peer`, which calls from `address` or has been called. */
@@ -217,6 +222,7 @@ export class Process {
         ({ machine: source, dataDir }) =>
         async (prepare) => {
           const disk = machine.disk.view(life);
+          if (!machine.disk.memory.has(IDENTITY_NAME)) await assertNoRemains(storesOf(machine), disk);
           const { isWitness } = await prepare(disk);
           const state = isWitness
             ? new WitnessMachine()
@@ -236,6 +242,7 @@ export class Process {
       start: async (identity, handlers) => {
         if (!this.life.isAlive) return;
         this.identity = identity;
+        this.handlers = handlers;
         this.recognizes = (peer, address) =>
           handlers.recognizes?.({ ...peer, ...(address && { caller: { address, seeks: 0 } }) }) ?? true;
         this.port = { onInquiry: (inquiry) => handlers.onInquiry(inquiry), onCaller: () => {} };

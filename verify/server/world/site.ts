@@ -58,7 +58,13 @@ export class Site implements MachineContext {
   readonly newDisks = new Set<string>();
   readonly #lookedUp = new Map<Hardware, string[]>();
   clusterId: string | null = null;
+  /** The name of a machine that has lost its disk, and is started with its first settings although they have its id. */
+  forgetful: string | null = null;
+  /** Whether that machine has taken its former id, and has no new one yet. */
+  #hasStray = false;
   onPledge: () => void = () => {};
+  /** The forgetful machine has begun to listen. */
+  onForgetfulPlaced: () => void = () => {};
   onRemoved: (machine: Machine) => void = () => {};
   assemble?: NonNullable<MachineContext["assemble"]>;
   #made = 0;
@@ -196,11 +202,20 @@ export class Site implements MachineContext {
     this.log.tell(name, `runs as replica ${replica} of ${clusterId}`);
     this.clusterId ??= clusterId;
     if (clusterId !== this.clusterId) this.log.violate(`oneCluster: ${name} starts a second cluster`);
-    if (!this.#disks.has(replica)) this.network.add(replica);
-    else if (this.#disks.get(replica) !== diskId)
-      this.log.violate(`oneDisk: replica ${replica} starts with another disk`);
-    this.#disks.set(replica, diskId);
+    if (!this.#disks.has(replica)) {
+      this.network.add(replica);
+      this.#disks.set(replica, diskId);
+    }
+    const hasOtherDisk = this.#disks.get(replica) !== diskId;
+    if (name === this.forgetful) {
+      this.#hasStray = hasOtherDisk;
+      this.onForgetfulPlaced();
+    } else if (hasOtherDisk) this.log.violate(`oneDisk: replica ${replica} starts with another disk`);
     this.rewire();
+  }
+
+  isStray({ name }: Hardware): boolean {
+    return this.#hasStray && name === this.forgetful;
   }
 }
 

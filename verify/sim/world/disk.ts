@@ -63,6 +63,8 @@ export class SimDisk {
   #batchesSinceLie: number;
   /** Called when a sync begins. If it crashes the replica, the sync does not happen. */
   onSync: () => void;
+  /** Called when a process has made the names of the files durable. */
+  onDirectorySync: () => void;
   #life: ProcessLife | null;
 
   constructor(random: Random, reached: (what: string) => void, queue: EventQueue) {
@@ -74,6 +76,7 @@ export class SimDisk {
     this.#writtenAt = 0;
     this.#batchesSinceLie = Number.POSITIVE_INFINITY;
     this.onSync = () => {};
+    this.onDirectorySync = () => {};
     this.#queue = queue;
     this.#life = null;
     this.unsynced = new UnsyncedWrites();
@@ -122,7 +125,11 @@ export class SimDisk {
           this.unsynced.removed(name);
           return memory.remove(name);
         }),
-      syncDirectory: () => run(() => memory.syncDirectory()),
+      syncDirectory: () =>
+        run(() => {
+          this.onDirectorySync();
+          return memory.syncDirectory();
+        }),
     };
   }
 

@@ -4,6 +4,7 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { say } from "../../faults/sentence.js";
+import { OUSTED_NAME } from "../../replica/health/ousted-file.js";
 import { DataDirectoryError, directoryError } from "../../wal/data-directory-error.js";
 import type { Disk } from "../../wal/disk.js";
 import { GENESIS_NAME, identityMissing, readIdentity } from "../../wal/identity.js";
@@ -35,12 +36,20 @@ export async function assertWhole(path: string, disk: Disk): Promise<void> {
   if (await isHalfRestored(path, disk)) throw new DataDirectoryError(UNFINISHED);
   const names = await readdir(path);
   if (names.includes(IDENTITY_NAME)) return;
-  const left = names.filter((name) => SET_ASIDE.test(name));
-  if (await hasState(path)) left.unshift(STORE_NAME);
-  // A first start creates the log before the store, and the identity last, so it may have been interrupted in between.
-  if (left.length > 0 && !(await isLogBegun(disk))) throw identityMissing(left);
+  const stores = names.filter((name) => SET_ASIDE.test(name));
+  if (await hasState(path)) stores.unshift(STORE_NAME);
+  await assertNoRemains(stores, disk);
   const other = await otherStoreIn(path);
   if (other !== null) throw directoryError("this data directory ", other);
+}
+
+/** For a directory without an identity: throws `DataDirectoryError` if its `stores` are the remains of a member. */
+export async function assertNoRemains(stores: readonly string[], disk: Disk): Promise<void> {
+  if (stores.length === 0) return;
+  // An ousted member was interrupted while it set its data aside. The mark keeps it from serving, and it continues.
+  if ((await disk.list()).includes(OUSTED_NAME)) return;
+  // A first start creates the log before the store, and the identity last, so it may have been interrupted in between.
+  if (!(await isLogBegun(disk))) throw identityMissing(stores);
 }
 
 /**
