@@ -12,6 +12,7 @@ import { FAULTS_MS, Faults } from "./faults.js";
 import { restartBesideFullDisk } from "./full-neighbour.js";
 import { checkHealed } from "./healed.js";
 import { loseDisk } from "./lost-disk.js";
+import { restoreOldCopy } from "./old-copy.js";
 import { Operator } from "./operator.js";
 import { checkOrderlyStop } from "./orderly-stop.js";
 import { replaceAll } from "./rolling-replacement.js";
@@ -99,8 +100,18 @@ class Run {
     );
     if (settings.witness !== undefined) log.reach("a cluster with a witness is whole in the end");
     await checkOrderlyStop(this.#ground, this.#workload.root);
-    if (site.machines.length < 3 || settings.quotaBytes > 0 || !dice.chance(0.5)) return;
-    if (await this.#heal()) await restartBesideFullDisk(this.#ground, this.#workload.root);
+    if (site.machines.length >= 3) await this.#actCarelessly();
+  }
+
+  /** The operator's mistakes come last, each in a cluster that is whole. */
+  async #actCarelessly(): Promise<void> {
+    const { dice, settings } = this.#site;
+    const heal = (): Promise<boolean> => this.#heal();
+    if (settings.quotaBytes === 0 && dice.chance(0.5) && (await heal()))
+      await restartBesideFullDisk(this.#ground, this.#workload.root);
+    // A member that stays out for long would be replaced.
+    if (settings.replaceAfterMs === undefined && dice.chance(0.3) && (await heal()))
+      await restoreOldCopy(this.#site, heal);
   }
 
   /** Lets time pass until `isDone`, or for `ms`. Resolves with whether it is done. */

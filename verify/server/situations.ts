@@ -23,6 +23,7 @@ export const SITUATIONS = {
     "copies run as a cluster of their own",
     "a copy gets the former address of an original",
     "a member runs twice",
+    "an old copy of a disk stays out, and the right disk comes back",
   ],
   "changes of members": [
     "a cluster of listed members is whole in the end",

@@ -3,7 +3,7 @@
 import type { Ballot, ReplicaId } from "../../paxos/terms/ballot.js";
 import type { Words } from "../faults/sentence.js";
 import type { Wording } from "../faults/wording.js";
-import type { Caller, Hello } from "../wire/handshake.js";
+import type { Caller, Hello, Run } from "../wire/handshake.js";
 import type { Answer, Inquiry } from "../wire/newcomer.js";
 import type { BundleMessage, PeerMessage } from "../wire/peer-message.js";
 
@@ -20,6 +20,8 @@ export interface Identity {
   readonly incarnation: number;
   /** Random number of this run: tells two runs with one counter (a copied directory) apart. */
   readonly run: number;
+  /** The last runs of this directory, oldest first. They tell it from a copy that has counted as many starts. */
+  readonly earlierRuns?: readonly Run[];
   /** The newest protocol version that the replica's program knows. */
   readonly knownVersion: number;
 }

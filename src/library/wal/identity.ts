@@ -366,14 +366,15 @@ export async function replaceFile(disk: Disk, name: string, bytes: Uint8Array): 
 }
 
 /** The bytes followed by their checksum. */
-function sealed(bytes: Uint8Array): Uint8Array {
+export function sealed(bytes: Uint8Array): Uint8Array {
   const all = new Uint8Array(bytes.length + 4);
   all.set(bytes);
   new DataView(all.buffer).setUint32(bytes.length, crc32(bytes), true);
   return all;
 }
 
-function unsealed(all: Uint8Array): Uint8Array | null {
+/** Null if the checksum is wrong. */
+export function unsealed(all: Uint8Array): Uint8Array | null {
   const bytes = all.slice(0, -4);
   return bytesEqual(sealed(bytes), all) ? bytes : null;
 }

@@ -55,6 +55,19 @@ describe("handshake", () => {
     );
   });
 
+  test("a hello can list earlier runs, with and without a caller", () => {
+    const runs = fc.array(fc.record({ incarnation: fc.maxSafeNat(), run: fc.maxSafeNat() }), {
+      minLength: 1,
+    });
+    fc.assert(
+      fc.property(hellos, runs, fc.boolean(), (bare, listed, isCalling) => {
+        const earlierRuns = listed.map((run) => ({ ...run }));
+        const hello = { ...bare, earlierRuns, ...(isCalling && { caller: { address: "a:1", seeks: 5 } }) };
+        assert.deepEqual(decodeHello(payloadOf(encodeHello(hello))), { kind: "hello", hello });
+      }),
+    );
+  });
+
   test("hello, sighting and number survive encoding and decoding", () => {
     fc.assert(
       fc.property(hellos, sightings, fc.maxSafeNat(), (hello, sighting, number) => {

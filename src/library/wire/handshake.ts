@@ -17,6 +17,13 @@ const MAGIC = 0x53594e44;
 const MAX_TEXT = 2000;
 const MAX_ADDRESS = 300;
 const MAX_REPLICA = 65535;
+export const MAX_EARLIER_RUNS = 16;
+
+/** One start of a data directory. Its copies count their starts alike, but draw other numbers for `run`. */
+export interface Run {
+  readonly incarnation: number;
+  readonly run: number;
+}
 
 /** The first frame that each side of a connection sends. */
 export interface Hello {
@@ -33,6 +40,8 @@ export interface Hello {
   readonly knownVersion: number;
   /** Only from the side that connects, once its cluster is formed. Version 0.2.0 neither sends nor reads it. */
   readonly caller?: Caller | undefined;
+  /** The last runs of the sender's directory, oldest first. Releases before 0.5.0 neither send nor read them. */
+  readonly earlierRuns?: readonly Run[];
 }
 
 /** For a receiver that has lost its disk, and knows nothing of its cluster any more (G4). */
@@ -42,6 +51,9 @@ export interface Caller {
   /** A checksum of the name of the member that the sender wants to reach; 0 if that has no name. */
   readonly seeks: number;
 }
+
+/** Takes the place of a missing caller if more fields follow. */
+const NO_CALLER: Caller = { address: "", seeks: 0 };
 
 /** A run of a replica that the sender has seen. Replicas pass these on so that a copied data directory is noticed. */
 export interface Sighting {
@@ -69,9 +81,16 @@ export function encodeHello(hello: Hello): Uint8Array {
   writer.u16(hello.to);
   writeRun(writer, hello);
   writer.u16(hello.knownVersion);
-  if (hello.caller !== undefined && hello.caller.address.length <= MAX_ADDRESS) {
-    writer.u32(hello.caller.seeks);
-    writer.bytes(encodeUtf8(hello.caller.address));
+  const { caller = NO_CALLER, earlierRuns = [] } = hello;
+  const { seeks, address } = caller.address.length <= MAX_ADDRESS ? caller : NO_CALLER;
+  if (address !== "" || earlierRuns.length > 0) {
+    writer.u32(seeks);
+    writer.bytes(encodeUtf8(address));
+  }
+  if (earlierRuns.length > 0) writer.u8(earlierRuns.length);
+  for (const { incarnation, run } of earlierRuns) {
+    writer.u53(incarnation);
+    writer.u53(run);
   }
   return sealFrame(writer);
 }
@@ -95,7 +114,16 @@ export function decodeHello(payload: Uint8Array): HelloResult {
     return { kind: "otherVersion", version, replica: run?.replica ?? 0 };
   }
   if (run === null) return { kind: "stranger" };
-  return { kind: "hello", hello: { clusterId, to, ...run, knownVersion: newest, ...readCaller(reader) } };
+  const optional = { ...readCaller(reader), ...readEarlierRuns(reader) };
+  return { kind: "hello", hello: { clusterId, to, ...run, knownVersion: newest, ...optional } };
+}
+
+function readEarlierRuns(reader: ByteReader): Pick<Hello, "earlierRuns"> {
+  const earlierRuns = Array.from({ length: reader.u8() }, () => ({
+    incarnation: reader.u53(),
+    run: reader.u53(),
+  }));
+  return reader.failed || earlierRuns.length === 0 ? {} : { earlierRuns };
 }
 
 function readCaller(reader: ByteReader): Pick<Hello, "caller"> {

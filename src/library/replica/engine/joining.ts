@@ -43,6 +43,7 @@ export class Joining<C, R, Q, A> implements Phase<C> {
       isRestored: opened.isRestored,
       onOusted: (rivals) => this.#oust(rivals),
       bootstrap: opened.bootstrap,
+      runs: opened.runs,
       roster: () => this.roster,
       network,
       clock,

@@ -25,6 +25,7 @@ import { listMembers } from "../members/member-status.js";
 import { MissingMembers, named } from "../members/missing-members.js";
 import type { Clock, EngineEvents, Identity, LinkFault, Network, NetworkHandlers } from "../ports.js";
 import { type Bootstrap, type BootstrapStep, newDiskFault } from "./bootstrap.js";
+import type { KnownRuns } from "./known-runs.js";
 import { answerTo } from "./newcomers.js";
 import { Rivals, type RivalsOptions } from "./rivals.js";
 
@@ -40,6 +41,7 @@ export interface PeersOptions extends Pick<RivalsOptions, "isRestored" | "onOust
   readonly members: ClusterConfig["members"];
   readonly clusterId: string;
   readonly bootstrap: Bootstrap;
+  readonly runs: KnownRuns;
   /** Who belongs to the cluster; null if it is not formed yet. */
   readonly roster: () => Roster | null;
   readonly network: Network;
@@ -229,10 +231,12 @@ export class Peers implements NetworkHandlers {
     if (!this.#isStopped) this.#rivals.onHello(hello);
   }
 
-  refusal({ replica, knownVersion }: Identity): string | null {
-    this.#versions.set(replica, knownVersion);
-    const version = this.#options.roster()?.version ?? 0;
-    return knownVersion < version ? tooOldText(version) : null;
+  refusal(peer: Identity): string | null {
+    const { roster, runs } = this.#options;
+    this.#versions.set(peer.replica, peer.knownVersion);
+    const version = roster()?.version ?? 0;
+    if (peer.knownVersion < version) return tooOldText(version);
+    return this.#isStopped ? null : runs.refusal(peer);
   }
 
   /**
@@ -253,6 +257,7 @@ export class Peers implements NetworkHandlers {
       if (bytes !== null) clock.soon(() => network.send([replica], { kind: "genesis", bytes }));
       return true;
     }
+    this.#options.runs.onLinkUp(peer);
     this.#linked.add(replica);
     this.#down.delete(replica);
     this.#do(bootstrap.linkUp(replica, peer.diskId));

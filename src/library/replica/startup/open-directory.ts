@@ -24,6 +24,7 @@ import { Wal } from "../../wal/wal.js";
 import type { WalOptions } from "../../wal/wal-options.js";
 import { type Fence, readFence } from "../health/fence-file.js";
 import { Bootstrap } from "../peers/bootstrap.js";
+import { KnownRuns } from "../peers/known-runs.js";
 import type { Clock, Identity } from "../ports.js";
 import type { ReplicaConfig } from "../replica-config.js";
 import type { ReplicaSizes } from "../sizes.js";
@@ -105,6 +106,7 @@ export interface Opened<C, R, Q, A> extends Pick<Storage<C, R, Q, A>, "disk" | "
   readonly replayCheck: ReplayCheck;
   readonly digestFile: DigestFile;
   readonly identity: Identity;
+  readonly runs: KnownRuns;
   readonly isRestored: boolean;
   /** The time of the backup, if the log was replayed from its state; otherwise 0. */
   readonly backupTime: number;
@@ -213,6 +215,9 @@ export async function open<C, R, Q, A>(
   const digestFile = new DigestFile(disk, digests, (error) => options.onFailed(error));
   if (options.checksReplay === true) executor.onDigest = (digest) => digestFile.note(digest);
   options.toClose.push(() => digestFile.close());
+  const run = Number.parseInt(randomHex(6), 16);
+  const runs = await KnownRuns.open(disk, { incarnation, run }, (error) => options.onFailed(error));
+  options.toClose.push(() => runs.idle());
   void space.fillReserve();
   const snapshotFaults = heldMachine.snapshots.damaged.map(
     (name) => `a damaged snapshot has been set aside as ${name}`,
@@ -221,11 +226,8 @@ export async function open<C, R, Q, A>(
   const isPast = recovered.chosenUpTo > (restored?.slot ?? 0);
   const hasVoted = recovered.promised > 0 || isPast || recovered.accepted.length > 0;
   return {
-    identity: {
-      ...{ clusterId, replica: id, diskId, incarnation },
-      run: Number.parseInt(randomHex(6), 16),
-      knownVersion,
-    },
+    identity: { clusterId, replica: id, diskId, incarnation, run, earlierRuns: runs.earlier, knownVersion },
+    runs,
     isRestored: restored !== undefined,
     backupTime,
     heldAtStart: held.slot,
