@@ -3,6 +3,8 @@
 // states differ; and then the operator must get it back with what the fault says.
 import { isDeepStrictEqual } from "node:util";
 import { isBusy } from "../../src/library/replica/calls/errors.js";
+import { readFence } from "../../src/library/replica/health/fence-file.js";
+import { readDigests } from "../../src/library/replica/state/digest-file.js";
 import { demand } from "../server/checks/answers.js";
 import type { LedgerMachine } from "./ledger-machine.js";
 import type { Entries } from "./program.js";
@@ -94,21 +96,27 @@ export class Developer {
     const world = this.#world;
     const { dice } = world.site;
     const replaysDiffer = world.withState.every(hasOtherReplay);
-    const isDivided = world.withState.some(({ faults }) => faults.some(({ code }) => code === "DIVIDED"));
+    const isDivided = (): boolean =>
+      world.withState.some(({ faults }) => faults.some(({ code }) => code === "DIVIDED"));
     if (replaysDiffer && dice.chance(0.6)) {
-      const machine = dice.pick(world.withState.filter((one) => one !== world.lagging));
+      const machine = await withHighestDigest(world.withState);
       await restart(machine, previousFee);
-      // The others may have noted commands that this one had not executed yet, with the new release.
-      if (await world.within(NOTICED_MS, () => world.isWell)) {
+      // Commands that were still in flight are executed by both releases.
+      await world.until(
+        () => world.isWell || isDivided(),
+        "hasWayOut: the previous release does not bring the past back",
+      );
+      const isBack = world.isWell;
+      await restart(machine, fee);
+      if (isBack) {
         world.reached.add(
           "the replays of all replicas differ, and the previous release brings the past back",
         );
-        return restart(machine, fee);
+        return;
       }
-      await restart(machine, fee);
     } else if (replaysDiffer)
       world.reached.add("the replays of all replicas differ, and the operator keeps one");
-    else if (isDivided) world.reached.add("no majority agrees, and the operator keeps one state");
+    else if (isDivided()) world.reached.add("no majority agrees, and the operator keeps one state");
     await this.#keepOne();
   }
 
@@ -135,7 +143,11 @@ export class Developer {
       world.reached.add("the replica that was to be kept dies, and the operator names another");
       const dead = kept;
       kept = choose(world.withState.filter((machine) => machine !== dead));
-      await keep(kept);
+      await keep(kept).catch((error) => {
+        // It is too far behind, and the error says to name another.
+        if (!isBusy(error)) throw error;
+        return keep(choose(world.withState.filter((machine) => machine !== dead && machine !== kept)));
+      });
       return dead.start();
     }
     await keep(kept);
@@ -178,6 +190,14 @@ export class Developer {
 }
 
 /** Whether its replay has given another state than before, and it still has that state. */
+/** The one whose replay differs at the highest slot. One with the file `diverged` had only caught up. */
+async function withHighestDigest(machines: readonly LedgerMachine[]): Promise<LedgerMachine> {
+  const slotOf = async ({ disk: { memory } }: LedgerMachine): Promise<number> =>
+    (await readFence(memory)) === null ? ((await readDigests(memory)).at(-1)?.slot ?? 0) : 0;
+  const slots = await Promise.all(machines.map(slotOf));
+  return machines[slots.indexOf(Math.max(...slots))]!;
+}
+
 function hasOtherReplay({ faults, ledger }: LedgerMachine): boolean {
   return (
     faults.some(({ code }) => code === "REPLAY_DIFFERS") && ledger!.status().counters.snapshotsInstalled === 0

@@ -127,11 +127,12 @@ export class Running<C, R, Q, A> implements Phase<C> {
       idle: () => this.#transfer.idle(),
       isFetching: () => this.#transfer.isFetching,
       stopFetching: () => this.#transfer.giveUp(),
-      hasPast: async (peer, digest) => this.voters.includes(peer) && this.#past.isAt(peer, digest),
+      findPast: async (peer, digest) => (this.voters.includes(peer) ? this.#past.findAt(peer, digest) : null),
       onKept: () => {
         this.#past.kept();
         path.execute();
       },
+      onOtherKept: () => this.#past.copiesKept(),
       post: (event) => path.post(event),
       refuseAll: () => this.#refuseAll(this.fenceReason!),
     });

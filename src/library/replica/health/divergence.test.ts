@@ -19,6 +19,7 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70, replayDiffe
   if (found !== null) await disk.open("diverged", true);
   const executor = { appliedUpTo, isFenced: false, digestAgain: () => void trace.push("digest again") };
   const wal = { compactedUpTo: 0 };
+  const snapshots = [{ slot: 64, sum: 1 }];
   const opened = {
     identity: { replica: 5 },
     disk,
@@ -37,7 +38,7 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70, replayDiffe
     held: {
       isSnapshotted: true,
       snapshots: {
-        all: [{ slot: 64 }, { slot: 70 }],
+        all: snapshots,
         remove: async ({ slot }: { slot: number }) => void trace.push(`remove snapshot ${slot}`),
       },
     },
@@ -57,7 +58,8 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70, replayDiffe
     idle: note("idle"),
     isFetching: () => world.isFetching,
     stopFetching: () => {},
-    hasPast: async (peer) => peer === 3,
+    findPast: async (peer) => (peer === 3 ? 75 : null),
+    onOtherKept: () => {},
     onKept: () => void trace.push(`execute, fenced: ${executor.isFenced}`),
     post: (event) => void trace.push(event.kind === "fenced" ? `fenced for ${event.members}` : event.kind),
     refuseAll: () => void trace.push(`refuse all, fenced: ${executor.isFenced}`),
@@ -70,7 +72,7 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70, replayDiffe
     clock.advance(ms);
     return settle();
   };
-  return { divergence, executor, wal, disk, world, settle, pass };
+  return { divergence, executor, wal, disk, world, settle, pass, snapshots };
 }
 
 test("a fenced replica stops serving, saves that, asks for another state, and serves again", async () => {
@@ -188,9 +190,10 @@ test("after a replay that differs, it copies from one that has the past, and wri
     "refuse all, fenced: true",
     "suspend commits",
     "idle",
-    "ask 3 for 70",
+    "ask 3 for 75",
   ]);
-  assert.deepEqual([divergence.isWanted(1, 70), divergence.isWanted(3, 70)], [false, true]);
+  assert.deepEqual([divergence.isWanted(1, 75), divergence.isWanted(3, 75)], [false, true]);
+  assert.equal(divergence.isWanted(3, 74), false, "the program here would execute slot 75");
   assert.deepEqual([disk.names(), divergence.isTrusted], [[], false]);
   assert.match(String(divergence.reason), /slot 68 .* start the previous program .* call keepState/);
 });
@@ -210,13 +213,15 @@ test("the operator's choice replaces the majority's, even while a copy of that i
 });
 
 test("a fenced replica that is kept drops what it has of other states, and then serves its own", async () => {
-  const { divergence, disk, settle, pass } = await fixture();
+  const { divergence, disk, settle, pass, snapshots } = await fixture();
+  snapshots.push({ slot: 70, sum: 2 });
   divergence.onNotice(DIVERGED);
   await settle();
+  snapshots.push({ slot: 72, sum: 3 });
   await divergence.keepOwn();
   assert.deepEqual(await settle(), [
     "idle",
-    "remove snapshot 70",
+    "remove snapshot 72",
     "resume commits",
     "commit",
     "digest again",

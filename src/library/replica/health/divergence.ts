@@ -38,7 +38,7 @@ export interface FencedStorage {
   readonly held: {
     readonly isSnapshotted: boolean;
     readonly snapshots: {
-      readonly all: readonly { readonly slot: Slot }[];
+      readonly all: readonly { readonly slot: Slot; readonly sum: number }[];
       remove(info: { readonly slot: Slot }): Promise<void>;
     };
   };
@@ -53,8 +53,8 @@ export interface DivergencePorts {
   linked(): readonly ReplicaId[];
   /** Resolves when no snapshot is being made, received or installed. */
   idle(): Promise<void>;
-  /** Whether `peer` has the past of which `digest` was noted. */
-  hasPast(peer: ReplicaId, digest: NotedDigest): Promise<boolean>;
+  /** How far `peer` has executed the log, if it has the past of `digest`. Otherwise null. */
+  findPast(peer: ReplicaId, digest: NotedDigest): Promise<Slot | null>;
   isFetching(): boolean;
   stopFetching(): void;
   post(event: Event): void;
@@ -62,6 +62,8 @@ export interface DivergencePorts {
   refuseAll(): void;
   /** The operator has chosen this state, and commands may be executed again. */
   onKept(): void;
+  /** The operator has chosen another state, which this replica will copy. */
+  onOtherKept(): void;
 }
 
 interface OwnFence extends Fence {
@@ -82,8 +84,10 @@ export class Divergence {
   #hasFile: boolean;
   /** The file `digests` is not of the current state. */
   #hasOtherPast: boolean;
-  /** The replicas that have said that they have the `past` of the fence. */
-  #vouching = new Set<ReplicaId>();
+  /** The checksums of the snapshots from before the fence. */
+  #ownSnapshots: readonly number[] = [];
+  /** The replicas that have said that they have the `past` of the fence, and how far they were then. */
+  #vouching = new Map<ReplicaId, Slot>();
   /** Null unless some states differ without a majority. `isOpen`: missing digests may still decide. */
   #divided: { readonly slot: Slot; readonly isOpen: boolean } | null = null;
   /** Settles when all steps on the disk have ended. They run one after the other. */
@@ -130,14 +134,16 @@ export class Divergence {
     const { executor } = this.#opened;
     if (this.#healing?.cause === "operator" && this.#healing.members[0] === kept) return;
     if (this.#fence === null) this.fences += 1;
+    this.#ports.onOtherKept();
     this.#begin({ slot: executor.appliedUpTo, members: [kept], cause: "operator" }, true);
   }
 
   #begin(fence: OwnFence, savesFile: boolean): void {
+    if (this.#fence === null) this.#ownSnapshots = this.#opened.held.snapshots.all.map(({ sum }) => sum);
     this.#fence = fence;
     this.#healing = fence;
     this.#isReplaceable = false;
-    this.#vouching = new Set();
+    this.#vouching = new Map();
     this.#opened.executor.isFenced = true;
     this.#asking.abort();
     this.#ports.post({ kind: "fenced", members: fence.members });
@@ -172,13 +178,13 @@ export class Divergence {
   }
 
   #askWhoHas(past: NotedDigest): void {
-    const { linked, hasPast, events } = this.#ports;
+    const { linked, findPast, events } = this.#ports;
     const vouching = this.#vouching;
     for (const peer of linked().filter((other) => !vouching.has(other))) {
-      hasPast(peer, past)
-        .then((has) => {
-          if (!has) return;
-          vouching.add(peer);
+      findPast(peer, past)
+        .then((appliedUpTo) => {
+          if (appliedUpTo === null) return;
+          vouching.set(peer, appliedUpTo);
           if (vouching.size === 1 && vouching === this.#vouching && this.#isReplaceable) this.#askFor(0);
         })
         .catch((error: Error) => events.onBroken(error));
@@ -190,29 +196,32 @@ export class Divergence {
     const linked = this.#ports.linked();
     const sources = this.#sources.filter((source) => linked.includes(source));
     if (sources.length === 0 || this.#ports.isFetching()) return;
-    const slot = this.#leastSlot;
-    const to = [sources[turn % sources.length]!];
-    this.#ports.network.send(to, { kind: "snapshotRequest", slot, bytes: 0, sum: 0, offset: 0 });
+    const source = sources[turn % sources.length]!;
+    const slot = this.#leastSlotFrom(source);
+    this.#ports.network.send([source], { kind: "snapshotRequest", slot, bytes: 0, sum: 0, offset: 0 });
   }
 
   /** If the file `diverged` names none, any replica that trusts its state will do. */
   get #sources(): readonly ReplicaId[] {
-    if (this.#fence?.past !== undefined) return [...this.#vouching];
+    if (this.#fence?.past !== undefined) return [...this.#vouching.keys()];
     const members = this.#fence?.members ?? [];
     const { replica } = this.#opened.identity;
     return (members.length > 0 ? members : this.#ports.members()).filter((member) => member !== replica);
   }
 
-  /** The new state must include the slots that the log no longer has (L5). */
-  get #leastSlot(): Slot {
+  /**
+   * The new state must include the slots that the log no longer has (L5), and all of the past that `source` has: the
+   * program here would make something else of it.
+   */
+  #leastSlotFrom(source: ReplicaId): Slot {
     const { executor, wal } = this.#opened;
-    return Math.max(1, executor.appliedUpTo, wal.compactedUpTo);
+    return Math.max(1, executor.appliedUpTo, wal.compactedUpTo, this.#vouching.get(source) ?? 0);
   }
 
   /** Whether to fetch a snapshot of the state after `slot` from `from`. */
   isWanted(from: ReplicaId, slot: Slot): boolean {
     if (this.#fence === null) return slot > this.#opened.executor.appliedUpTo;
-    return this.#isReplaceable && slot >= this.#leastSlot && this.#sources.includes(from);
+    return this.#isReplaceable && slot >= this.#leastSlotFrom(from) && this.#sources.includes(from);
   }
 
   /** Called when such a snapshot has been installed durably. */
@@ -242,8 +251,8 @@ export class Divergence {
       if (isCalledOff()) return;
       if (this.#fence !== null) {
         // A copy may have arrived without being installed. In a quiet cluster, it has the same slot as this state.
-        for (const info of held.snapshots.all)
-          if (info.slot >= executor.appliedUpTo) await held.snapshots.remove(info);
+        const others = held.snapshots.all.filter(({ sum }) => !this.#ownSnapshots.includes(sum));
+        for (const info of others) if (info.slot >= executor.appliedUpTo) await held.snapshots.remove(info);
         if (this.#hasOtherPast) await digestFile.forget();
         this.#hasOtherPast = false;
         await this.#removeFile();
@@ -333,8 +342,8 @@ function replayDiffers({ slot, cause }: OwnFence): Words {
   return fault(
     "REPLAY_DIFFERS",
     say`${what}, probably because a command was edited: it serves no requests until it has copied the earlier state. `,
-    say`If no ${REPLICA} has that, start the previous program on one whose replay differs, and close it in order before `,
-    say`you deploy again; to accept the new state instead, ${advice("acceptReplay")}`,
+    say`If no ${REPLICA} has that, start the previous program on the one whose replay differs at the highest slot, and `,
+    say`close it in order before you deploy again; to accept the new state instead, ${advice("acceptReplay")}`,
   );
 }
 

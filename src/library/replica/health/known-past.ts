@@ -11,6 +11,7 @@ import type { Clock } from "../ports.js";
 import type { NotedDigest } from "../state/meta.js";
 
 const RETRY_MS = 200;
+const ALL_SLOTS = Number.MAX_SAFE_INTEGER;
 
 export interface KnownPastPorts {
   readonly clock: Clock;
@@ -35,15 +36,20 @@ export class KnownPast {
   #checkedUpTo: Slot;
   /** Slots up to this one may have been chosen before the start. Null until that is known. */
   #missedUpTo: Slot | null = null;
+  /** Up to this slot, the next copy of a state is known to have the past. Null if nobody has said so. */
+  #vouchedUpTo: Slot | null = null;
   #isStarted = false;
   #isStopped = false;
 
   constructor(ports: KnownPastPorts) {
     this.#ports = ports;
     this.#checkedUpTo = ports.checkedUpTo;
-    ports.questions.answerWith(Topic.past, async (question) =>
-      Uint8Array.of(Number(this.#has(decode(question)))),
-    );
+    ports.questions.answerWith(Topic.past, async (question) => {
+      const writer = new ByteWriter(16);
+      writer.varint(this.#vouch(decode(question)));
+      writer.varint(ports.executor.appliedUpTo);
+      return writer.finish();
+    });
   }
 
   /** Finds out what this replica has missed. Resolves when it knows, or has stopped. */
@@ -65,28 +71,51 @@ export class KnownPast {
     this.#isStopped = true;
   }
 
-  /** The state is a copy of another replica's. */
+  /** The state is a copy of another replica's, which proves no more than that one has vouched for. */
   copied(): void {
-    this.#checkedUpTo = this.#ports.executor.appliedUpTo;
+    if (this.#vouchedUpTo === null) return;
+    this.#checkedUpTo = Math.min(this.#vouchedUpTo, this.#ports.executor.appliedUpTo);
+    this.#vouchedUpTo = null;
+  }
+
+  /** The operator has chosen the state that will be copied. */
+  copiesKept(): void {
+    this.#vouchedUpTo = ALL_SLOTS;
   }
 
   /** The operator has chosen this state, so whatever it makes of the log counts. */
   kept(): void {
     this.#missedUpTo = 0;
-    this.#checkedUpTo = Number.POSITIVE_INFINITY;
+    this.#checkedUpTo = ALL_SLOTS;
   }
 
-  /** Whether `peer` has the past of which `digest` was noted here. False if it cannot tell yet. */
-  async isAt(peer: ReplicaId, digest: NotedDigest): Promise<boolean> {
+  /** How far `peer` has executed the log, if it has the past of which `digest` was noted here. Otherwise null. */
+  async findAt(peer: ReplicaId, digest: NotedDigest): Promise<Slot | null> {
+    const { vouchedUpTo, appliedUpTo } = await this.#ask(peer, digest);
+    if (vouchedUpTo === 0) return null;
+    // Any of those that have the past may become the source.
+    this.#vouchedUpTo = Math.min(this.#vouchedUpTo ?? ALL_SLOTS, vouchedUpTo);
+    return appliedUpTo;
+  }
+
+  async #ask(peer: ReplicaId, digest: NotedDigest): Promise<{ vouchedUpTo: Slot; appliedUpTo: Slot }> {
     const { clock, questions, knowsPast } = this.#ports;
     // Its release is the one from before the deploy.
-    if (!knowsPast(peer)) return true;
+    if (!knowsPast(peer)) return { vouchedUpTo: ALL_SLOTS, appliedUpTo: 0 };
     try {
-      return (await questions.askMember(peer, Topic.past, encode(digest), clock.now()))[0] === 1;
+      const answer = new ByteReader(await questions.askMember(peer, Topic.past, encode(digest), clock.now()));
+      return { vouchedUpTo: answer.varint(), appliedUpTo: answer.varint() };
     } catch (error) {
       if (!isBusy(error)) throw error;
-      return false;
+      return { vouchedUpTo: 0, appliedUpTo: 0 };
     }
+  }
+
+  /** The slot up to which this state is known to have the past; 0 unless that includes `past`. */
+  #vouch(past: NotedDigest): Slot {
+    if (!this.#has(past)) return 0;
+    const provenUpTo = Math.max(this.#checkedUpTo, past.slot);
+    return this.#missedUpTo !== null && provenUpTo >= this.#missedUpTo ? ALL_SLOTS : provenUpTo;
   }
 
   #has(past: NotedDigest): boolean {
