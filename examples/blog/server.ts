@@ -8,7 +8,8 @@ const id = Number(process.argv[2]);
 const members = { 1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003" };
 const replica = createReplica({ id, members, dataDir: `data/blog-${id}`, machine: blog });
 await replica.ready({ signal: AbortSignal.timeout(60_000) });
-process.once("SIGINT", () => replica.close().then(() => process.exit()));
+for (const signal of ["SIGINT", "SIGTERM"])
+  process.once(signal, () => replica.close().then(() => process.exit()));
 replica.crashed.then((error) => {
   console.error(error);
   process.exit(1);

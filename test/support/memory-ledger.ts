@@ -29,7 +29,7 @@ export class MemoryLedger implements Ledger {
   }
 
   site(): ClusterSite {
-    return { discover: [], addresses: [this.#host] };
+    return { discover: [], addresses: { 1: this.#host } };
   }
 
   async save(record: BackupRecord): Promise<boolean> {

@@ -93,10 +93,15 @@ function readable(line: string): string {
   return /^\{"level":.*"exitStatus":/.test(line) ? `Error: ${JSON.parse(line).msg}` : line;
 }
 
+/** The developer's own settings could send a test's backups, or credentials, to a real store. */
+function withoutAws(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith("AWS_")));
+}
+
 export function start(program: string, args: readonly string[], options: StartOptions = {}): Running {
   const { env, cwd, user, input, ipc, onLine } = options;
   const child = spawn(program, args, {
-    env: { ...process.env, ...env },
+    env: { ...withoutAws(process.env), ...env },
     cwd,
     ...user,
     stdio: [input === undefined ? "ignore" : "pipe", "pipe", "pipe", ipc ? "ipc" : "ignore"],

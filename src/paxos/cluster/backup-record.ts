@@ -12,7 +12,7 @@ export interface BackupClaim {
 export interface ClusterSite {
   /** The hosts at which its members find each other; empty without discovery. */
   readonly discover: readonly string[];
-  readonly addresses: readonly string[];
+  readonly addresses: Readonly<Record<ReplicaId, string>>;
 }
 
 export interface BackupRecord {

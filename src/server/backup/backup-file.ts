@@ -176,15 +176,15 @@ async function* framesOf(path: string, file: DiskFile, info: SnapshotInfo): Asyn
 }
 
 /** What a file that has been checked says about its cluster. `meta` is what the replica saves beside its state. */
-export function readLabel(path: string): Promise<{ readonly clusterId: string; readonly meta: Uint8Array }> {
+export function readLabel(path: string): Promise<BackupTrailer & { readonly meta: Uint8Array }> {
   return withFile(path, async (file) => {
     const trailerAt = (await file.size()) - HASH_BYTES - TRAILER_BYTES;
-    const { clusterId, snapshotBytes } = decodeTrailer(await file.read(trailerAt, TRAILER_BYTES))!;
-    const walk = new FrameWalk(file, snapshotBytes);
+    const trailer = decodeTrailer(await file.read(trailerAt, TRAILER_BYTES))!;
+    const walk = new FrameWalk(file, trailer.snapshotBytes);
     const pieces: Uint8Array[] = [];
     for (let frame = await walk.next(); frame?.kind === META; frame = await walk.next())
       pieces.push(Uint8Array.from(payloadOf(frame)));
-    return { clusterId, meta: Buffer.concat(pieces) };
+    return { ...trailer, meta: Buffer.concat(pieces) };
   });
 }
 

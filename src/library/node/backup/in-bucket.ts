@@ -22,8 +22,8 @@ import { NAME_START, parseBackupName } from "./names.js";
  */
 const MARK = /^(.*)\.(?:[\da-f]{8}\.unverified|verified)$/;
 /**
- * Names the series of a verified backup by hand. It stays, and therefore sorts first: scripts take the last name in a
- * listing for the newest backup.
+ * Names the series of a backup by hand. It stays, and therefore sorts first and is written first: scripts take the last
+ * name in a listing, or the latest object, for the newest backup.
  */
 const SERIES_MARK = /^synod-\.(.*)\.of-([\da-f]{8})$/;
 /** What Amazon allows, but not every store checks. */
@@ -61,9 +61,10 @@ export class InBucket implements Destination {
     return [...byBackup].flatMap(([name, files]) => {
       const backup = parseBackupName(name);
       if (backup === null) return [];
-      const markedSeries = files.map((file) => SERIES_MARK.exec(file)?.[2]).find(Boolean);
-      const isVouchedFor = markedSeries !== undefined || files.includes(`${name}.verified`);
-      const isDoubted = files.some((file) => file.endsWith(".unverified")) && !isVouchedFor;
+      // Two clusters may have tried the same name. Then the backup counts as that of a third.
+      const markedSeries = files.flatMap((file) => SERIES_MARK.exec(file)?.[2] ?? []).join() || undefined;
+      const isDoubted =
+        files.some((file) => file.endsWith(".unverified")) && !files.includes(`${name}.verified`);
       return {
         ...backup,
         series: backup.series ?? markedSeries,
@@ -94,6 +95,7 @@ export class InBucket implements Destination {
     await this.#touch(mark);
     const present = await this.#namesFrom(name);
     if (present.includes(name)) return this.#giveWay(name, mark, present);
+    if (series !== undefined) await this.#touch(`${NAME_START}.${name}.of-${series}`);
     const written = await this.#bucket.write(this.#prefix + name, copy.chunks, this.#signal, true);
     if (!(await this.#matches(name, copy))) {
       // Another writer was faster, unless this is our own upload, damaged, whose answer was lost. So the mark stays.
@@ -101,7 +103,6 @@ export class InBucket implements Destination {
       if (await this.#remove(name)) await this.#remove(mark);
       throw differs();
     }
-    if (series !== undefined) await this.#touch(`${NAME_START}.${name}.of-${series}`);
     await this.#remove(mark);
     const marks = await this.#namesFrom(`${name}.`);
     if (marks.some((file) => MARK.exec(file)?.[1] === name)) await this.#touch(`${name}.verified`);

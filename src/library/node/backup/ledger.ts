@@ -11,7 +11,9 @@ export function ledgerOf(replica: LocalReplica, discover: readonly HostPort[]): 
     record: () => replica.roster?.backups,
     site: () => ({
       discover: discover.map(hostPortText),
-      addresses: replica.members().flatMap(({ address }) => address || []),
+      addresses: Object.fromEntries(
+        replica.members().flatMap(({ id, address }) => (address ? [[id, address]] : [])),
+      ),
     }),
     save: (record) => saveBackupRecord(replica, record),
   };

@@ -1,6 +1,8 @@
 // Saves to the same file that overlap or are killed.
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import fs from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -27,6 +29,23 @@ test("a slow save does not replace the file of one that began later", async () =
     assert.equal(readFileSync(path, "utf8"), isNoticed ? "later" : "earlier");
     assert.deepEqual(readdirSync(folder), ["nightly.snap"]);
   }
+});
+
+test("a save replaces a file that was saved while the clock was a year ahead", async (t) => {
+  const path = join(scratchFolder(), "nightly.snap");
+  await save(path, "replace", "old");
+  const { stat } = fs;
+  const birthtimeMs = Date.now() + 365 * 86_400_000;
+  t.mock.method(fs, "stat", async (file: string) =>
+    Object.assign(await stat(file), file === path && { birthtimeMs }),
+  );
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  await save(path, "replace", "new");
+  assert.equal(readFileSync(path, "utf8"), "new");
 });
 
 test("a save deletes what killed saves to the same file have left long ago, and nothing else", async () => {

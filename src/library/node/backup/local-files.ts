@@ -54,9 +54,10 @@ export async function withPart<T>(
 ): Promise<T> {
   await deleteAbandonedParts(path);
   const part = `${path}.${randomHex(4)}.part`;
+  const bornBefore = await birthOf(path);
   const made = await deletingAfter(part, async () => {
     const result = await make(part);
-    await (ifTaken === "refuse" ? nameUnlessTaken(part, path) : replaceUnlessLater(part, path));
+    await (ifTaken === "refuse" ? nameUnlessTaken(part, path) : replaceUnlessLater(part, path, bornBefore));
     return result;
   });
   await syncDirectory(dirname(path));
@@ -98,9 +99,15 @@ async function nameUnlessTaken(part: string, path: string): Promise<void> {
   }
 }
 
-/** A slow job must not undo the work of the next one. */
-async function replaceUnlessLater(part: string, path: string): Promise<void> {
-  if ((await exists(path)) && (await stat(path)).birthtimeMs > (await stat(part)).birthtimeMs)
+/** Null if there is no such file. */
+async function birthOf(path: string): Promise<number | null> {
+  return (await exists(path)) ? (await stat(path)).birthtimeMs : null;
+}
+
+/** A slow job must not undo the work of the next one. A file from before the job may have the time of a wrong clock. */
+async function replaceUnlessLater(part: string, path: string, bornBefore: number | null): Promise<void> {
+  const born = await birthOf(path);
+  if (born !== null && born !== bornBefore && born > (await stat(part)).birthtimeMs)
     throw new BadBackup(`${path} stays as it is, because a save that began later has written it meanwhile`);
   await renameFile(part, path);
 }

@@ -36,7 +36,11 @@ export function parseBackupName(name: string): NamedBackup | null {
   return { name, at, series, replica: Number(replica) };
 }
 
-/** A series that follows from the ids of a cluster. */
-export function seriesOfIds(ids: readonly string[]): string {
+/** The series of 0.4.0 and earlier. A cluster that is formed again after losing all its disks has another one. */
+export function foundingSeriesOf(cluster: {
+  readonly clusterId: string;
+  readonly diskIds: readonly string[];
+}): string {
+  const ids = [cluster.clusterId, ...cluster.diskIds];
   return createHash("sha256").update(ids.join()).digest("hex").slice(0, 8);
 }

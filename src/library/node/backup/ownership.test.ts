@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NamedBackup } from "./names.js";
-import { emptySeries, isElsewhere, isShared, oldestFirst, withClaim } from "./ownership.js";
+import { emptySeries, isElsewhere, isShared, oldestFirst, wholeSeries, withClaim } from "./ownership.js";
 
 const backupAt = (at: number): NamedBackup => ({ name: String(at), at, series: "s", replica: 1 });
 
@@ -21,8 +21,20 @@ test("the record stays small, and a clock that was wrong for long leaves no trac
   assert.ok(isShared(owned, [backupAt(kept.at(-1)!.at - 1000)]));
 });
 
+test("the first record keeps the backups from 0.4.0 in other members' directories", () => {
+  const owned = withClaim(wholeSeries("s"), { at: 9000, replica: 2 }, [backupAt(1000)]);
+  assert.ok(!isShared(owned, [backupAt(8000)]));
+  assert.ok(isShared(owned, [backupAt(10_000)]));
+});
+
 test("a cluster is elsewhere if most of its addresses differ, and with discovery only its list counts", () => {
-  const site = (addresses: string, discover = "") => ({ addresses: [...addresses], discover: [...discover] });
+  /** The position of a letter is the id of the member at that address. */
+  const site = (addresses: string, discover = "") => ({
+    addresses: Object.fromEntries([...addresses].flatMap((host, id) => (host === "-" ? [] : [[id, host]]))),
+    discover: [...discover],
+  });
+  assert.ok(!isElsewhere(site("abc"), site("--cxy")), "two were replaced");
+  assert.ok(isElsewhere(site("abc"), site("xy-z")), "a copy has replaced one");
   assert.ok(isElsewhere(site("a"), site("x")));
   assert.ok(isElsewhere(site("abc"), site("xyc")));
   assert.ok(isElsewhere(site("abc", "d"), site("abc", "e")));

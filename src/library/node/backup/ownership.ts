@@ -38,12 +38,16 @@ export function isShared(owned: Owned, verified: readonly NamedBackup[]): boolea
   return verified.some((backup) => isScheduledIn(owned, backup) && !owns(owned, backup));
 }
 
-/** A copy needs a majority of its members elsewhere. Replacing or moving one member at a time does not count. */
+/** A copy has the same members, most of them elsewhere. Members that are replaced get new ids, so they do not count. */
 export function isElsewhere(before: ClusterSite, now: ClusterSite): boolean {
   // With discovery, the members' own addresses may change at every start.
-  const key = before.discover.length > 0 && now.discover.length > 0 ? "discover" : "addresses";
-  const same = now[key].filter((host) => before[key].includes(host));
-  return 2 * same.length < Math.min(before[key].length, now[key].length);
+  if (before.discover.length > 0 && now.discover.length > 0) {
+    const same = now.discover.filter((host) => before.discover.includes(host));
+    return 2 * same.length < Math.min(before.discover.length, now.discover.length);
+  }
+  const earlier = Object.entries(before.addresses);
+  const moved = earlier.filter(([id, address]) => (now.addresses[Number(id)] ?? address) !== address);
+  return 2 * moved.length > earlier.length;
 }
 
 /** In the order of the log, which no wrong clock can change. What is older than the claims goes by its name. */
@@ -62,7 +66,8 @@ export function withClaim(owned: Owned, claim: BackupClaim, listed: readonly Nam
   const after = { ...emptySeries(owned.series), claims: all.slice(-MAX_CLAIMS) };
   const older = listed.filter((backup) => owns(owned, backup) && !owns(after, backup));
   // Other members may have directories of their own, which are not listed. But a time from a wrong clock must not last.
-  const unlisted = [owned.ownsUpTo, ...dropped.map(({ at }) => at)].filter((at) => at < claim.at);
+  const ownedUpTo = Number.isFinite(owned.ownsUpTo) ? owned.ownsUpTo : claim.at - 1;
+  const unlisted = [ownedUpTo, ...dropped.map(({ at }) => at)].filter((at) => at < claim.at);
   const times = [...unlisted, ...older.map(({ at }) => at)];
   return { ...after, ownsUpTo: times.reduce((latest, at) => Math.max(latest, at), 0) };
 }

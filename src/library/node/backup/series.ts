@@ -12,7 +12,7 @@ import { StoreError } from "../s3/store-error.js";
 import { isUrl } from "../s3/url.js";
 import { copyOf, type Destination, type StoredBackup } from "./destination.js";
 import { type Fill, NameTaken, withTemporaryFile, writeChecked } from "./local-files.js";
-import { backupName, seriesOfIds } from "./names.js";
+import { backupName, foundingSeriesOf } from "./names.js";
 import { openDestination } from "./open-destination.js";
 import {
   emptySeries,
@@ -75,7 +75,7 @@ export class BackupSeries {
     this.#owner = owner;
     this.#format = format;
     this.#warn = warn;
-    this.#foundingSeries = seriesOfIds([owner.clusterId, ...owner.diskIds]);
+    this.#foundingSeries = foundingSeriesOf(owner);
     // A member cannot check what it has encrypted, and must not hold a snapshot open for a slow store.
     const isStaged = isUrl(plan.directory) || (plan.recipients ?? []).length > 0;
     this.#staging = isStaged ? `synod-backup-${this.#foundingSeries}-${owner.replica}-` : null;
@@ -160,7 +160,7 @@ export class BackupSeries {
       if (!isSaved) continue;
       if (reason !== undefined) {
         this.#warn(
-          `backups in ${this.#plan.directory} go on with ${owned.series} in their names, and this cluster no longer deletes those with ${before.series}: ${reason}`,
+          `backups in ${this.#plan.directory} go on with ${owned.series} in their names, and this cluster no longer deletes those with ${before.series}. While they are there, a restore must name its backup. The reason: ${reason}`,
         );
       }
       return owned.series;

@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { untilCanceled } from "../../../base/cancel.js";
 import { isNoSpace } from "../../../base/no-space.js";
+import { foundingSeriesOf } from "../../../library/node/backup/names.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import {
@@ -156,7 +157,9 @@ async function* backupOf(
     throw new GrpcError(GrpcCode.unavailable, `etcdserver: cannot create a snapshot: ${error.message}`);
   });
   const responses = new SnapshotResponses(backupBytes(bytes));
-  const trailer = { clusterId, slot, snapshotBytes: bytes };
+  const diskIds = replica.firstDiskIds;
+  const foundingSeries = diskIds === null ? undefined : foundingSeriesOf({ clusterId, diskIds });
+  const trailer = { clusterId, slot, snapshotBytes: bytes, foundingSeries };
   for await (const piece of backupPieces(trailer, lentPieces, createHash("sha256"))) {
     if (signal.aborted) return;
     yield responses.next(piece);

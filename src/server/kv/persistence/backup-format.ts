@@ -18,6 +18,11 @@ export interface BackupTrailer {
   readonly slot: number;
   /** Length of the snapshot without its padding. */
   readonly snapshotBytes: number;
+  /**
+   * Tells the cluster from one that was formed again with the same id: 8 hex digits. Only in backups that a client has
+   * asked a member of 0.5.0 or later for.
+   */
+  readonly foundingSeries?: string | undefined;
 }
 
 function fillOf(snapshotBytes: number): number {
@@ -29,7 +34,8 @@ export function backupBytes(snapshotBytes: number): number {
   return snapshotBytes + fillOf(snapshotBytes) + TRAILER_BYTES + HASH_BYTES;
 }
 
-export function encodeTrailer({ clusterId, slot, snapshotBytes }: Omit<BackupTrailer, "format">): Uint8Array {
+export function encodeTrailer(trailer: Omit<BackupTrailer, "format">): Uint8Array {
+  const { clusterId, slot, snapshotBytes, foundingSeries = "0" } = trailer;
   const writer = new ByteWriter(TRAILER_BYTES);
   writer.u32(MAGIC);
   writer.u32(0);
@@ -39,6 +45,7 @@ export function encodeTrailer({ clusterId, slot, snapshotBytes }: Omit<BackupTra
   }
   writer.u53(slot);
   writer.u53(snapshotBytes);
+  writer.u32(Number.parseInt(foundingSeries, 16));
   writer.raw(new Uint8Array(TRAILER_BYTES - writer.length));
   const bytes = writer.finish();
   writer.patchU32(4, crc32(bytes, 0, 8));
@@ -56,7 +63,7 @@ export interface Hash {
  * reused for the next.
  */
 export async function* backupPieces(
-  { clusterId, slot, snapshotBytes }: Omit<BackupTrailer, "format">,
+  trailer: Omit<BackupTrailer, "format">,
   pieces: AsyncIterable<Uint8Array>,
   hash: Hash,
 ): AsyncGenerator<Uint8Array> {
@@ -64,8 +71,8 @@ export async function* backupPieces(
     hash.update(piece);
     yield piece;
   }
-  const end = new Uint8Array(fillOf(snapshotBytes) + TRAILER_BYTES);
-  end.set(encodeTrailer({ clusterId, slot, snapshotBytes }), end.length - TRAILER_BYTES);
+  const end = new Uint8Array(fillOf(trailer.snapshotBytes) + TRAILER_BYTES);
+  end.set(encodeTrailer(trailer), end.length - TRAILER_BYTES);
   hash.update(end);
   yield end;
   yield hash.digest();
@@ -80,5 +87,7 @@ export function decodeTrailer(bytes: Uint8Array): BackupTrailer | null {
   let clusterId = "";
   for (let at = 0; at < CLUSTER_ID_BYTES; at += 1) clusterId += reader.u8().toString(16).padStart(2, "0");
   const trailer = { format, clusterId, slot: reader.u53(), snapshotBytes: reader.u53() };
-  return reader.failed ? null : trailer;
+  const series = reader.u32();
+  if (reader.failed) return null;
+  return series === 0 ? trailer : { ...trailer, foundingSeries: series.toString(16).padStart(8, "0") };
 }
