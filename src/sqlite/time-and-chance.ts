@@ -118,7 +118,8 @@ export class TimeAndChance {
 
   #bits(): number {
     if (this.#generator === null) {
-      // A command's seed has 32 bits. With that alone, random keys would repeat after some 100,000 commands.
+      // Only 32 bits of the command's seed are used, as in older logs. With those alone, random keys would
+      // repeat after some 100,000 commands.
       const { number, random } = this.#moment;
       this.#generator = new Random(number);
       this.#generator.state[0]! ^= random() * 2 ** 32;

@@ -8,6 +8,15 @@ export function randomOf({ seed, seedExtension }: Pick<Stamp, "seed" | "seedExte
     const generator = new Random(seed);
     return () => generator.next();
   }
-  const generator = Random.ofState([seed, ...seedExtension]);
+  return with53Bits(Random.ofState([seed, ...seedExtension]));
+}
+
+/** The numbers of the migration to `version`. Several migrations may run at the same `now`. */
+export function migrationRandom(now: number, version: number): () => number {
+  const [ofTime, ofVersion] = [new Random(Math.floor(now)), new Random(version)];
+  return with53Bits(Random.ofState([...ofTime.state.slice(0, 2), ...ofVersion.state.slice(0, 2)]));
+}
+
+function with53Bits(generator: Random): () => number {
   return () => generator.below(2 ** 21) / 2 ** 21 + generator.next() / 2 ** 21;
 }

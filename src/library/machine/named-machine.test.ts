@@ -372,6 +372,24 @@ test("named machine: a version is in force when it is raised, and older programs
   await jobs(2).restore(present.snapshot());
 });
 
+test("named machine: ids from a migration's random() repeat neither within it nor in the next one", () => {
+  const ids: number[] = [];
+  const draw = (_: object, { random }: { random(): number }) => {
+    for (let count = 0; count < 200_000; count += 1) ids.push(random());
+  };
+  const first = { initial: {}, commands: {}, queries: {} };
+  const machine = jsonMachine({ ...first, migrations: { 2: draw, 3: draw } });
+  const control = machine.control!;
+  machine.apply(machine.decode(jsonMachine(first).control!.first!.command()), 1);
+  const raise = (version: number): number[] => {
+    const command = machine.decode(control.raise(version, 0, []));
+    ids.length = 0;
+    machine.apply(command, version);
+    return [...ids];
+  };
+  assert.equal(new Set([...raise(2), ...raise(3)]).size, 400_000);
+});
+
 test("named machine: commands of another program stop the replica instead of being skipped", () => {
   const plain = jsonMachine({ initial: {}, apply: () => 1, query: () => 1 });
   const mismatch = { code: "MACHINE_MISMATCH" };

@@ -8,6 +8,7 @@ import { Random } from "../../base/random.js";
 import { messageOf } from "../../base/thrown.js";
 import { encodeUtf8 } from "../../base/utf8.js";
 import { type Control, encodeControl, type Raise } from "./command-format.js";
+import { migrationRandom } from "./command-random.js";
 import {
   type FirstStateControl,
   type MachineControl,
@@ -181,7 +182,7 @@ export class Versions<View> {
       return;
     }
     const context = contextOf();
-    const run = (view: View): void => this.#migrate(view, due, context);
+    const run = (view: View): void => this.#migrate(view, due, context, raise.manifest !== undefined);
     if (keeps) state.change(run, context, due);
     else state.rehearse(run, context, due);
   }
@@ -234,13 +235,16 @@ export class Versions<View> {
     return { now, random: () => generator.next(), version };
   }
 
-  #migrate(view: View, numbers: readonly number[], context: CommandContext): void {
+  /** Without `hasOwnRandom`, as in the logs of 0.4.0, all of them draw from the 32-bit numbers of `context`. */
+  #migrate(view: View, numbers: readonly number[], context: CommandContext, hasOwnRandom: boolean): void {
     for (const version of numbers) {
+      const random = hasOwnRandom ? migrationRandom(context.now, version) : context.random;
       const migration = this.#migrations[version];
       if (migration === undefined)
         throw new Error(`the log needs migration ${version}: put it back into the program`);
       try {
-        if (isPromise(migration(view, { ...context, version }))) throw new TypeError("it must not be async");
+        if (isPromise(migration(view, { ...context, random, version })))
+          throw new TypeError("it must not be async");
       } catch (error) {
         if (error instanceof StateCorrupt) throw error;
         throw new MigrationFailed(version, error);
