@@ -137,6 +137,8 @@ async function faults(): Promise<{
     // It misses more than the others keep in their logs.
     for (const id of [leader, other]) c.network.cut(behind, id);
     await write(other, 150);
+    // They drop their logs only after their next commit.
+    await c.clock.pass(3_000);
     for (const id of [leader, other]) c.network.heal(behind, id);
     await c.level();
     snapshots += c.replica(behind).status().counters.snapshotsInstalled ?? 0;

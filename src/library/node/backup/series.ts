@@ -160,7 +160,8 @@ export class BackupSeries {
       if (!isSaved) continue;
       if (reason !== undefined) {
         this.#warn(
-          `backups in ${this.#plan.directory} go on with ${owned.series} in their names, and this cluster no longer deletes those with ${before.series}. While they are there, a restore must name its backup. The reason: ${reason}`,
+          `backups in ${this.#plan.directory} go on with ${owned.series} in their names, and this cluster no longer deletes those with ${before.series}: ${reason}. ` +
+            "While both are there, a restore must name its backup",
         );
       }
       return owned.series;

@@ -84,7 +84,10 @@ export class Divergence {
   #hasFile: boolean;
   /** The file `digests` is not of the current state. */
   #hasOtherPast: boolean;
-  /** The checksums of the snapshots from before the fence. */
+  /**
+   * The checksums of the snapshots that hold the state from before the fence. A machine with a store needs none, and
+   * one that its start finds may be a copy that an earlier process has fetched.
+   */
   #ownSnapshots: readonly number[] = [];
   /** The replicas that have said that they have the `past` of the fence, and how far they were then. */
   #vouching = new Map<ReplicaId, Slot>();
@@ -139,7 +142,9 @@ export class Divergence {
   }
 
   #begin(fence: OwnFence, savesFile: boolean): void {
-    if (this.#fence === null) this.#ownSnapshots = this.#opened.held.snapshots.all.map(({ sum }) => sum);
+    const { held } = this.#opened;
+    if (this.#fence === null && held.isSnapshotted)
+      this.#ownSnapshots = held.snapshots.all.map(({ sum }) => sum);
     this.#fence = fence;
     this.#healing = fence;
     this.#isReplaceable = false;

@@ -1,3 +1,4 @@
+// What a replica may vouch for after it has copied another one's state.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NotedDigest } from "../state/meta.js";

@@ -1,3 +1,4 @@
+// Which directories of a peer are let in, over restarts of the replica that judges them.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryDisk } from "../../wal/memory-disk.js";
@@ -65,7 +66,7 @@ test("a directory lists its last runs, and a damaged file is begun again", async
   assert.equal(runs.earlier.length, MAX_EARLIER_RUNS);
   assert.deepEqual(runs.earlier[0], { incarnation: 4, run: 1004 });
   await runs.idle();
-  disk.put("runs", disk.bytesOf("runs").subarray(1));
+  disk.put("known-runs", disk.bytesOf("known-runs").subarray(1));
   const afterDamage = await start();
   assert.deepEqual(afterDamage.earlier, []);
   assert.equal(afterDamage.refusal(peerAfter([11])), null);

@@ -1,6 +1,6 @@
-// Keeps an old copy of a data directory out of its cluster (G2), also after the others have restarted. The file `runs`
-// has this replica's last runs, and the run of each peer that was connected last. Rule: a peer is refused only on
-// proof that it does not descend from that run. So a file that is lost, damaged or behind refuses nobody wrongly.
+// Keeps an old copy of a data directory out of its cluster (G2), also after the others have restarted. The file
+// `known-runs` has this replica's last runs, and the run of each peer that was connected last. Rule: a peer is refused
+// only on proof that it does not descend from that run. So a file that is lost, damaged or behind refuses nobody.
 
 import { isNoSpace } from "../../../base/no-space.js";
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
@@ -10,7 +10,7 @@ import { readIntact } from "../../wal/unreadable.js";
 import { MAX_EARLIER_RUNS, type Run, type Sighting } from "../../wire/handshake.js";
 import type { Identity } from "../ports.js";
 
-const NAME = "runs";
+const NAME = "known-runs";
 const FORMAT = 1;
 /** Far more than a cluster has members, so that only those that left long ago are forgotten. */
 const MAX_DISKS = 64;
@@ -59,7 +59,10 @@ export class KnownRuns {
     const last = this.#lastRunOf(peer);
     if (last === undefined || !hasForked(peer, last)) return null;
     if (last.refusedRun !== peer.run) this.#replace({ ...last, refusedRun: peer.run });
-    return `its data directory is an older copy, which lacks start ${last.incarnation} and may have forgotten votes: put the directory back that it last ran with, or replace the member by one with a new id`;
+    return (
+      `its data directory is an older copy, which lacks start ${last.incarnation} and may have forgotten votes: ` +
+      "put back the directory that it last ran with; if that is gone, or is refused too, replace the member"
+    );
   }
 
   onLinkUp(peer: Identity): void {
@@ -100,9 +103,8 @@ export class KnownRuns {
 function hasForked(peer: Identity, last: LastRun): boolean {
   if (peer.incarnation < last.incarnation) return true;
   const runs = [...(peer.earlierRuns ?? []), peer];
-  const atThatStart = runs.find(({ incarnation }) => incarnation === last.incarnation);
-  if (atThatStart !== undefined) return atThatStart.run !== last.run;
-  return runs.some(({ run }) => run === last.refusedRun);
+  if (runs.some(({ run }) => run === last.run)) return false;
+  return runs.some(({ incarnation, run }) => incarnation === last.incarnation || run === last.refusedRun);
 }
 
 function isSameDisk(one: Sighting, other: Sighting): boolean {
