@@ -12,6 +12,8 @@ import { Login } from "./calls/login.js";
 import { writeSessionsOf } from "./calls/open-sessions.js";
 import { Connections } from "./connection/connections.js";
 import { parseEndpoint } from "./connection/endpoint.js";
+import type { ClientHost } from "./connection/host.js";
+import { NODE_HOST } from "./connection/node-host.js";
 import { acquireLock, withLock } from "./coordination/held-lock.js";
 import { grantLease, revokeLease } from "./coordination/leases.js";
 import { NamedElection } from "./coordination/named-election.js";
@@ -70,6 +72,11 @@ const NO_NAMESPACE = new Uint8Array(0);
  * `InvalidArgument` for invalid options.
  */
 export function connect(options: ConnectOptions): Client {
+  return connectOn(NODE_HOST, options);
+}
+
+/** Like `connect`, with the clock and the network of `host`. */
+export function connectOn(host: ClientHost, options: ConnectOptions): Client {
   const {
     endpoints,
     tls,
@@ -91,6 +98,7 @@ export function connect(options: ConnectOptions): Client {
     throw new InvalidArgument("auth must have a username and a password");
   }
   const connections = new Connections({
+    host,
     endpoints: list.map((each) => parseEndpoint(String(each), tls !== undefined)),
     keepsSpares: true,
     timeoutMs: Math.min(connectTimeoutMs, ATTEMPT_MS),

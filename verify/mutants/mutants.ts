@@ -2,6 +2,7 @@
 
 import { ACCEPTOR_MUTANTS } from "./acceptor-mutants.js";
 import { AUTH_MUTANTS } from "./auth-mutants.js";
+import { CLIENT_MUTANTS } from "./client-mutants.js";
 import { DEPLOY_MUTANTS } from "./deploy-mutants.js";
 import { DIGEST_MUTANTS } from "./digest-mutants.js";
 import { DISCOVERY_MUTANTS } from "./discovery-mutants.js";
@@ -38,6 +39,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SNAPSHOT_MUTANTS,
   ...DIGEST_MUTANTS,
   ...DEPLOY_MUTANTS,
+  ...CLIENT_MUTANTS,
   ...LEASE_MUTANTS,
   ...LEADER_LEASE_MUTANTS,
   ...SESSION_MUTANTS,

@@ -92,6 +92,7 @@ export class Faults {
     site.dns = this.#dns;
     if (dice.chance(0.4)) site.noise = { loss: 0.02, delayMs: 300 };
     // These need a cluster that is whole, and so would be rare.
+    if (this.#damagesStores) this.#damageStore(dice.pick(site.machines));
     if (this.isWhole) this.#abandon(dice.pick(site.machines));
     if (this.isWhole && dice.chance(0.5)) this.#wipeMost();
     if (this.isWhole && dice.chance(0.5)) this.#changeMembers();

@@ -8,6 +8,7 @@ import type { Login } from "../../client/calls/login.js";
 import { Connections } from "../../client/connection/connections.js";
 import { parseEndpoint } from "../../client/connection/endpoint.js";
 import { type LinkOptions, PINGS } from "../../client/connection/link.js";
+import { NODE_HOST } from "../../client/connection/node-host.js";
 import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
 import { CommandFailed, UsageError } from "../failures.js";
 
@@ -47,6 +48,7 @@ export class Connection {
       throw new UsageError(`${pair} must be used together`);
     }
     const connections = new Connections({
+      host: NODE_HOST,
       endpoints: endpoints.map((endpoint) => orUsageError(() => parseEndpoint(endpoint, usesTls))),
       keepsSpares: false,
       timeoutMs: dialTimeoutMs,

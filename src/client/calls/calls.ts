@@ -1,6 +1,7 @@
 // Sends calls to the cluster and retries them on other servers. Rule: outside of a session, a write is sent again only
 // if the first attempt certainly had no effect. Everything else is retried until it times out.
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
+import { inTime } from "../../base/wait.js";
 import type { ClientCall } from "../../transport/grpc/client-call.js";
 import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
 import { encodeMessage, type MessageEncoder } from "../../transport/proto/encode.js";
@@ -8,8 +9,9 @@ import { KVDefinition, RangeRequest, type ResponseHeader } from "../../transport
 import type { CallOptions } from "../api/call-options.js";
 import { InvalidArgument, OutcomeUnknown, Refused, TimedOut, Unavailable } from "../api/errors.js";
 import type { Connections } from "../connection/connections.js";
+import type { ClientClock } from "../connection/host.js";
 import type { Link } from "../connection/link.js";
-import { sleep, within } from "../connection/waiting.js";
+import { sleep } from "../connection/waiting.js";
 import { Histories } from "./history.js";
 import { type Credentials, type Login, MAX_LOGINS } from "./login.js";
 import { FIRST_ATTEMPT_MS, listenForSilence, probe } from "./probe.js";
@@ -70,6 +72,7 @@ const PAUSE_MS = 20;
 const MAX_PAUSE_MS = 200;
 
 export class Calls {
+  readonly clock: ClientClock;
   readonly #connections: Connections;
   readonly #options: CallsOptions;
   readonly #atClose = new Set<() => void>();
@@ -79,6 +82,7 @@ export class Calls {
   readonly histories = new Histories();
 
   constructor(connections: Connections, options: CallsOptions) {
+    this.clock = connections.clock;
     this.#connections = connections;
     this.#options = options;
   }
@@ -114,7 +118,7 @@ export class Calls {
     const request = encodeMessage(method.requestType, message);
     const hasOwnTimeout = handling.timeoutMs !== undefined;
     if (this.#options.connectsFirst && !hasOwnTimeout) await this.connect(handling.signal);
-    const deadline = performance.now() + timeoutMs;
+    const deadline = this.clock.now() + timeoutMs;
     const path = pathOf(service, method);
     const exchange = { ...handling, timeoutMs, hasOwnTimeout, deadline, path, request, write: null };
     const { seen } = this.histories;
@@ -152,17 +156,24 @@ export class Calls {
       if (signal?.aborted) throw signal.reason;
       const metadata = await this.#metadata(exchange);
       const link = this.#connections.current() ?? (await this.#connect(exchange));
-      const leftMs = deadline - performance.now();
+      const leftMs = deadline - this.clock.now();
       link.trace(exchange.path);
       try {
-        if (!isQuick && attemptMs < leftMs) return await askAndProbe(link, exchange, metadata, attemptMs);
-        return await ask(link, exchange, { ...metadata, ...write?.metadata }, Math.min(attemptMs, leftMs));
+        if (!isQuick && attemptMs < leftMs)
+          return await askAndProbe(this.clock, link, exchange, metadata, attemptMs);
+        return await ask(
+          this.clock,
+          link,
+          exchange,
+          { ...metadata, ...write?.metadata },
+          Math.min(attemptMs, leftMs),
+        );
       } catch (error) {
         if (!(error instanceof GrpcError)) throw error;
         link.trace(`${exchange.path} failed with code ${error.code}: ${error.message}`);
         if (loginsLeft > 0 && isLoggedOut(error.message) && this.#options.login?.forget(metadata.token)) {
           loginsLeft -= 1;
-          await sleep(pauseMs, signal);
+          await sleep(this.clock, pauseMs, signal);
           continue;
         }
         const refusal = refusalIn(error);
@@ -173,12 +184,12 @@ export class Calls {
         if (isLate(error) && attemptMs < leftMs) for (const leave of link.atHang) leave();
         if (write !== null && !isHarmless(error)) write.isCutOff = true;
         const mayRepeat = isRepeatable || write !== null ? mayPass || isPassing(error) : isHarmless(error);
-        const isOver = performance.now() + pauseMs >= deadline;
+        const isOver = this.clock.now() + pauseMs >= deadline;
         if (!mayRepeat || isOver) throw failureOf(error, isRepeatable, signal, timeoutMs);
       }
       attemptMs *= 2;
       if (attempt % this.#connections.size !== 0) continue;
-      await sleep(pauseMs, signal);
+      await sleep(this.clock, pauseMs, signal);
       pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS);
     }
   }
@@ -194,7 +205,8 @@ export class Calls {
       // The login is shared by all calls, so it does not wait for a connection as long as this one may.
       await this.#connect(call);
       token =
-        login.token ?? (await within(this.#logIn(login, needsLeader), deadline - performance.now(), signal));
+        login.token ??
+        (await inTime(this.clock, deadline - this.clock.now(), this.#logIn(login, needsLeader), signal));
     }
     if (token === null) throw new TimedOut(`the client could not log in within ${timeoutMs} ms`);
     return token === "" ? leader : { ...leader, token };
@@ -230,7 +242,7 @@ export class Calls {
   }
 
   #connect({ deadline, hasOwnTimeout, signal }: Omit<CallEnd, "timeoutMs">): Promise<Link> {
-    const leftMs = deadline - performance.now();
+    const leftMs = deadline - this.clock.now();
     const ms = hasOwnTimeout ? leftMs : Math.min(leftMs, this.#options.connectTimeoutMs);
     return this.#connections.open(ms, signal);
   }
@@ -243,7 +255,7 @@ export class Calls {
   ): Promise<StreamingCall> {
     const { timeoutMs = Number.POSITIVE_INFINITY } = handling;
     if (this.#options.connectsFirst) await this.connect();
-    const deadline = performance.now() + timeoutMs;
+    const deadline = this.clock.now() + timeoutMs;
     const end = { deadline, timeoutMs, hasOwnTimeout: false };
     const metadata = await this.#metadata({ ...handling, ...end });
     const link = this.#connections.current() ?? (await this.#connect(end));
@@ -251,7 +263,7 @@ export class Calls {
     const channel = link.channel!;
     const isOnly = this.#connections.size === 1;
     const call = channel.client.open(pathOf(service, method), {
-      timeoutMs: deadline - performance.now(),
+      timeoutMs: deadline - this.clock.now(),
       metadata,
     });
     return {
@@ -259,8 +271,10 @@ export class Calls {
       link,
       avoid: () => this.#connections.avoid(link),
       logOut: () => this.#options.login?.forget(metadata.token) ?? false,
-      probe: (patienceMs, onHang) => (isOnly ? () => {} : probe(link, metadata, patienceMs, onHang)),
-      listen: (patienceMs, onHang) => (isOnly ? () => {} : listenForSilence(channel, patienceMs, onHang)),
+      probe: (patienceMs, onHang) =>
+        isOnly ? () => {} : probe(this.clock, link, metadata, patienceMs, onHang),
+      listen: (patienceMs, onHang) =>
+        isOnly ? () => {} : listenForSilence(this.clock, channel, patienceMs, onHang),
     };
   }
 
@@ -290,6 +304,7 @@ export interface StreamingCall {
 }
 
 function ask(
+  clock: ClientClock,
   link: Link,
   { path, request, signal, isStreamed }: Exchange,
   metadata: Record<string, string>,
@@ -297,11 +312,14 @@ function ask(
 ): Promise<Uint8Array> {
   const options = { timeoutMs: Math.max(1, timeoutMs), signal, metadata };
   const { client } = link.channel!;
-  return isStreamed ? streamedRange(client, path, request, options) : client.unary(path, request, options);
+  return isStreamed
+    ? streamedRange(clock, client, path, request, options)
+    : client.unary(path, request, options);
 }
 
 /** Waits for the answer as long as the server answers other calls within `patienceMs`. */
 async function askAndProbe(
+  clock: ClientClock,
   link: Link,
   exchange: Exchange,
   metadata: Record<string, string>,
@@ -310,11 +328,11 @@ async function askAndProbe(
   const { signal, deadline } = exchange;
   const attempt = new AbortController();
   const cancel = (): void => attempt.abort();
-  const stopProbing = probe(link, metadata, patienceMs, cancel);
+  const stopProbing = probe(clock, link, metadata, patienceMs, cancel);
   signal?.addEventListener("abort", cancel);
   if (signal?.aborted) cancel();
   try {
-    return await ask(link, { ...exchange, signal: attempt.signal }, metadata, deadline - performance.now());
+    return await ask(clock, link, { ...exchange, signal: attempt.signal }, metadata, deadline - clock.now());
   } catch (error) {
     const hangs = attempt.signal.aborted && !signal?.aborted;
     throw hangs ? new GrpcError(GrpcCode.deadlineExceeded, "the server does not answer") : error;

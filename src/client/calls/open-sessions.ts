@@ -5,5 +5,7 @@ import { WriteSessions } from "./write-session.js";
 
 export function writeSessionsOf(calls: Calls): WriteSessions {
   const { open } = SessionDefinition.methods;
-  return new WriteSessions(() => calls.repeatable(SessionDefinition, open, {}, { isQuick: true }));
+  return new WriteSessions(calls.clock, () =>
+    calls.repeatable(SessionDefinition, open, {}, { isQuick: true }),
+  );
 }

@@ -1,10 +1,10 @@
 // Finds out whether a server hangs while a call waits for it. A timeout cannot tell that for calls that may take long
 // on a healthy server, such as a large list or a watch, so the server is sent small requests meanwhile.
-import { setImmediate } from "node:timers/promises";
 import { GrpcError } from "../../transport/grpc/codes.js";
 import { encodeMessage } from "../../transport/proto/encode.js";
 import { KVDefinition, RangeRequest } from "../../transport/proto/gen/rpc.js";
 import type { GrpcChannel } from "../../transport/sockets/grpc-channel.js";
+import type { ClientClock } from "../connection/host.js";
 import type { Link } from "../connection/link.js";
 import { isPassing } from "./server-errors.js";
 
@@ -21,6 +21,7 @@ const SLOWDOWN = 4;
  * that cannot reach one hangs too. Returns a function that stops probing.
  */
 export function probe(
+  clock: ClientClock,
   link: Link,
   metadata: Record<string, string>,
   patienceMs: number,
@@ -41,12 +42,13 @@ export function probe(
       );
     if (isStopped) return;
     if (hangs) onHang();
-    else timer.refresh();
+    else timer = readLater();
   };
-  const timer = setTimeout(() => void read(), timeoutMs).unref();
+  const readLater = (): unknown => clock.inBackground(clock.now() + timeoutMs, () => void read());
+  let timer = readLater();
   return () => {
     isStopped = true;
-    clearTimeout(timer);
+    clock.cancel(timer);
   };
 }
 
@@ -55,26 +57,33 @@ export function probe(
  * busy connection nothing and needs no quorum, and unlike pings, etcd allows it at any rate. `patienceMs` holds until
  * the server has shown how fast it is. Returns a function that stops listening.
  */
-export function listenForSilence(channel: GrpcChannel, patienceMs: number, onHang: () => void): () => void {
+export function listenForSilence(
+  clock: ClientClock,
+  channel: GrpcChannel,
+  patienceMs: number,
+  onHang: () => void,
+): () => void {
   let timeoutMs = patienceMs / 2;
   let heardBytes = channel.receivedBytes;
   let isStopped = false;
   const check = async (): Promise<void> => {
     if (channel.receivedBytes === heardBytes) {
-      const sentAt = performance.now();
+      const sentAt = clock.now();
       // A refusal is an answer too, and the stream itself fails if the connection has ended.
       await channel.client.unary(HEALTH_PATH, new Uint8Array(0), { timeoutMs }).catch(() => {});
       // If this process was busy, the timer has fired before the answer was read.
-      await setImmediate();
-      timeoutMs = Math.max(FIRST_ATTEMPT_MS / 2, SLOWDOWN * (performance.now() - sentAt));
+      await new Promise<void>((resolve) => clock.soon(resolve));
+      timeoutMs = Math.max(FIRST_ATTEMPT_MS / 2, SLOWDOWN * (clock.now() - sentAt));
       if (!isStopped && channel.receivedBytes === heardBytes) return onHang();
     }
     heardBytes = channel.receivedBytes;
-    if (!isStopped) timer.refresh();
+    if (!isStopped) timer = checkLater();
   };
-  const timer = setTimeout(() => void check(), FIRST_ATTEMPT_MS / 2).unref();
+  const checkLater = (): unknown =>
+    clock.inBackground(clock.now() + FIRST_ATTEMPT_MS / 2, () => void check());
+  let timer = checkLater();
   return () => {
     isStopped = true;
-    clearTimeout(timer);
+    clock.cancel(timer);
   };
 }

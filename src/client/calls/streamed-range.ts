@@ -1,5 +1,6 @@
 // Gets the answer to a `Range` by `RangeStream`, for which a server needs little memory however large the values are.
 // Rule: the stream is read to its end at once, so that a slow consumer holds nothing on the server.
+import type { Timers } from "../../base/clock.js";
 import type { GrpcClient, UnaryOptions } from "../../transport/grpc/client.js";
 import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
 import { KVDefinition } from "../../transport/proto/gen/rpc.js";
@@ -13,12 +14,13 @@ const withoutStreams = new WeakSet<GrpcClient>();
 
 /** Like `client.unary` with the path of `Range`, which it calls if the server has no `RangeStream`. */
 export async function streamedRange(
+  clock: Timers,
   client: GrpcClient,
   rangePath: string,
   request: Uint8Array,
   options: UnaryOptions & { readonly timeoutMs: number },
 ): Promise<Uint8Array> {
-  const deadline = performance.now() + options.timeoutMs;
+  const deadline = clock.now() + options.timeoutMs;
   if (!withoutStreams.has(client)) {
     try {
       return joinRangeStream(await client.collect(PATH, request, options));
@@ -27,7 +29,7 @@ export async function streamedRange(
       withoutStreams.add(client);
     }
   }
-  const timeoutMs = Math.max(1, deadline - performance.now());
+  const timeoutMs = Math.max(1, deadline - clock.now());
   return client.unary(rangePath, request, { ...options, timeoutMs });
 }
 

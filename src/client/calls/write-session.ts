@@ -1,15 +1,17 @@
 // The session in which a client numbers its writes, so that a server can tell a repeat from a new one. The first write
 // opens it; etcd has no sessions, and there the client does without.
 import type { CancelSignal } from "../../base/cancel.js";
+import type { Timers } from "../../base/clock.js";
+import { inTime } from "../../base/wait.js";
 import { GrpcCode } from "../../transport/grpc/codes.js";
 import type { SessionOpenResponse } from "../../transport/proto/gen/session.js";
 import { Compacted, OutcomeUnknown, Refused, TimedOut, Unavailable } from "../api/errors.js";
-import { sleep, within } from "../connection/waiting.js";
+import { sleep } from "../connection/waiting.js";
 import { isPassingRefusal, SessionClosed } from "./server-errors.js";
 
 const REOPEN_MS = 200;
 
-/** When a call must end, in the time of `performance.now()`. */
+/** When a call must end, in the time of the client's clock. */
 export interface CallEnd {
   readonly deadline: number;
   readonly timeoutMs: number;
@@ -37,11 +39,13 @@ export class NumberedWrite {
 }
 
 export class WriteSessions {
+  readonly #clock: Timers;
   readonly #open: () => Promise<SessionOpenResponse>;
   /** Null: the servers have no sessions. Undefined: none is open. */
   #session: Promise<Session | null> | undefined;
 
-  constructor(open: () => Promise<SessionOpenResponse>) {
+  constructor(clock: Timers, open: () => Promise<SessionOpenResponse>) {
+    this.#clock = clock;
     this.#open = open;
   }
 
@@ -57,19 +61,19 @@ export class WriteSessions {
     for (;;) {
       this.#session ??= this.#begin();
       const opened = this.#session;
-      const session = await waitFor(opened, end).catch((error: unknown) => {
+      const session = await waitFor(this.#clock, opened, end).catch((error: unknown) => {
         // All writes share the opening, which has the client's timeouts. This write may have more time.
         const isPassing = error instanceof Unavailable || error instanceof TimedOut;
-        if (!isPassing || !end.hasOwnTimeout || performance.now() + REOPEN_MS >= end.deadline) throw error;
+        if (!isPassing || !end.hasOwnTimeout || this.#clock.now() + REOPEN_MS >= end.deadline) throw error;
         return undefined;
       });
       if (session === undefined) {
-        await sleep(REOPEN_MS, end.signal);
+        await sleep(this.#clock, REOPEN_MS, end.signal);
         await connect();
         continue;
       }
       if (session === null) return send(null);
-      const write = await session.begin(end);
+      const write = await session.begin(this.#clock, end);
       try {
         return await send(write);
       } catch (error) {
@@ -113,10 +117,10 @@ class Session {
     this.#window = window;
   }
 
-  async begin(end: CallEnd): Promise<NumberedWrite> {
+  async begin(clock: Timers, end: CallEnd): Promise<NumberedWrite> {
     while (this.#last - this.settled >= this.#window) {
       this.#room ??= roomToWaitFor();
-      await waitFor(this.#room.opens, end);
+      await waitFor(clock, this.#room.opens, end);
     }
     this.#last += 1;
     return new NumberedWrite(this, this.#last);
@@ -140,9 +144,13 @@ function roomToWaitFor(): { opens: Promise<void>; open: () => void } {
   return { opens, open };
 }
 
-async function waitFor<T>(promise: Promise<T>, { deadline, timeoutMs, signal }: CallEnd): Promise<T> {
+async function waitFor<T>(
+  clock: Timers,
+  promise: Promise<T>,
+  { deadline, timeoutMs, signal }: CallEnd,
+): Promise<T> {
   const outcome = promise.then((value) => ({ value }));
-  const first = await within(outcome, deadline - performance.now(), signal);
+  const first = await inTime(clock, deadline - clock.now(), outcome, signal);
   if (first === null) throw new TimedOut(`the write was not sent within ${timeoutMs} ms`);
   return first.value;
 }

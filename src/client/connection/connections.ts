@@ -1,11 +1,13 @@
 // The connections to all endpoints. Calls use one of them. When it fails, the next call uses another one, which is
 // already open if `keepsSpares` is set.
 import type { CancelSignal } from "../../base/cancel.js";
+import { inTime } from "../../base/wait.js";
 import { NoAnswer } from "../../transport/sockets/grpc-channel.js";
 import { Closed, Unavailable } from "../api/errors.js";
 import type { Endpoint } from "./endpoint.js";
+import type { ClientClock } from "./host.js";
 import { Link, type LinkOptions } from "./link.js";
-import { sleep, within } from "./waiting.js";
+import { sleep } from "./waiting.js";
 
 export interface ConnectionsOptions extends LinkOptions {
   readonly endpoints: readonly Endpoint[];
@@ -23,20 +25,23 @@ const MAX_SPARE_PAUSE_MS = 5_000;
 const REFUSALS = 2;
 
 export class Connections {
+  readonly clock: ClientClock;
   readonly #options: ConnectionsOptions;
   readonly #links: readonly Link[];
   /** The index of the link that is in use. */
   #at: number;
   #dialing: Promise<boolean> | null = null;
-  #spareTimer: NodeJS.Timeout | null = null;
+  /** Null while no attempt to open spare connections is planned or under way. */
+  #spareTimer: unknown = null;
   #sparePauseMs: number;
   #isClosed = false;
 
   constructor(options: ConnectionsOptions) {
     this.#options = options;
+    this.clock = options.host.clock;
     this.#links = options.endpoints.map((endpoint) => new Link(endpoint, options));
     // Many clients with the same list should not all use its first endpoint.
-    this.#at = options.keepsSpares ? Math.floor(Math.random() * options.endpoints.length) : 0;
+    this.#at = options.keepsSpares ? Math.floor(options.host.random() * options.endpoints.length) : 0;
     this.#sparePauseMs = FIRST_PAUSE_MS;
     if (!options.keepsSpares) return;
     for (const link of this.#links) {
@@ -74,7 +79,7 @@ export class Connections {
    * reason. Also rejects with a `CertificateError`, or with the signal's reason.
    */
   async open(ms: number, signal: CancelSignal | undefined): Promise<Link> {
-    const deadline = performance.now() + ms;
+    const deadline = this.clock.now() + ms;
     for (
       let round = 1, pauseMs = FIRST_PAUSE_MS;
       ;
@@ -85,11 +90,11 @@ export class Connections {
       this.#dialing ??= this.#dial().finally(() => {
         this.#dialing = null;
       });
-      const isDone = await within(this.#dialing, deadline - performance.now(), signal);
+      const isDone = await inTime(this.clock, deadline - this.clock.now(), this.#dialing, signal);
       if (isDone) continue;
       const isHopeless = round >= REFUSALS && this.#links.every(({ refusal }) => refusal?.isLasting);
-      if (isHopeless || performance.now() + pauseMs >= deadline) throw new Unavailable(this.#reason());
-      await sleep(pauseMs, signal);
+      if (isHopeless || this.clock.now() + pauseMs >= deadline) throw new Unavailable(this.#reason());
+      await sleep(this.clock, pauseMs, signal);
     }
   }
 
@@ -110,16 +115,16 @@ export class Connections {
     return new Promise((resolve, reject) => {
       const links = this.#links.map((_, i) => this.#links[(this.#at + i) % this.#links.length]!);
       let waiting = links.length;
-      let timer: NodeJS.Timeout | undefined;
+      let timer: unknown;
       const next = (): void => {
-        clearTimeout(timer);
+        this.clock.cancel(timer);
         const link = links.shift();
         if (link === undefined) return;
-        if (links.length > 0) timer = setTimeout(next, HEAD_START_MS);
+        if (links.length > 0) timer = this.clock.at(this.clock.now() + HEAD_START_MS, next);
         link.open().then((isOpen) => {
           waiting -= 1;
           if (isOpen) {
-            clearTimeout(timer);
+            this.clock.cancel(timer);
             links.length = 0;
             resolve(true);
             if (this.#options.keepsSpares) this.#tendSpares();
@@ -134,20 +139,22 @@ export class Connections {
   /** Opens the links that are not open, after a pause that grows while one of them fails. */
   #tendSpares(): void {
     if (this.#spareTimer !== null || this.#isClosed) return;
-    this.#spareTimer = setTimeout(async () => {
-      const results = await Promise.allSettled(this.#links.map((link) => link.open()));
-      this.#spareTimer = null;
-      if (results.every((result) => result.status === "fulfilled" && result.value)) return;
-      this.#sparePauseMs = Math.min(this.#sparePauseMs * 2, MAX_SPARE_PAUSE_MS);
-      this.#tendSpares();
-    }, this.#sparePauseMs);
-    this.#spareTimer.unref();
+    const at = this.clock.now() + this.#sparePauseMs;
+    this.#spareTimer = this.clock.inBackground(at, () => void this.#openSpares());
+  }
+
+  async #openSpares(): Promise<void> {
+    const results = await Promise.allSettled(this.#links.map((link) => link.open()));
+    this.#spareTimer = null;
+    if (results.every((result) => result.status === "fulfilled" && result.value)) return;
+    this.#sparePauseMs = Math.min(this.#sparePauseMs * 2, MAX_SPARE_PAUSE_MS);
+    this.#tendSpares();
   }
 
   /** Requests in flight fail. */
   close(): void {
     this.#isClosed = true;
-    if (this.#spareTimer !== null) clearTimeout(this.#spareTimer);
+    if (this.#spareTimer !== null) this.clock.cancel(this.#spareTimer);
     for (const link of this.#links) link.close();
   }
 }

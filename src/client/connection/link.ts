@@ -1,9 +1,10 @@
 // The connection to one endpoint. It is opened again whenever it is needed.
-import { connect, type Socket } from "node:net";
-import { connectGrpc, type GrpcChannel, NoAnswer } from "../../transport/sockets/grpc-channel.js";
+import type { Socket } from "node:net";
+import { type GrpcChannel, NoAnswer } from "../../transport/sockets/grpc-channel.js";
 import type { Credentials } from "../../transport/tls/credentials.js";
 import type { TlsOptions } from "../api/tls-options.js";
 import type { Endpoint } from "./endpoint.js";
+import type { ClientHost } from "./host.js";
 import type { Refusal } from "./refusal.js";
 
 const USER_AGENT = "synod";
@@ -11,6 +12,7 @@ const USER_AGENT = "synod";
 export const PINGS = { pingIntervalMs: 6_000, pingTimeoutMs: 4_000 };
 
 export interface LinkOptions {
+  readonly host: ClientHost;
   /** For each attempt. */
   readonly timeoutMs: number;
   readonly tls: TlsOptions;
@@ -67,23 +69,21 @@ export class Link {
     const { timeoutMs, advice, pings = PINGS, maxResponseBytes } = this.#options;
     const secure = endpoint.isSecure ? await this.#openSecuring() : null;
     try {
-      const { authority, host, port, path, proxy } = endpoint;
-      const proxied = proxy === null ? null : await throughProxy(proxy, endpoint, timeoutMs);
-      const opened = path === undefined ? proxied : connect({ path });
-      const socket = secure === null ? (opened ?? connect(port, host)) : secure(opened);
-      const channel = await connectGrpc(socket, {
-        authority,
+      const channel = await this.#options.host.dial({
+        endpoint,
+        secure,
+        authority: endpoint.authority,
         timeoutMs,
         userAgent: USER_AGENT,
         pings,
         maxMessageBytes: maxResponseBytes,
+        onEnd: () => {
+          this.trace("disconnected");
+          this.onEnd();
+        },
       });
       if (this.#isClosed) channel.close();
       this.trace("connected");
-      socket.once("close", () => {
-        this.trace("disconnected");
-        this.onEnd();
-      });
       this.#channel = channel;
       this.refusal = null;
       return true;
@@ -114,10 +114,4 @@ export class Link {
     this.#isClosed = true;
     this.#channel?.close();
   }
-}
-
-async function throughProxy(proxy: URL, endpoint: Endpoint, timeoutMs: number): Promise<Socket> {
-  // Loaded only here, because most clients need no proxy.
-  const { connectThrough } = await import("./proxy-connection.js");
-  return connectThrough(proxy, endpoint, timeoutMs);
 }

@@ -11,6 +11,8 @@ import { isWorthRepeating } from "../calls/server-errors.js";
 const { methods } = LeaseDefinition;
 /** A lease is renewed after a third of its time, which leaves time to try other servers. */
 const RENEWALS = 3;
+/** Well within what a timer can wait. */
+const MAX_PAUSE_MS = MAX_TIMER_MS / 2;
 const RETRY_MS = 100;
 const CHECK_MS = 500;
 const ENDED = "the lease has expired or was revoked";
@@ -24,9 +26,9 @@ export async function grantLease(calls: Calls, ttlSeconds: number, options: Call
   const request = { TTL: ttlSeconds, ID: 0n };
   const grant = (): Promise<LeaseGrantResponse> =>
     calls.repeatable(LeaseDefinition, methods.leaseGrant, request, { ...options, isQuick: true });
-  const sentAt = performance.now();
+  const sentAt = calls.clock.now();
   const response = await grant();
-  const answeredAt = performance.now();
+  const answeredAt = calls.clock.now();
   // If finding a server took most of the lease's time, it would count as lost before it could be renewed.
   const isStale = answeredAt - sentAt > (response.TTL * 1000) / 2;
   return isStale ? new KeptLease(calls, await grant(), answeredAt) : new KeptLease(calls, response, sentAt);
@@ -39,8 +41,8 @@ export class KeptLease implements Lease {
   readonly #calls: Calls;
   readonly #loss: AbortController;
   #endsAt = 0;
-  #renewal: NodeJS.Timeout | undefined;
-  #expiry: NodeJS.Timeout | undefined;
+  #renewal: unknown;
+  #expiry: unknown;
   #isRevoked = false;
   readonly #ignoreClose: () => void;
   readonly #ignoreHistory: () => void;
@@ -60,18 +62,21 @@ export class KeptLease implements Lease {
   #renewed(sentAt: number): void {
     const ttlMs = this.ttlSeconds * 1000;
     this.#endsAt = sentAt + ttlMs;
-    clearTimeout(this.#expiry);
-    const leftMs = this.#endsAt - performance.now();
-    if (leftMs <= MAX_TIMER_MS) {
-      this.#expiry = setTimeout(() => this.#lose("no server has confirmed the lease in time"), leftMs);
-    }
+    const { clock } = this.#calls;
+    clock.cancel(this.#expiry);
+    this.#expiry = clock.at(this.#endsAt, () => this.#lose("no server has confirmed the lease in time"));
     // A slow answer has used up some of the time.
-    const pauseMs = Math.max(0, Math.min(ttlMs / RENEWALS, leftMs / 2, MAX_TIMER_MS));
-    this.#renewal = setTimeout(() => void this.#renew(), pauseMs);
+    const leftMs = this.#endsAt - clock.now();
+    this.#renewAfter(Math.max(0, Math.min(ttlMs / RENEWALS, leftMs / 2, MAX_PAUSE_MS)));
+  }
+
+  #renewAfter(ms: number): void {
+    const { clock } = this.#calls;
+    this.#renewal = clock.at(clock.now() + ms, () => void this.#renew());
   }
 
   async #renew(): Promise<void> {
-    const sentAt = performance.now();
+    const sentAt = this.#calls.clock.now();
     const { histories } = this.#calls;
     const { seen } = histories;
     try {
@@ -89,7 +94,7 @@ export class KeptLease implements Lease {
       if (histories.isBehind(header, seen)) this.#calls.checkRevision(ANY_KEY).catch(() => {});
     } catch (error) {
       if (this.#isRevoked || this.signal.aborted) return;
-      if (isWorthRepeating(error)) this.#renewal = setTimeout(() => void this.#renew(), RETRY_MS);
+      if (isWorthRepeating(error)) this.#renewAfter(RETRY_MS);
       else this.#lose("the lease cannot be kept alive", error);
     }
   }
@@ -112,8 +117,8 @@ export class KeptLease implements Lease {
   #stop(): void {
     this.#ignoreClose();
     this.#ignoreHistory();
-    clearTimeout(this.#renewal);
-    clearTimeout(this.#expiry);
+    this.#calls.clock.cancel(this.#renewal);
+    this.#calls.clock.cancel(this.#expiry);
   }
 
   async revoke(options: CallOptions = {}): Promise<void> {

@@ -4,6 +4,7 @@
 import { bytesEqual, concatBytes } from "../../base/bytes.js";
 import type { CancelSignal } from "../../base/cancel.js";
 import { encodeUtf8 } from "../../base/utf8.js";
+import { inTime } from "../../base/wait.js";
 import {
   type Compare,
   RangeRequest_SortOrder,
@@ -16,7 +17,7 @@ import type { LossSignal } from "../api/lease.js";
 import type { LockOptions } from "../api/lock.js";
 import type { Txn } from "../api/txn.js";
 import type { History } from "../calls/history.js";
-import { sleep, within } from "../connection/waiting.js";
+import { sleep } from "../connection/waiting.js";
 import { bytesOf, spanOf } from "../store/key-spans.js";
 import type { RemoteStore } from "../store/remote-store.js";
 import {
@@ -72,7 +73,7 @@ export async function waitInQueue(
     const key = concatBytes([prefix, encodeUtf8(lease.id.toString(16))]);
     const revision = await enter(store, key, value, lease, stop.signal);
     const place = { prefix, key, revision };
-    const firstAt = await waitForOthers(store, place, performance.now() + waitMs, stop.signal);
+    const firstAt = await waitForOthers(store, place, store.parts.calls.clock.now() + waitMs, stop.signal);
     // The last answer may have come from another cluster.
     if (lease.signal.aborted) throw lease.signal.reason;
     return new QueueEntry(store, lease, place, firstAt);
@@ -122,14 +123,15 @@ async function waitForOthers(
   deadline: number,
   signal: CancelSignal,
 ): Promise<number> {
+  const { clock } = store.parts.calls;
   for (;;) {
     const { before, revision } = await nextInFront(store, place, signal);
     if (before === null) return revision;
-    const leftMs = deadline - performance.now();
+    const leftMs = deadline - clock.now();
     if (leftMs <= 0) throw new LockHeld("someone else holds it");
     const watch = store.watch(before.keyBytes, { startRevision: revision + 1, type: "delete", signal });
     try {
-      await within(watch[Symbol.asyncIterator]().next(), leftMs, signal);
+      await inTime(clock, leftMs, watch[Symbol.asyncIterator]().next(), signal);
     } catch (error) {
       // The key may have been deleted in the meantime. The next round finds out.
       if (!(error instanceof Compacted)) throw error;
@@ -192,7 +194,8 @@ export class QueueEntry {
   /** Resolves when the key, which existed at revision `seenAt`, is gone. */
   async #untilDeleted(seenAt: number): Promise<void> {
     const { signal } = this.#over;
-    await sleep(UNWATCHED_MS, signal);
+    const { clock } = this.#store.parts.calls;
+    await sleep(clock, UNWATCHED_MS, signal);
     for (let revision: number | null = seenAt; ; revision = null) {
       try {
         if (revision === null) {
@@ -204,7 +207,7 @@ export class QueueEntry {
         for await (const _ of this.#store.watch(this.key, options)) return;
       } catch {
         // The history was compacted, or no server answers. If that lasts, the lease is lost.
-        await sleep(REWATCH_MS, signal);
+        await sleep(clock, REWATCH_MS, signal);
       }
     }
   }

@@ -1,5 +1,5 @@
 // One watch: keeps events until they are read, and knows from which revision to continue on another server.
-import { MAX_TIMER_MS } from "../../base/timer-limit.js";
+import type { Timers } from "../../base/clock.js";
 import { type Event, Event_EventType } from "../../transport/proto/gen/kv.js";
 import {
   type WatchCreateRequest,
@@ -20,6 +20,7 @@ const MAX_WAITING_EVENTS = 10_000;
 const MAX_WAITING_BYTES = 16 * 1024 * 1024;
 
 export interface WatchStart {
+  readonly clock: Timers;
   readonly stream: WatchStream;
   readonly histories: Histories;
   readonly span: KeySpan;
@@ -34,7 +35,7 @@ export class EventQueue implements Watch, Watcher {
   readonly #options: WatchOptions;
   readonly #ready: Promise<void>;
   #settleReady: (error: Error | null) => void = () => {};
-  #timer: NodeJS.Timeout | undefined;
+  #timer: unknown;
   #waiting: WatchResponse[] = [];
   #waitingEvents = 0;
   #waitingBytes = 0;
@@ -66,7 +67,7 @@ export class EventQueue implements Watch, Watcher {
 
   async #begin(): Promise<void> {
     const { signal } = this.#options;
-    const { currentRevision, timeoutMs, stream, histories } = this.#start;
+    const { clock, currentRevision, timeoutMs, stream, histories } = this.#start;
     if (signal?.aborted) {
       this.#abort();
       return;
@@ -82,12 +83,9 @@ export class EventQueue implements Watch, Watcher {
     if (this.#end !== undefined) return;
     // Not left to the stream, which does not know the watch while it is paused.
     this.#ignoreHistory = histories.current.onEnd((error) => this.#finish({ error }));
-    this.#timer = setTimeout(
-      () => {
-        this.#finish({ error: new Unavailable(`no server has taken the watch within ${timeoutMs} ms`) });
-      },
-      Math.min(timeoutMs, MAX_TIMER_MS),
-    );
+    this.#timer = clock.at(clock.now() + timeoutMs, () => {
+      this.#finish({ error: new Unavailable(`no server has taken the watch within ${timeoutMs} ms`) });
+    });
     stream.add(this);
   }
 
@@ -109,7 +107,7 @@ export class EventQueue implements Watch, Watcher {
   }
 
   onCreated(): void {
-    clearTimeout(this.#timer);
+    this.#start.clock.cancel(this.#timer);
     this.#settleReady(null);
   }
 
@@ -144,7 +142,7 @@ export class EventQueue implements Watch, Watcher {
   #finish(end: { readonly error: unknown } | null): void {
     if (this.#end !== undefined) return;
     this.#end = end;
-    clearTimeout(this.#timer);
+    this.#start.clock.cancel(this.#timer);
     this.#ignoreHistory();
     this.#options.signal?.removeEventListener("abort", this.#abort);
     this.#start.stream.remove(this);

@@ -163,7 +163,7 @@ export class RemoteStore implements Store {
       return (await this.range(request, { signal, timeoutMs: options.timeoutMs }, true)).revision;
     };
     const start = { stream: watches, span, namespaceBytes: namespace.length, currentRevision, timeoutMs };
-    return new EventQueue({ ...start, histories: calls.histories }, options);
+    return new EventQueue({ ...start, clock: calls.clock, histories: calls.histories }, options);
   }
 }
 

@@ -127,7 +127,7 @@ export class WatchStream {
     let pauseMs = FIRST_PAUSE_MS;
     let patienceMs = FIRST_ATTEMPT_MS;
     while (this.#watchers.size > 0) {
-      const begunAt = performance.now();
+      const begunAt = this.#calls.clock.now();
       let stopListening = (): void => {};
       let stream: StreamingCall | null = null;
       let hasServed = false;
@@ -163,7 +163,7 @@ export class WatchStream {
       }
       stream?.link.atHang.delete(leave);
       stopListening();
-      const wasBrief = performance.now() - begunAt < MAX_PATIENCE_MS;
+      const wasBrief = this.#calls.clock.now() - begunAt < MAX_PATIENCE_MS;
       patienceMs = hangs && wasBrief ? Math.min(patienceMs * 2, MAX_PATIENCE_MS) : FIRST_ATTEMPT_MS;
       const isOurs = stream !== null && this.#call !== stream.call;
       this.#hangUp();
@@ -172,7 +172,7 @@ export class WatchStream {
       // If the server had worked, try the next one without a pause.
       if (hasServed) pauseMs = FIRST_PAUSE_MS;
       else {
-        await sleep(pauseMs);
+        await sleep(this.#calls.clock, pauseMs);
         pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS);
       }
     }

@@ -42,7 +42,7 @@ export interface GrpcChannel {
 }
 
 /** A server that the client has chosen may send more than a client may send to a server. */
-const LIMITS = {
+export const CLIENT_LIMITS = {
   ...DEFAULT_CONNECTION_LIMITS,
   streamWindowBytes: 4 * 1024 * 1024,
   connectionWindowBytes: 16 * 1024 * 1024,
@@ -78,12 +78,12 @@ export function connectGrpc(socket: Socket, options: ChannelOptions): Promise<Gr
 }
 
 function join(socket: Socket, { authority, userAgent, pings, maxMessageBytes }: ChannelOptions) {
-  const limits = { ...LIMITS, ...pings };
+  const limits = { ...CLIENT_LIMITS, ...pings };
   const connection = new Http2Connection<null>(
     { role: "client", limits, varyingField: "", onOutput: () => joined.wake(), accept: () => null },
     performance.now(),
   );
-  const joined = new Http2Socket(socket, connection, LIMITS.stallTimeoutMs);
+  const joined = new Http2Socket(socket, connection, CLIENT_LIMITS.stallTimeoutMs);
   const client = new GrpcClient(connection, {
     authority,
     scheme: "encrypted" in socket ? "https" : "http",

@@ -60,7 +60,7 @@ export interface HostSite {
 }
 
 /** Knows its timers, because any of them would keep a real process from ending. */
-class CountingLife extends ProcessLife {
+export class CountingLife extends ProcessLife {
   readonly timers = new Map<unknown, () => void>();
 
   override at(at: number, task: () => void): Task {
@@ -92,6 +92,8 @@ export class Process {
   api: EtcdApi | null = null;
   /** For each call in flight, what breaks its connection. */
   readonly calls = new Set<() => void>();
+  /** For each connection that outlasts its calls, what tells the client that the port closes. */
+  readonly drains = new Set<() => void>();
   /** Null while nothing listens at its peer port. */
   port: PortHandlers | null = null;
   /** Null until it has a place. */
@@ -168,6 +170,7 @@ export class Process {
 
   async #closePort(): Promise<void> {
     this.api = null;
+    for (const drain of this.drains) drain();
     for (let ms = 0; ms < DEFAULT_LIMITS.drainMs && this.calls.size > 0; ms += 10) await sleep(this.life, 10);
     this.#disconnect();
   }

@@ -4,7 +4,12 @@ import { type Bounds, boundsOf } from "../../../src/server/kv/state/bounds.js";
 import type { KvCommand, KvResult } from "../../../src/server/kv/state/commands.js";
 import type { GrantedLease } from "../../../src/server/kv/state/leases.js";
 import { FIRST_REVISION } from "../../../src/server/kv/state/mvcc-store.js";
-import type { DeleteRangeRequest, PutRequest } from "../../../src/transport/proto/gen/rpc.js";
+import type {
+  DeleteRangeRequest,
+  PutRequest,
+  TxnRequest,
+  TxnResponse,
+} from "../../../src/transport/proto/gen/rpc.js";
 
 export interface KeyChange {
   readonly revision: number;
@@ -52,15 +57,20 @@ export class KeyHistory {
     if (command.kind === "compact") this.compactRevision = command.request.revision;
     if (command.kind === "put") this.#put(command.request);
     if (command.kind === "deleteRange") this.#delete(command.request);
-    if (command.kind === "txn" && result.kind === "txn") {
-      const { success, failure } = command.request;
-      for (const { requestPut, requestDeleteRange } of result.response.succeeded ? success : failure) {
-        if (requestPut !== undefined) this.#put(requestPut);
-        if (requestDeleteRange !== undefined) this.#delete(requestDeleteRange);
-      }
-    }
+    if (command.kind === "txn" && result.kind === "txn") this.#txn(command.request, result.response);
     this.revision = Math.max(this.revision, this.#changes.at(-1)?.revision ?? 0);
     return expired;
+  }
+
+  #txn({ success, failure }: TxnRequest, { succeeded, responses }: TxnResponse): void {
+    for (const [i, { requestPut, requestDeleteRange, requestTxn }] of (succeeded
+      ? success
+      : failure
+    ).entries()) {
+      if (requestPut !== undefined) this.#put(requestPut);
+      if (requestDeleteRange !== undefined) this.#delete(requestDeleteRange);
+      if (requestTxn !== undefined) this.#txn(requestTxn, responses[i]!.responseTxn!);
+    }
   }
 
   #expire(leases: readonly GrantedLease[], inOneRevision: boolean): string[][] {

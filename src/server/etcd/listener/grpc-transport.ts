@@ -33,16 +33,8 @@ export class GrpcTransport {
   readonly #connections: GrpcConnections;
 
   constructor({ dispatch, served, budget, routes, gateway, limits, requestTimeoutMs }: GrpcTransportOptions) {
-    const methods = new Map<string, GrpcMethod>();
-    for (const [path, method] of served) {
-      methods.set(path, {
-        takesStream: method.kind === "exchange",
-        timeLimitMs: method.kind === "unary" ? requestTimeoutMs : Number.POSITIVE_INFINITY,
-        serve: (call, request) => serve(dispatch, method, call, request),
-      });
-    }
     this.#connections = new GrpcConnections({
-      methods,
+      methods: grpcMethodsOf(dispatch, served, requestTimeoutMs),
       maxMessageBytes: limits.maxRequestBytes + MESSAGE_OVERHEAD_BYTES,
       arrivalTimeoutMs: limits.arrivalTimeoutMs,
       budget,
@@ -69,6 +61,23 @@ export class GrpcTransport {
   close(): void {
     this.#connections.close();
   }
+}
+
+/** The methods by path, as the gRPC layer serves them. */
+export function grpcMethodsOf(
+  dispatch: Dispatch,
+  served: ReadonlyMap<string, Method>,
+  requestTimeoutMs: number,
+): Map<string, GrpcMethod> {
+  const methods = new Map<string, GrpcMethod>();
+  for (const [path, method] of served) {
+    methods.set(path, {
+      takesStream: method.kind === "exchange",
+      timeLimitMs: method.kind === "unary" ? requestTimeoutMs : Number.POSITIVE_INFINITY,
+      serve: (call, request) => serve(dispatch, method, call, request),
+    });
+  }
+  return methods;
 }
 
 function serve(dispatch: Dispatch, method: Method, call: ServerCall, request: Uint8Array): void {

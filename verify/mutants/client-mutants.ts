@@ -1,0 +1,77 @@
+// Ways to break the retries, sessions, watches and leases of `synod/client`, which `npm run sim:client` must find.
+import type { Mutant } from "./mutant.js";
+
+const CALLS = "src/client/calls/calls.ts";
+const SESSIONS = "src/client/calls/write-session.ts";
+const LEASES = "src/client/coordination/leases.ts";
+
+const BUGS: readonly Mutant[] = [
+  {
+    name: "client unnumbered",
+    what: "a write is repeated without its session and number",
+    file: CALLS,
+    find: "{ ...metadata, ...write?.metadata }",
+    replace: "metadata",
+  },
+  {
+    name: "client new session",
+    what: "a write that was cut off is sent again in a new session after the old one has expired",
+    file: SESSIONS,
+    find: "if (write.isCutOff)",
+    replace: "if (write.isCutOff && !(error instanceof SessionClosed))",
+  },
+  {
+    name: "client certain",
+    what: "a write that was cut off is reported as not executed when no member can be reached any more",
+    file: SESSIONS,
+    find: "if (write.isCutOff)",
+    replace: "if (write.isCutOff && !(error instanceof Unavailable))",
+  },
+  {
+    name: "client deadline",
+    what: "an attempt may last beyond the deadline of its call",
+    file: CALLS,
+    find: "Math.min(attemptMs, leftMs)",
+    replace: "attemptMs",
+  },
+  {
+    name: "client stale read",
+    what: "every read is sent as a serializable one",
+    file: "src/client/store/remote-store.ts",
+    find: "{ ...request, serializable }",
+    replace: "{ ...request, serializable: true }",
+  },
+  {
+    name: "client watch gap",
+    what: "a watch continues on another stream from the present, not from its next revision",
+    file: "src/client/store/event-queue.ts",
+    find: "startRevision: this.#nextRevision,",
+    replace: "startRevision: 0,",
+  },
+  {
+    name: "client watch login",
+    what: "a watch ends when its token has expired",
+    file: "src/client/store/watch-stream.ts",
+    find: "return stream.logOut();",
+    replace: "return false;",
+  },
+  {
+    name: "client lease time",
+    what: "the time of a lease counts from the answer to a renewal",
+    file: LEASES,
+    find: "this.#endsAt = sentAt + ttlMs;",
+    replace: "this.#endsAt = this.#calls.clock.now() + ttlMs;",
+  },
+  {
+    name: "client probe",
+    what: "the timer that listens for silence outlives its stream",
+    file: "src/client/store/watch-stream.ts",
+    find: "stopListening();",
+    replace: "",
+  },
+];
+
+export const CLIENT_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
+  ...bug,
+  program: "verify/client/main.ts --seeds 1-300",
+}));
