@@ -36,6 +36,9 @@ const REFUSALS: readonly number[] = [
   GrpcCode.unauthenticated,
 ];
 
+/** With these a member refuses because it lacks something, or because its data is damaged. */
+const OF_ONE_MEMBER: readonly number[] = [GrpcCode.resourceExhausted, GrpcCode.dataLoss];
+
 /** The call was certainly not executed, and another server may take it. */
 export function isHarmless(error: GrpcError): boolean {
   return error.isUnseen || [NO_LEADER, LEARNER, SESSION_FULL].includes(error.message);
@@ -74,9 +77,14 @@ export function refusalIn(error: GrpcError): ClientError | null {
   return isRefusal ? refusalOf(message, code, error) : null;
 }
 
-/** Whether another server, or the same one later, may still say yes. */
+/**
+ * Whether another server, or the same one later, may still say yes. Such a refusal comes from the state of one member,
+ * such as its memory, so it says nothing about an earlier attempt of the same write.
+ */
 export function isPassingRefusal(refusal: ClientError | null): boolean {
-  return refusal instanceof NoSpace || refusal instanceof Overloaded || refusal instanceof AccessDenied;
+  if (refusal instanceof NoSpace || refusal instanceof Overloaded || refusal instanceof AccessDenied)
+    return true;
+  return refusal instanceof Refused && OF_ONE_MEMBER.includes(refusal.grpcCode);
 }
 
 /** For what a client keeps alive by itself: a call that failed with this error is worth making again. */

@@ -57,6 +57,18 @@ test("a write that was cut off is repeated with the same number", async (t) => {
   assert.deepEqual(writes, ["1.1.0", "1.1.0", "1.1.0", "1.1.0", "1.2.1"]);
 });
 
+test("a member that is short of memory or corrupt does not decide about a write that was cut off", async (t) => {
+  const { client, writes, answers } = await clusterOfTwo(t);
+  const shortOfMemory = fail(GrpcCode.resourceExhausted, "etcdserver: member is near its memory limit");
+  answers.push(disconnect, shortOfMemory, fail(GrpcCode.dataLoss, "etcdserver: corrupt cluster"));
+  await client.put("a", "1");
+  assert.deepEqual(writes, ["1.1.0", "1.1.0", "1.1.0", "1.1.0"]);
+  answers.push(shortOfMemory);
+  await assert.rejects(client.put("a", "2"), { code: "REFUSED", maybeExecuted: false });
+  answers.push(disconnect, ...Array<Answer>(1_000).fill(shortOfMemory));
+  await assert.rejects(client.put("a", "3", { timeoutMs: 300 }), { code: "OUTCOME_UNKNOWN" });
+});
+
 test("an answer that only the state gives is final, also after the write was cut off", async (t) => {
   const { client, answers } = await clusterOfTwo(t);
   answers.push(disconnect, fail(GrpcCode.notFound, "etcdserver: requested lease not found"));
