@@ -57,17 +57,17 @@ const BUGS: readonly Mutant[] = [
   },
   {
     name: "client lease time",
-    what: "the time of a lease counts from the answer to a renewal",
+    what: "a lease that is not renewed counts as held for twice its time",
     file: LEASES,
-    find: "this.#endsAt = sentAt + ttlMs;",
-    replace: "this.#endsAt = this.#calls.clock.now() + ttlMs;",
+    find: "clock.at(this.#endsAt,",
+    replace: "clock.at(this.#endsAt + ttlMs,",
   },
   {
-    name: "client probe",
-    what: "the timer that listens for silence outlives its stream",
-    file: "src/client/store/watch-stream.ts",
-    find: "stopListening();",
-    replace: "",
+    name: "client spares",
+    what: "a client that is closed goes on opening spare connections",
+    file: "src/client/connection/connections.ts",
+    find: "this.#spareTimer !== null || this.#isClosed",
+    replace: "this.#spareTimer !== null",
   },
 ];
 

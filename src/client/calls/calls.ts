@@ -172,6 +172,7 @@ export class Calls {
         if (!(error instanceof GrpcError)) throw error;
         link.trace(`${exchange.path} failed with code ${error.code}: ${error.message}`);
         if (loginsLeft > 0 && isLoggedOut(error.message) && this.#options.login?.forget(metadata.token)) {
+          if (this.clock.now() + pauseMs >= deadline) throw notLoggedIn(timeoutMs);
           loginsLeft -= 1;
           await sleep(this.clock, pauseMs, signal);
           continue;
@@ -208,7 +209,7 @@ export class Calls {
         login.token ??
         (await inTime(this.clock, deadline - this.clock.now(), this.#logIn(login, needsLeader), signal));
     }
-    if (token === null) throw new TimedOut(`the client could not log in within ${timeoutMs} ms`);
+    if (token === null) throw notLoggedIn(timeoutMs);
     return token === "" ? leader : { ...leader, token };
   }
 
@@ -340,6 +341,10 @@ async function askAndProbe(
     stopProbing();
     signal?.removeEventListener("abort", cancel);
   }
+}
+
+function notLoggedIn(timeoutMs: number): TimedOut {
+  return new TimedOut(`the client could not log in within ${timeoutMs} ms`);
 }
 
 /** The error for the caller. */
