@@ -138,8 +138,12 @@ export class Developer {
       keep(kept).catch((error) => isBusy(error) || log.fail(error));
       await log.sleep(dice.below(20));
       kept.stop(true);
-      if (await world.within(NOTICED_MS, () => world.running.every((ledger) => ledger.status().isServing)))
-        return kept.start();
+      if (await world.within(NOTICED_MS, () => world.running.every((ledger) => ledger.status().isServing))) {
+        kept.start();
+        // The call may have failed before it changed anything.
+        if (!(await world.within(NOTICED_MS, () => world.isWell))) await keep(kept);
+        return;
+      }
       world.reached.add("the replica that was to be kept dies, and the operator names another");
       const dead = kept;
       kept = choose(world.withState.filter((machine) => machine !== dead));
