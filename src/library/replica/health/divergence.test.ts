@@ -72,7 +72,7 @@ async function fixture(found: Fence | null = null, appliedUpTo = 70, replayDiffe
     clock.advance(ms);
     return settle();
   };
-  return { divergence, executor, wal, disk, world, settle, pass, snapshots };
+  return { divergence, executor, wal, disk, world, settle, pass, snapshots, held: opened.held };
 }
 
 test("a fenced replica stops serving, saves that, asks for another state, and serves again", async () => {
@@ -210,6 +210,15 @@ test("the operator's choice replaces the majority's, even while a copy of that i
   assert.deepEqual([divergence.isWanted(1, 70), divergence.isWanted(4, 70)], [false, true]);
   divergence.copyFrom(4);
   assert.deepEqual(await settle(), []);
+});
+
+test("a kept replica with a store drops all snapshots, because an earlier process may have fetched them", async () => {
+  const { divergence, settle, held } = await fixture();
+  Object.assign(held, { isSnapshotted: false });
+  divergence.onNotice(DIVERGED);
+  await settle();
+  await divergence.keepOwn();
+  assert.ok((await settle()).includes("remove snapshot 64"));
 });
 
 test("a fenced replica that is kept drops what it has of other states, and then serves its own", async () => {

@@ -257,7 +257,8 @@ export class Divergence {
       if (this.#fence !== null) {
         // A copy may have arrived without being installed. In a quiet cluster, it has the same slot as this state.
         const others = held.snapshots.all.filter(({ sum }) => !this.#ownSnapshots.includes(sum));
-        for (const info of others) if (info.slot >= executor.appliedUpTo) await held.snapshots.remove(info);
+        for (const info of others)
+          if (!held.isSnapshotted || info.slot >= executor.appliedUpTo) await held.snapshots.remove(info);
         if (this.#hasOtherPast) await digestFile.forget();
         this.#hasOtherPast = false;
         await this.#removeFile();
