@@ -20,6 +20,6 @@ export async function makeExitCertain(): Promise<void> {
 }
 
 function startWatchdog(): void {
-  const env = { ...process.env, NODE_OPTIONS: "" };
+  const env = { ...process.env, NODE_OPTIONS: "", NODE_V8_COVERAGE: "" };
   spawn(process.execPath, ["-e", WATCHDOG, `${process.pid}`], { stdio: ["pipe", "ignore", "ignore"], env });
 }
