@@ -132,8 +132,15 @@ export class Developer {
       log.tell("-", `the operator keeps the state of ${kept.name}`);
       await dice.pick(world.running).keepState(kept.ledger!.status().id);
     };
+    const keepOneOf = async (among: readonly LedgerMachine[], first = choose(among)): Promise<void> => {
+      await keep(first).catch((error) => {
+        // It is too far behind, and the error says to name another.
+        if (!isBusy(error)) throw error;
+        return keep(choose(among.filter((machine) => machine !== first)));
+      });
+    };
     await world.until(() => world.running.every((ledger) => ledger.status().role !== "starting"), "progress");
-    let kept = choose(world.withState);
+    const kept = choose(world.withState);
     if (world.withState.length >= 3 && dice.chance(0.3)) {
       keep(kept).catch((error) => isBusy(error) || log.fail(error));
       await log.sleep(dice.below(20));
@@ -141,20 +148,17 @@ export class Developer {
       if (await world.within(NOTICED_MS, () => world.running.every((ledger) => ledger.status().isServing))) {
         kept.start();
         // The call may have failed before it changed anything.
-        if (!(await world.within(NOTICED_MS, () => world.isWell))) await keep(kept);
+        await log.sleep(NOTICED_MS);
+        if (!world.isWell) await keepOneOf(world.withState, kept);
         return;
       }
       world.reached.add("the replica that was to be kept dies, and the operator names another");
-      const dead = kept;
-      kept = choose(world.withState.filter((machine) => machine !== dead));
-      await keep(kept).catch((error) => {
-        // It is too far behind, and the error says to name another.
-        if (!isBusy(error)) throw error;
-        return keep(choose(world.withState.filter((machine) => machine !== dead && machine !== kept)));
-      });
-      return dead.start();
+      await keepOneOf(world.withState.filter((machine) => machine !== kept));
+      kept.start();
+      // It has missed the call, and serves its own state until that has been compared.
+      return log.sleep(NOTICED_MS);
     }
-    await keep(kept);
+    await keepOneOf(world.withState, kept);
   }
 
   /** At rest, all replicas must show the same entries. `wasTold`: a fault has said that states differed. */

@@ -107,7 +107,8 @@ class Run {
   async #actCarelessly(): Promise<void> {
     const { dice, settings } = this.#site;
     const heal = (): Promise<boolean> => this.#heal();
-    if (settings.quotaBytes === 0 && dice.chance(0.5) && (await heal()))
+    const hasRoomyMajority = settings.size >= 3 && settings.quotaBytes === 0;
+    if (hasRoomyMajority && dice.chance(0.5) && (await heal()))
       await restartBesideFullDisk(this.#ground, this.#workload.root);
     // A member that stays out for long would be replaced.
     if (settings.replaceAfterMs === undefined && dice.chance(0.3) && (await heal()))

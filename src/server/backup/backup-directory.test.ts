@@ -111,7 +111,7 @@ test("the backups from before an upgrade stay in the series, and a copy of the c
   assert.deepEqual(readdirSync(folder).sort(), [old, upgraded, ofCopy]);
   assert.match(
     copy.warnings.join(),
-    /^backups in \S+ go on with \w{8} in their names, .* may be a copy of the cluster$/,
+    /^backups in \S+ go on with \w{8} in their names, .* may be a copy of the cluster\. While both/,
   );
   assert.equal(await save(6), old.replace("T02", "T06"));
   assert.deepEqual(warnings, []);

@@ -12,7 +12,7 @@ function cluster() {
   const doubts: string[] = [];
   const add = async (id: number, checkedUpTo: number) => {
     const past = new KnownPast({
-      clock: { now: () => 0 },
+      clock: { now: () => 0, at: (_: number, task: () => void) => queueMicrotask(task), cancel: () => {} },
       questions: {
         answerWith: (_: number, answer: Answerer) => answerers.set(id, answer),
         askMember: (peer: number, _: number, question: Uint8Array) => answerers.get(peer)!(question),

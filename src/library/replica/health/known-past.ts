@@ -3,6 +3,7 @@
 // program may be the edited one too. Then it is fenced as well, so that its results do not count.
 
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import { newAbortion } from "../../../base/cancel.js";
 import { sleep } from "../../../base/wait.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import { isBusy } from "../calls/errors.js";
@@ -11,6 +12,8 @@ import type { Clock } from "../ports.js";
 import type { NotedDigest } from "../state/meta.js";
 
 const RETRY_MS = 200;
+/** Within this time, the digests of the others show whether a replica has caught up with another program than theirs. */
+const COMPARED_MS = 2000;
 const ALL_SLOTS = Number.MAX_SAFE_INTEGER;
 
 export interface KnownPastPorts {
@@ -34,12 +37,12 @@ export interface KnownPastPorts {
 export class KnownPast {
   readonly #ports: KnownPastPorts;
   #checkedUpTo: Slot;
-  /** Slots up to this one may have been chosen before the start. Null until that is known. */
+  /** Slots up to this one were chosen before the start, or before the state here was compared. Null until known. */
   #missedUpTo: Slot | null = null;
   /** Up to this slot, the next copy of a state is known to have the past. Null if nobody has said so. */
   #vouchedUpTo: Slot | null = null;
   #isStarted = false;
-  #isStopped = false;
+  readonly #stopping = newAbortion();
 
   constructor(ports: KnownPastPorts) {
     this.#ports = ports;
@@ -55,20 +58,22 @@ export class KnownPast {
   /** Finds out what this replica has missed. Resolves when it knows, or has stopped. */
   async start(): Promise<void> {
     const { clock, executor, catchUp } = this.#ports;
+    const { signal } = this.#stopping;
     this.#isStarted = true;
-    while (this.#missedUpTo === null && !this.#isStopped) {
+    while (this.#missedUpTo === null && !signal.aborted) {
       try {
         await catchUp();
+        if (executor.appliedUpTo > this.#checkedUpTo) await sleep(clock, COMPARED_MS, signal);
         this.#missedUpTo ??= executor.appliedUpTo;
       } catch (error) {
         if (!isBusy(error)) throw error;
-        if (!this.#isStopped) await sleep(clock, RETRY_MS);
+        await sleep(clock, RETRY_MS, signal);
       }
     }
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.#stopping.abort();
   }
 
   /** The state is a copy of another replica's, which proves no more than that one has vouched for. */
