@@ -96,8 +96,9 @@ export class Developer {
     const world = this.#world;
     const { dice } = world.site;
     const replaysDiffer = world.withState.every(hasOtherReplay);
-    const isDivided = (): boolean =>
-      world.withState.some(({ faults }) => faults.some(({ code }) => code === "DIVIDED"));
+    const wasDivided = world.withState.some(({ faults }) => faults.some(({ code }) => code === "DIVIDED"));
+    const faultsBefore = world.faults.length;
+    const isDivided = (): boolean => world.faults.slice(faultsBefore).some(({ code }) => code === "DIVIDED");
     if (replaysDiffer && dice.chance(0.6)) {
       const machine = await withHighestDigest(world.withState);
       await restart(machine, previousFee);
@@ -114,9 +115,10 @@ export class Developer {
         );
         return;
       }
+      await world.site.log.sleep(NOTICED_MS);
     } else if (replaysDiffer)
       world.reached.add("the replays of all replicas differ, and the operator keeps one");
-    else if (isDivided()) world.reached.add("no majority agrees, and the operator keeps one state");
+    else if (wasDivided) world.reached.add("no majority agrees, and the operator keeps one state");
     await this.#keepOne();
   }
 

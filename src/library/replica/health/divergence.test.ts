@@ -198,6 +198,13 @@ test("after a replay that differs, it copies from one that has the past, and wri
   assert.match(String(divergence.reason), /slot 68 .* start the previous program .* call keepState/);
 });
 
+test("a replica that has doubted its past still copies only one that has it after a restart", async () => {
+  const { divergence, settle } = await fixture({ slot: 68, members: [] });
+  divergence.start();
+  await settle();
+  assert.deepEqual([divergence.isWanted(1, 75), divergence.isWanted(3, 75)], [false, true]);
+});
+
 test("the operator's choice replaces the majority's, even while a copy of that is being installed", async () => {
   const { divergence, executor, settle } = await fixture();
   divergence.onNotice(DIVERGED);

@@ -112,7 +112,7 @@ export class Divergence {
   start(): void {
     const { fence } = this.#opened;
     const past = this.#opened.replayCheck.unmatched;
-    if (fence !== null) this.#begin({ ...fence, cause: causeOf(fence) }, false);
+    if (fence !== null) this.#begin(ownFenceOf(fence), false);
     else if (past !== null) this.#begin({ slot: past.slot, members: [], cause: "replay", past }, false);
   }
 
@@ -334,10 +334,13 @@ function differsFrom({ slot, cause }: OwnFence): string {
   return `the state of this member differs from the majority's${since}`;
 }
 
-/** Of a fence that the start has found. A majority has several members, and a damaged file has no slot. */
-function causeOf({ slot, members }: Fence): OwnFence["cause"] {
-  if (members.length === 1) return "operator";
-  return members.length === 0 && slot > 0 ? "doubt" : "majority";
+/** For a fence that the start has found. A majority has several members, and a damaged file has no slot. */
+function ownFenceOf(fence: Fence): OwnFence {
+  const { slot, members } = fence;
+  if (members.length === 1) return { ...fence, cause: "operator" };
+  if (members.length > 1 || slot === 0) return { ...fence, cause: "majority" };
+  // The file has no digest, so only a replica that knows the slot by other means will do.
+  return { ...fence, cause: "doubt", past: { slot, digest: 0 } };
 }
 
 function replayDiffers({ slot, cause }: OwnFence): Words {
