@@ -20,8 +20,7 @@ const LARGE = [2n ** 31n, 2n ** 32n, 2n ** 53n, 9_000_000_000n].flatMap(around);
 const MAX_INT64 = 2n ** 63n - 1n;
 
 /** Whether a body can have this number. An id that a server chooses is almost certainly another. */
-export const isGenerated = (n: bigint): boolean =>
-  n <= 2n ** 34n || LARGE.includes(n) || n >= MAX_INT64 - 1n;
+export const isGenerated = (n: bigint): boolean => n <= 2n ** 34n || LARGE.includes(n) || n >= MAX_INT64 - 1n;
 
 const INTEGERS: Values = {
   usual: bothWays([0, 1, 2, 3, 5]),
