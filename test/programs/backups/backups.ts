@@ -10,9 +10,7 @@ async function run(trial: Trial): Promise<void> {
   findProgram("age", "install Debian's age");
   const folder = scratchFolder();
   const store = await startS3(trial, folder);
-  const inherited = Object.keys(process.env).filter((name) => name.startsWith("AWS_"));
   const env = {
-    ...Object.fromEntries(inherited.map((name) => [name, undefined])),
     OLD_BACKUPS: trial.isQuick ? "10" : "1100",
     HOME: folder,
     TMPDIR: scratchFolder(),

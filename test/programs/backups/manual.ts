@@ -18,6 +18,8 @@ test("the page can be followed to the end, and no log has a credential", { timeo
     .join("")
     .replace(/:23([78])(\d|\$1)/g, (_, row, n) => `:$((${port + (row === "8" ? 10 : 0)} + ${n}))`);
   const env = {
+    // It has the settings of the local store, which a child does not inherit by itself.
+    ...process.env,
     SYNOD_COMMAND_TIMEOUT: "60s",
     NODE: process.execPath,
     PROGRAM,
