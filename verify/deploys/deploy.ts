@@ -202,8 +202,11 @@ export class Developer {
 /** Whether its replay has given another state than before, and it still has that state. */
 /** The one whose replay differs at the highest slot. One with the file `diverged` had only caught up. */
 async function withHighestDigest(machines: readonly LedgerMachine[]): Promise<LedgerMachine> {
-  const slotOf = async ({ disk: { memory } }: LedgerMachine): Promise<number> =>
-    (await readFence(memory)) === null ? ((await readDigests(memory)).at(-1)?.slot ?? 0) : 0;
+  const slotOf = async ({ disk: { memory }, ledger }: LedgerMachine): Promise<number> => {
+    if ((await readFence(memory)) !== null) return 0;
+    const { appliedUpTo } = ledger!.status();
+    return (await readDigests(memory)).findLast(({ slot }) => slot <= appliedUpTo)?.slot ?? 0;
+  };
   const slots = await Promise.all(machines.map(slotOf));
   return machines[slots.indexOf(Math.max(...slots))]!;
 }
