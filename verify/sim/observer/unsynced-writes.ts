@@ -61,4 +61,4 @@ export function isAwaited(name: string): boolean {
   return !NOT_OF_THE_LOG.some((start) => name.startsWith(start));
 }
 
-const NOT_OF_THE_LOG = ["snapshot-", "reserve", "diverged", "identity", "witness"];
+const NOT_OF_THE_LOG = ["snapshot-", "reserve", "diverged", "identity", "witness", "known-runs"];
