@@ -12,7 +12,7 @@ import type { Clock } from "../ports.js";
 import type { NotedDigest } from "../state/meta.js";
 
 const RETRY_MS = 200;
-/** Within this time, the digests of the others show whether a replica has caught up with another program than theirs. */
+/** Within this time, digests show whether a replica has caught up with another program than the others run. */
 const COMPARED_MS = 2000;
 const ALL_SLOTS = Number.MAX_SAFE_INTEGER;
 
