@@ -107,6 +107,9 @@ async function apart(): Promise<Written> {
     await cluster.clock.pass(QUIET_MS);
   }
   for (const id of REPLICAS) cluster.crash(id, false);
+  // A small state is saved after a second, but here only the logs may have the entries.
+  for (const disk of cluster.disks.values())
+    for (const name of disk.names()) if (name.startsWith("snapshot-")) await disk.remove(name);
   return { disks: cluster.disks, before: [] };
 }
 
