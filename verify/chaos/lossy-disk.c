@@ -53,10 +53,16 @@ void give_up(const char *what) {
   abort();
 }
 
-void *real_of(const char *name) {
-  void *found = dlsym(RTLD_NEXT, name);
-  if (found == NULL) give_up(name);
-  return found;
+#define AS_NAME(name) #name,
+static const char *const real_names[REALS] = {FOR_EACH_REAL(AS_NAME)};
+static void *reals[REALS];
+
+// `start` looks them all up, because dlsym takes a lock: a signal handler that called it could wait for its own thread,
+// and libuv's handler reads and writes whenever a child process ends.
+void *real_of(enum real function) {
+  if (reals[function] == NULL) reals[function] = dlsym(RTLD_NEXT, real_names[function]);
+  if (reals[function] == NULL) give_up(real_names[function]);
+  return reals[function];
 }
 
 static void write_all(const void *bytes, size_t length) {
@@ -85,6 +91,7 @@ static off_t journal_end(void) { return lseek(journal, 0, SEEK_END); }
 
 // Calls that the loader makes before this one are not watched.
 __attribute__((constructor)) static void start(void) {
+  for (enum real function = 0; function < REALS; function += 1) real_of(function);
   const char *given = getenv("LOSSY_DISK_ROOT"), *path = getenv("LOSSY_DISK_JOURNAL");
   const char *keep = getenv("LOSSY_DISK_REMOVED"), *faults = getenv("LOSSY_DISK_FAULTS");
   const char *bad = getenv("LOSSY_DISK_BAD");

@@ -15,9 +15,16 @@ struct watched {
   char name[MAX_NAME];
 };
 
-#define REAL(name) ((__typeof__(&name))real_of(#name))
+// The functions of the C library that the replacements call.
+#define FOR_EACH_REAL(DO) \
+  DO(close) DO(fdatasync) DO(fsync) DO(ftruncate) DO(mkdir) DO(mmap) DO(open) DO(openat) DO(pread) DO(preadv) \
+  DO(pwrite) DO(pwritev) DO(read) DO(readv) DO(rename) DO(unlink) DO(write) DO(writev)
+#define AS_NUMBER(name) REAL_##name,
+enum real { FOR_EACH_REAL(AS_NUMBER) REALS };
 
-void *real_of(const char *name);
+#define REAL(name) ((__typeof__(&name))real_of(REAL_##name))
+
+void *real_of(enum real function);
 void give_up(const char *what);
 struct watched *watched_file(int fd);
 
