@@ -130,6 +130,8 @@ interface Registration<Name extends keyof ReplicaEvents> {
 export class Listeners {
   readonly #clock: Pick<Clock, "soon">;
   readonly #lists: { [Name in keyof ReplicaEvents]: Registration<Name>[] };
+  /** Oldest first. A simulated clock may swap two tasks, but a listener must hear of the present leader last. */
+  readonly #undelivered: (() => void)[] = [];
 
   constructor(clock: Pick<Clock, "soon">) {
     this.#clock = clock;
@@ -165,13 +167,14 @@ export class Listeners {
   emit<Name extends keyof ReplicaEvents>(name: Name, event: ReplicaEvents[Name]): void {
     const list = this.#lists[name];
     for (const registration of list) {
-      this.#clock.soon(() => {
+      this.#undelivered.push(() => {
         const at = list.indexOf(registration);
         // Removed meanwhile, or called once already.
         if (at < 0) return;
         if (registration.isOnce) list.splice(at, 1);
         registration.listener(event);
       });
+      this.#clock.soon(() => this.#undelivered.shift()?.());
     }
   }
 }
