@@ -6,20 +6,28 @@ import { KnownPast, type KnownPastPorts } from "./known-past.js";
 
 type Answerer = (question: Uint8Array) => Promise<Uint8Array>;
 
-/** Replicas that have caught up to slot 200 since their start. */
+/** Replicas that have caught up to slot 200 since their start. `meanwhile` more are chosen before a comparison. */
 function cluster() {
   const answerers = new Map<number, Answerer>();
   const doubts: string[] = [];
-  const add = async (id: number, checkedUpTo: number) => {
+  const add = async (id: number, checkedUpTo: number, meanwhile = 0) => {
+    const executor = { appliedUpTo: 0, noted: null, isFenced: false };
+    let chosenUpTo = 200;
+    const at = (_: number, task: () => void) => {
+      chosenUpTo += meanwhile;
+      queueMicrotask(task);
+    };
     const past = new KnownPast({
-      clock: { now: () => 0, at: (_: number, task: () => void) => queueMicrotask(task), cancel: () => {} },
+      clock: { now: () => 0, at, cancel: () => {} },
       questions: {
         answerWith: (_: number, answer: Answerer) => answerers.set(id, answer),
         askMember: (peer: number, _: number, question: Uint8Array) => answerers.get(peer)!(question),
       },
-      executor: { appliedUpTo: 200, noted: null, isFenced: false },
+      executor,
       checkedUpTo,
-      catchUp: async () => {},
+      catchUp: async () => {
+        executor.appliedUpTo = chosenUpTo;
+      },
       knowsPast: () => true,
       onDoubt: ({ slot }: NotedDigest) => doubts.push(`${id} at ${slot}`),
     } as unknown as KnownPastPorts);
@@ -56,4 +64,13 @@ test("a snapshot that nobody has vouched for proves nothing, unless the operator
   copier.copiesKept();
   copier.copied();
   assert.equal(await asker.findAt(1, { slot: 100, digest: 1 }), 200);
+});
+
+test("slots that were chosen before the first comparison prove nothing, even if the replica was cut off then", async () => {
+  const { add, doubts } = cluster();
+  const asker = await add(1, 0);
+  await add(2, 150, 20);
+  assert.equal(await asker.findAt(2, { slot: 221, digest: 1 }), 220);
+  assert.equal(await asker.findAt(2, { slot: 210, digest: 1 }), null);
+  assert.deepEqual(doubts, ["2 at 210"]);
 });

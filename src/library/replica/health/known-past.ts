@@ -63,7 +63,11 @@ export class KnownPast {
     while (this.#missedUpTo === null && !signal.aborted) {
       try {
         await catchUp();
-        if (executor.appliedUpTo > this.#checkedUpTo) await sleep(clock, COMPARED_MS, signal);
+        if (executor.appliedUpTo > this.#checkedUpTo) {
+          await sleep(clock, COMPARED_MS, signal);
+          // If it was cut off meanwhile, nothing was compared, and it has missed more.
+          if (!signal.aborted) await catchUp();
+        }
         this.#missedUpTo ??= executor.appliedUpTo;
       } catch (error) {
         if (!isBusy(error)) throw error;
