@@ -107,7 +107,8 @@ async function measure(name: string, cluster: RealCluster, plan: Plan): Promise<
     rounds.push({ off, on: await both(await logIn(endpoint, USER)) });
   }
   for (const kind of ["puts", "reads"] as const) {
-    const [off, on] = [rounds.map((round) => round.off[kind]), rounds.map((round) => round.on[kind])];
+    const off = rounds.map((round) => round.off[kind]);
+    const on = rounds.map((round) => round.on[kind]);
     const what = `${name}: ${kind}/s without and with authentication, ${plan.roles} roles`;
     console.log(compared(what, ({ perSecond }) => perSecond, off, on));
   }
@@ -125,7 +126,8 @@ async function measureGuessing(
   const changes = (): Promise<number> => cluster.metric(leader, "etcd_server_leader_changes_seen_total");
   const before = await changes();
   const errors = new Map<string, number>();
-  const [calm, flooded]: [Load[], Load[]] = [[], []];
+  const calm: Load[] = [];
+  const flooded: Load[] = [];
   for (let round = 0; round < plan.rounds; round += 1) {
     calm.push(await loadAt(endpoint, PUT, token, plan));
     const [load] = await Promise.all([loadAt(endpoint, PUT, token, plan), guess(endpoint, plan, errors)]);

@@ -20,7 +20,9 @@ const MINUTES = 30;
 const READ = {
   path: "/etcdserverpb.KV/Range",
   message: RangeRequest.encode(RangeRequest.fromPartial({ key: new TextEncoder().encode(KEY) })).finish(),
-  ...{ connections: 1, streams: 1, isSecure: false },
+  connections: 1,
+  streams: 1,
+  isSecure: false,
 };
 
 function delay(from: Socket, to: Socket): void {
@@ -92,14 +94,16 @@ async function compare(isFar: boolean, rounds: number, seconds: number): Promise
 
 /** Returns the exit status. */
 export async function benchLeaderLease(args: string[]): Promise<number> {
-  let [rounds, seconds] = [0, 0];
+  let rounds = 0;
+  let seconds = 0;
   try {
     const options = {
       rounds: { type: "string", default: "5" },
       seconds: { type: "string", default: "2" },
     } as const;
     const { values } = parseArgs({ args, options });
-    [rounds, seconds] = [wholeNumber("rounds", values.rounds, 1), wholeNumber("seconds", values.seconds, 1)];
+    rounds = wholeNumber("rounds", values.rounds, 1);
+    seconds = wholeNumber("seconds", values.seconds, 1);
   } catch (error) {
     console.error(`Error: ${(error as Error).message}`);
     return 2;

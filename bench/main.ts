@@ -122,7 +122,8 @@ const PARTS: readonly string[] = ["", "puts", "embedded", "failover"];
 function readOptions(): { readonly seconds: number; readonly trials: number; readonly part: string } {
   try {
     const { values } = parseArgs({ options: OPTIONS });
-    const [seconds, trials] = [Number(values.seconds), Number(values.trials)];
+    const seconds = Number(values.seconds);
+    const trials = Number(values.trials);
     if (!(seconds > 0)) throw new Error(`--seconds ${values.seconds} is not a number above 0`);
     if (!(Number.isInteger(trials) && trials > 0))
       throw new Error(`--trials ${values.trials} is not a whole number from 1`);

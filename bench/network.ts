@@ -39,8 +39,14 @@ async function open(replica: number, peer: number, port: number, onMessage: () =
   const nothing = () => {};
   const onInquiry = () => ({ refusal: "there is nothing to join" });
   const handlers = {
-    ...{ refusal: () => null, onLinkUp: () => true, onLinkDown: nothing, onCarrying: nothing },
-    ...{ onMessage, onFault, onInquiry, admits: () => false },
+    refusal: () => null,
+    onLinkUp: () => true,
+    onLinkDown: nothing,
+    onCarrying: nothing,
+    onMessage,
+    onFault,
+    onInquiry,
+    admits: () => false,
   };
   await network.start(identity, handlers);
   return network;

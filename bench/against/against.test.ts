@@ -13,8 +13,15 @@ import { isComparison, readComparisonPlan } from "./plan.js";
 import { failedCalls } from "./small-values.js";
 
 const figures = (perSecond: number, others = 0): Figures => ({
-  ...{ perSecond, seconds: 100 / perSecond, p50: 1, p99: 2, others },
-  ...{ cpu: 3, mainThread: 0.5, memory: 4e6, anonymous: 2e6 },
+  perSecond,
+  seconds: 100 / perSecond,
+  p50: 1,
+  p99: 2,
+  others,
+  cpu: 3,
+  mainThread: 0.5,
+  memory: 4e6,
+  anonymous: 2e6,
 });
 const row = { name: "put", title: "put <a> & b", unit: "puts" };
 const systems = ["etcd", "Synod"];

@@ -66,7 +66,8 @@ export function tablesOf(systems: readonly string[], { title, rows }: Table): st
   return systems.slice(1).flatMap((system, i) => {
     const lines = rows.map((figures) => {
       const { row, rounds } = figures;
-      const [own, etcd] = [cellsOf(row, mediansOf(rounds[i + 1]!)), cellsOf(row, mediansOf(rounds[0]!))];
+      const own = cellsOf(row, mediansOf(rounds[i + 1]!));
+      const etcd = cellsOf(row, mediansOf(rounds[0]!));
       return {
         work: `${row.title} (\`${row.name}\`)`,
         Synod: own.result,
@@ -105,7 +106,10 @@ export function jsonOf(systems: readonly string[], tables: readonly Table[]): st
     Object.fromEntries(systems.map((system, i) => [system, value(i)]));
   const all = tables.flatMap(({ title, rows }) =>
     rows.map((row) => ({
-      ...{ table: title, name: row.row.name, title: row.row.title, unit: row.row.unit },
+      table: title,
+      name: row.row.name,
+      title: row.row.title,
+      unit: row.row.unit,
       medians: byName((i) => mediansOf(row.rounds[i]!)),
       ratios: byName((i) => ratioOf(row, i)),
       rounds: byName((i) => row.rounds[i]!),

@@ -24,7 +24,12 @@ const FEW_PUTS: Row = {
 async function putSlowly(cluster: RealCluster, seconds: number): Promise<void> {
   const endpoint = cluster.endpoint(((await cluster.leader()) + 1) % cluster.members.length);
   await runGenerator({
-    ...{ endpoint, path: "/etcdserverpb.KV/Put", next: randomPuts(), connections: 1, streams: 1, seconds },
+    endpoint,
+    path: "/etcdserverpb.KV/Put",
+    next: randomPuts(),
+    connections: 1,
+    streams: 1,
+    seconds,
     intervalMs: 1000 / PUTS_PER_SECOND,
     timeoutMs: [5_000, 5_000],
   });

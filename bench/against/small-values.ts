@@ -71,7 +71,12 @@ const ROWS: readonly LoadRow[] = [
     inFlight: 1000,
     run: (endpoint, seconds) =>
       runGenerator({
-        ...{ endpoint, path: PUT, next: randomPuts(), connections: 10, streams: 100, seconds },
+        endpoint,
+        path: PUT,
+        next: randomPuts(),
+        connections: 10,
+        streams: 100,
+        seconds,
         timeoutMs: [10_000, 30_000],
       }),
   },
@@ -83,7 +88,12 @@ const ROWS: readonly LoadRow[] = [
     inFlight: 32,
     run: (endpoint, seconds) =>
       runGenerator({
-        ...{ endpoint, path: TXN, next: randomTxns(), connections: 4, streams: 8, seconds },
+        endpoint,
+        path: TXN,
+        next: randomTxns(),
+        connections: 4,
+        streams: 8,
+        seconds,
         timeoutMs: [10_000, 30_000],
       }),
   },

@@ -9,7 +9,9 @@ import { serveLoads } from "./serve-loads.js";
 const COMMAND_BYTES = 20;
 const HEAD_BYTES = 4;
 
-const [id, base, folder] = [Number(process.argv[2]), Number(process.argv[3]), process.argv[4]!];
+const id = Number(process.argv[2]);
+const base = Number(process.argv[3]);
+const folder = process.argv[4]!;
 await mkdir(folder, { recursive: true });
 const file = await open(`${folder}/log`, "w");
 

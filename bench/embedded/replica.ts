@@ -6,7 +6,9 @@ interface Counter {
   sum: number;
 }
 
-const [id, base, dataDir] = [Number(process.argv[2]), Number(process.argv[3]), process.argv[4]!];
+const id = Number(process.argv[2]);
+const base = Number(process.argv[3]);
+const dataDir = process.argv[4]!;
 const machine = jsonMachine({
   initial: { sum: 0 },
   apply: (state: Counter, command: { add: number; text?: string }) => {

@@ -70,7 +70,9 @@ const requests = {
     const written = (): number =>
       Number(/^write_bytes: (\d+)/m.exec(readFileSync("/proc/self/io", "utf8"))![1]);
     const sent = (): number => member.measurements().peers.reduce((sum, peer) => sum + peer.sentBytes, 0);
-    const [begun, writtenBefore, sentBefore] = [performance.now(), written(), sent()];
+    const begun = performance.now();
+    const writtenBefore = written();
+    const sentBefore = sent();
     const calls: Promise<number>[] = [];
     const work = await measured(
       1,

@@ -47,10 +47,8 @@ async function rates(): Promise<void> {
 }
 
 async function threads(): Promise<void> {
-  const [one, two] = [
-    await started({ shards, nodes: 1, threads: 1 }),
-    await started({ shards, nodes: 1, threads: 2 }),
-  ];
+  const one = await started({ shards, nodes: 1, threads: 1 });
+  const two = await started({ shards, nodes: 1, threads: 2 });
   for (const command of ["add", "rank"] as const) {
     const row = (name: string, node: Members): Parameters<typeof compare>[0][number] => [
       `${command}, ${name}`,

@@ -51,8 +51,10 @@ const requests = {
       update: () => replica.commands.update(anyOf(rows)),
       read: () => replica.queries.read(anyOf(rows)),
     }[kind];
-    const [startedAt, usedBefore] = [performance.now(), process.cpuUsage()];
-    let [done, longestMs] = [0, 0];
+    const startedAt = performance.now();
+    const usedBefore = process.cpuUsage();
+    let done = 0;
+    let longestMs = 0;
     const caller = async () => {
       for (let at = performance.now(); isLoading; done += 1) {
         await call();

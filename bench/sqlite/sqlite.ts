@@ -57,12 +57,14 @@ async function rates(members: Members, ms: number): Promise<void> {
   );
   for (const kind of ["insert", "read"] as const) {
     for (const count of COUNTS) {
-      const [runs, limits]: [Measured[], number[]] = [[], []];
+      const runs: Measured[] = [];
+      const limits: number[] = [];
       for (let run = 0; run < RUNS; run += 1) {
         runs.push(await members.measure([kind, count], () => sleep(ms)));
         limits.push(alone(kind, count));
       }
-      const [rate, limit] = [median(runs.map(({ perSecond }) => perSecond)), median(limits)];
+      const rate = median(runs.map(({ perSecond }) => perSecond));
+      const limit = median(limits);
       const cpu = median(runs.map(({ cpuMicros }) => cpuMicros));
       const longest = Math.max(...runs.map(({ longestMs }) => longestMs));
       const cells = [
@@ -102,7 +104,8 @@ function aloneIn(folder: string, ms: number): (kind: "insert" | "read", count: n
 async function large(members: Members, ms: number, megabytes: number): Promise<void> {
   const { leader, folder } = members;
   const away = IDS.find((id) => id !== leader)!;
-  const [backup, file] = [join(folder, "backup"), join(folder, "backup.db")];
+  const backup = join(folder, "backup");
+  const file = join(folder, "backup.db");
   await members.kill(away);
   await members.ask(leader, "fill", megabytes);
   const { ballot } = await members.ask(leader, "status");

@@ -12,7 +12,8 @@ export function growthTable(small: Size, large: Size): string[] {
   const limit = large.keys / small.keys;
   const sizes = [amount(small.keys, "keys"), amount(large.keys, "keys")];
   const rows = SIZE_ROWS.map(([name, unit, read]) => {
-    const [from, to] = [read(small.figures), read(large.figures)];
+    const from = read(small.figures);
+    const to = read(large.figures);
     return [
       name,
       amount(from, unit),

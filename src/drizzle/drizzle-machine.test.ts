@@ -42,10 +42,8 @@ const migrations = [
   INSERT INTO users VALUES (1, 'Ada'), (2, 'Bob'); INSERT INTO pets VALUES (7, 'Tom', 1)`,
 ];
 const options = { driver, schema, migrations, casing: "snake_case", commands: {}, queries: {} } as const;
-const [ada, bob] = [
-  { id: 1, name: "Ada" },
-  { id: 2, name: "Bob" },
-];
+const ada = { id: 1, name: "Ada" };
+const bob = { id: 2, name: "Bob" };
 const tom = { id: 7, name: "Tom", ownerId: 1, shout: "TOM" };
 
 function inCommand<T>(run: (db: DrizzleDatabase<typeof schema>) => T): T {

@@ -54,7 +54,8 @@ test("a snapshot is the file of its commit, whatever is committed while it is re
 
 test("a snapshot that breaks off, or is something else, leaves the state as it is", async () => {
   const folder = scratchFolder();
-  const [machine, other] = [await opened(anySql(), folder), await opened()];
+  const machine = await opened(anySql(), folder);
+  const other = await opened();
   execute(machine, { order: "tea" });
   execute(other, fill(10));
   await other.durable.commit(5, META);
@@ -86,7 +87,8 @@ for (const [at, slot] of [
   test(`a disk that is full at ${at} loses no command, and the next commit saves them`, async () => {
     const { driver, fault } = faulty();
     const folder = scratchFolder();
-    const [machine, twin] = [await opened(anySql([ORDERS], driver), folder), anySql()];
+    const machine = await opened(anySql([ORDERS], driver), folder);
+    const twin = anySql();
     const both = (command: Parameters<AnySql["apply"]>[0]) => {
       for (const each of [machine, twin]) execute(each, command);
     };

@@ -48,7 +48,8 @@ async function clusterOf(t: TestContext, ids: readonly number[] = [1]) {
 test("two replicas and a witness start from a file, run the other migrations, and start again", async (t) => {
   const { faults, start } = await clusterOf(t, [1, 2, 3]);
   const restore = fileOf(`PRAGMA journal_mode = WAL; ${TEA} ${DRIZZLE}`);
-  const [bytes, startedAt] = [readFileSync(restore), Math.floor(Date.now() / 1000)];
+  const bytes = readFileSync(restore);
+  const startedAt = Math.floor(Date.now() / 1000);
   const startAll = () => [1, 2, 3].map((id) => start(id, { restore, witness: 3 }, [ORDERS, PAID]));
   const first = startAll();
   for await (const version of first[0]!.watch("version")) if (version === 2) break;
@@ -72,7 +73,8 @@ test("two replicas and a witness start from a file, run the other migrations, an
 
 test("an extracted file starts a cluster, which goes on with the same version", async (t) => {
   const { folder, start } = await clusterOf(t);
-  const [backup, restore] = [join(folder, "backup"), join(folder, "app.db")];
+  const backup = join(folder, "backup");
+  const restore = join(folder, "app.db");
   const old = start(1, {}, [ORDERS, PAID]);
   await old.commands.order("tea");
   await writeFile(backup, (await old.snapshot()).pieces);
@@ -218,7 +220,8 @@ test("a file that changes meanwhile is refused, and a restore that ends early is
 
 test("replicas with different files or numbers of migrations do not form a cluster", async (t) => {
   const { faults, start } = await clusterOf(t, [1, 2, 3]);
-  const [path, other] = [fileOf(TEA), fileOf(TEA.replace("tea", "jam"))];
+  const path = fileOf(TEA);
+  const other = fileOf(TEA.replace("tea", "jam"));
   const given = [
     { path, migrations: 1 },
     { path, migrations: 2 },

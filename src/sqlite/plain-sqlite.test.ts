@@ -89,7 +89,8 @@ describe("a migration that rebuilds a table", () => {
 
   test("is undone with the commands before it if the replica ends before the next commit", async () => {
     for (const commits of [false, true]) {
-      const [folder, killed] = [scratchFolder(), scratchFolder()];
+      const folder = scratchFolder();
+      const killed = scratchFolder();
       const machine = await upgraded(rebuild(), SINCE.plainSqlite, folder);
       execute(machine, { exec: "INSERT INTO posts VALUES (2)" });
       raise(machine);
@@ -198,7 +199,8 @@ test("the program's functions can be used, also in an index", () => {
 });
 
 test("times that are computed without SQLite are what it would give", () => {
-  const [alone, machine] = [plainDatabase(), anySql()];
+  const alone = plainDatabase();
+  const machine = anySql();
   const two = (max: number) => fc.nat(max).map((n) => String(n).padStart(2, "0"));
   const text = fc
     .tuple(

@@ -9,8 +9,14 @@ const DAYS_IN_MONTH = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 const MOST_SECONDS = 10_000_000_000n;
 /** Where each field of `strftime` is in such a time. */
 const FIELDS: Readonly<Record<string, readonly [number, number]>> = {
-  ...{ Y: [0, 4], m: [5, 7], d: [8, 10], F: [0, 10] },
-  ...{ H: [11, 13], M: [14, 16], S: [17, 19], T: [11, 19] },
+  Y: [0, 4],
+  m: [5, 7],
+  d: [8, 10],
+  F: [0, 10],
+  H: [11, 13],
+  M: [14, 16],
+  S: [17, 19],
+  T: [11, 19],
 };
 const FORMAT = /^(?:%[YmdFHMST]|[-:/. T])+$/;
 

@@ -40,7 +40,8 @@ async function clusterOf(t: TestContext, ids: readonly number[]) {
 
 test("a backup has what was acknowledged, gives an SQLite file, and starts a new cluster", async (t) => {
   const { folder, start } = await clusterOf(t, [1]);
-  const [backup, file] = [join(folder, "backup"), join(folder, "shop.db")];
+  const backup = join(folder, "backup");
+  const file = join(folder, "shop.db");
   const old = start(1);
   await old.commands.order("tea");
   const snapshot = old.snapshot();
@@ -72,7 +73,8 @@ test("a backup has what was acknowledged, gives an SQLite file, and starts a new
 
 test("a backup of another machine is refused", async (t) => {
   const { folder, start } = await clusterOf(t, [1]);
-  const [backup, file] = [join(folder, "backup"), join(folder, "shop.db")];
+  const backup = join(folder, "backup");
+  const file = join(folder, "shop.db");
   const machine = jsonMachine({ initial: { n: 0 }, commands: { order: (s) => ++s.n }, queries: {} });
   const other = start(1, { machine: machine as never });
   await other.commands.order("tea");

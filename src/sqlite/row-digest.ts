@@ -140,7 +140,8 @@ function tablesOf(connection: Connection, withVirtual: boolean): Table[] {
 
 function triggersOf({ name, hasRowid, columns }: Table, position: number): string {
   const valuesOf = (row: string) => [`${position}.0`, ...columns.map((column) => `${row}.${column}`)];
-  const [added, removed] = [argumentsOf(valuesOf("new")), argumentsOf(valuesOf("old"))];
+  const added = argumentsOf(valuesOf("new"));
+  const removed = argumentsOf(valuesOf("old"));
   const note = (adds: string[], removes: string[]) =>
     `SELECT _synod_note(${[`${1 + adds.length}.0`, ...adds, ...removes]});`;
   const refusal = hasRowid

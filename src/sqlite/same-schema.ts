@@ -26,7 +26,8 @@ type RowsOf = (sql: string) => readonly object[];
 
 /** Throws if the `file` differs from the database that the first `count` migrations have `made`. */
 export function checkSchema(file: RowsOf, made: RowsOf, count: number): void {
-  const [found, expected] = [factsOf(file), factsOf(made)];
+  const found = factsOf(file);
+  const expected = factsOf(made);
   const differences = [...only("lacks", expected, found), ...only("also has", found, expected)];
   if (differences.length === 0) return;
   const migrations = count === 1 ? "migration makes" : `${count} migrations make`;

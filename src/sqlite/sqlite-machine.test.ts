@@ -90,7 +90,8 @@ test("nothing ends the transaction of other commands, or changes the connection"
 });
 
 test("a command learns nothing of the commands before it from the connection", () => {
-  const [one, other] = [anySql(), anySql()];
+  const one = anySql();
+  const other = anySql();
   execute(one, { run: "INSERT INTO orders (item) VALUES ('a'), ('b'), ('c')" });
   const told = { all: "SELECT last_insert_rowid(), changes()" };
   assert.deepEqual(execute(one, told), execute(other, told));
@@ -162,7 +163,8 @@ describe("time and chance", () => {
   });
 
   test("other times give what SQLite alone gives", () => {
-    const [alone, machine] = [plainDatabase(), anySql()];
+    const alone = plainDatabase();
+    const machine = anySql();
     const values = ["'2024-02-29 12:00'", "1700000000", "2460000.5", "NULL", "'nonsense'", "' now'", "x''"];
     for (const name of ["date(", "time(", "datetime(", "julianday(", "unixepoch(", "strftime('%s %j', "]) {
       for (const value of values) {

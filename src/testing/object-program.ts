@@ -87,7 +87,8 @@ export function describeCommand(objects: Objects, command: LogCommand): string {
   if ("batch" in command)
     return command.batch.map((routed) => describeCommand(objects, { routed })).join(", ");
   if ("alarm" in command) {
-    const [[id], alarm] = [command.alarm, dueAlarm(objects, command.alarm)];
+    const [id] = command.alarm;
+    const alarm = dueAlarm(objects, command.alarm);
     return alarm === null ? `an alarm of ${describeId(id)}` : `${call(id, alarm[0], alarm[3])} (an alarm)`;
   }
   if ("migrate" in command) return `the migration of ${describeId(command.migrate[0])}`;

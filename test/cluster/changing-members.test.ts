@@ -53,8 +53,14 @@ test("a new member gets the data, and then a vote by itself", async () => {
   const follower = await c.follower();
   const member = await c.clock.settle(c.replica(follower).addMember({ address: "memory:4", name: "d" }));
   assert.deepEqual(member, {
-    ...{ id: 4, name: "d", address: "memory:4", peerUrls: [], clientUrls: [] },
-    ...{ isVoter: false, goal: "voter", hasStarted: false },
+    id: 4,
+    name: "d",
+    address: "memory:4",
+    peerUrls: [],
+    clientUrls: [],
+    isVoter: false,
+    goal: "voter",
+    hasStarted: false,
   });
   await c.clock.pass(2000);
   assert.deepEqual(votersAt(c, follower), [1, 2, 3]);
@@ -256,8 +262,14 @@ test("nothing is written while nobody changes anything", async () => {
   const { chosenUpTo } = c.replica(1).status();
   assert.equal(c.replica(1).roster!.members[0]!.address, undefined);
   assert.deepEqual(c.replica(1).members()[0], {
-    ...{ id: 1, name: "", address: "memory:1", peerUrls: [], clientUrls: [] },
-    ...{ isVoter: true, goal: "voter", hasStarted: true },
+    id: 1,
+    name: "",
+    address: "memory:1",
+    peerUrls: [],
+    clientUrls: [],
+    isVoter: true,
+    goal: "voter",
+    hasStarted: true,
   });
   await add(c, 1);
   assert.equal(c.replica(1).status().chosenUpTo, chosenUpTo + 1);

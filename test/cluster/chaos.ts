@@ -41,7 +41,9 @@ export class Chaos {
     this.#random = new Random(seed);
     const small = { segmentBytes: 4096, tailBytes: 8192, snapshotBytes: 4096 };
     this.#cluster = new MemoryCluster({
-      ...{ replicas: 3, machine: history, seed },
+      replicas: 3,
+      machine: history,
+      seed,
       ...(witness === undefined ? {} : { witness, ...small }),
     });
     this.#serving = this.#cluster.ids.filter((id) => id !== witness);

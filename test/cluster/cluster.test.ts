@@ -11,7 +11,8 @@ import { onAppend, onExecute, onSend } from "../../verify/sim/observer/observe.j
 import { Cluster } from "../core/cluster.js";
 import { LOSE_ALL, TestDisk } from "../core/disk.js";
 
-const [X, Y] = [Uint8Array.of(2, 1), Uint8Array.of(2, 2)];
+const X = Uint8Array.of(2, 1);
+const Y = Uint8Array.of(2, 2);
 const LOW = ballotOf(1, 1);
 const HIGH = ballotOf(2, 2);
 

@@ -111,7 +111,8 @@ test("F17: a refused command has no effect, and a full leader hands over to a re
   await c.startAll();
   await pass(c, 200);
   const leader = await c.leader();
-  const [next, last] = [(leader % 5) + 1, ((leader + 1) % 5) + 1];
+  const next = (leader % 5) + 1;
+  const last = ((leader + 1) % 5) + 1;
   fill(c, [leader, next]);
   const taken = await putUntilFull(c, leader);
   assert.ok(!c.replica(last).status().isOutOfSpace);
@@ -328,7 +329,8 @@ test("if there is no space to open the machine, the start waits, reports it once
 test("a replica closes in order while its list of members waits for space", async () => {
   const c = newCluster(3);
   await c.startAll();
-  const [leader, full] = [await c.leader(), await c.follower()];
+  const leader = await c.leader();
+  const full = await c.follower();
   await pass(c, 1000);
   c.disks.get(full)!.quota = 0;
   await c.clock.settle(c.replica(leader).addMember({ address: "127.0.0.1:7004", learner: true }));

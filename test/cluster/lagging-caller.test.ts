@@ -12,7 +12,8 @@ async function behindAnAdd(learner: boolean) {
   const c = new MemoryCluster({ replicas: 3, later: 1, machine });
   await c.startAll();
   await c.clock.pass(1000);
-  const [leader, behind] = [await c.leader(), await c.follower()];
+  const leader = await c.leader();
+  const behind = await c.follower();
   const others = [1, 2, 3, 4].filter((id) => id !== behind);
   const drop = (towards: string, back: string): void => {
     for (const id of others) {

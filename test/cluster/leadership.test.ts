@@ -134,7 +134,8 @@ test("a follower shows a change as soon as its call resolves, and a new length k
 
 test("a new length keeps the drift also if the caller has not heard of it yet", async () => {
   const c = await started([]);
-  const [leader, follower] = [await c.leader(), await c.follower()];
+  const leader = await c.leader();
+  const follower = await c.follower();
   await c.pass(2000);
   c.network.wire(leader, follower).delay = 200;
   await c.clock.settle(c.replica(leader).changeLeaderLease({ ms: 800, drift: 0.3 }));
@@ -216,7 +217,8 @@ for (const by of ["request", "priority"]) {
 
 test("a handover to a member that grants no lease fails, and the leader stays", async () => {
   const c = await started([{ lease: LEASE }]);
-  const [leader, down] = [await c.holder(), await c.follower()];
+  const leader = await c.holder();
+  const down = await c.follower();
   const next = 6 - leader - down;
   c.crash(down);
   await c.clock.settle(c.replica(leader).transferLeadership(next));
@@ -332,7 +334,8 @@ test("a leader that an operator has chosen stays for a minute", async () => {
 
 test("a read with maxAgeMs is local while the state is known to be that recent, and linearizable after that", async () => {
   const c = await started([]);
-  const [leader, follower] = [await c.leader(), await c.follower()];
+  const leader = await c.leader();
+  const follower = await c.follower();
   const read = (maxAgeMs: number) => c.clock.settle(c.replica(follower).read(null, { maxAgeMs }));
   await c.clock.settle(c.replica(leader).propose(1));
   assert.equal(await read(1000), 1);
@@ -348,7 +351,8 @@ test("a read with maxAgeMs is local while the state is known to be that recent, 
 
 test("frequent reads with maxAgeMs never wait, and the age counts from when the replica asked", async () => {
   const c = await started([]);
-  const [leader, follower] = [await c.leader(), await c.follower()];
+  const leader = await c.leader();
+  const follower = await c.follower();
   c.network.wire(leader, follower).delay = 100;
   const timeOf = (maxAgeMs: number) => c.time(c.replica(follower).read(null, { maxAgeMs }));
   await timeOf(0);

@@ -55,7 +55,8 @@ test("a new link that is replaced at once is no loss, but one that stays away is
     c.crash(peer);
     await c.clock.pass(200);
   };
-  const [back, lost] = [`info replica ${peer} is back`, `warn lost the connection to replica ${peer}`];
+  const back = `info replica ${peer} is back`;
+  const lost = `warn lost the connection to replica ${peer}`;
   await during(leader, () => c.crash(peer));
   assert.deepEqual(await during(leader, blink), [back, lost]);
   assert.deepEqual(await during(leader, () => blink().then(() => c.start(peer))), [back]);

@@ -64,7 +64,8 @@ test("a command with a lower ballot than that of a leader that has begun is reje
   const cluster = new MemoryCluster({ replicas: 3, machine: stamped });
   const { clock } = cluster;
   await cluster.startAll();
-  const [one, two] = [cluster.replica(1), cluster.replica(2)];
+  const one = cluster.replica(1);
+  const two = cluster.replica(2);
   assert.equal((await clock.settle(one.propose("a", { ballot: 7 }))).ballot, 7);
   await clock.settle(two.proposeEncoded(stamped().control!.begin(8)));
   await assert.rejects(clock.settle(one.propose("a", { ballot: 7 })), { code: "NOT_LEADING" });

@@ -19,8 +19,13 @@ function cluster(later = 0, snapshotBytes = 8192) {
     });
   };
   return new MemoryCluster({
-    ...{ replicas: 3, later, machine, witness: WITNESS },
-    ...{ segmentBytes: 4096, tailBytes: 16_384, snapshotBytes },
+    replicas: 3,
+    later,
+    machine,
+    witness: WITNESS,
+    segmentBytes: 4096,
+    tailBytes: 16_384,
+    snapshotBytes,
   });
 }
 

@@ -116,7 +116,8 @@ async function keepsBump(
 async function restoresSnapshots(cluster: RealCluster, targets: readonly Release[]): Promise<void> {
   const etcd = new Store(cluster.endpoint(0));
   const compacted = await fill(etcd);
-  const [file, backup] = [join(cluster.folder, "etcd.db"), join(cluster.folder, "synod.snap")];
+  const file = join(cluster.folder, "etcd.db");
+  const backup = join(cluster.folder, "synod.snap");
   const save = (store: Store): string[] => [
     `--endpoints=${store.endpoint}`,
     `--user=root:${ROOT.password}`,
@@ -178,7 +179,8 @@ async function assertFails(running: Running, pattern: RegExp): Promise<string> {
 }
 
 async function movesThroughFaults(from: RealCluster, to: RealCluster): Promise<void> {
-  const [etcd, synod] = [new Store(from.endpoint(0)), new Store(to.endpoint(0))];
+  const etcd = new Store(from.endpoint(0));
+  const synod = new Store(to.endpoint(0));
   await fill(etcd);
   await assertFails(migrate(from, to), /^Error: etcd: user name is empty; use --from-user/m);
   const login = `--from-user=root:${ROOT.password}`;
@@ -301,7 +303,8 @@ async function whileWritten(etcd: Store, use: (endpoint: string) => Promise<unkn
 }
 
 async function opensNothing(from: RealCluster, to: RealCluster): Promise<void> {
-  const [etcd, synod] = [new Store(from.endpoint(0)), new Store(to.endpoint(0))];
+  const etcd = new Store(from.endpoint(0));
+  const synod = new Store(to.endpoint(0));
   await assertFails(migrate(to, to), /--from names a cluster of Synod/);
   await assertFails(migrate(from, to, "--from-cacert=missing.pem"), /^Error: etcd: .*missing\.pem/);
   await assertFails(migrate(from, from), /--endpoints must name the new cluster/);
@@ -334,7 +337,8 @@ async function opensNothing(from: RealCluster, to: RealCluster): Promise<void> {
 }
 
 async function outlastsQuota(from: RealCluster, to: RealCluster): Promise<void> {
-  const [etcd, synod] = [new Store(from.endpoint(0)), new Store(to.endpoint(0))];
+  const etcd = new Store(from.endpoint(0));
+  const synod = new Store(to.endpoint(0));
   const value = "x".repeat(600_000);
   const advice = /reached its quota.*synod limits set quota-backend-bytes BYTES.*compact etcd/;
   for (let i = 0; i < 6; i += 1) await etcd.put("k", value);

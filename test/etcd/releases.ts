@@ -35,7 +35,8 @@ function built(version: string): Release {
   writeFileSync(join(cwd, "go.mod"), "module release\ngo 1.26\n");
   const go = (...args: string[]): unknown =>
     execFileSync("go", args, { cwd, stdio: "pipe", timeout: BUILD_WITHIN_MS });
-  const [server, utility] = ["go.etcd.io/etcd/server/v3", "go.etcd.io/etcd/etcdutl/v3"];
+  const server = "go.etcd.io/etcd/server/v3";
+  const utility = "go.etcd.io/etcd/etcdutl/v3";
   go("get", `${server}@v${version}`, `${utility}@v${version}`);
   go("build", "-o", release.etcd, server);
   go("build", "-o", release.etcdutl, utility);

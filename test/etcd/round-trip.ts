@@ -101,11 +101,9 @@ async function exercise(etcd: Store, compacted: number): Promise<unknown[]> {
 
 async function roundTrip(cluster: RealCluster, seed: number, targets: readonly Release[]): Promise<void> {
   const etcd = new Store(cluster.endpoint(0));
-  const [saved, backup, extracted] = [
-    join(cluster.folder, "saved"),
-    join(cluster.folder, "backup"),
-    join(cluster.folder, "extracted"),
-  ];
+  const saved = join(cluster.folder, "saved");
+  const backup = join(cluster.folder, "backup");
+  const extracted = join(cluster.folder, "extracted");
   const save = (): Promise<string> =>
     start(etcdProgram("etcdctl"), [`--endpoints=${etcd.endpoint}`, "snapshot", "save", saved]).succeeded();
   const writer = new Writer(seed);

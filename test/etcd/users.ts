@@ -11,14 +11,35 @@ const weighted = (weights: Record<string, number>): string[] =>
 
 const STEPS = weighted({ request: 12, change: 5, meddling: 1, login: 2 });
 const CHANGES = weighted({
-  ...{ "user/add": 5, "user/delete": 1, "user/changepw": 1, "user/grant": 10, "user/revoke": 2 },
-  ...{ "role/add": 5, "role/delete": 1, "role/grant": 20, "role/revoke": 8 },
-  ...{ "user/get": 3, "user/list": 1, "role/get": 3, "role/list": 1 },
-  ...{ enable: 6, disable: 1, status: 2 },
+  "user/add": 5,
+  "user/delete": 1,
+  "user/changepw": 1,
+  "user/grant": 10,
+  "user/revoke": 2,
+  "role/add": 5,
+  "role/delete": 1,
+  "role/grant": 20,
+  "role/revoke": 8,
+  "user/get": 3,
+  "user/list": 1,
+  "role/get": 3,
+  "role/list": 1,
+  enable: 6,
+  disable: 1,
+  status: 2,
 });
 const REQUESTS = weighted({
-  ...{ "kv/range": 8, "kv/put": 8, "kv/txn": 10, "kv/deleterange": 3, "kv/compaction": 1, watch: 3 },
-  ...{ "lease/grant": 2, "lease/revoke": 1, "lease/timetolive": 2, "lease/keepalive": 1, "lease/leases": 1 },
+  "kv/range": 8,
+  "kv/put": 8,
+  "kv/txn": 10,
+  "kv/deleterange": 3,
+  "kv/compaction": 1,
+  watch: 3,
+  "lease/grant": 2,
+  "lease/revoke": 1,
+  "lease/timetolive": 2,
+  "lease/keepalive": 1,
+  "lease/leases": 1,
   "cluster/member/remove": 1,
 });
 const USERS = weighted({ ann: 8, bob: 8, root: 2, "": 1 });
@@ -57,7 +78,8 @@ class Requests {
   }
 
   change(call: string): Fields {
-    const [user, role] = [this.pick(USERS), this.pick(ROLES)];
+    const user = this.pick(USERS);
+    const role = this.pick(ROLES);
     if (!call.startsWith("role/")) {
       const options = { no_password: user !== "root" && this.#oneIn(8) };
       return { name: user, user, role, password: PASSWORD, options };

@@ -76,7 +76,8 @@ async function contentOf(file: string): Promise<Record<string, string>> {
 }
 
 test("everything up to the first slot without a vote counts, with the value of the highest ballot", async () => {
-  const [first, second] = [ballotOf(900, 2), ballotOf(1000, 3)];
+  const first = ballotOf(900, 2);
+  const second = ballotOf(1000, 3);
   const { dataDir, slot } = await member("accepted", (slot) => [
     [vote(slot + 1, first, value("known", "chosen")), vote(slot + 2, first, value("old", "not chosen"))],
     [chosen(slot + 1)],

@@ -76,7 +76,8 @@ test("any changed byte and any truncation is detected", async () => {
 test("a change is not detected if the checksums are made anew", async () => {
   const clusterId = "00000000000000ff";
   const path = changed((bytes) => {
-    const [content, trailer] = [bytes.subarray(0, -32), bytes.subarray(-32 - 512, -32)];
+    const content = bytes.subarray(0, -32);
+    const trailer = bytes.subarray(-32 - 512, -32);
     trailer.set(encodeTrailer({ ...decodeTrailer(trailer)!, clusterId }));
     return Buffer.concat([content, createHash("sha256").update(content).digest()]);
   });

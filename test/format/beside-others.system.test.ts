@@ -22,7 +22,9 @@ function file(dataDir: string, name: string): void {
 const restore = (dataDir: string) =>
   restoreBackup({
     file: join(GOLDEN, "backup"),
-    ...{ dataDir, token: "new", replica: 1 },
+    dataDir,
+    token: "new",
+    replica: 1,
     members: [{ id: 1, address: "127.0.0.1:1" }],
   });
 

@@ -104,7 +104,8 @@ async function voided(): Promise<MemoryDisk> {
         if (message.kind === "readIndexReply" && !hasValue) held = [];
         if (message.kind !== "learned") return;
         for (const release of held ?? []) release();
-        [held, hasValue] = [null, true];
+        held = null;
+        hasValue = true;
       };
       return made.start(identity, handlers);
     };

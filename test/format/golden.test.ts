@@ -36,7 +36,8 @@ async function rewrite(name: string): Promise<void> {
 for (const [name, make] of Object.entries(DIRECTORIES)) {
   test(`the directory ${name} is written with exactly the same bytes`, async () => {
     if (UPDATE) await rewrite(name);
-    const [golden, now] = [goldenDisk(name), await make()];
+    const golden = goldenDisk(name);
+    const now = await make();
     if (now.names().includes(RESERVE_NAME)) await dropReserve(now);
     assert.deepEqual(now.names(), golden.names());
     for (const file of golden.names()) {

@@ -122,7 +122,8 @@ async function recordAlone(scratch: string): Promise<void> {
   const directory = join(scratch, "alone");
   const outcomes: Outcomes = [];
   const [member] = await startMembers({
-    ...{ members: ONE, directories: [directory] },
+    members: ONE,
+    directories: [directory],
     machine: (path) => kvMachine(path, true, outcomes),
   });
   for (const command of kvCommands()) await member!.propose(command);
@@ -171,7 +172,9 @@ async function saveCluster(scratch: string, name: string, members: { id: number;
 async function recordCluster(scratch: string): Promise<void> {
   const { cluster, address, endpoint, synod, stop } = await servers(scratch, "cluster");
   const grant = (ttl: number) => BigInt(`0x${synod("lease", "grant", `${ttl}`).split(" ")[1]}`);
-  const [held, revoked] = [grant(3600), grant(7200), grant(86_400)];
+  const held = grant(3600);
+  const revoked = grant(7200);
+  grant(86_400);
   const client = connect({ endpoints: endpoint(1) });
   for (let i = 0; i < 12; i += 1) await client.put(`key-${i % 5}`, `value ${i}`);
   await client.put("leased/a", "1", { lease: held });

@@ -231,7 +231,8 @@ for (const version of SECURED) {
   test(`a backup of ${version} keeps its keys, its users and their rights, and its limits`, async (t) => {
     const cluster = await RealCluster.create(1);
     t.after(() => cluster.close());
-    const [dataDir, endpoint] = [cluster.dataDir(0), cluster.endpoint(0)];
+    const dataDir = cluster.dataDir(0);
+    const endpoint = cluster.endpoint(0);
     const place = [
       "--name",
       "replica-1",

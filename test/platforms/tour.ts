@@ -11,7 +11,8 @@ import { simulate } from "../../src/testing/index.js";
 import { start, startSynod } from "../support/process.js";
 import { until } from "../support/until.js";
 
-const [part, port] = [process.argv[2]!, Number(process.argv[3])];
+const part = process.argv[2]!;
+const port = Number(process.argv[3]);
 const at = (offset: number): string => `127.0.0.1:${port + offset}`;
 
 const machine = () =>

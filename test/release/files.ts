@@ -39,7 +39,9 @@ print(notices.recv(100).decode(), "status", member.wait())
 test("systemd accepts the unit, and its command serves what the manual restores, and says when it is ready and when it stops", async (t) => {
   const unit = "deploy/synod.service";
   const command = /^ExecStart=(.*)$/m.exec(readText(unit))![1]!.split(" ");
-  const [opt, state, settings] = [scratchFolder(), scratchFolder(), scratchFolder()];
+  const opt = scratchFolder();
+  const state = scratchFolder();
+  const settings = scratchFolder();
   await outputOf("cp", ["--archive", "--link", UNPACKED, join(opt, "synod")]);
   for (const folder of [state, settings]) mkdirSync(join(folder, "synod"));
   for (const folder of [opt, join(opt, "synod"), state, settings]) chmodSync(folder, 0o755);

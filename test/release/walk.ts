@@ -9,7 +9,8 @@ import { followPage } from "../support/shell-page.js";
 import { NOBODY, RELEASE } from "./support/release.js";
 
 test("The disaster drill can be followed to the end", { timeout: 400_000 }, async (t) => {
-  const [home, programs] = [scratchFolder(), scratchFolder()];
+  const home = scratchFolder();
+  const programs = scratchFolder();
   cpSync(RELEASE, home, { recursive: true });
   chownSync(home, NOBODY.uid, NOBODY.gid);
   for (const name of ["etcd", "etcdctl"] as const) copyFileSync(etcdProgram(name), join(programs, name));

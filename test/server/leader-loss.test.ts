@@ -32,7 +32,8 @@ async function open(t: TestContext, { port }: Running, metadata = {}): Promise<(
 test("without a leader, streams that need one end after three election timeouts, and not before", async (t) => {
   const { cluster } = await run(t, PATIENT_THREE);
   const running = cluster.member("b");
-  const [needy, other] = [await open(t, running, NEEDY), await open(t, running)];
+  const needy = await open(t, running, NEEDY);
+  const other = await open(t, running);
   await cluster.cutOff("b");
   await cluster.reconnect();
   await cluster.cutOff("b");

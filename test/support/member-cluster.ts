@@ -119,7 +119,12 @@ export class MemberCluster {
     const { electionMs = plan.electionMs, maxRequestBytes = DEFAULT_LIMITS.maxRequestBytes } = this.#options;
     const { watchProgressMs = 600_000, limitFlags = {}, auth = {} } = this.#options;
     return {
-      ...{ ...plan, electionMs, maxRequestBytes, watchProgressMs, limitFlags, auth: () => auth },
+      ...plan,
+      electionMs,
+      maxRequestBytes,
+      watchProgressMs,
+      limitFlags,
+      auth: () => auth,
       // A test holds calls for as long as a busy machine needs. The client port is known only when it listens.
       replica: {
         ...plan.replica,
@@ -130,18 +135,28 @@ export class MemberCluster {
       ownOptions: { ...plan.ownOptions, segmentBytes: SEGMENT_BYTES, tailBytes: 4 * SEGMENT_BYTES },
       members: () =>
         [...this.#listening.values()].map(({ replica, machine, address }) => ({
-          ...{ id: replica.options.id, name: machine.name },
-          ...{ peerUrls: [], clientUrls: [`http://${address}`] },
+          id: replica.options.id,
+          name: machine.name,
+          peerUrls: [],
+          clientUrls: [`http://${address}`],
         })),
     };
   }
 
   #onListening(machine: Machine, api: EtcdApi, server: EtcdServer): void {
-    const [{ replica }, { store }] = [api.options, machine.member!];
+    const { replica } = api.options;
+    const { store } = machine.member!;
     const [address = "127.0.0.1:0"] = server.addresses;
     this.#listening.set(machine, {
-      ...{ cluster: this, machine, replica, store: store!, address, port: Number(address.split(":")[1]) },
-      ...{ api, server, client: connect(address) },
+      cluster: this,
+      machine,
+      replica,
+      store: store!,
+      address,
+      port: Number(address.split(":")[1]),
+      api,
+      server,
+      client: connect(address),
     });
   }
 

@@ -64,7 +64,9 @@ export class MemberProcesses<Requests extends Functions> {
 
 /** In such a process: its options for `createReplica`. */
 export function ownPlace(ids = IDS): { id: number; members: Record<number, string>; dataDir: string } {
-  const [id, port, dataDir] = [Number(process.argv[2]), Number(process.argv[3]), process.argv[4]!];
+  const id = Number(process.argv[2]);
+  const port = Number(process.argv[3]);
+  const dataDir = process.argv[4]!;
   return { id, members: Object.fromEntries(ids.map((each) => [each, `127.0.0.1:${port + each}`])), dataDir };
 }
 

@@ -127,7 +127,8 @@ export class RealCluster {
     assert.ok(!member.running?.isRunning, `${member.name} is already running`);
     member.launch = { ...member.launch, ...changes };
     const { command = [process.execPath, PROGRAM, "serve"], flags = [], onLine, discovers } = member.launch;
-    const [client, peer] = [`http://${this.endpoint(i)}`, this.peerUrl(i)];
+    const client = `http://${this.endpoint(i)}`;
+    const peer = this.peerUrl(i);
     const files = ["--cert-file", join(this.folder, "cert"), "--key-file", join(this.folder, "key")];
     const listen = this.#isSecure ? [`${client},https://${this.secureEndpoint(i)}`, ...files] : [client];
     const hosts = Array.from({ length: this.#founders }, (_, first) => this.peerUrl(first)).join(",");

@@ -8,7 +8,8 @@ export const FENCE_REASON = "the state differs";
 /** Counts the calls of the replica from now on. `waiting`: proposals and quorum reads that have not ended. */
 export function countCalls(t: TestContext, replica: KvReplica) {
   const counts = { proposed: 0, quorumReads: 0, localReads: 0, waiting: 0 };
-  const [propose, read] = [replica.propose.bind(replica), replica.read.bind(replica)];
+  const propose = replica.propose.bind(replica);
+  const read = replica.read.bind(replica);
   const waitFor = <T>(call: Promise<T>): Promise<T> => {
     counts.waiting += 1;
     return call.finally(() => {

@@ -108,7 +108,9 @@ export async function trialStart(flags: Readonly<Record<string, string>>, reply?
     return reply;
   };
   const platform: Platform = {
-    ...{ ...NODE_PLATFORM, clock, askOverTcp: () => ask },
+    ...NODE_PLATFORM,
+    clock,
+    askOverTcp: () => ask,
     network: () => ({
       start: () => Promise.reject(connects),
       send() {},
@@ -135,7 +137,10 @@ export async function trialStart(flags: Readonly<Record<string, string>>, reply?
       { platform, byName, segmentBytes: 1 << 16 },
       {
         ...identity,
-        ...{ dataDir, token, quorums, tls: { cert: "unused", key: "unused", ca: "unused" } },
+        dataDir,
+        token,
+        quorums,
+        tls: { cert: "unused", key: "unused", ca: "unused" },
         machine: jsonMachine({ initial: {}, apply: () => null, query: () => null }),
         logger: { info() {}, warn() {}, error() {} },
       },

@@ -27,10 +27,16 @@ export const CHANNEL = { authority: "a", userAgent: "test", timeoutMs: 60_000 };
 
 const METHODS = {
   ...HealthDefinition.methods,
-  ...{ ...rpc.KVDefinition.methods, ...rpc.LeaseDefinition.methods, ...rpc.WatchDefinition.methods },
-  ...{ ...rpc.ClusterDefinition.methods, ...rpc.MaintenanceDefinition.methods, ...AuthDefinition.methods },
-  ...{ ...LockDefinition.methods, ...ElectionDefinition.methods },
-  ...{ ...SessionDefinition.methods, ...QuorumsDefinition.methods },
+  ...rpc.KVDefinition.methods,
+  ...rpc.LeaseDefinition.methods,
+  ...rpc.WatchDefinition.methods,
+  ...rpc.ClusterDefinition.methods,
+  ...rpc.MaintenanceDefinition.methods,
+  ...AuthDefinition.methods,
+  ...LockDefinition.methods,
+  ...ElectionDefinition.methods,
+  ...SessionDefinition.methods,
+  ...QuorumsDefinition.methods,
 };
 
 type Name = keyof typeof METHODS;

@@ -59,7 +59,10 @@ test("a cluster runs on both, survives the end of its leader, and can be backed 
   const replicas = new Map<never, never>();
   const start = (id: number, storage: ReplicaStorage, restore?: string) =>
     createReplica({
-      ...{ id, members, storage, restore },
+      id,
+      members,
+      storage,
+      restore,
       network: localNetwork(replicas),
       machine: jsonMachine({
         initial: { words: [] as string[] },

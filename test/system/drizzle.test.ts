@@ -69,7 +69,8 @@ test("docs/drizzle.md can be followed: a parent table is rebuilt under load, and
   t.after(() => (isDone = true));
   const write = async () => {
     while (!isDone) {
-      const [id, name] = [IDS[turn % 3]!, `user ${turn++}`];
+      const id = IDS[turn % 3]!;
+      const name = `user ${turn++}`;
       const user = await ask<{ id: number; role: string }>(id, "/users", name);
       if (user === null) continue;
       roles.set(name, user.role);

@@ -62,7 +62,8 @@ test("docs/objects.md can be followed to the end: the chat, calls, an effect, a 
   const node = (...args: string[]) =>
     start(process.execPath, args, { cwd: chat.folder, env: { NODE_TEST_CONTEXT: undefined } }).succeeded();
   const programs = programsOf(DOCUMENT);
-  const [room, server] = [readText("examples/chat/room.ts"), readText("examples/chat/server.ts")];
+  const room = readText("examples/chat/room.ts");
+  const server = readText("examples/chat/server.ts");
   const [excerpt, ...calls] = blocksOf(DOCUMENT, "ts").filter((block) => !block.startsWith("//"));
   assert.equal(programs.get("room.ts"), room);
   assert.ok(server.includes(excerpt!));

@@ -17,7 +17,8 @@ test("through 30 kills, every acknowledged command and every alarm runs once, an
     await freePorts(IDS),
   );
   await Promise.all(IDS.map((id) => members.start(id)));
-  let [count, repeated] = [0, 0];
+  let count = 0;
+  let repeated = 0;
   let unanswered: string[] = [];
   /** Repeats the calls whose outcome is unknown, and makes `more` new ones. */
   const call = async (id: number, more: number) => {

@@ -9,18 +9,14 @@ process.env.RECEIPTS = `${dataDir}/../receipts`;
 const node =
   process.argv[5] === "shards"
     ? createNode<{ deposit: typeof deposit }>({
-        ...{
-          discover: { hosts: Object.values(members).slice(0, id <= 3 ? 3 : 6), size: 3 },
-          address: members[id],
-          name: `n${id}`,
-          secret: "0123456789abcdef".repeat(2),
-        },
-        ...{
-          shards: 12,
-          zone: `zone ${id % 3}`,
-          replaceAfterMs: 25_000,
-          threads: id % 2 === 0 ? 2 : undefined,
-        },
+        discover: { hosts: Object.values(members).slice(0, id <= 3 ? 3 : 6), size: 3 },
+        address: members[id],
+        name: `n${id}`,
+        secret: "0123456789abcdef".repeat(2),
+        shards: 12,
+        zone: `zone ${id % 3}`,
+        replaceAfterMs: 25_000,
+        threads: id % 2 === 0 ? 2 : undefined,
         dataDir,
         objects: new URL("./objects-deposit.js", import.meta.url),
       })

@@ -12,7 +12,8 @@ import { followPage } from "../support/shell-page.js";
 test("Securing a cluster can be followed to the end, and leaves no password behind", {
   timeout: 180_000,
 }, async (t) => {
-  const [folder, programs] = [scratchFolder(), scratchFolder()];
+  const folder = scratchFolder();
+  const programs = scratchFolder();
   writeFileSync(join(programs, "synod"), '#!/bin/sh\nexec "$NODE" "$PROGRAM" "$@"\n', { mode: 0o700 });
   const port = await freePorts([1, 2, 3, 11, 12, 13]);
   const page = blocksOf("docs/security.md", "sh").join("");

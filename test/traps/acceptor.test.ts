@@ -105,7 +105,8 @@ test("F8: parts of a promise that was sent twice can be mixed, because each part
 });
 
 test("F9: a faulty slot is never reported with an older vote that is still readable", () => {
-  const [old, lost] = [ballotOf(1, 1), ballotOf(2, 2)];
+  const old = ballotOf(1, 1);
+  const lost = ballotOf(2, 2);
   const acceptor = new Acceptor(
     lost,
     [{ slot: 7, ballot: old, value: NOOP }],

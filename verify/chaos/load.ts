@@ -25,7 +25,8 @@ export const keyOf = (cycle: number, number: number): string =>
 
 /** The only value ever written under this key. */
 export function valueUnder(key: string): string {
-  const [cycle, number] = [Number(key.slice(1, 7)), Number(key.slice(-6))];
+  const cycle = Number(key.slice(1, 7));
+  const number = Number(key.slice(-6));
   const isLarge = isBusy(cycle) && number <= LARGE_WRITES;
   const length = isLarge ? LARGE_BYTES : LENGTHS[(cycle + number) % LENGTHS.length]!;
   return `value of ${key}${".".repeat(length)}`;

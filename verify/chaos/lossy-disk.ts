@@ -53,7 +53,8 @@ export function dataDirIn(root: string): string {
 /** The paths for a data directory `name` in `folder`. Creates what must exist before a process starts. */
 export function watchedIn(folder: string, name: string): WatchedDirectory {
   const places = { root: join(folder, name), journal: join(folder, `${name}.journal`) };
-  const [removed, bad] = [join(folder, `${name}.removed`), join(folder, `${name}.bad`)];
+  const removed = join(folder, `${name}.removed`);
+  const bad = join(folder, `${name}.bad`);
   if (!existsSync(removed)) mkdirSync(removed);
   if (!existsSync(bad)) writeFileSync(bad, new Uint8Array(TABLE_BYTES));
   return { ...places, removed, bad };

@@ -85,7 +85,8 @@ async function run(plan: Plan): Promise<number> {
     for (const sentence of wrong.slice(0, SHOWN)) console.log(sentence);
     if (isKept) console.log(`data directories and logs are kept in ${folder}`);
     // In the words of Node's test runner too, from which `.ci/run` sums up.
-    const [passed, failed] = [campaign.tally.cycles, isKept ? 1 : 0];
+    const passed = campaign.tally.cycles;
+    const failed = isKept ? 1 : 0;
     console.log(`\npass ${passed}\nfail ${failed}\n${passed} passed, ${failed} failed`);
     return failed;
   } catch (error) {

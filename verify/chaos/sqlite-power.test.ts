@@ -20,7 +20,8 @@ async function campaign(mode: "sync" | "no-sync"): Promise<number> {
   const watched = watchedIn(folder, mode);
   const dataDir = dataDirIn(watched.root);
   const random = new Random(1);
-  let [held, full] = [0, 0];
+  let held = 0;
+  let full = 0;
   for (let cycle = 0; cycle < CYCLES; cycle += 1) {
     const env = watchedEnvironment(library, watched, [`write-enospc:${1 + random.below(30)}`]);
     const writer = start(

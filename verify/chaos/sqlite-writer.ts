@@ -3,7 +3,8 @@ import { isNoSpace } from "../../src/base/no-space.js";
 import { makeDirectory } from "../../src/library/node/directory/make-directory.js";
 import { anySql, execute } from "../../src/sqlite/machines-for-tests.js";
 
-const [dataDir, mustSync] = [process.argv[2]!, process.argv[3] === "sync"];
+const dataDir = process.argv[2]!;
+const mustSync = process.argv[3] === "sync";
 const machine = anySql();
 const { durable } = machine;
 

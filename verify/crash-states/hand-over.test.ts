@@ -34,7 +34,9 @@ function genesisOf(cluster: ClusterConfig, disk: string): Uint8Array {
 
 const before = { replica: 3, cluster: clusterOf(1, 2, 3), clusterId: clusterIdOf(clusterOf(1, 2, 3)) };
 const after: NewOwner = {
-  ...{ replica: 4, cluster: clusterOf(1, 2, 4), clusterId: "00000000000000aa" },
+  replica: 4,
+  cluster: clusterOf(1, 2, 4),
+  clusterId: "00000000000000aa",
   genesis: genesisOf(clusterOf(1, 2, 3), "a"),
 };
 

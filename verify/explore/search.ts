@@ -123,7 +123,8 @@ export function explore(space: Space, options: SearchOptions = {}): Exploration 
   let bytes = 0;
   const state = new Int32Array(space.width);
   while (next.length > 0 && counterExample === null) {
-    [level, next] = [next, new Rows(space.width)];
+    level = next;
+    next = new Rows(space.width);
     widest = Math.max(widest, level.length);
     const first = origins.length - level.length;
     for (let at = 0; at < level.length && counterExample === null; at += 1) {

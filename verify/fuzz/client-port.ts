@@ -82,7 +82,8 @@ function http1Outcome(output: Buffer): string {
 /** Also checks that the server's own frames and header blocks can be decoded. */
 function http2Outcome(output: Buffer): string {
   if (output.toString("latin1", 0, 4) === "HTTP") return http1Outcome(output);
-  const [frames, headers] = [new FrameReader(), new HeaderDecoder(Number.POSITIVE_INFINITY)];
+  const frames = new FrameReader();
+  const headers = new HeaderDecoder(Number.POSITIVE_INFINITY);
   const outcomes = new Set<string>();
   let block = Buffer.alloc(0);
   frames.feed(output, 0);

@@ -52,7 +52,9 @@ export class Dice extends Random {
   #changed(bytes: Buffer): Buffer {
     const from = this.below(bytes.length + 1);
     const to = Math.min(bytes.length, from + 1 + this.below(this.pick([1, 4, 40])));
-    const [before, part, after] = [bytes.subarray(0, from), bytes.subarray(from, to), bytes.subarray(to)];
+    const before = bytes.subarray(0, from);
+    const part = bytes.subarray(from, to);
+    const after = bytes.subarray(to);
     const repeated = (length: number): Buffer =>
       part.length === 0 ? part : Buffer.alloc(length - (length % part.length), part);
     const parts = this.pick<() => Uint8Array[]>([

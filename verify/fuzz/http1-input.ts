@@ -96,7 +96,10 @@ function encoded(request: WebRequest, dice: Dice): Buffer {
   return Buffer.concat([headOf(request, [...more, ["transfer-encoding", "chunked"]]), ...chunks]);
 }
 
-const [CONTINUATION, TEXT, CLOSE, PING] = [0, 1, 8, 9];
+const CONTINUATION = 0;
+const TEXT = 1;
+const CLOSE = 8;
+const PING = 9;
 
 function webSocketInput(request: WebRequest, dice: Dice): Buffer[] {
   const head = headOf({ ...request, method: "GET" }, [

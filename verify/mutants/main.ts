@@ -51,7 +51,9 @@ function readPlan(): Plan | string {
   const [, firstSeed, lastSeed] = (/^(\d{1,9})-(\d{1,9})$/.exec(seeds) ?? []).map(Number);
   if (firstSeed === undefined || lastSeed === undefined || lastSeed < firstSeed)
     return `--seeds ${seeds} is not a range of seeds such as 1-100`;
-  const [workers, limit, walks] = [Number(values.workers), Number(values.limit), Number(values.walks)];
+  const workers = Number(values.workers);
+  const limit = Number(values.limit);
+  const walks = Number(values.walks);
   if (!Number.isInteger(workers) || workers < 1) return `--workers ${values.workers} is not a number from 1`;
   if (!Number.isInteger(walks) || walks < 0) return `--walks ${values.walks} is not a number from 0`;
   if (!(limit > 0)) return `--limit ${values.limit} is not a number of seconds`;

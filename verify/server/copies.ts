@@ -53,7 +53,8 @@ function copyOf(original: Site, machines: readonly Machine[]): Site {
   const { log, dice, settings, observer } = original;
   log.tell("-", `the disks of ${machines.map(({ name }) => name)} are copied`);
   const site = new Site(log, dice, { ...settings, backupMs: 0 }, { ...observer, follow: () => {} });
-  [site.neighbour, original.neighbour] = [original, site];
+  site.neighbour = original;
+  original.neighbour = site;
   for (const machine of machines) site.add(machine.version, machine.name).copyDiskOf(machine);
   return site;
 }

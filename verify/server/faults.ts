@@ -61,7 +61,9 @@ export class Faults {
     if (!this.isWhole) return;
     if (this.#lost > 0 && this.#site.settings.discovers)
       this.#site.log.reach("a member takes the place of its lost disk");
-    [this.#spare, this.#lost, this.#kept] = [0, 0, this.#dice.pick(this.#site.machines)];
+    this.#spare = 0;
+    this.#lost = 0;
+    this.#kept = this.#dice.pick(this.#site.machines);
   }
 
   /** Within `ms`, unless the faults have ended by then. */
@@ -72,7 +74,8 @@ export class Faults {
 
   /** The machines start in any order, and some faults aim at the moment of the first pledge. */
   startMachines(): void {
-    const [site, dice] = [this.#site, this.#dice];
+    const site = this.#site;
+    const dice = this.#dice;
     if (dice.chance(0.3)) this.#partition(6000);
     for (const machine of site.machines)
       this.#later(dice.chance(0.1) ? 8000 : 1500, () => this.#start(machine));
@@ -84,7 +87,8 @@ export class Faults {
 
   /** Plans the faults of the next `FAULTS_MS`. */
   begin(): void {
-    const [site, dice] = [this.#site, this.#dice];
+    const site = this.#site;
+    const dice = this.#dice;
     if (this.#isReckless && this.isWhole && site.settings.size > 1 && dice.chance(0.2)) {
       this.#outnumber();
       return;
@@ -152,7 +156,8 @@ export class Faults {
 
   /** Of a member that serves, and often of the leader. */
   #trouble(): void {
-    const [site, dice] = [this.#site, this.#dice];
+    const site = this.#site;
+    const dice = this.#dice;
     const machine = (dice.chance(0.5) ? site.leaders[0] : undefined) ?? dice.pick(site.machines);
     if (!machine.process?.identity) return;
     dice.pick([

@@ -50,7 +50,8 @@ export class Operator {
   }
 
   async #look(): Promise<void> {
-    const [site, root] = [this.#site, this.#root];
+    const site = this.#site;
+    const root = this.#root;
     const { members } = await root.call(CLUSTER.memberList, { linearizable: true });
     for (const name of this.gone) {
       const ID = members.find((member) => member.name === name)?.ID;
@@ -64,7 +65,8 @@ export class Operator {
       else this.retire(machine);
     }
     for (const [machine, former] of this.waiting) {
-      const [url, replaces] = [`http://${machine.address}`, this.#idOf(former)];
+      const url = `http://${machine.address}`;
+      const replaces = this.#idOf(former);
       if (members.some(({ ID, peerURLs }) => ID !== replaces && peerURLs.includes(url))) {
         if (former !== 0) site.log.reach("an operator replaces a member");
         this.waiting.delete(machine);

@@ -145,7 +145,8 @@ class Run {
 
   /** Resolves with whether the cluster is whole. */
   async #heal(): Promise<boolean> {
-    const [site, faults] = [this.#site, this.#faults];
+    const site = this.#site;
+    const faults = this.#faults;
     const { log } = site;
     log.tell("-", "the faults end");
     faults.end();

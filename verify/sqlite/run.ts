@@ -122,7 +122,8 @@ class Run {
   }
 
   async #withoutOne(): Promise<void> {
-    const [dice, world] = [this.#dice, this.#world];
+    const dice = this.#dice;
+    const world = this.#world;
     const away = dice.pick(IDS);
     const others = IDS.filter((id) => id !== away);
     const crashes = dice.chance(0.6);
@@ -143,7 +144,8 @@ class Run {
   }
 
   async #upgrade(): Promise<void> {
-    const [dice, world] = [this.#dice, this.#world];
+    const dice = this.#dice;
+    const world = this.#world;
     const { sql, rebuilds, undo } = this.#schema.change();
     const next = programOf([...this.#migrations, sql]);
     for (const id of IDS) {

@@ -157,7 +157,8 @@ export class Member {
     this.#isDefragmenting = true;
     const { reached } = this.#scene;
     const life = this.#life;
-    const [commits, installs] = [this.#commits, life.installs];
+    const commits = this.#commits;
+    const installs = life.installs;
     const done = this.#unlessClosed(life.machine.defragment()).then((isComplete) => {
       this.#isDefragmenting = false;
       if (!isComplete) reached.add("a defragmentation is interrupted");

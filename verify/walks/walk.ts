@@ -98,7 +98,8 @@ class Walk {
   #draw(): [number, () => void][] {
     const { traffic, random } = this;
     const often = (weight: number) => weight * SWARM[random.below(SWARM.length)]!;
-    const [crashes, cuts] = [random.below(3), random.below(3)];
+    const crashes = random.below(3);
+    const cuts = random.below(3);
     return [
       [40, () => this.#move()],
       [21, () => this.#sync()],
@@ -322,7 +323,8 @@ class Walk {
   }
 
   #cut(): void {
-    const [a, b] = [this.#anyOf(this.cluster.ids), this.#anyOf(this.cluster.ids)];
+    const a = this.#anyOf(this.cluster.ids);
+    const b = this.#anyOf(this.cluster.ids);
     if (a === b) return;
     const link = this.random.next() < 0.5 ? "silent" : "closed";
     this.log(() => `cut ${a}-${b} ${link}`);
@@ -332,7 +334,8 @@ class Walk {
   /** Blocks or unblocks one direction between two replicas. */
   #hush(): void {
     const { ids } = this.cluster;
-    const [from, to] = [this.#anyOf(ids), this.#anyOf(ids)];
+    const from = this.#anyOf(ids);
+    const to = this.#anyOf(ids);
     const direction = `${from} ${to}`;
     const isMute = this.traffic.mute.delete(direction);
     if (!isMute) this.traffic.mute.add(direction);
@@ -364,7 +367,9 @@ function reached(ghost: Ghost, strikes: number): Omit<Reached, "fences"> {
     const [first, ...others] = [...ballots].map(([, value]) => value);
     if (others.some((value) => !sameValue(value, first!))) contested += 1;
   }
-  const [chosen, ballots, reads] = [ghost.chosen.size, ghost.ballotLife.size, ghost.reads.size];
+  const chosen = ghost.chosen.size;
+  const ballots = ghost.ballotLife.size;
+  const reads = ghost.reads.size;
   const { changes } = ghost.memberships;
   return { chosen, ballots, reads, contested, strikes, voids: ghost.voids, changes };
 }

@@ -172,7 +172,8 @@ class Mirror {
         const size = kv.key.length + kv.value.length;
         if (batch.length > 0 && (batch.length >= this.#flags.maxTxnOps || bytes + size > BATCH_BYTES)) {
           await this.#write(batch);
-          [batch, bytes] = [[], 0];
+          batch = [];
+          bytes = 0;
         }
         batch.push(this.#operation(kv.key, kv.value));
         bytes += size;

@@ -13,7 +13,9 @@ export function nextCommand(
   const endpoints = flags.endpoints.join(",");
   const connection = {
     endpoints: endpoints === STANDARD_ENDPOINT ? undefined : endpoints,
-    ...{ cacert: flags.cacert, cert: flags.cert, key: flags.key },
+    cacert: flags.cacert,
+    cert: flags.cert,
+    key: flags.key,
     // Without the password, which the command then asks for.
     user: flags.user && (flags.password ? flags.user : splitUser(flags.user).name),
     "insecure-skip-tls-verify": flags.insecureSkipTlsVerify,

@@ -33,7 +33,8 @@ test("the check passes only with enough writes, none that is slow or fails, and 
 });
 
 test("failed writes are counted apart from the others", async () => {
-  let [writes, failures] = [0, 0];
+  let writes = 0;
+  let failures = 0;
   const write = async () => {
     writes += 1;
   };

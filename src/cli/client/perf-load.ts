@@ -79,11 +79,9 @@ export function verdictOn(measured: Measured, perSecond: number): string[] {
   const { seconds, writes, sum, sumOfSquares, slowest, errors } = measured;
   const rate = writes / seconds;
   const deviation = writes === 0 ? 0 : Math.sqrt(Math.max(0, sumOfSquares / writes - (sum / writes) ** 2));
-  const [isFast, isLate, isUneven] = [
-    rate > LEAST_SHARE * perSecond,
-    slowest > SLOWEST_SECONDS,
-    deviation > DEVIATION_SECONDS,
-  ];
+  const isFast = rate > LEAST_SHARE * perSecond;
+  const isLate = slowest > SLOWEST_SECONDS;
+  const isUneven = deviation > DEVIATION_SECONDS;
   return [
     ...(errors.size === 0 ? [] : ["FAIL: too many errors"]),
     ...[...errors].map(([text, count]) => `FAIL: ERROR(${text}) -> ${count}`),

@@ -105,7 +105,10 @@ export function getRequest(args: readonly string[], flags: GetFlags): RangeReque
     serializable: flags.consistency === "s",
     keysOnly: flags.keysOnly === true,
     countOnly: flags.countOnly === true,
-    ...{ minModRevision, maxModRevision, minCreateRevision, maxCreateRevision },
+    minModRevision,
+    maxModRevision,
+    minCreateRevision,
+    maxCreateRevision,
   };
 }
 

@@ -46,7 +46,8 @@ export function shrunk(
   const sorted = members.toSorted(
     (a, b) => rank(a) - rank(b) || nameOf(a).localeCompare(nameOf(b), "en", { numeric: true }),
   );
-  const [staying, leaving] = [sorted.slice(0, size), sorted.slice(size).reverse()];
+  const staying = sorted.slice(0, size);
+  const leaving = sorted.slice(size).reverse();
   const unfit = staying.find(({ isLearner, isDisconnected }) => isLearner || isDisconnected);
   if (unfit !== undefined && leaving.length > 0) {
     throw new CommandFailed(

@@ -13,12 +13,18 @@ test("comparisons", () => {
   assert.deepEqual(parseCompare('mod("a") > "0"'), { result: 1, target: 2, key, rangeEnd, modRevision: 0 });
   assert.deepEqual(parseCompare('m( "a") <   "7"'), { result: 2, target: 2, key, rangeEnd, modRevision: 7 });
   assert.deepEqual(parseCompare('ver("a") = "-1" and more'), {
-    ...{ result: 0, target: 0, key, rangeEnd },
+    result: 0,
+    target: 0,
+    key,
+    rangeEnd,
     version: -1,
   });
   assert.deepEqual(parseCompare('c("a") != "3"'), { result: 3, target: 1, key, rangeEnd, createRevision: 3 });
   assert.deepEqual(parseCompare('val("a") = "x\\n\\xff"'), {
-    ...{ result: 0, target: 3, key, rangeEnd },
+    result: 0,
+    target: 3,
+    key,
+    rangeEnd,
     value: Uint8Array.of(0x78, 0x0a, 0xff),
   });
   assert.deepEqual(parseCompare('value("a") = `"`').value, bytesOfText('"'));
@@ -49,8 +55,12 @@ for (const [line, text] of REFUSED_COMPARES) {
 test("requests", () => {
   assert.deepEqual(parseRequest("put a 'x y' --prev-kv"), {
     requestPut: {
-      ...{ key, value: bytesOfText("x y"), lease: 0n },
-      ...{ prevKv: true, ignoreValue: false, ignoreLease: false },
+      key,
+      value: bytesOfText("x y"),
+      lease: 0n,
+      prevKv: true,
+      ignoreValue: false,
+      ignoreLease: false,
     },
   });
   assert.deepEqual(parseRequest('put a "x\\ty"').requestPut?.value, bytesOfText("x\ty"));

@@ -56,7 +56,8 @@ function checkPorts({ replicas, clientPort, peerPort, portStep }: DevFlags): voi
   const steps = (clientPort - peerPort) / portStep;
   if (!Number.isInteger(steps) || Math.abs(steps) >= replicas) return;
   const shared = Math.max(clientPort, peerPort);
-  const [client, peer] = [(shared - clientPort) / portStep + 1, (shared - peerPort) / portStep + 1];
+  const client = (shared - clientPort) / portStep + 1;
+  const peer = (shared - peerPort) / portStep + 1;
   throw new UsageError(
     `port ${shared} would be both the client port of replica ${client} and the peer port of replica ${peer}; ` +
       "change --client-port, --peer-port or --port-step",

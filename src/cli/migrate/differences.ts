@@ -22,7 +22,8 @@ export async function keyDifferences(
   onKey: (count: number) => void,
 ): Promise<string[]> {
   const differences: string[] = [];
-  const [olds, news] = [etcd.keys(revision), synod.keys(revision)];
+  const olds = etcd.keys(revision);
+  const news = synod.keys(revision);
   let [old, copy] = await Promise.all([olds.next(), news.next()]);
   for (let count = 1; !(old.done && copy.done) && differences.length < MAX_DIFFERENCES; count += 1) {
     const order = old.done ? 1 : copy.done ? -1 : compareBytes(old.value.key, copy.value.key);
@@ -61,7 +62,8 @@ export async function leaseDifferences(etcd: Side, synod: Side): Promise<string[
 /** `accounts` are those that the new cluster gets when it opens. */
 export async function accountDifferences(etcd: Side, accounts: readonly AccountChange[]): Promise<string[]> {
   const { methods } = AuthDefinition;
-  const [olds, news]: Facts[] = [new Map(), new Map()];
+  const olds: Facts = new Map();
+  const news: Facts = new Map();
   const { users } = await etcd.ask(AuthDefinition, methods.userList, {});
   const { roles } = await etcd.ask(AuthDefinition, methods.roleList, {});
   await Promise.all([
@@ -110,7 +112,8 @@ type Facts = Map<string, string>;
 
 function differencesOf(olds: Facts, news: Facts): string[] {
   return [...new Set([...olds.keys(), ...news.keys()])].flatMap((name) => {
-    const [old, copy] = [olds.get(name), news.get(name)];
+    const old = olds.get(name);
+    const copy = news.get(name);
     if (old === undefined || copy === undefined)
       return `${name} is only in ${old === undefined ? "Synod" : "etcd"}`;
     return old === copy ? [] : `${name} has ${old} in etcd, but ${copy} in Synod`;

@@ -123,7 +123,9 @@ async function run(etcd: EtcdSide, synod: SynodSide, flags: MigrateFlags): Promi
     signal.addEventListener("abort", () => reject(signal.reason)),
   );
   const migration = new Migration({
-    ...{ etcd, synod, signal },
+    etcd,
+    synod,
+    signal,
     show: (stage) => signal.aborted || line.show(stage),
     warn: (text) => say(`Warning: ${text}`, console.error),
   });

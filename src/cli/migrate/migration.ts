@@ -198,7 +198,8 @@ export class Migration {
     if (isDone) return revision;
     const header = await etcd.header();
     if (header.clusterId !== synod.source || header.revision < revision) {
-      const [now, before] = [header.clusterId.toString(16), synod.source.toString(16)];
+      const now = header.clusterId.toString(16);
+      const before = synod.source.toString(16);
       throw new CommandFailed(
         `etcd was replaced or restored: it is cluster ${now} at revision ${header.revision}, but the new cluster has ${before} up to ${revision}; start again with new data directories`,
       );

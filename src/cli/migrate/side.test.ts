@@ -7,7 +7,8 @@ import type { RangeRequest } from "../../transport/proto/gen/rpc.js";
 import { Side } from "./side.js";
 
 test("a page that fails because large values follow small ones is read in smaller pages", async () => {
-  const [small, large] = [new Uint8Array(1), new Uint8Array(1 << 20)];
+  const small = new Uint8Array(1);
+  const large = new Uint8Array(1 << 20);
   const all = Array.from({ length: 6_000 }, (_, i) => ({
     key: Buffer.from(String(10_000 + i)),
     value: i < 5_000 ? small : large,

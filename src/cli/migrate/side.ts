@@ -123,7 +123,8 @@ export class Side {
         },
       );
       if (page === null) {
-        [limit, most] = [FIRST_PAGE_KEYS, Math.max(FIRST_PAGE_KEYS, limit >> 3)];
+        most = Math.max(FIRST_PAGE_KEYS, limit >> 3);
+        limit = FIRST_PAGE_KEYS;
         continue;
       }
       const { kvs, more } = page;

@@ -70,7 +70,8 @@ function logRows({ log }: Inspection): [string, string][] {
   if (log === null) return [["log", "cannot be read"]];
   const bytes = log.segments.reduce((sum, segment) => sum + segment.bytes, 0);
   const count = log.segments.length;
-  const [first, last] = [log.segments[0], log.segments.at(-1)];
+  const first = log.segments[0];
+  const last = log.segments.at(-1);
   const names = first === undefined ? "" : `, ${first.name}${count === 1 ? "" : ` to ${last!.name}`}`;
   const votedAt = log.votedAt === 0 ? "" : `, ${ballotText(log.votedAt)}`;
   return [

@@ -24,12 +24,20 @@ const FIELDS_HEADER = `"ClusterID" : 10996135960605363362
 "RaftTerm" : 2
 `;
 const one = {
-  ...{ key: bytesOfText("a"), createRevision: 10, modRevision: 11, version: 2 },
-  ...{ value: bytesOfText("3"), lease: 0n },
+  key: bytesOfText("a"),
+  createRevision: 10,
+  modRevision: 11,
+  version: 2,
+  value: bytesOfText("3"),
+  lease: 0n,
 };
 const two = {
-  ...{ key: Uint8Array.of(0x6b, 0xff, 0x01, 0x0a), createRevision: 4, modRevision: 4, version: 1 },
-  ...{ value: bytesOfText("v<&>"), lease: 8749264856771597675n },
+  key: Uint8Array.of(0x6b, 0xff, 0x01, 0x0a),
+  createRevision: 4,
+  modRevision: 4,
+  version: 1,
+  value: bytesOfText("v<&>"),
+  lease: 8749264856771597675n,
 };
 const range = { header, kvs: [one, two], more: true, count: 3 };
 
@@ -117,8 +125,12 @@ const members = {
   header: { ...header, revision: 0 },
   members: [
     {
-      ...{ ID: 17681153939110656363n, name: "default", isLearner: false, replaces: 0n },
-      ...{ peerURLs: ["http://127.0.0.1:44002"], clientURLs: ["http://127.0.0.1:44001"] },
+      ID: 17681153939110656363n,
+      name: "default",
+      isLearner: false,
+      replaces: 0n,
+      peerURLs: ["http://127.0.0.1:44002"],
+      clientURLs: ["http://127.0.0.1:44001"],
     },
   ],
 };
@@ -154,16 +166,22 @@ test("member list", async () => {
 });
 
 const status = {
-  ...{ header, version: "3.6.0", dbSize: 20480, leader: 17681153939110656363n, raftIndex: 22, raftTerm: 2 },
-  ...{
-    raftAppliedIndex: 21,
-    errors: [],
-    alarms: [],
-    dbSizeInUse: 16384,
-    isLearner: false,
-    storageVersion: "3.6.0",
-  },
-  ...{ dbSizeQuota: 0, downgradeInfo: undefined, toleratedFailures: undefined, copiedPercent: undefined },
+  header,
+  version: "3.6.0",
+  dbSize: 20480,
+  leader: 17681153939110656363n,
+  raftIndex: 22,
+  raftTerm: 2,
+  raftAppliedIndex: 21,
+  errors: [],
+  alarms: [],
+  dbSizeInUse: 16384,
+  isLearner: false,
+  storageVersion: "3.6.0",
+  dbSizeQuota: 0,
+  downgradeInfo: undefined,
+  toleratedFailures: undefined,
+  copiedPercent: undefined,
 };
 
 test("endpoint status also shows how many failures the cluster survives, if the server says that", async () => {

@@ -11,8 +11,11 @@ test("settings for etcd take effect", () => {
   assert.equal(planOf("bcrypt-cost", "12").bcryptCost, 12);
   assert.equal(planOf("auth-token-ttl", "7").tokenTtlMs, 7_000);
   assert.deepEqual(planOf("auth-token", "jwt,pub-key=a.pub,priv-key=a,sign-method=RS512,ttl=10m").jwt, {
-    ...{ source: "--auth-token", method: "RS512" },
-    ...{ privateKey: "a", publicKey: "a.pub", ttlMs: 600_000 },
+    source: "--auth-token",
+    method: "RS512",
+    privateKey: "a",
+    publicKey: "a.pub",
+    ttlMs: 600_000,
   });
 });
 

@@ -14,7 +14,9 @@ export function planBackups(
   get: (name: SettingName) => Given,
   dataDir: string,
 ): BackupPlan | null {
-  const [directory, interval, keep] = [get("backup-dir"), get("backup-interval"), get("backup-keep")];
+  const directory = get("backup-dir");
+  const interval = get("backup-interval");
+  const keep = get("backup-keep");
   const intervalMs = parseDuration(interval.text);
   if (intervalMs === null || intervalMs < SHORTEST_MS || !Number.isFinite(intervalMs)) {
     throw new UsageError(

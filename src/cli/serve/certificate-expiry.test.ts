@@ -10,11 +10,9 @@ const HOUR_MS = 3_600_000;
 test("certificates and CAs are warned of from 30 days before they expire, daily, until they are renewed", async (t) => {
   const folder = await CertificateFolder.make(t);
   const issue = (name: string, days: number) => folder.issueFiles(name, { notAfter: daysFromNow(days) });
-  const [own, peer, dialling] = [
-    await issue("own", 31.1),
-    await issue("peer", 100),
-    await issue("dialling", 2),
-  ];
+  const own = await issue("own", 31.1);
+  const peer = await issue("peer", 100);
+  const dialling = await issue("dialling", 2);
   const lasting = await makeAuthority("lasting", { notAfter: daysFromNow(100) });
   const ca = folder.write("all.crt", lasting.cert + folder.ca.cert);
   const lines: string[] = [];

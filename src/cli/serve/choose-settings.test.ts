@@ -95,7 +95,10 @@ describe("settings of a member that already has data", () => {
     process.chdir(directory);
     try {
       assert.deepEqual(await choose({}, environment), {
-        ...{ dataDir: elsewhere, token: "synod-cluster", members: 3, warning: "" },
+        dataDir: elsewhere,
+        token: "synod-cluster",
+        members: 3,
+        warning: "",
       });
       await make("default.synod", "synod-cluster", 1);
       const old = await choose({}, environment);

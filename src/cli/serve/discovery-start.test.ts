@@ -32,7 +32,9 @@ test("hosts have the member's own port unless they have another, and a name is n
   const plan = await planOf({
     discover: "synod, 10.0.0.2:7000,https://b.example:7001/,::1,[::2]:7002",
     "initial-advertise-peer-urls": "https://synod-0.synod:2390",
-    ...{ "replace-after": "30m", witness: "w", "quorum-accept": "3" },
+    "replace-after": "30m",
+    witness: "w",
+    "quorum-accept": "3",
   });
   const hosts = ["synod:2390", "10.0.0.2:7000", "b.example:7001", "[::1]:2390", "[::2]:7002"];
   assert.deepEqual(plan.discover, { hosts, size: 3, witness: "w", replaceAfterMs: 1_800_000 });

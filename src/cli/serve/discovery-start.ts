@@ -69,7 +69,9 @@ export async function planDiscovery(given: AllSettings, peek: Peek): Promise<Ser
   if (plan.tls.peers.allowPlaintext === true)
     throw new UsageError("with --discover, anyone could join without TLS: remove --peer-allow-plaintext");
   const discover: DiscoverOptions = {
-    ...{ hosts: hosts.map(hostPortText), size, witness: witness?.text },
+    hosts: hosts.map(hostPortText),
+    size,
+    witness: witness?.text,
     replaceAfterMs: replaceAfterOf(given.get("replace-after")),
   };
   return { ...plan, quorums: quorumsOf(given, size), discover };

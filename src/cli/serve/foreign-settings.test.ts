@@ -12,9 +12,20 @@ function judge(flags: Record<string, string>, environment: Environment = {}) {
 describe("settings of etcd", () => {
   test("defaults, empty values and disabled features have no effect", () => {
     const flags = {
-      ...{ "wal-dir": "", discovery: "", proxy: "off", "force-new-cluster": "F", "auto-tls": "0", cors: "" },
-      ...{ "client-cert-auth": "False", "tls-min-version": "TLS1.2", "cipher-suites": "A,B", logger: "zap" },
-      ...{ "log-outputs": "stderr, default,", "snapshot-count": "10000", "max-wals": "5", "pre-vote": "1" },
+      "wal-dir": "",
+      discovery: "",
+      proxy: "off",
+      "force-new-cluster": "F",
+      "auto-tls": "0",
+      cors: "",
+      "client-cert-auth": "False",
+      "tls-min-version": "TLS1.2",
+      "cipher-suites": "A,B",
+      logger: "zap",
+      "log-outputs": "stderr, default,",
+      "snapshot-count": "10000",
+      "max-wals": "5",
+      "pre-vote": "1",
     };
     assert.deepEqual(judge(flags), { refusals: [], notes: [] });
   });

@@ -31,7 +31,9 @@ async function member({ size = 3, ...history }: History = {}) {
     const { later, warnings, keepsUrl } = laterStart(settings, stored);
     const plan = planServe(settings, later);
     return {
-      ...{ ...plan, warnings, keepsUrl },
+      ...plan,
+      warnings,
+      keepsUrl,
       cluster: plan.members.map(({ name, peerUrl }) => `${name}=${peerUrl.text}`).join(),
       isAccepted: isAccepted({ ...plan, peers: plan.members }, stored),
       outcome: () => trialStart(Object.fromEntries(all)),
@@ -85,7 +87,9 @@ test("so is the first member of a cluster that has grown, as in 0.2.0", async ()
 test("settings that no longer fit the members do no harm", async () => {
   const start = await member();
   const { cluster, isAccepted } = await start({
-    ...{ "initial-cluster": "gone=http://gone:2380", witness: "gone", "quorum-accept": "5" },
+    "initial-cluster": "gone=http://gone:2380",
+    witness: "gone",
+    "quorum-accept": "5",
     "cluster-client-urls": "left=http://left:2379,b=http://b:2379",
   });
   assert.deepEqual([cluster, isAccepted], [`${HOME},gone=http://gone:2380`, true]);
@@ -118,8 +122,11 @@ test("a member warns if it listens where nobody looks for it, and never drops TL
 
 test("a restored member starts as it was restored, even with the settings of the old cluster", async () => {
   const old = {
-    ...{ "initial-cluster": OLD, "initial-cluster-token": "old", "initial-cluster-state": "existing" },
-    ...{ witness: "b", "quorum-accept": "3" },
+    "initial-cluster": OLD,
+    "initial-cluster-token": "old",
+    "initial-cluster-state": "existing",
+    witness: "b",
+    "quorum-accept": "3",
   };
   for (const id of [undefined, 3]) {
     const start = await member({ isRestored: true, isFormed: false, ...(id && { witness: id }) });

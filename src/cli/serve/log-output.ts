@@ -74,7 +74,8 @@ export async function relayNativeText(name: string): Promise<void> {
   const call = await openCLibrary();
   const ends = new Int32Array(new ArrayBuffer(8));
   call("pipe2", Buffer.from(ends.buffer), O_CLOEXEC);
-  const [reading, writing] = [ends[0]!, ends[1]!];
+  const reading = ends[0]!;
+  const writing = ends[1]!;
   try {
     const relay = spawn("/bin/sh", ["-c", RELAY, "synod-log", JSON.stringify(name)], {
       stdio: [reading, STDERR, "ignore"],

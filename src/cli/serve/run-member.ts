@@ -54,7 +54,10 @@ export async function runMember(plan: ServePlan, logger: Logger, notes: readonly
   void stop.then(() => systemd.stopping());
   const lostDisk = new DiskReplacement(placeOf(plan), replacementHostOf(plan), logger, stop);
   await keepRunning({
-    ...{ clock: NODE_PLATFORM.clock, logger, stop, onReady: announcement(plan, logger, systemd) },
+    clock: NODE_PLATFORM.clock,
+    logger,
+    stop,
+    onReady: announcement(plan, logger, systemd),
     start: () => startMember(planAfter(plan, lostDisk.rejoining), logger, stop),
     onStuck: () => {
       logger.error({}, `shutdown took more than ${STOP_MS / 1000} s; exiting without finishing it`);

@@ -19,7 +19,10 @@ test("without settings, a single member runs on localhost, as with etcd", () => 
   assert.deepEqual(
     { ...one, members: one.members.map(({ name, peerUrl }) => `${name}=${peerUrl.text}`) },
     {
-      ...{ name: "default", replica: 1, members: ["default=http://localhost:2380"], token: "synod-cluster" },
+      name: "default",
+      replica: 1,
+      members: ["default=http://localhost:2380"],
+      token: "synod-cluster",
       dataDir: "default.synod",
       quorums: {},
       witness: null,
@@ -28,26 +31,31 @@ test("without settings, a single member runs on localhost, as with etcd", () => 
         { text: "http://localhost:2379", host: "localhost", port: 2379, isSecure: false },
       ],
       listenPeerUrl: { text: "http://localhost:2380", host: "localhost", port: 2380, isSecure: false },
-      ...{ otherListenPeerUrls: [], listenHttpUrls: [] },
+      otherListenPeerUrls: [],
+      listenHttpUrls: [],
       tls: { clients: null, peers: null },
-      ...{ listenMetricsUrls: [], maxRequestBytes: 1_572_864, compaction: null, backups: null },
+      listenMetricsUrls: [],
+      maxRequestBytes: 1_572_864,
+      compaction: null,
+      backups: null,
       limitFlags: {},
       auth: {
-        ...{ bcryptCost: 10, tokenTtlMs: 300_000, jwt: null, hasCertificateUsers: false },
+        bcryptCost: 10,
+        tokenTtlMs: 300_000,
+        jwt: null,
+        hasCertificateUsers: false,
         auditLog: { source: "--audit-log", text: "" },
       },
       pings: { minPingIntervalMs: 5_000, pingIntervalMs: 7_200_000, pingTimeoutMs: 20_000 },
-      ...{
-        watchProgressMs: 600_000,
-        hasGateway: true,
-        hasLeaseCheckpoints: false,
-        isExisting: false,
-        heartbeatMs: 100,
-        electionMs: 500,
-        leader: {},
-        logLevel: "info",
-        logFormat: null,
-      },
+      watchProgressMs: 600_000,
+      hasGateway: true,
+      hasLeaseCheckpoints: false,
+      isExisting: false,
+      heartbeatMs: 100,
+      electionMs: 500,
+      leader: {},
+      logLevel: "info",
+      logFormat: null,
     },
   );
 });
@@ -178,13 +186,12 @@ test("SYNOD_ variables take precedence over the file, and that over ETCD_ variab
   const file = join(directory, "synod.yaml");
   writeFileSync(file, "name: from-file\ndata-dir: from-file\nlog-level:\n");
   const environment = {
-    ...{
-      ETCD_CONFIG_FILE: file,
-      ETCD_NAME: "from-etcd",
-      ETCD_LOG_LEVEL: "DEBUG",
-      ETCD_HEARTBEAT_INTERVAL: "20\r",
-    },
-    ...{ SYNOD_DATA_DIR: "from-synod", SYNOD_HEARTBEAT_INTERVAL: "" },
+    ETCD_CONFIG_FILE: file,
+    ETCD_NAME: "from-etcd",
+    ETCD_LOG_LEVEL: "DEBUG",
+    ETCD_HEARTBEAT_INTERVAL: "20\r",
+    SYNOD_DATA_DIR: "from-synod",
+    SYNOD_HEARTBEAT_INTERVAL: "",
   };
   const { name, dataDir, logLevel, heartbeatMs } = plan({}, environment);
   assert.deepEqual([name, dataDir, logLevel, heartbeatMs], ["from-file", "from-synod", "debug", 20]);
@@ -250,7 +257,8 @@ experimental-initial-corrupt-check: true
 });
 
 test("old names take effect, unless the current one is in the same or a stronger source", () => {
-  const [old, current] = ["experimental-watch-progress-notify-interval", "watch-progress-notify-interval"];
+  const old = "experimental-watch-progress-notify-interval";
+  const current = "watch-progress-notify-interval";
   assert.equal(plan({ [old]: "1s" }, { ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL: "2s" }).watchProgressMs, 1000);
   assert.equal(plan({ [current]: "2s", [old]: "1s" }).watchProgressMs, 2000);
   assert.deepEqual([plan({ debug: "true" }).logLevel, plan({ debug: "false" }).logLevel], ["debug", "info"]);

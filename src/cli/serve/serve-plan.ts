@@ -142,7 +142,11 @@ export function planServe(settings: Settings, later?: Later): ServePlan {
   clientUrls.set(name, advertiseClientUrls);
   const members = peers.map((peer) => ({ ...peer, clientUrls: clientUrls.get(peer.name) ?? [] }));
   return {
-    ...{ name, members, replica, token, dataDir },
+    name,
+    members,
+    replica,
+    token,
+    dataDir,
     quorums: later?.quorums ?? quorumsOf(settings, members.length),
     witness: later ? later.witness : witnessOf(settings.get("witness"), members),
     ...listen,
@@ -240,7 +244,8 @@ function listenUrlsOf(settings: Settings, peerUrls: readonly HostUrl[]): ListenU
     const isOff = text === "" && name !== "listen-client-urls";
     return isOff ? [] : distinctSockets(parseUrls(text, source, parseClientUrl));
   };
-  const [clients, http] = [urlsOf("listen-client-urls"), urlsOf("listen-client-http-urls")];
+  const clients = urlsOf("listen-client-urls");
+  const http = urlsOf("listen-client-http-urls");
   // Those always serve metrics.
   const metrics = urlsOf("listen-metrics-urls").filter(
     (url) => ![...clients, ...http].some((other) => isSameSocket(url, other)),
@@ -252,8 +257,11 @@ function listenUrlsOf(settings: Settings, peerUrls: readonly HostUrl[]): ListenU
   refuseShared(peers, metrics, "metrics and members", "--listen-metrics-urls");
   refuseShared(clients, http, "gRPC and HTTP only", "--listen-client-http-urls");
   return {
-    ...{ listenClientUrls: clients, listenHttpUrls: http, listenMetricsUrls: metrics },
-    ...{ listenPeerUrl: peers[0]!, otherListenPeerUrls: peers.slice(1) },
+    listenClientUrls: clients,
+    listenHttpUrls: http,
+    listenMetricsUrls: metrics,
+    listenPeerUrl: peers[0]!,
+    otherListenPeerUrls: peers.slice(1),
   };
 }
 

@@ -15,7 +15,9 @@ test("`alarm list` has the alarm of a witness whose disk is full", async (t) => 
   for (const i of [0, 1]) cluster.launch(i);
   // The witness runs in this process, so that its status can be changed.
   const flags = {
-    ...{ name: "replica-3", witness: "replica-3", "data-dir": cluster.dataDir(2) },
+    name: "replica-3",
+    witness: "replica-3",
+    "data-dir": cluster.dataDir(2),
     "initial-cluster": cluster.initialCluster(),
   };
   const plan = planServe(gatherSettings(new Map(Object.entries(flags)), {}).now);

@@ -45,13 +45,11 @@ export async function startMember(
       ...identity,
       ...urlsOf(plan),
       ...plan.leader,
-      ...{
-        token,
-        quorums,
-        heartbeatMs,
-        tls: tls.peers,
-        listen: hostPortText(listenAddressOf(plan.listenPeerUrl)),
-      },
+      token,
+      quorums,
+      heartbeatMs,
+      tls: tls.peers,
+      listen: hostPortText(listenAddressOf(plan.listenPeerUrl)),
     },
     ownOptions: { given, keepsUrl, byName, several: { listen: listen.map(listenAddressOf), othersOf } },
     peerPlaces: listen.map(hostPortText).join(", "),
@@ -112,7 +110,10 @@ async function hostOf(
     backupDirectory: (backups, owner) => backupDirectory(backups, owner, warn),
     listen: (api, maxBytes) =>
       startEtcdServer(api, {
-        ...{ ...ofBoth, hasGateway: plan.hasGateway, pings: plan.pings, limits: { maxBytes } },
+        ...ofBoth,
+        hasGateway: plan.hasGateway,
+        pings: plan.pings,
+        limits: { maxBytes },
         listenClientUrls: plan.listenClientUrls.map(listenAddressOf),
         listenHttpUrls: plan.listenHttpUrls.map(listenAddressOf),
       }),
@@ -150,7 +151,9 @@ function memberInfos(
   return members.map(({ id, name = "", address }) => {
     const { peerUrls, clientUrls = [] } = planned.find((member) => member.name === name) ?? {};
     return {
-      ...{ id, name, peerUrls: peerUrls?.map((url) => url.text) ?? [`${scheme}://${address}`] },
+      id,
+      name,
+      peerUrls: peerUrls?.map((url) => url.text) ?? [`${scheme}://${address}`],
       clientUrls: clientUrls.map((url) => url.text),
     };
   });

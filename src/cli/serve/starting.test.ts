@@ -38,7 +38,10 @@ const MOVED = { ...NAMED, "initial-cluster": HOME.replace("a:", "x:") };
 const EXISTING = { ...LISTED, "initial-cluster-state": "existing" };
 const OTHER_TOKEN = { "initial-cluster-token": "other" };
 const DISCOVER = {
-  ...{ ...NAMED, discover: "a,b,c", "cluster-size": "3", "peer-secret-file": "unused" },
+  ...NAMED,
+  discover: "a,b,c",
+  "cluster-size": "3",
+  "peer-secret-file": "unused",
   "initial-advertise-peer-urls": "https://a:2380",
 };
 const DISCOVER_ONE = { ...DISCOVER, discover: "a", "cluster-size": "1" };
@@ -48,7 +51,10 @@ const SILENT = { silence: "ECONNREFUSED" };
 const REFUSED = { refusal: "add it first", isFinal: true };
 const ASSIGNED: Reply = {
   place: {
-    ...{ replica: 4, clusterId: clusterIdOf(CLUSTER), genesis: genesisOf(CLUSTER), isWitness: false },
+    replica: 4,
+    clusterId: clusterIdOf(CLUSTER),
+    genesis: genesisOf(CLUSTER),
+    isWitness: false,
     members: [...MEMBERS.slice(1), { ...MEMBERS[0]!, id: 4 }],
   },
 };

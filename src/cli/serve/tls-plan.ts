@@ -68,7 +68,8 @@ function wishesOf(settings: Settings): ProtocolWishes {
 /** Reports certificates for a port without TLS. They are ignored, as in etcd. */
 export function unusedCertificates(settings: Settings, { clients, peers }: TlsPlan): string[] {
   const texts: string[] = [];
-  const [own, peer] = [settings.get("cert-file"), settings.get("peer-cert-file")];
+  const own = settings.get("cert-file");
+  const peer = settings.get("peer-cert-file");
   if (own !== undefined && clients === null) {
     texts.push(
       `${own.source} is not used: clients connect without TLS, because no client URL begins with https://`,
@@ -119,10 +120,8 @@ function peersOf(settings: Settings, url: HostUrl): PeerTlsPlan {
       `${url.text} requires --peer-trusted-ca-file, which members use to verify each other's certificates`,
     );
   }
-  const [clientCert, clientKey] = [
-    textOf(settings, "peer-client-cert-file"),
-    textOf(settings, "peer-client-key-file"),
-  ];
+  const clientCert = textOf(settings, "peer-client-cert-file");
+  const clientKey = textOf(settings, "peer-client-key-file");
   if ((clientCert === undefined) !== (clientKey === undefined)) {
     throw new UsageError("--peer-client-cert-file and --peer-client-key-file must be set together");
   }
@@ -141,9 +140,11 @@ function peersOf(settings: Settings, url: HostUrl): PeerTlsPlan {
 }
 
 function ownOf(settings: Settings, url: HostUrl, prefix: "" | "peer-"): OwnCertificate {
-  const [cert, key] = [textOf(settings, `${prefix}cert-file`), textOf(settings, `${prefix}key-file`)];
+  const cert = textOf(settings, `${prefix}cert-file`);
+  const key = textOf(settings, `${prefix}key-file`);
   if (cert !== undefined && key !== undefined) return { cert, key };
-  const [certFlag, keyFlag] = [`--${prefix}cert-file`, `--${prefix}key-file`];
+  const certFlag = `--${prefix}cert-file`;
+  const keyFlag = `--${prefix}key-file`;
   if (cert !== undefined || key !== undefined) {
     throw new UsageError(`${certFlag} and ${keyFlag} must be set together`);
   }

@@ -13,7 +13,8 @@ export function randomOf({ seed, seedExtension }: Pick<Stamp, "seed" | "seedExte
 
 /** The numbers of the migration to `version`. Several migrations may run at the same `now`. */
 export function migrationRandom(now: number, version: number): () => number {
-  const [ofTime, ofVersion] = [new Random(Math.floor(now)), new Random(version)];
+  const ofTime = new Random(Math.floor(now));
+  const ofVersion = new Random(version);
   return with53Bits(Random.ofState([...ofTime.state.slice(0, 2), ...ofVersion.state.slice(0, 2)]));
 }
 

@@ -23,7 +23,8 @@ export function differingPaths(one: unknown, other: unknown, most = 10): string[
     const partners = compared.get(a) ?? new Set();
     if (partners.has(b)) continue;
     compared.set(a, partners.add(b));
-    const [left, right] = [partsOf(a), partsOf(b)];
+    const left = partsOf(a);
+    const right = partsOf(b);
     for (const key of new Set([...Object.keys(left), ...Object.keys(right)])) {
       const [here, there] = [left, right].map((parts) => (Object.hasOwn(parts, key) ? parts[key] : MISSING));
       if (isObject(here) || !Object.is(here, there))

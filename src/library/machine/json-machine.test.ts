@@ -114,7 +114,8 @@ function anything() {
 test("json machine: values other than JSON survive a snapshot, and digests distinguish them", async () => {
   const seen = new Set([anything().digest!()]);
   for (const step of ["remove", "mean", "date", "map", "share", "cycle"]) {
-    const [from, into] = [anything(), anything()];
+    const from = anything();
+    const into = anything();
     from.apply(step, 1);
     await into.restore(from.snapshot());
     assert.deepStrictEqual(await into.query(null), await from.query(null));
@@ -125,7 +126,8 @@ test("json machine: values other than JSON survive a snapshot, and digests disti
 });
 
 test("json machine: an object that occurs twice in the state is still a single one after a snapshot", async () => {
-  const [from, into] = [anything(), anything()];
+  const from = anything();
+  const into = anything();
   from.apply("share", 1);
   await into.restore(from.snapshot());
   for (const machine of [from, into]) machine.apply("countShared", 2);

@@ -78,7 +78,9 @@ test("named machine: time never goes back, in commands, in queries and after a s
 });
 
 test("named machine: random numbers come from the seed, the same on every replica", () => {
-  const [one, other, third] = [jobs(), jobs(), jobs()];
+  const one = jobs();
+  const other = jobs();
+  const third = jobs();
   for (const machine of [one, other, third]) for (const add of ["a", "b", "c"]) run(machine, { add });
   run(one, "shuffle", { seed: 77 });
   run(other, "shuffle", { seed: 77 });
@@ -91,7 +93,8 @@ test("named machine: random numbers come from the seed, the same on every replic
 test("named machine: an error leaves no trace, and shows the state as it was then", () => {
   const machine = jobs();
   run(machine, { add: "a" });
-  const [before, digest] = [structuredClone(machine.state), machine.digest!()];
+  const before = structuredClone(machine.state);
+  const digest = machine.digest!();
   assert.throws(
     () => run(machine, { fail: "full" }, { now: 99_000 }),
     (error: Error & { jobs: Job[] }) => {
@@ -355,7 +358,8 @@ test("named machine: commands with a lower ballot than that of the last leader h
 });
 
 test("named machine: a version is in force when it is raised, and older programs stop", async () => {
-  const [old, present] = [jobs(1), jobs(3)];
+  const old = jobs(1);
+  const present = jobs(3);
   assert.deepEqual([present.control!.version, present.control!.inForce()], [3, 1]);
   run(present, { add: "a" });
   run(present, "shuffle");
@@ -443,7 +447,8 @@ test("named machine: a state with a hundred thousand records is saved and hashed
 });
 
 test("a slot keeps a value for each object, and nobody else sees it", () => {
-  const [one, other] = [makeSlot<number>(), makeSlot<number>()];
+  const one = makeSlot<number>();
+  const other = makeSlot<number>();
   const holder = Object.freeze({ a: 1 });
   assert.equal(one.get(holder), undefined);
   one.set(holder, 1);

@@ -56,7 +56,10 @@ export function discoveryOf(given: Given): CheckedDiscovery {
   const everywhere = { host: "0.0.0.0", port: places[0]!.port, isDualStack: true };
   const standard = address === undefined ? everywhere : listenAddressFor(address);
   return {
-    ...{ hosts: places, size, replaceAfterMs, hostName: hostname() },
+    hosts: places,
+    size,
+    replaceAfterMs,
+    hostName: hostname(),
     witness: nameIn(witness, "discover.witness"),
     name: nameIn(given.name, "name"),
     address: address && hostPortText(address),

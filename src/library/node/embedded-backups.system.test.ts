@@ -10,7 +10,8 @@ import { until } from "../../../test/support/until.js";
 import { createReplica, jsonMachine, type ReplicaOptions } from "../../index.js";
 
 test("a failed backup is a fault and an alarm until one succeeds, from which a new cluster starts", async (t) => {
-  const [to, identity] = [join(scratchFolder(), "backups"), join(scratchFolder(), "key")];
+  const to = join(scratchFolder(), "backups");
+  const identity = join(scratchFolder(), "key");
   const key = await generateIdentity();
   writeFileSync(identity, key);
   writeFileSync(to, "");
@@ -20,7 +21,10 @@ test("a failed backup is a fault and an alarm until one succeeds, from which a n
   const info = ({ path }: { path?: string }): unknown => path?.startsWith(to) && saved.push(path);
   const open = (id: number, ids: number[], options: Omit<ReplicaOptions<never>, "machine">) => {
     const replica = createReplica({
-      ...{ id, dataDir: scratchFolder(), requestTimeoutMs: 60_000, ...options },
+      id,
+      dataDir: scratchFolder(),
+      requestTimeoutMs: 60_000,
+      ...options,
       members: Object.fromEntries(ids.map((each) => [each, `127.0.0.1:${port + each}`])),
       logger: { info, warn: () => {}, error: () => {} },
       machine: jsonMachine({

@@ -175,7 +175,9 @@ export class Replica<C, R, Q, A> {
       const { logger } = this.options;
       if (logger !== undefined) {
         this.#log = new ClusterLog(logger, {
-          ...{ options: this.options, peers: joining.peers, executor: joining.opened.executor },
+          options: this.options,
+          peers: joining.peers,
+          executor: joining.opened.executor,
           roster: () => joining.roster,
           isOpen: () => this.isOpen,
         });

@@ -115,7 +115,8 @@ test("memory: after a crash without randomness, names are as of the last directo
     const present = new Map<string, number>();
     let durable = new Map(present);
     for (let i = 1; i <= 30; i += 1) {
-      const [from, to] = [name(), name()];
+      const from = name();
+      const to = name();
       const step = random.below(6);
       if (step === 0) {
         disk.put(to, Uint8Array.of(i));

@@ -363,7 +363,8 @@ test("lack of space inside an existing segment is a failed write", async () => {
 
 test("a write goes on waiting for space after another write to the same file has found some", async () => {
   const { clock, space } = spaceOn(new MemoryDisk(), 0);
-  let [hasSpace, isWritten] = [false, false];
+  let hasSpace = false;
+  let isWritten = false;
   void space.allocate("the identity", async () => {
     if (!hasSpace) throw noSpace("identity.new");
     isWritten = true;

@@ -55,7 +55,7 @@ test("the genesis is durable once saved, and cannot be replaced", async () => {
 test("damaged or missing files are rewritten from memory, and nothing else is", async () => {
   const disk = new MemoryDisk();
   const directory = await DataDirectory.open(disk, options);
-  const [good] = [disk.bytesOf("identity").slice()];
+  const good = disk.bytesOf("identity").slice();
   // While the cluster is forming, the disk may have more than this object knows.
   disk.put("identity", text("rotten"));
   assert.deepEqual(await directory.repair(), []);

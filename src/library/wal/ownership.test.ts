@@ -45,10 +45,8 @@ const RENAMED: Names = [
 /** The refusals for the four ways in which a directory knows its cluster; null if it belongs to the owner. */
 function refusals(owner: Owner): (string | null)[] {
   const { clusterId, replica, cluster } = ownerOf("t", HOME);
-  const [old, now]: Claim[] = [
-    { clusterId, replica },
-    { clusterId, replica, cluster: configOf("t", HOME) },
-  ];
+  const old: Claim = { clusterId, replica };
+  const now: Claim = { clusterId, replica, cluster: configOf("t", HOME) };
   assert.ok(cluster);
   const genesis = genesisOf("t", HOME);
   return [

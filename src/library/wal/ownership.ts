@@ -41,7 +41,8 @@ export function ownershipRefusal(claim: Claim, genesis: Uint8Array | null, owner
       return `this data directory belongs to cluster ${claim.clusterId}, ${difference}`;
   }
   if (claim.replica === owner.replica) return null;
-  const [theirs, given] = [whoIs(claim), whoIs(owner)];
+  const theirs = whoIs(claim);
+  const given = whoIs(owner);
   return `this data directory belongs to ${theirs}, not to ${given}: give each member its own`;
 }
 
@@ -115,7 +116,8 @@ function differenceOf(claim: Claim, genesis: Uint8Array | null, owner: Owner): s
   const ours = idsOf(given.members);
   const mayHaveChanged = genesis !== null && claim.cluster !== undefined;
   if (known.ids !== ours && !mayHaveChanged) {
-    const [then, now] = [namesOf(claim.cluster?.members) ?? known.ids, namesOf(given.members) ?? ours];
+    const then = namesOf(claim.cluster?.members) ?? known.ids;
+    const now = namesOf(given.members) ?? ours;
     return `which consists of ${then}, not of ${now}: correct the members, ${WAY_OUT}`;
   }
   for (const now of given.members) {

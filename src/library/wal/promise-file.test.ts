@@ -45,7 +45,8 @@ test("format 1 can be read and means that nothing is compacted, and a newer form
 });
 
 test("a lease takes format 3, and the longer one of two copies counts", () => {
-  const [none, long] = [state({ highest: 2 }), state({ leaseMs: 550 })];
+  const none = state({ highest: 2 });
+  const long = state({ leaseMs: 550 });
   assert.deepEqual([encodePromise(none)[8], encodePromise(long)[8]], [2, 3]);
   assert.deepEqual(decodePromise(encodePromise(long), "promise-a"), long);
   assert.deepEqual(newestOf([none, long]), { ...none, leaseMs: 550 });

@@ -96,7 +96,8 @@ test("L5: finds the last executed slot whose chosen value is not in the log", ()
 test("whatever the order of records and compactions, higher slots are the same as without compaction", () => {
   const random = new Random(5);
   for (let walk = 0; walk < 300; walk += 1) {
-    const [whole, compacted] = [new SlotIndex(), new SlotIndex()];
+    const whole = new SlotIndex();
+    const compacted = new SlotIndex();
     let upTo = 0;
     for (let step = 0; step < 60; step += 1) {
       const slot = 1 + random.below(2500);

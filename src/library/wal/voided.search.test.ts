@@ -136,13 +136,11 @@ test("an interrupted write leaves the record valid or absent, and loses no vote 
   await play(disk, AFTER.slice(0, 2));
   const before = disk.copy();
   await play(disk, AFTER.slice(2, 3));
-  const [old, name] = [
-    before,
-    disk
-      .names()
-      .filter((one) => one.startsWith("log-"))
-      .at(-1)!,
-  ];
+  const old = before;
+  const name = disk
+    .names()
+    .filter((one) => one.startsWith("log-"))
+    .at(-1)!;
   const written = disk.bytesOf(name);
   const outcomes = new Set<string>();
   for (let length = 0; length <= written.length; length += 8) {

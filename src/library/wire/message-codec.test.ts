@@ -148,7 +148,8 @@ test("the fields for leases are read back, after the bytes that 0.2.0 knows", ()
   fc.assert(
     fc.property(message, (plain) => {
       const sent = { ...plain, ...added[plain.kind] };
-      const [before, bytes] = [encode(plain).slice(), encode(sent).slice()];
+      const before = encode(plain).slice();
+      const bytes = encode(sent).slice();
       assert.deepEqual(decodeMessage(bytes), sent);
       assert.deepEqual(bytes.subarray(0, before.length), before);
       assert.equal(decodeMessage(Uint8Array.of(...bytes, 0)), null);

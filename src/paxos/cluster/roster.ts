@@ -80,7 +80,9 @@ export function firstRoster({ members, witness }: Genesis): Roster {
     nextId: members.at(-1)!.id + 1,
     version: SINCE.rosters,
     members: members.map(({ id, diskId }) => ({
-      ...{ id, diskId, goal: "voter" },
+      id,
+      diskId,
+      goal: "voter",
       ...(id === witness ? { isWitness: true } : {}),
     })),
   };

@@ -10,8 +10,10 @@ import { PhaseOne } from "./phase-one.js";
 
 const BALLOT = ballotOf(9, 1);
 const SLOT = 5;
-const [LOW, HIGH] = [ballotOf(1, 2), ballotOf(2, 3)];
-const [V, W] = [Uint8Array.of(1, 1), Uint8Array.of(1, 2)];
+const LOW = ballotOf(1, 2);
+const HIGH = ballotOf(2, 3);
+const V = Uint8Array.of(1, 1);
+const W = Uint8Array.of(1, 2);
 
 interface Said {
   readonly name: string;

@@ -197,7 +197,9 @@ class Leader {
 }
 
 test("a leader takes a new ballot for a replica that asks, if the other connected replicas can elect it again", () => {
-  const [no, asks, away] = [false, true, null];
+  const no = false;
+  const asks = true;
+  const away = null;
   const cases: readonly [acks: readonly (boolean | null)[], isRenewed: boolean, ms?: number][] = [
     [[no, no, no, no], false],
     [[no, no, asks, away], true],
@@ -214,7 +216,9 @@ test("a leader takes a new ballot for a replica that asks, if the other connecte
 });
 
 test("the replicas that a new ballot relies on must have answered after the request, whoever answers first", () => {
-  const [no, asks, away] = [false, true, null];
+  const no = false;
+  const asks = true;
+  const away = null;
   const gone = new Leader();
   assert.equal(gone.isRenewed([no, no, away, away]), false);
   assert.equal(gone.isRenewed([away, no, asks, away]), false, "1 may be gone by now");

@@ -13,7 +13,8 @@ import type { Message } from "../terms/message.js";
 import { type LogRecord, Outbox } from "../terms/outbox.js";
 import { MemoryLog } from "./memory-log.js";
 
-const [X, Y] = [Uint8Array.of(1, 0x0a), Uint8Array.of(1, 0x0b)];
+const X = Uint8Array.of(1, 0x0a);
+const Y = Uint8Array.of(1, 0x0b);
 
 function outboxOf(turn: number, records: readonly LogRecord[], promise = 0): Outbox {
   const outbox = new Outbox(turn);
@@ -24,7 +25,8 @@ function outboxOf(turn: number, records: readonly LogRecord[], promise = 0): Out
 
 test("a proof opens the outboxes of the turns written before it, but not of later ones", () => {
   const log = new MemoryLog();
-  const [first, second] = [new Outbox(1), new Outbox(2)];
+  const first = new Outbox(1);
+  const second = new Outbox(2);
   first.sendAfterSync([2], { kind: "prepare", ballot: ballotOf(1, 1), fromSlot: 1 });
   log.write(first);
   const proof = log.sync();
@@ -36,7 +38,8 @@ test("a proof opens the outboxes of the turns written before it, but not of late
 
 test("after a restart, synced records are there, and those that were only written are gone", () => {
   const log = new MemoryLog();
-  const [low, high] = [ballotOf(1, 1), ballotOf(2, 2)];
+  const low = ballotOf(1, 1);
+  const high = ballotOf(2, 2);
   log.write(outboxOf(1, [{ kind: "accepted", slot: 1, ballot: low, value: X }]));
   log.write(outboxOf(2, [{ kind: "learned", slot: 3, value: Y }], high));
   log.sync();
@@ -129,7 +132,8 @@ class Trio {
   }
 
   step(id: ReplicaId, event: Event): void {
-    const [core, log] = [this.cores[id - 1]!, this.logs[id - 1]!];
+    const core = this.cores[id - 1]!;
+    const log = this.logs[id - 1]!;
     const outbox = new Outbox(log.turn + 1);
     core.step(event, this.now, outbox);
     core.endTurn(this.now, outbox);

@@ -10,7 +10,8 @@ import type { Value } from "../terms/value.js";
 import type { AcceptorStep, DecreeReply, DecreeRequest } from "./single-decree.js";
 import { Acceptor, Learner, Proposer } from "./single-decree.js";
 
-const [X, Y] = [Uint8Array.of(0x0a), Uint8Array.of(0x0b)];
+const X = Uint8Array.of(0x0a);
+const Y = Uint8Array.of(0x0b);
 const WISHES = [X, Y, Uint8Array.of(0x0c)];
 const nameOf = (value: Value) => "xyz"[value[0]! - X[0]!]!;
 
@@ -164,7 +165,8 @@ class Race {
 
 test("S4: a value accepted by a minority is lost if no promise reports it, which is allowed", () => {
   const race = new Race();
-  const [first, second] = [race.proposer(1), race.proposer(5)];
+  const first = race.proposer(1);
+  const second = race.proposer(5);
   const accept = race.deliver(first.propose(X).send!, [1, 2, 3], first)!;
   race.deliver(accept, [1, 2], first);
   assert.equal(race.learner.chosen, null);
@@ -176,7 +178,8 @@ test("S4: a value accepted by a minority is lost if no promise reports it, which
 
 test("S4: a value accepted by a minority is proposed again if a promise reports it", () => {
   const race = new Race();
-  const [first, second] = [race.proposer(1), race.proposer(5)];
+  const first = race.proposer(1);
+  const second = race.proposer(5);
   race.deliver(race.deliver(first.propose(X).send!, [1, 2, 3], first)!, [3], first);
   race.deliver(race.deliver(second.propose(Y).send!, [3, 4, 5], second)!, [3, 4, 5], second);
   assert.equal(race.learner.chosen, X);
@@ -189,7 +192,8 @@ test("S4: a value accepted by a majority is found by every later proposer, even 
     [2, 3, 4],
   ]) {
     const race = new Race();
-    const [first, second] = [race.proposer(1), race.proposer(5)];
+    const first = race.proposer(1);
+    const second = race.proposer(5);
     race.deliver(race.deliver(first.propose(X).send!, [1, 2, 3], first)!, [1, 2, 3], first);
     assert.equal(race.learner.chosen, X);
     for (const [at, acceptor] of race.acceptors.entries()) race.acceptors[at] = new Acceptor(acceptor);
@@ -201,7 +205,9 @@ test("S4: a value accepted by a majority is found by every later proposer, even 
 
 test("S4: if two values were each accepted by a minority, the one with the higher ballot is proposed again", () => {
   const race = new Race();
-  const [first, second, third] = [race.proposer(1), race.proposer(5), race.proposer(3)];
+  const first = race.proposer(1);
+  const second = race.proposer(5);
+  const third = race.proposer(3);
   const old = race.deliver(first.propose(X).send!, [1, 2, 3], first)!;
   race.deliver(race.deliver(second.propose(Y).send!, [3, 4, 5], second)!, [5], second);
   race.deliver(old, [1], first);
@@ -213,7 +219,8 @@ test("S4: if two values were each accepted by a minority, the one with the highe
 
 test("S4: while two proposers duel nothing is chosen, and when one of them waits, one value is", () => {
   const race = new Race();
-  const [first, second] = [race.proposer(1), race.proposer(5)];
+  const first = race.proposer(1);
+  const second = race.proposer(5);
   const all = [1, 2, 3, 4, 5];
   let pending = race.deliver(first.propose(X).send!, all, first)!;
   for (let turn = 0; turn < 10; turn += 1) {
@@ -241,7 +248,8 @@ test("S3: a late learner asks the acceptors and learns the same value", () => {
 
 test("an acceptor asks for a write exactly when its state has changed", () => {
   const acceptor = new Acceptor();
-  const [low, high] = [ballotOf(1, 1), ballotOf(2, 2)];
+  const low = ballotOf(1, 1);
+  const high = ballotOf(2, 2);
   assert.deepEqual(acceptor.receive({ kind: "ask" }), { durable: null, reply: null });
   assert.deepEqual(acceptor.receive({ kind: "prepare", ballot: high }).durable, {
     promised: high,
@@ -260,7 +268,9 @@ test("copies are equal and independent, and digests and descriptions distinguish
   const race = new Race();
   const first = race.proposer(1);
   const accept = race.deliver(first.propose(X).send!, [1, 2, 3], first)!;
-  const [acceptor, proposer, learner] = [race.acceptors[0]!, first, race.learner];
+  const acceptor = race.acceptors[0]!;
+  const proposer = first;
+  const learner = race.learner;
   for (const role of [acceptor, proposer, learner]) {
     const copy = role.copy();
     assert.equal(copy.digest(), role.digest());

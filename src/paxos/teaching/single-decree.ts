@@ -231,7 +231,8 @@ export class Proposer {
   /** For example `b2.1, wish 0a, proposed 0b, promises 1 2`. */
   describe(): string {
     const promises = [...this.promises.keys()].sort((a, b) => a - b).join(" ");
-    const [wish, proposal] = [describeValue(this.wish), describeValue(this.proposal)];
+    const wish = describeValue(this.wish);
+    const proposal = describeValue(this.proposal);
     return `${describeBallot(this.ballot)}, wish ${wish}, proposed ${proposal}, promises ${promises || "none"}`;
   }
 }

@@ -65,7 +65,8 @@ export function Wires({ replicas }: { readonly replicas: number }) {
   return (
     <g>
       {pairs.map(([a, b]) => {
-        const [from, to] = [placeOf(a, replicas), placeOf(b, replicas)];
+        const from = placeOf(a, replicas);
+        const to = placeOf(b, replicas);
         return <line key={`${a}-${b}`} class="wire" x1={from.x} y1={from.y} x2={to.x} y2={to.y} />;
       })}
     </g>

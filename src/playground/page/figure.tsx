@@ -129,7 +129,8 @@ function StretchLine({
 }
 
 function endsOf({ flight, start, end, fate }: Arrow, gap: number): readonly [Point, Point] {
-  const [from, to] = [lineOf(flight.from, gap), lineOf(flight.to, gap)];
+  const from = lineOf(flight.from, gap);
+  const to = lineOf(flight.to, gap);
   // A lost message must not seem to end on some other replica's line.
   const short = Math.min(Math.abs(to - from) * (1 - LOST_AT), gap * (1 - LOST_AT));
   return [
@@ -207,7 +208,8 @@ function labelsOf(sheet: FigureProps): (Box & Wish)[] {
   const segments = sheet.figure.arrows.map((arrow) => endsOf(arrow, sheet.gap));
   for (const wish of [...markWishes(sheet), ...arrowWishes(sheet)]) {
     const width = wish.text.length * FONT_SIZE * 0.56 + 6;
-    const [least, most] = [width / 2 - INDENT, sheet.width - INDENT - width / 2];
+    const least = width / 2 - INDENT;
+    const most = sheet.width - INDENT - width / 2;
     const near = segments.filter(([a, b]) => a.x < wish.x + 2 * width + 50 && b.x > wish.x - 2 * width - 50);
     const [best] = PLACES.flatMap(({ row, shift, cost }) => {
       const x = Math.max(least, Math.min(wish.x + width * (0.5 - wish.lean) + shift, most));

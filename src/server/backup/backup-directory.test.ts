@@ -83,7 +83,8 @@ test("keeps the newest backups of its cluster, and everything that is not one", 
   for (const name of foreign) writeFileSync(join(folder, name), "");
   const subfolder = oldest.replace("2030", "2020");
   mkdirSync(join(folder, subfolder));
-  const [abandoned, inProgress] = [`${oldest}.part`, `${oldest.replace("T01", "T02")}.part`];
+  const abandoned = `${oldest}.part`;
+  const inProgress = `${oldest.replace("T01", "T02")}.part`;
   for (const name of [abandoned, inProgress]) writeFileSync(join(folder, name), "");
   utimesSync(join(folder, abandoned), 1, 1);
   const { save } = directoryIn(folder, 2);

@@ -34,7 +34,8 @@ export function etcdBucketsOf(
 }
 
 async function* changeEntries(history: History, onChange: (change: KeyValue) => void): AsyncGenerator<Entry> {
-  let [main, sub] = [FIRST_REVISION, 0];
+  let main = FIRST_REVISION;
+  let sub = 0;
   for await (const change of history.changes()) {
     onChange(change);
     sub = change.modRevision === main ? sub + 1 : 0;

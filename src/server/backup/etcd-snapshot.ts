@@ -163,7 +163,10 @@ function accountsIn(file: BoltFile, sum: string): AccountChange[] {
     { kind: "settings", revision, secret },
     ...roles.map((role) => ({ kind: "role", ...role }) as const),
     ...users.map(({ name, hash, roles, options }, at) => ({
-      ...({ kind: "user", name, id: at + 1, roles: roles.sort() } as const),
+      kind: "user" as const,
+      name,
+      id: at + 1,
+      roles: roles.sort(),
       // As in etcd, tokens from before the last change are invalid.
       since: revision,
       hash: BCRYPT_HASH.test(hash) ? hash : "",
@@ -175,7 +178,8 @@ function accountsIn(file: BoltFile, sum: string): AccountChange[] {
 function* changesIn(file: BoltFile, compactRevision: number): Generator<KeyValue> {
   let last = { main: 0, sub: 0 };
   for (const { key, value } of entriesOf(file, "key")) {
-    const [main, sub] = [numberIn(key), numberIn(key.subarray(REVISION_BYTES - 8))];
+    const main = numberIn(key);
+    const sub = numberIn(key.subarray(REVISION_BYTES - 8));
     if (main > compactRevision && sub !== (main === last.main ? last.sub + 1 : 0))
       throw new BoltDamage(`a part of revision ${main} is missing`);
     last = { main, sub };

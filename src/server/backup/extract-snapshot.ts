@@ -48,7 +48,9 @@ async function convert(from: string, to: string, file: FileHandle, progress: Pro
   }
   progress("reading the index");
   const history = await historyOf(backup);
-  let [changes, largestPut, shown] = [0, 0, -1];
+  let changes = 0;
+  let largestPut = 0;
+  let shown = -1;
   const buckets = etcdBucketsOf(history, ({ key, value }) => {
     const percent = Math.min(99, Math.floor((100 * changes) / history.records));
     if (percent > shown) progress("writing the snapshot", percent);

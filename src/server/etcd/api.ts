@@ -195,7 +195,9 @@ export function startEtcdApi(options: ApiOptions): EtcdApi {
   const sessions = new SessionKeeper(replica, clock, (error) => onBug(error, "closing sessions"));
   const leaderLoss = new LeaderLoss(replica, clock, electionMs, (failure) => dispatch.leaderLost(failure));
   return {
-    ...{ options, dispatch, measured: { headers, proposals: store.proposals, watch, memory } },
+    options,
+    dispatch,
+    measured: { headers, proposals: store.proposals, watch, memory },
     limitsEntered: () => keeper.started(),
     close: async (disconnected) => {
       dispatch.close(ENDLESS);

@@ -58,7 +58,10 @@ export async function startEtcdServer(api: EtcdApi, options: ServerOptions): Pro
     options.hasGateway === false
       ? null
       : new Gateway({
-          ...{ dispatch, budget, requestTimeoutMs, arrivalTimeoutMs: limits.arrivalTimeoutMs },
+          dispatch,
+          budget,
+          requestTimeoutMs,
+          arrivalTimeoutMs: limits.arrivalTimeoutMs,
           maxMessageBytes: limits.maxRequestBytes + MESSAGE_OVERHEAD_BYTES,
         });
   const besideGrpc = options.listenHttpUrls?.length
@@ -87,7 +90,15 @@ export async function startEtcdServer(api: EtcdApi, options: ServerOptions): Pro
   const ports = [port, httpPort, metricsPort];
   const metrics = new Metrics({
     ...api.measured,
-    ...{ name, replica, dispatch, budget, port: port.counts, disk, leases, certificates, backups },
+    name,
+    replica,
+    dispatch,
+    budget,
+    port: port.counts,
+    disk,
+    leases,
+    certificates,
+    backups,
   });
   const close = async (): Promise<void> => {
     for (const one of ports) one.stopAccepting();

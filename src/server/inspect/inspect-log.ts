@@ -60,7 +60,8 @@ function comparePromises(
   found: Inspection,
 ): void {
   copies.forEach((copy, i) => {
-    const [name, other] = [PROMISE_NAMES[i]!, PROMISE_NAMES[1 - i]!];
+    const name = PROMISE_NAMES[i]!;
+    const other = PROMISE_NAMES[1 - i]!;
     if (copy === null) {
       const what = files.includes(name) ? "cannot be read" : "is missing";
       found.find(name, null, `${what}; the next start restores it from ${other}`);

@@ -71,7 +71,8 @@ export class EntryCopy {
     this.#changed.add(String.fromCharCode(TAG_HEAD));
     await this.#slice(() => this.#readChanged());
     await this.#write();
-    const [stored, copied] = [entriesOf(this.#from), entriesOf(this.#to)];
+    const stored = entriesOf(this.#from);
+    const copied = entriesOf(this.#to);
     // Reading a damaged tree may skip intact entries.
     if (stored !== copied) throw damaged(new Error(`it returns ${copied} of its ${stored} entries`));
     return true;
@@ -119,7 +120,8 @@ export class EntryCopy {
   }
 
   #take(key: Buffer, value: Uint8Array | undefined): void {
-    const [from, to] = [this.#batchBytes, this.#batchBytes + (value?.length ?? 0)];
+    const from = this.#batchBytes;
+    const to = this.#batchBytes + (value?.length ?? 0);
     this.#batchBytes = to + ENTRY_BYTES;
     if (value === undefined) {
       this.#removed.push(key);
@@ -132,7 +134,8 @@ export class EntryCopy {
 
   async #write(): Promise<void> {
     const { db } = this.#to;
-    const [added, removed] = [this.#added, this.#removed];
+    const added = this.#added;
+    const removed = this.#removed;
     if (added.length + removed.length === 0) return;
     await this.#to.writing({ added, removed: removed.length }, async () => {
       const writes = new LmdbWrites();

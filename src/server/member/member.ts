@@ -70,7 +70,9 @@ export class Member {
       { ...plan.ownOptions, platform: host.platform, acknowledged, wording: serverWording(this.#names) },
       {
         ...plan.replica,
-        ...{ dataDir: plan.dataDir, electionMs: plan.electionMs, logger: this.#replicaLogger() },
+        dataDir: plan.dataDir,
+        electionMs: plan.electionMs,
+        logger: this.#replicaLogger(),
         machine: async (dataDir, tell) => {
           const isAlone = this.replica.status().members.length === 1;
           const onCommitted = (ms: number): void => this.#commits.observe(ms / 1000);
@@ -157,7 +159,9 @@ export class Member {
 
   async #serve(): Promise<void> {
     const { replica, store } = this;
-    const [plan, host, logger] = [this.#plan, this.#host, this.#logger];
+    const plan = this.#plan;
+    const host = this.#host;
+    const logger = this.#logger;
     const { clock, randomHex } = host.platform;
     const { id, clusterId } = replica.status();
     const ids = { clusterId, memberId: this.#names.idOf(id) };
@@ -176,7 +180,12 @@ export class Member {
     const memory = this.keep(new MemoryWatch(logger, host.memory, clock, () => store.isMigrating));
     this.#api = startEtcdApi({
       ...plan,
-      ...{ clock, randomHex, passwords: host.passwords, clusterId, memory, auth: plan.auth(clusterId) },
+      clock,
+      randomHex,
+      passwords: host.passwords,
+      clusterId,
+      memory,
+      auth: plan.auth(clusterId),
       replica: Object.assign(replica, { limits: () => store.limits }),
       watches: store.watches,
       access: store.access,
@@ -218,7 +227,9 @@ export class Member {
     const { replica } = this;
     const { dataDir } = this.#plan;
     return new ScheduledBackups(plan, {
-      ...{ replica, clock: this.#host.platform.clock, logger: this.#logger },
+      replica,
+      clock: this.#host.platform.clock,
+      logger: this.#logger,
       migration: () => store.limits.state.migration,
       directory: () => {
         const { id, clusterId } = replica.status();

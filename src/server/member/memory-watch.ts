@@ -67,7 +67,8 @@ export class MemoryWatch implements MemberMemory {
 
   /** Returns the time until the next check. */
   #check(): number {
-    const [all, heap] = [{ used: this.used(), limit: this.limit }, this.#ports.heap()];
+    const all = { used: this.used(), limit: this.limit };
+    const heap = this.#ports.heap();
     const tighter = heap.used / heap.limit > all.used / all.limit ? heap : all;
     const { used, limit } = tighter;
     this.isShort = used >= limit * (this.isShort ? SHORT_UNTIL : SHORT_FROM);

@@ -22,12 +22,16 @@ class InstantClock extends NodeClock {
 for (const [how, shutdown] of Object.entries(SHUTDOWNS)) {
   test(`a member crashes or is removed, and its shutdown ${how}`, async () => {
     for (const cause of [new Error("a failed write"), new MemberRemoved(1)]) {
-      const [close, warn] = [mock.fn(shutdown), mock.fn()];
+      const close = mock.fn(shutdown);
+      const warn = mock.fn();
       const member = { replica: { crashed: Promise.resolve(cause) }, ready: () => never, close };
       const unused = () => assert.fail();
       const running = keepRunning({
-        ...{ clock: new InstantClock(), logger: { info: unused, warn, error: unused }, stop: never },
-        ...{ onReady: unused, onStuck: unused },
+        clock: new InstantClock(),
+        logger: { info: unused, warn, error: unused },
+        stop: never,
+        onReady: unused,
+        onStuck: unused,
         start: async () => member as unknown as Member,
       });
       await assert.rejects(running, { cause });

@@ -119,7 +119,8 @@ function bytesOfIpv6(address: string): number[] {
   // URL normalizes the address to groups of hexadecimal digits.
   const [head = "", tail] = new URL(`http://[${address}]`).hostname.slice(1, -1).split("::");
   const groupsOf = (text: string): string[] => (text === "" ? [] : text.split(":"));
-  const [first, last] = [groupsOf(head), groupsOf(tail ?? "")];
+  const first = groupsOf(head);
+  const last = groupsOf(tail ?? "");
   const groups = [...first, ...new Array<string>(8 - first.length - last.length).fill("0"), ...last];
   return groups.flatMap((group) => [Number.parseInt(group, 16) >> 8, Number.parseInt(group, 16) & 255]);
 }

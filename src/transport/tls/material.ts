@@ -81,7 +81,8 @@ function firstToExpire(bytes: unknown, source: PemSource | undefined): Expiry | 
 
 function readPair(cert: PemSource, key: PemSource, usages: readonly Usage[]): { cert: Buffer; key: Buffer } {
   const certName = nameOf("the certificate", cert);
-  const [certBytes, keyBytes] = [readSource("the certificate", cert), readSource("the key", key)];
+  const certBytes = readSource("the certificate", cert);
+  const keyBytes = readSource("the key", key);
   const own = certificatesIn(certBytes, certName)[0]!;
   checkTime(own, certName);
   for (const usage of usages) {
@@ -127,7 +128,8 @@ function readAuthorities(source: PemSource): Buffer {
 /** Returns at least one certificate. */
 function certificatesIn(bytes: Buffer, name: string): X509Certificate[] {
   const text = bytes.toString("latin1");
-  const [begun, blocks] = [text.match(BEGINNING) ?? [], text.match(CERTIFICATE) ?? []];
+  const begun = text.match(BEGINNING) ?? [];
+  const blocks = text.match(CERTIFICATE) ?? [];
   if (begun.length > blocks.length) {
     throw new CertificateError(`${name} is incomplete: the end of a certificate is missing; copy it again`);
   }
@@ -156,7 +158,8 @@ function hintOf(bytes: Buffer): string {
 }
 
 function checkTime(certificate: X509Certificate, name: string): void {
-  const [from, to] = [new Date(certificate.validFrom), new Date(certificate.validTo)];
+  const from = new Date(certificate.validFrom);
+  const to = new Date(certificate.validTo);
   if (to.getTime() < Date.now()) {
     throw new CertificateError(`${name} expired on ${to.toISOString()}; replace it`);
   }

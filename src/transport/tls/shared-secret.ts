@@ -31,7 +31,10 @@ export async function tlsFromSecrets(secrets: readonly string[]): Promise<PeerTl
   );
   const { cert, key } = await makeCertificate({
     ...FOREVER,
-    ...{ commonName: "synod", hosts: [HOST], usages: ["server", "client"], issuer: cas[0]! },
+    commonName: "synod",
+    hosts: [HOST],
+    usages: ["server", "client"],
+    issuer: cas[0]!,
   });
   return { cert, key, ca: cas.map((ca) => ca.cert).join(""), sharedHosts: [HOST] };
 }
@@ -44,7 +47,8 @@ async function keysOf(secret: string): Promise<{ keys: webcrypto.CryptoKeyPair; 
   const curve = createECDH("prime256v1");
   curve.setPrivateKey(scalar);
   const point = curve.getPublicKey();
-  const [x, y] = [point.subarray(1, 33).toString("base64url"), point.subarray(33).toString("base64url")];
+  const x = point.subarray(1, 33).toString("base64url");
+  const y = point.subarray(33).toString("base64url");
   const shown = { kty: "EC", crv: "P-256", x, y };
   const d = scalar.toString("base64url");
   const keys = {

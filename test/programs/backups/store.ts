@@ -72,7 +72,8 @@ const textAt = (place: string): Promise<string> =>
   withPlainFile(place, { path: undefined, option: "", warn: assert.fail }, (file) => readFile(file, "utf8"));
 
 test("an object of several parts arrives whole, and not before, although every request fails three times", async () => {
-  const [key, content] = ["parts/a b+c&ü(1)%41", randomBytes(PART_BYTES + 1000)];
+  const key = "parts/a b+c&ü(1)%41";
+  const content = randomBytes(PART_BYTES + 1000);
   const left = new Map<string, Fault[]>();
   const seenEarly: string[] = [];
   proxy.faultOf = async (line) => {

@@ -43,7 +43,9 @@ export class Apiserver {
 
   /** Starts one on the store at `storeUrls`, with further `flags`, and waits until it is ready. */
   static async start(storeUrls: readonly string[], flags: readonly string[] = []): Promise<Apiserver> {
-    const [folder, port, token] = [scratchFolder(), await freePort(), randomUUID()];
+    const folder = scratchFolder();
+    const port = await freePort();
+    const token = randomUUID();
     const url = `https://127.0.0.1:${port}`;
     const { cert, key } = await makeAuthority("apiserver", { hosts: ["127.0.0.1"], usages: ["server"] });
     const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
@@ -122,7 +124,9 @@ export class Apiserver {
     const path = join(this.#folder, "kubeconfig");
     const cluster = { server: this.url, "certificate-authority": join(this.#folder, "cert") };
     const config = {
-      ...{ apiVersion: "v1", kind: "Config", "current-context": "test" },
+      apiVersion: "v1",
+      kind: "Config",
+      "current-context": "test",
       clusters: [{ name: "test", cluster }],
       users: [{ name: "admin", user: { token: this.#token } }],
       contexts: [{ name: "test", context: { cluster: "test", user: "admin" } }],

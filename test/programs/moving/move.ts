@@ -55,7 +55,8 @@ export class Move {
   /** After `hold`: stops both clusters, and returns a new one of etcd with Synod's data. */
   async back(): Promise<RealCluster> {
     const { synod } = this;
-    const [backup, file] = [join(synod.folder, "last.snap"), join(synod.folder, "etcd.db")];
+    const backup = join(synod.folder, "last.snap");
+    const file = join(synod.folder, "etcd.db");
     await this.etcd.close();
     // After a linearizable read, this member has every write.
     await callGateway(synod.endpoint(0), "kv/range", { key: btoa("any") });

@@ -28,7 +28,9 @@ function findPostgres(): string {
 }
 
 export async function prepareSite(): Promise<Site> {
-  const [postgres, folder, password] = [findPostgres(), scratchFolder(), randomUUID()];
+  const postgres = findPostgres();
+  const folder = scratchFolder();
+  const password = randomUUID();
   const startOptions = { cwd: folder, env: { HOME: folder, PGPASSWORD: password, PGCONNECT_TIMEOUT: "20" } };
   const site = { folder, postgres, password, startOptions };
   const environment = await pythonEnvironment();

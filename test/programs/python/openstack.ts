@@ -2,7 +2,8 @@
 import { FAULTS, makeLeader, othersServe, type Program, type Trial, whileMemberIs } from "../trial.js";
 import { startScript } from "./script.js";
 
-const [OWN, OTHER] = [0, 1];
+const OWN = 0;
+const OTHER = 1;
 
 async function run(trial: Trial): Promise<void> {
   const call = await startScript(trial, "openstack.py");

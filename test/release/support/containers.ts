@@ -36,7 +36,8 @@ export interface ContainerSpec {
 
 /** An empty folder with the owner and mode that the image has at `path`, as Docker prepares a volume. */
 export function newVolume(image: Image, path: string): string {
-  const [folder, { uid, gid, mode }] = [scratchFolder(), statSync(join(image.root, path))];
+  const folder = scratchFolder();
+  const { uid, gid, mode } = statSync(join(image.root, path));
   chownSync(folder, uid, gid);
   chmodSync(folder, mode);
   return folder;
@@ -68,7 +69,8 @@ export class Network {
   /** None is ever used again. It is also the name of its network namespace. */
   async newAddress(): Promise<string> {
     this.#last += 1;
-    const [address, link] = [`${SUBNET}.${this.#last}`, `veth${this.#last}`];
+    const address = `${SUBNET}.${this.#last}`;
+    const link = `veth${this.#last}`;
     await ip(
       `netns add ${address}\nlink add ${link} up master bridge0 type veth peer name eth0 netns ${address}\n`,
     );

@@ -89,7 +89,8 @@ test("a token ends with its user, whose name may come again, and when authentica
 
 test("JWT: only the configured method and key count, until the token's end", async (t) => {
   const pair = () => generateKeyPairSync("ed25519");
-  const [{ privateKey, publicKey }, other] = [pair(), pair()];
+  const { privateKey, publicKey } = pair();
+  const other = pair();
   const pem = Buffer.from(privateKey.export({ type: "pkcs8", format: "pem" }));
   const publicPem = (key = publicKey) => Buffer.from(key.export({ type: "spki", format: "pem" }));
   await assert.rejects(jwtKeysOf("RS256", pem));
@@ -266,7 +267,8 @@ test("the audit log escapes what a terminal or viewer would act on", () => {
 });
 
 test("an audit log that fails or cannot keep up says how many lines are missing, and keeps the changes", async () => {
-  const [written, warnings]: string[][] = [[], []];
+  const written: string[] = [];
+  const warnings: string[] = [];
   let isFull = true;
   const append = async (text: string): Promise<void> => {
     if (isFull) throw new Error("no space");

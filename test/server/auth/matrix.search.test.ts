@@ -68,7 +68,8 @@ const LEASES = [1n, 2n, 3n];
 type Span = { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
 
 function isIn(key: string, span: Span): boolean {
-  const [start, end] = [text(span.key), text(span.rangeEnd)];
+  const start = text(span.key);
+  const end = text(span.rangeEnd);
   return end === "" ? key === start : key >= start && (end === "\0" || key < end);
 }
 
@@ -150,7 +151,9 @@ class Draw {
 
 /** Makes a call. Returns whether the oracle allows it, and its response. */
 function attempt(user: TestUser, oracle: Oracle, draw: Draw): [boolean, Promise<unknown>] {
-  const [span, ID, op] = [draw.span(), draw.of(LEASES), draw.operation(3)];
+  const span = draw.span();
+  const ID = draw.of(LEASES);
+  const op = draw.operation(3);
   const name = draw.of(["a", "b"]);
   const mayQueue = oracle.mayAll("read", permission("READ", `${name}/`, `${name}0`));
   const attempts: (() => [boolean, Promise<unknown>])[] = [
@@ -191,7 +194,8 @@ function keysIn(value: unknown, field = ""): string[] {
 
 test("users may do exactly what their roles allow, and see no key that they may not read", async (t) => {
   const { root, stranger } = await secured(t);
-  const [draw, oracle] = [new Draw(), new Oracle()];
+  const draw = new Draw();
+  const oracle = new Oracle();
   const seen = { allowed: 0, denied: 0, keys: 0 };
   for (let round = 0; round < 30; round += 1) {
     const name = `user${round}`;

@@ -23,7 +23,8 @@ import {
 
 const KEY = range("app/k");
 const QUEUES = range("app/q/", { rangeEnd: "app/q0" });
-const [LOCK, ELECTION] = [bytes("app/q/lock"), bytes("app/q/election")];
+const LOCK = bytes("app/q/lock");
+const ELECTION = bytes("app/q/election");
 
 const CHANGES = {
   "a new password": ({ root }) => root.call("userChangePassword", { name: "app", password: "new" }),
@@ -54,7 +55,9 @@ const all = (outcome: string) => ({
   lock: outcome,
   campaign: outcome,
 });
-const [OK, ENDED, LOST] = [all("ok"), all(BAD_TOKEN), all(DENIED)];
+const OK = all("ok");
+const ENDED = all(BAD_TOKEN);
+const LOST = all(DENIED);
 const READS_ONLY = { ...OK, renewal: DENIED, lock: DENIED, campaign: DENIED };
 const EXPIRED = { ...OK, call: BAD_TOKEN };
 
@@ -94,10 +97,8 @@ async function outcomesAfter(t: TestContext, running: Secured, change: keyof typ
   await root.call("lock", { name: LOCK, lease: 1n });
   const { leader } = await root.call("campaign", { name: ELECTION, lease: 1n });
   const watch = app.open("watch", { createRequest: KEY });
-  const [observe, renewals] = [
-    app.open("observe", { name: ELECTION }),
-    app.open("leaseKeepAlive", { ID: 2n }),
-  ];
+  const observe = app.open("observe", { name: ELECTION });
+  const renewals = app.open("leaseKeepAlive", { ID: 2n });
   await Promise.all([watch.next(), observe.next(), renewals.next()]);
   const lock = app.outcome("lock", { name: LOCK, lease: 2n });
   const campaign = app.outcome("campaign", { name: ELECTION, lease: 2n });
@@ -146,7 +147,8 @@ test("what is open without a login, after authentication on", async (t) => {
 
 test("each renewal and each new watch extends a simple token", async (t) => {
   const { app, machine } = await secured(t);
-  const [renewals, watch] = [app.open("leaseKeepAlive"), app.open("watch", { createRequest: KEY })];
+  const renewals = app.open("leaseKeepAlive");
+  const watch = app.open("watch", { createRequest: KEY });
   await Promise.all([renewals.next(), watch.next()]);
   for (const stream of [renewals, renewals, watch, watch]) {
     machine.process!.life.wallAhead += 200_000;

@@ -26,7 +26,8 @@ test("watches count on all streams of a user, also those from before the limit, 
     const call = user.open("watch", { createRequest: { key } });
     return { ...call, reason: (await call.next()).cancelReason };
   };
-  const [first, second] = [await watch(app), await watch(app)];
+  const first = await watch(app);
+  const second = await watch(app);
   await limit("max-watches-per-user", 2);
   assert.match((await watch(app)).reason, /ResourceExhausted desc = etcdserver: user has too many watches/);
   for (const user of [other, root, root, root]) assert.equal((await watch(user)).reason, "");
@@ -78,11 +79,9 @@ test("the leases that a user was granted count until they end, also after a snap
   const { port, replica: restarted } = await cluster.start(machine);
   await cluster.time.skipUntil(() => restarted.status().counters.snapshotsInstalled === 1);
   const stranger = await strangerAt(t, port);
-  const [app, other, root] = [
-    stranger.with(running.app.metadata),
-    stranger.with(running.other.metadata),
-    stranger.with(running.root.metadata),
-  ];
+  const app = stranger.with(running.app.metadata);
+  const other = stranger.with(running.other.metadata);
+  const root = stranger.with(running.root.metadata);
   assert.match(await grant(app), /^etcdserver: user has too many leases/);
   assert.match(await app.outcome("lock", { name: key }), /too many leases/);
   for (const user of [other, root, root, root]) assert.equal(await grant(user), "ok");

@@ -56,7 +56,8 @@ async function serve(t: TestContext, folder: CertificateFolder, changed: Partial
     protocol: protocolOptions({}),
     tell: () => {},
   });
-  const [metricsPort, plainPort] = [await freePort(), await freePort()];
+  const metricsPort = await freePort();
+  const plainPort = await freePort();
   const { port } = await run(t, {
     tls: { credentials, asksForCertificate: true, ...changed },
     listenClientUrls: [

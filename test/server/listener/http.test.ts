@@ -274,7 +274,8 @@ test("every method has all codes and durations from the start", async (t) => {
 
 test("metrics of disk and members have etcd's names, labels and meaning", async (t) => {
   const { address, replica, cluster } = await run(t);
-  const [logSyncs, roundTrips] = [new Histogram([0.001, 0.002]), new Histogram([0.001])];
+  const logSyncs = new Histogram([0.001, 0.002]);
+  const roundTrips = new Histogram([0.001]);
   for (const seconds of [0.0005, 0.0015, 3]) logSyncs.observe(seconds);
   const peers = [{ id: 2, sentBytes: 10, receivedBytes: 20, failedSends: 3, roundTrips }];
   t.mock.method(replica, "measurements", () => ({ logSyncs, peers }));

@@ -85,7 +85,8 @@ test("an answer may take longer than a header may", async (t) => {
 
 test("a header that arrives byte by byte times out too", async (t) => {
   const running = await run(t, { limits: { headerTimeoutMs: 300 } });
-  const [start, end] = ["GET /health HTTP/1.1\r\nhost: ", "\r\nconnection: close\r\n\r\n"];
+  const start = "GET /health HTTP/1.1\r\nhost: ";
+  const end = "\r\nconnection: close\r\n\r\n";
   assert.equal(await exchange(running, start, ..."x".repeat(400), end), "");
 });
 

@@ -51,7 +51,8 @@ test("a call with one response closes the WebSocket", async (t) => {
 
 test("a malformed message, or a server that closes, ends the call with a reason", async (t) => {
   const running = await run(t);
-  const [bad, good] = [await open(t, running, "/v3/watch"), await open(t, running, "/v3/watch")];
+  const bad = await open(t, running, "/v3/watch");
+  const good = await open(t, running, "/v3/watch");
   for (const { socket, next } of [bad, good]) {
     socket.send(WATCH);
     await next();
@@ -86,7 +87,8 @@ test("a token may be a subprotocol or a cookie, which web pages and plain reques
   const running = await run(t);
   await enableAuth(running.address);
   const token = await logIn(running.address, ROOT);
-  const [cookie, body] = [`token=${token}`, '{"key":"YQ=="}'];
+  const cookie = `token=${token}`;
+  const body = '{"key":"YQ=="}';
   const putWith = async (protocols: string[], headers = {}): Promise<string> => {
     const { socket, next } = await open(t, running, "/v3/kv/put", protocols, headers);
     assert.equal(socket.protocol, protocols[0] ?? "");

@@ -52,8 +52,15 @@ test("a member is added as a learner, moved, promoted and removed", async (t) =>
   const { cluster } = running;
   const added = await add(running, { peerURLs: [URL], isLearner: true });
   const two = {
-    ...{ ID: cluster.idOf(2), name: "", peerURLs: [URL], clientURLs: [], isLearner: true, replaces: 0n },
-    ...{ isWitness: undefined, reservedName: undefined, isDisconnected: undefined },
+    ID: cluster.idOf(2),
+    name: "",
+    peerURLs: [URL],
+    clientURLs: [],
+    isLearner: true,
+    replaces: 0n,
+    isWitness: undefined,
+    reservedName: undefined,
+    isDisconnected: undefined,
   };
   assert.deepEqual(added.member, two);
   assert.equal(added.header!.revision, 0);
@@ -110,7 +117,8 @@ test("so does a new leader that has not executed the last changes, also before i
   ]) {
     const running = await run(t, { size: 3, requestTimeoutMs: 120_000 });
     const { replica } = running;
-    const [calls, members] = [countCalls(t, replica), replica.members()];
+    const calls = countCalls(t, replica);
+    const members = replica.members();
     const outdated = t.mock.method(replica, "members", () => {
       if (calls.quorumReads === 0) return members.slice(0, 1);
       outdated.mock.restore();

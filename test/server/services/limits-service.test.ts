@@ -84,7 +84,9 @@ test("the leader counts what a compaction has freed, and drops the flags of form
   await replica.propose(compact((await replica.propose(del("a"))).revision));
   await until(() => store.limits.liveBytes === 0);
   assert.deepEqual((await set(QUOTA, 50n)).limits[0], {
-    ...{ name: QUOTA, value: 50, isOverridden: true },
+    name: QUOTA,
+    value: 50,
+    isOverridden: true,
     flags: [{ member: "b", value: 3333 }],
   });
   assert.match((await failureOfCall(set("size", 1n))).text, /no such limit; use quota-backend-bytes, /);

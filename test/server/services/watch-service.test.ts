@@ -230,7 +230,8 @@ test("a client that does not read holds nobody up, costs little memory, and miss
 test("at a member that lags, a watch gets the writes that follow it, and none from before its call", async (t) => {
   const { cluster, replica } = await run(t, { ...PATIENT_THREE, limits: { drainMs: 0 } });
   const lagging = cluster.member("c");
-  const [client, calls] = [await strangerAt(t, lagging.port), countCalls(t, lagging.replica)];
+  const client = await strangerAt(t, lagging.port);
+  const calls = countCalls(t, lagging.replica);
   const wire = cluster.site.network.wire(1, 3);
   wire.loss = 1;
   await replica.propose(put("k", "before"));

@@ -14,7 +14,8 @@ async function stuckMember(
   flags: string[] = [],
 ): Promise<Running> {
   const folder = scratchFolder();
-  const [pipe, preload] = [join(folder, "pipe"), join(folder, "stuck.cjs")];
+  const pipe = join(folder, "pipe");
+  const preload = join(folder, "stuck.cjs");
   await run("mkfifo", [pipe]);
   writeFileSync(
     preload,

@@ -23,7 +23,8 @@ afterEach(async () => {
 });
 
 const SERVE = (): string[] => {
-  const [client, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${port + 1}`];
+  const client = `http://127.0.0.1:${port}`;
+  const peer = `http://127.0.0.1:${port + 1}`;
   const urls = ["--listen-client-urls", client, "--listen-peer-urls", peer];
   return [process.execPath, PROGRAM, "serve", "--data-dir", join(dataDir, "alone"), ...urls];
 };

@@ -49,7 +49,8 @@ test("tokens survive restarts, members do their own work, and root gets back in"
   const calls = lines().map((line) => `${JSON.parse(line).outcome} ${JSON.parse(line).call}`);
   assert.deepEqual(calls.sort(), ["changed reset-root-password", "denied UserList", "denied UserList"]);
 
-  const [backup, key] = [join(cluster.folder, "backup"), join(cluster.folder, "jwt.key")];
+  const backup = join(cluster.folder, "backup");
+  const key = join(cluster.folder, "jwt.key");
   await startSynod([
     "snapshot",
     "save",

@@ -29,7 +29,8 @@ test("logs and alarms name members, and planned events log no errors", async (t)
   const certificate = await (await CertificateFolder.make(t)).issue();
   const cluster = await RealCluster.start(2, { certificate });
   t.after(() => cluster.close());
-  const [a, b] = [cluster.members[0]!, cluster.members[1]!];
+  const a = cluster.members[0]!;
+  const b = cluster.members[1]!;
   const synod = async (...args: string[]) =>
     (await run(process.execPath, [PROGRAM, "--endpoints", cluster.endpoint(0), ...args])).stdout;
   assert.equal(await cluster.metric(0, "synod_certificates_expiring"), 1);

@@ -9,7 +9,8 @@ import { scratchFolder } from "../../support/scratch-folder.js";
 
 test("logs and refusals name the right member, and one that is removed says only that", async (t) => {
   t.after(stopAll);
-  const [port, folder] = [await freePorts([0, 1, 2, 3, 4, 5]), scratchFolder()];
+  const port = await freePorts([0, 1, 2, 3, 4, 5]);
+  const folder = scratchFolder();
   const url = (offset: number) => `http://127.0.0.1:${port + offset}`;
   const start = (name: number) =>
     startSynod([

@@ -279,7 +279,8 @@ test("three members restored from one backup serve its data, and keep out a memb
 });
 
 test("an interrupted command leaves no unfinished or unencrypted file", async (t) => {
-  const [folder, silentPort] = [scratchFolder(), await freePort()];
+  const folder = scratchFolder();
+  const silentPort = await freePort();
   const silent = createServer((socket) => socket.resume()).listen(silentPort, "127.0.0.1");
   t.after(() => silent.close());
   const save = ["snapshot", "save", "a", "--endpoints", `127.0.0.1:${silentPort}`, "--dial-timeout", "60s"];

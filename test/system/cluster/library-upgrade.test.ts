@@ -35,7 +35,8 @@ function shop({ jsonMachine }: Synod, hasCount: boolean) {
 async function upgradeFrom(release: keyof typeof RELEASES, t: TestContext): Promise<void> {
   const entry = join(earlierRelease(release), "../../dist/src/index.js");
   const last = (await import(pathToFileURL(entry).href)) as Synod;
-  const [folder, port] = [scratchFolder(), await freePorts(IDS)];
+  const folder = scratchFolder();
+  const port = await freePorts(IDS);
   const members = Object.fromEntries(IDS.map((id) => [id, `127.0.0.1:${port + id}`]));
   const faults: string[] = [];
   const open = (synod: Synod, id: number, hasCount: boolean) =>

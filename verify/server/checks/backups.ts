@@ -44,7 +44,8 @@ export class Backups {
   }
 
   async #reachStore(life: ProcessLife, signal: AbortSignal): Promise<void> {
-    const [log, dice] = [this.#log, this.#dice];
+    const log = this.#log;
+    const dice = this.#dice;
     if (log.now >= this.#outage.until && this.savedAt > this.#mendedAt && dice.chance(0.05)) {
       const ms = dice.chance(0.3) ? Number.POSITIVE_INFINITY : 5000;
       this.#outage = { until: log.now + ms, hangs: dice.chance(0.6) };

@@ -39,7 +39,8 @@ export class NaiveRights {
     });
     if (action === "userGrantRole") held.push({ user, role });
     if (action === "roleGrantPermission") grants.push({ role, key, type: permission.permType });
-    [this.#held, this.#grants] = [held, grants];
+    this.#held = held;
+    this.#grants = grants;
     const isEnabled = this.#isEnabled;
     this.verdicts.push((asker, right, asked) => {
       const other = right === "read" ? Permission_Type.WRITE : Permission_Type.READ;

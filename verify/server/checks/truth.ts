@@ -97,7 +97,8 @@ export class Truth {
 
   /** From now on, learns of every command that the store executes. */
   follow(name: string, store: KvMachine): void {
-    const [applyInSteps, restore] = [store.applyInSteps.bind(store), store.restore.bind(store)];
+    const applyInSteps = store.applyInSteps.bind(store);
+    const restore = store.restore.bind(store);
     let place = { slot: 0, at: 0 };
     let isInside = false;
     const truth = this;

@@ -9,16 +9,17 @@ export const USERS = ["ann", "bob"];
 const ROLES = ["one", "two"];
 
 const CHANGES = {
-  ...{
-    userAdd: 4,
-    userDelete: 1,
-    userChangePassword: 1,
-    roleAdd: 4,
-    roleDelete: 1,
-    authEnable: 6,
-    authDisable: 1,
-  },
-  ...{ userGrantRole: 8, userRevokeRole: 4, roleGrantPermission: 10, roleRevokePermission: 4 },
+  userAdd: 4,
+  userDelete: 1,
+  userChangePassword: 1,
+  roleAdd: 4,
+  roleDelete: 1,
+  authEnable: 6,
+  authDisable: 1,
+  userGrantRole: 8,
+  userRevokeRole: 4,
+  roleGrantPermission: 10,
+  roleRevokePermission: 4,
 };
 
 export class Admin {
@@ -52,7 +53,9 @@ export class Admin {
     const { site, truth } = this.#ground;
     const { dice } = site;
     const root = this.#root;
-    const [user, role, range] = [dice.pick(USERS), dice.pick(ROLES), allOf(dice.pick(PREFIXES))];
+    const user = dice.pick(USERS);
+    const role = dice.pick(ROLES);
+    const range = allOf(dice.pick(PREFIXES));
     const perm = {
       ...range,
       permType: dice.pick([...Object.values(Permission_Type), Permission_Type.READWRITE]),

@@ -14,9 +14,16 @@ import type { Site } from "../world/site.js";
 import { Call, type CallOptions } from "./call.js";
 
 const SERVICES = {
-  ...{ kv: rpc.KVDefinition, watch: rpc.WatchDefinition, lease: rpc.LeaseDefinition, lock: LockDefinition },
-  ...{ cluster: rpc.ClusterDefinition, maintenance: rpc.MaintenanceDefinition, auth: AuthDefinition },
-  ...{ session: SessionDefinition, leader: LeaderDefinition, limits: LimitsDefinition },
+  kv: rpc.KVDefinition,
+  watch: rpc.WatchDefinition,
+  lease: rpc.LeaseDefinition,
+  lock: LockDefinition,
+  cluster: rpc.ClusterDefinition,
+  maintenance: rpc.MaintenanceDefinition,
+  auth: AuthDefinition,
+  session: SessionDefinition,
+  leader: LeaderDefinition,
+  limits: LimitsDefinition,
 };
 const PATHS = new Map<object, string>(
   Object.values(SERVICES).flatMap(({ fullName, methods }) =>
@@ -24,22 +31,16 @@ const PATHS = new Map<object, string>(
   ),
 );
 
-export const [KV, WATCH, LEASE, LOCK] = [
-  SERVICES.kv.methods,
-  SERVICES.watch.methods,
-  SERVICES.lease.methods,
-  SERVICES.lock.methods,
-];
-export const [CLUSTER, MAINTENANCE, AUTH] = [
-  SERVICES.cluster.methods,
-  SERVICES.maintenance.methods,
-  SERVICES.auth.methods,
-];
-export const [SESSION, LEADER, LIMITS] = [
-  SERVICES.session.methods,
-  SERVICES.leader.methods,
-  SERVICES.limits.methods,
-];
+export const KV = SERVICES.kv.methods;
+export const WATCH = SERVICES.watch.methods;
+export const LEASE = SERVICES.lease.methods;
+export const LOCK = SERVICES.lock.methods;
+export const CLUSTER = SERVICES.cluster.methods;
+export const MAINTENANCE = SERVICES.maintenance.methods;
+export const AUTH = SERVICES.auth.methods;
+export const SESSION = SERVICES.session.methods;
+export const LEADER = SERVICES.leader.methods;
+export const LIMITS = SERVICES.limits.methods;
 
 const TIMEOUT_MS = 2000;
 /** After these, a write may still take effect. */
@@ -90,7 +91,9 @@ export class Client {
     const encode = (fields: Fields<Request>): Uint8Array =>
       rpc.requestType.encode(rpc.requestType.fromPartial(fields as never)).finish();
     const raw = new Call(log, at.process, PATHS.get(rpc)!, encode(request), {
-      ...{ timeoutMs: TIMEOUT_MS, commonName: this.hasCertificate ? this.user : "", ...options },
+      timeoutMs: TIMEOUT_MS,
+      commonName: this.hasCertificate ? this.user : "",
+      ...options,
       metadata: { ...options.metadata, ...(this.#token !== undefined && { token: this.#token }) },
     });
     const next = async (): Promise<Response | null> => {

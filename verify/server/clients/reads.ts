@@ -30,7 +30,9 @@ export function list(ground: Ground, client: Client): Promise<void> {
   const { truth } = ground;
   const isStream = dice.chance(0.4);
   const request = RangeRequest.fromPartial({
-    ...{ ...someRange(dice), keysOnly: dice.chance(0.2), serializable: dice.chance(0.1) },
+    ...someRange(dice),
+    keysOnly: dice.chance(0.2),
+    serializable: dice.chance(0.1),
     limit: dice.chance(0.3) ? dice.below(8) : 0,
     revision: dice.chance(0.3) ? Math.max(1, truth.floor().revision - dice.below(40)) : 0,
     sortOrder: !isStream && dice.chance(0.15) ? SortOrder.DESCEND : SortOrder.NONE,
@@ -104,7 +106,8 @@ export async function readWithMaxAge({ site, truth }: Ground): Promise<void> {
   const { process, member } = site.dice.pick(site.machines);
   if (!process?.api || process.life.isPaused) return;
   const maxAgeMs = site.dice.pick([20, 200, 1000]);
-  const [floor, latest] = [truth.floor(maxAgeMs / (1 - DRIFT)), truth.floor()];
+  const floor = truth.floor(maxAgeMs / (1 - DRIFT));
+  const latest = truth.floor();
   const request = RangeRequest.fromPartial({ key: bytesOfLatin1("a/"), rangeEnd: bytesOfLatin1("a0") });
   const caller = { by: "member", name: "", revision: 0 } as const;
   const answer = await member!.replica

@@ -77,18 +77,18 @@ export class Workload {
       maintain: () => this.admin.maintain(),
     };
     const weights = {
-      ...{
-        put: 20,
-        txn: 10,
-        deleteRange: 3,
-        putInSession: 3,
-        holdLease: 3,
-        get: 12,
-        list: 22,
-        watchAndPut: 3,
-        readWithMaxAge: 8,
-      },
-      ...{ saveBackup: 0.4, changeRights: settings.hasUsers ? 14 : 0, maintain: 3 },
+      put: 20,
+      txn: 10,
+      deleteRange: 3,
+      putInSession: 3,
+      holdLease: 3,
+      get: 12,
+      list: 22,
+      watchAndPut: 3,
+      readWithMaxAge: 8,
+      saveBackup: 0.4,
+      changeRights: settings.hasUsers ? 14 : 0,
+      maintain: 3,
     };
     await calls[dice.weighted(weights)]();
   }

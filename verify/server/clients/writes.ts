@@ -19,7 +19,9 @@ export async function put(
   { key = someKey(ground.site.dice), lease = 0n, at }: Put = {},
 ): Promise<void> {
   const { site, truth } = ground;
-  const [value, prevKv, floor] = [newValue(site.dice), site.dice.chance(0.3), truth.floor()];
+  const value = newValue(site.dice);
+  const prevKv = site.dice.chance(0.3);
+  const floor = truth.floor();
   const request = { key, value: bytesOfLatin1(value), prevKv, lease };
   const response = await client.call(KV.put, request, at && { at }).catch(refusing(ground, [value]));
   const { revision } = response.header!;
@@ -32,7 +34,9 @@ export async function put(
 export async function putInSession(ground: Ground, client: Client): Promise<void> {
   const { site, truth } = ground;
   const { id } = await client.call(SESSION.open, {});
-  const [key, value, floor] = [someKey(site.dice), newValue(site.dice), truth.floor()];
+  const key = someKey(site.dice);
+  const value = newValue(site.dice);
+  const floor = truth.floor();
   let answers = 0;
   for (const timeoutMs of [site.dice.pick([1, 3, 500]), 500, 2000]) {
     const options = { timeoutMs, metadata: { "synod-write": `${id}.1.0` } };
@@ -51,7 +55,8 @@ export async function deleteRange(
   client: Client,
   range = someRange(site.dice),
 ): Promise<void> {
-  const [prevKv, floor] = [site.dice.chance(0.5), truth.floor()];
+  const prevKv = site.dice.chance(0.5);
+  const floor = truth.floor();
   const { header, deleted, prevKvs } = await client.call(KV.deleteRange, { ...range, prevKv });
   const { revision } = header!;
   const what = `the delete of revision ${revision}`;
@@ -71,12 +76,12 @@ export async function deleteRange(
 export async function txn(ground: Ground, client: Client): Promise<void> {
   const { truth } = ground;
   const { dice } = ground.site;
-  const [prefix, first, floor] = [dice.pick(PREFIXES), dice.below(16), truth.floor()];
-  const [key, range, modRevision] = [
-    keyAt(prefix, first),
-    someRange(dice, prefix),
-    Math.max(1, floor.revision - dice.below(10)),
-  ];
+  const prefix = dice.pick(PREFIXES);
+  const first = dice.below(16);
+  const floor = truth.floor();
+  const key = keyAt(prefix, first);
+  const range = someRange(dice, prefix);
+  const modRevision = Math.max(1, floor.revision - dice.below(10));
   const values = Array.from({ length: 1 + dice.below(8) }, () => newValue(dice));
   const request = {
     compare: [{ key, target: Compare_CompareTarget.MOD, result: Compare_CompareResult.LESS, modRevision }],

@@ -92,7 +92,8 @@ export class Machine {
     const { log } = this.#site;
     const process = new Process(this.#site, this);
     const { life, stopAsked: stop } = process;
-    const [plan, logger] = [this.#plan(), this.#logger()];
+    const plan = this.#plan();
+    const logger = this.#logger();
     const startedAt = life.now();
     const lostDisk = this.#replacement(process, logger);
     this.process = process;
@@ -150,8 +151,13 @@ export class Machine {
     const { quotaBytes, backupMs, retentionMs } = settings;
     const { replica, ownOptions } = this.replicaPlan();
     return {
-      ...{ name: this.name, dataDir: this.name, peerPlaces: this.address, members: () => [] },
-      ...{ electionMs: 500, maxRequestBytes: 1 << 20, watchProgressMs: 700 },
+      name: this.name,
+      dataDir: this.name,
+      peerPlaces: this.address,
+      members: () => [],
+      electionMs: 500,
+      maxRequestBytes: 1 << 20,
+      watchProgressMs: 700,
       replica: { ...replica, clientUrls: [`https://${this.address}`] },
       // As in `synod serve`, a listed member is known by its name, so that it can have another id later.
       ownOptions: { ...ownOptions, byName: replica.id === undefined ? undefined : { join: [] } },
@@ -173,13 +179,19 @@ export class Machine {
     return {
       replica: {
         ...this.#place(),
-        ...{ token: "sim", tls: TLS, heartbeatMs: 100, peerUrls: [`http://${this.address}`] },
+        token: "sim",
+        tls: TLS,
+        heartbeatMs: 100,
+        peerUrls: [`http://${this.address}`],
         priority: this.priority,
         leaderLease: settings.leaderLeaseMs === 0 ? undefined : { ms: settings.leaderLeaseMs },
       },
       ownOptions: {
-        ...{ segmentBytes, tailBytes: segmentBytes, snapshotBytes: 2048 },
-        ...{ sizes: drawReplicaSizes(dice), knownVersion: this.version },
+        segmentBytes,
+        tailBytes: segmentBytes,
+        snapshotBytes: 2048,
+        sizes: drawReplicaSizes(dice),
+        knownVersion: this.version,
       },
     };
   }
@@ -195,7 +207,9 @@ export class Machine {
     const names = listed.map((_, i) => nameOf(i));
     const byId = (texts: readonly string[]) => Object.fromEntries(texts.map((text, i) => [i + 1, text]));
     return {
-      ...{ id: names.indexOf(name) + 1, members: byId(listed), names: byId(names) },
+      id: names.indexOf(name) + 1,
+      members: byId(listed),
+      names: byId(names),
       witness: witness === undefined ? undefined : names.indexOf(witness) + 1,
     };
   }

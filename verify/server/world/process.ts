@@ -200,18 +200,24 @@ export class Process {
   }
 
   #platform(): Platform {
-    const [site, machine, life] = [this.#site, this.#machine, this.life];
+    const site = this.#site;
+    const machine = this.#machine;
+    const life = this.life;
     const randomHex = site.dice.hex;
     const ask = (address: string, inquiry: Inquiry): Promise<Reply> =>
       site.ask(machine, life, address, inquiry);
     return {
-      ...{ clock: life, randomHex, askOverTcp: () => ask },
+      clock: life,
+      randomHex,
+      askOverTcp: () => ask,
       network: ({ members }) => {
         this.peers = new Map([...members].map(([id, place]) => [id, hostPortText(place)]));
         return { ...this.#network(), measured: [] };
       },
       discovery: ({ report }) => ({
-        ...{ clock: life, ask, report },
+        clock: life,
+        ask,
+        report,
         ownAddress: async () => machine.address,
         lookUp: async () => site.lookUp(machine),
         listen: async (handlers) => {
@@ -262,7 +268,8 @@ export class Process {
       },
       close: async () => {
         await port?.close();
-        [this.identity, this.port] = [null, null];
+        this.identity = null;
+        this.port = null;
       },
     };
   }

@@ -32,7 +32,8 @@ export function drawSettings(dice: Dice): Settings {
   const either = (chance: number, values: readonly number[]): number =>
     dice.chance(chance) ? dice.pick(values) : 0;
   return {
-    ...{ size, discovers },
+    size,
+    discovers,
     replaceAfterMs: discovers && dice.chance(0.2) ? 3000 : undefined,
     witness: size >= 3 && dice.chance(0.25) ? nameOf(dice.below(size)) : undefined,
     versions: [dice.chance(0.35) ? dice.pick(EARLIER_VERSIONS) : PROTOCOL_VERSION, PROTOCOL_VERSION],

@@ -99,7 +99,8 @@ function putBack(raw: List, at: number, removed: List): void {
 
 /** The default order of `sort`. */
 function compareTexts(a: unknown, b: unknown): number {
-  const [one, other] = [`${a}`, `${b}`];
+  const one = `${a}`;
+  const other = `${b}`;
   return one < other ? -1 : Number(one > other);
 }
 

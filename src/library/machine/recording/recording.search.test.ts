@@ -287,7 +287,8 @@ for (const { Type, steps } of CASES) {
   test(`${Type.name}: ${steps} random steps change the recorded state like a plain one, and are undone by an error`, () => {
     for (let seed = 0; seed < 150; seed += 1) {
       const recording = new Type();
-      const [plain, recorded] = [sample(), sample()];
+      const plain = sample();
+      const recorded = sample();
       for (let round = 0; round < 3; round += 1) {
         const before = textOf(recorded);
         const failure = new Error("no");
@@ -298,7 +299,8 @@ for (const { Type, steps } of CASES) {
           });
         assert.throws(fails, failure);
         assert.equal(textOf(recorded), before, `seed ${seed}, round ${round}: the state is as before`);
-        const [seen, expected]: unknown[][] = [[], []];
+        const seen: unknown[] = [];
+        const expected: unknown[] = [];
         new Program(seed * 3 + round, expected!).run(plain, steps);
         recording.run(recorded, (state) => new Program(seed * 3 + round, seen!).run(state, steps));
         assert.deepEqual(seen, expected, `seed ${seed}, round ${round}`);

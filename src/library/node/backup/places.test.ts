@@ -32,7 +32,8 @@ async function opened(place: string, keys: string): Promise<{ file: string; cont
 }
 
 test("each recipient can read an encrypted backup, and nobody else", async () => {
-  const [place, stranger] = [await saved(), await generateX25519Identity()];
+  const place = await saved();
+  const stranger = await generateX25519Identity();
   assert.ok(!(await readFile(place)).includes(CONTENT.subarray(0, 16)));
   for (const key of KEYS) {
     const { file, content } = await opened(place, `${stranger}\n${key}`);

@@ -66,7 +66,8 @@ test("Windows may refuse to flush a directory, but a failing disk is an error", 
 
 test("only on Windows, a file that another program has open for a moment is renamed afterwards", async (t) => {
   const folder = scratchFolder();
-  const [from, to] = [join(folder, "a"), join(folder, "b")];
+  const from = join(folder, "a");
+  const to = join(folder, "b");
   writeFileSync(from, "");
   const { rename } = fs.promises;
   const answers = ["EPERM", "EIO", "EPERM", "EBUSY"];

@@ -27,10 +27,8 @@ test("an address belongs to the newest replica that has it", () => {
 });
 
 test("all addresses of a replica are tried in turn, and its certificate may be for any of them", () => {
-  const [first, second] = [
-    { host: "first", port: 1 },
-    { host: "second", port: 1 },
-  ];
+  const first = { host: "first", port: 1 };
+  const second = { host: "second", port: 1 };
   const book = new AddressBook(new Map([[1, first]]), () => [first, second]);
   assert.deepEqual([book.next(1), book.next(1), book.next(1)], [first, second, first]);
   assert.deepEqual(book.hostsOf(1), ["first", "second"]);

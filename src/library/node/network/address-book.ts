@@ -65,7 +65,8 @@ export class AddressBook {
   }
 
   #of(replica: ReplicaId): HostPort[] {
-    const [first, second] = [this.#listed.get(replica), this.#settings.get(replica)];
+    const first = this.#listed.get(replica);
+    const second = this.#settings.get(replica);
     if (first === undefined) return [];
     const all = [first, second ?? first].flatMap((address) => [address, ...this.#othersOf(address)]);
     return all.filter((address, i) => all.findIndex((other) => isSame(other, address)) === i);

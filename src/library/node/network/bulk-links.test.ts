@@ -18,7 +18,8 @@ afterEach(() => lab.close());
 /** Replica 2 makes the main link, so the relay from 1 to 2 carries only the bulk link. */
 async function startPair(): Promise<[NetworkRecorder, NetworkRecorder]> {
   lab.relay(1, 2).isOpen = false;
-  const [one, two] = [await lab.startOne(), await startRecorder(lab, 2)];
+  const one = await lab.startOne();
+  const two = await startRecorder(lab, 2);
   await lab.until("they are linked", () => one.isUp(2) && two.isUp(1));
   lab.relay(1, 2).isOpen = true;
   return [one, two];

@@ -116,7 +116,8 @@ describe("a replica with an invalid certificate cannot connect, and both sides s
 
   test("without TLS", async () => {
     lab.tls.set(1, good);
-    const [one, two] = [await startRecorder(lab, 1), await startRecorder(lab, 2)];
+    const one = await startRecorder(lab, 1);
+    const two = await startRecorder(lab, 2);
     await lab.until("the side without TLS reports it", () =>
       heard(two, /replica 1 refuses .*does not use TLS: give it a certificate/),
     );
@@ -127,7 +128,8 @@ describe("a replica with an invalid certificate cannot connect, and both sides s
   });
 
   async function refused(text: RegExp): Promise<void> {
-    const [one, two] = [await startRecorder(lab, 1), await startRecorder(lab, 2)];
+    const one = await startRecorder(lab, 1);
+    const two = await startRecorder(lab, 2);
     await lab.until(`replica 1 says ${text}`, () => heard(one, text));
     await lab.until(`replica 2 says ${text}`, () => heard(two, text));
     assert.ok([one, two].every(({ faults }) => faults.every((fault) => !/peer protocol/.test(fault.text))));

@@ -22,7 +22,8 @@ test("a link with TLS gets noDelay and keepAlive", async (t) => {
     links.close();
     server.close();
   });
-  const [noDelay, keepAlive] = [t.mock.method(socket, "setNoDelay"), t.mock.method(socket, "setKeepAlive")];
+  const noDelay = t.mock.method(socket, "setNoDelay");
+  const keepAlive = t.mock.method(socket, "setKeepAlive");
   await once(socket, "secureConnect");
   assert.deepEqual(noDelay.mock.calls[0]?.arguments, [true]);
   assert.deepEqual(keepAlive.mock.calls[0]?.arguments, [true, 7000]);

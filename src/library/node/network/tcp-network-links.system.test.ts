@@ -144,7 +144,8 @@ describe("one link per pair", () => {
       const one = await startRecorder(lab, 1);
       const two = await startRecorder(lab, 2);
       await lab.until("they are connected", () => one.isUp(2) && two.isUp(1));
-      const [told, heard] = [one.count("down 2"), two.count("down 1")];
+      const told = one.count("down 2");
+      const heard = two.count("down 1");
       lab.breakLink(1, 2);
       await lab.until("they are connected again", () => one.count("up 2") >= 2 && two.count("up 1") >= 2);
       await lab.until("only one connection is left", () => lab.connections === 1);
@@ -261,7 +262,8 @@ describe("starting and closing", () => {
 
 test("traffic and lost messages are counted for each member, over all its links", async () => {
   lab = await TcpLab.open({ silenceMs: 100 }, [1, 2, 3]);
-  const [one, two] = [await startRecorder(lab, 1), await startRecorder(lab, 2)];
+  const one = await startRecorder(lab, 1);
+  const two = await startRecorder(lab, 2);
   const of = (peer: number) => lab.measured(1, peer);
   await lab.until("they are connected", () => one.isUp(2) && two.isUp(1));
   one.network.send([2, 3], numbered(1));
@@ -278,7 +280,8 @@ test("traffic and lost messages are counted for each member, over all its links"
 
 test("both sides are told while a long message is in transit, but not for a short one", async () => {
   lab = await TcpLab.open({}, [1, 2]);
-  const [one, two] = [await startRecorder(lab, 1), await startRecorder(lab, 2)];
+  const one = await startRecorder(lab, 1);
+  const two = await startRecorder(lab, 2);
   await lab.until("they are connected", () => one.isUp(2) && two.isUp(1));
   one.network.send([2], { kind: "genesis", bytes: new Uint8Array(100_000) });
   await lab.until("the short one arrives", () => two.messages.length === 1);

@@ -47,7 +47,8 @@ export function hearReports<Report extends { readonly id: number }>(
   const heardAt = new Map<number, number>();
   let since = 0;
   replica.answerQuestions(async (bytes) => {
-    const [report, now] = [decode(bytes), clock.now()];
+    const report = decode(bytes);
+    const now = clock.now();
     for (const id of recent.keys()) if (now - heardAt.get(id)! > keptMs) recent.delete(id);
     if (recent.size === 0) since = now;
     heardAt.set(report.id, now);

@@ -44,7 +44,8 @@ test("answers wait for their own slot, whatever order they come in", async () =>
 
 test("a read that nobody confirms in time is unavailable, and its question is given up", async () => {
   const reads = make();
-  const [asked, waiting] = [reads.read("a", 0, undefined), reads.read("b", 0, undefined)];
+  const asked = reads.read("a", 0, undefined);
+  const waiting = reads.read("b", 0, undefined);
   reads.take();
   const other = reads.read("c", 10, undefined);
   reads.take();
@@ -94,7 +95,8 @@ test("what the query throws is the reader's alone", async () => {
     if (name === "bad") throw new RangeError("no such thing");
     return name;
   });
-  const [bad, good] = [reads.read("bad", 0, undefined), reads.read("good", 0, undefined)];
+  const bad = reads.read("bad", 0, undefined);
+  const good = reads.read("good", 0, undefined);
   reads.take();
   reads.ready(1, 0, 0);
   await assert.rejects(bad, RangeError);
@@ -108,7 +110,8 @@ test("reads that were given up are forgotten, also while nobody takes the questi
     () => {},
   );
   const giveUpOne = async (): Promise<WeakRef<object>> => {
-    const [query, caller] = [{}, new AbortController()];
+    const query = {};
+    const caller = new AbortController();
     const answer = reads.read(query, 0, caller.signal);
     caller.abort();
     await assert.rejects(answer);

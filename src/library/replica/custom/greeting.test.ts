@@ -48,7 +48,8 @@ class Wires {
   }
 
   link(a: number, b: number): void {
-    const [one, two] = [this.#open.get(a), this.#open.get(b)];
+    const one = this.#open.get(a);
+    const two = this.#open.get(b);
     const pair = pairOf(a, b);
     if (!one?.wanted.has(b) || !two?.wanted.has(a) || this.#cuts.has(pair) || this.#linked.has(pair)) return;
     this.#linked.add(pair);
@@ -60,7 +61,8 @@ class Wires {
 
   unlink(a: number, b: number): void {
     if (!this.#linked.delete(pairOf(a, b))) return;
-    const [one, two] = [this.#open.get(a), this.#open.get(b)];
+    const one = this.#open.get(a);
+    const two = this.#open.get(b);
     this.#soon(() => {
       one?.events.disconnected(b);
       two?.events.disconnected(a);

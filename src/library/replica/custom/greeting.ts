@@ -83,7 +83,12 @@ export class GreetingNetwork implements Network, NetworkEvents {
     for (const [id, address] of peers) {
       if (id === this.#reception.self || this.#peers.has(id)) continue;
       const peer: Peer = {
-        ...{ dialled: id, address, isConnected: false, isGreeted: false, run: null, greetTimer: null },
+        dialled: id,
+        address,
+        isConnected: false,
+        isGreeted: false,
+        run: null,
+        greetTimer: null,
         presence: new Presence(id, this.#reception.handlers, clock),
         traffic: { sentBytes: 0, receivedBytes: 0, failedSends: 0 },
       };

@@ -9,7 +9,9 @@ import { DiscoveringNetwork } from "./discovering-network.js";
 const listed = ["old:1", "new:1", "other:1"];
 const runOf = (replica: number, run: number) =>
   ({ clusterId: "c", replica, diskId: `disk ${replica}`, run }) as Identity;
-const [original, moved, other] = [runOf(1, 10), runOf(1, 11), runOf(2, 20)] as const;
+const original = runOf(1, 10);
+const moved = runOf(1, 11);
+const other = runOf(2, 20);
 
 function replyOf(sender: Identity, address: string, theirs = listed): Reply {
   const running = { replica: sender.replica, leader: 0, linked: [], trustsAsker: true };

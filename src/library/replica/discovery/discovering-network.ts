@@ -136,7 +136,9 @@ export class DiscoveringNetwork implements Network {
     const { address, name, diskId, discovery } = inquiry;
     if (discovery === undefined) return usual;
     const { token, from, trusts, enters, peerUrls } = discovery;
-    const [replica, identity, info] = [this.#replica(), this.#identity, this.#info];
+    const replica = this.#replica();
+    const identity = this.#identity;
+    const info = this.#info;
     const isOurs = token === info.token;
     this.#survey.hear(address);
     if (isOurs && from !== undefined && from.run !== identity.run) this.#recognizes(from.run, from.address);
@@ -150,7 +152,10 @@ export class DiscoveringNetwork implements Network {
     const here = replica.members().filter(({ id }) => this.#linked.has(id));
     const knows = [...new Set([...here.map((member) => member.address), ...info.knows])];
     const running = {
-      ...{ replica: identity.replica, leader: replica.leader, refusal, linked: [...this.#linked.values()] },
+      replica: identity.replica,
+      leader: replica.leader,
+      refusal,
+      linked: [...this.#linked.values()],
       trustsAsker: from !== undefined && this.#trusted.has(from.run),
       isCopy: this.copyReason !== null,
     };
@@ -226,7 +231,8 @@ export class DiscoveringNetwork implements Network {
 
   /** Whether neither has moved. For a release that tells no list, this one must not have moved at its start. */
   #expects(answered: Answered): boolean {
-    const [info, { sender }] = [infoIn(answered), answered.reply];
+    const info = infoIn(answered);
+    const { sender } = answered.reply;
     if (sender === undefined || !this.#fitsRoster(sender.replica, info?.address ?? answered.address))
       return false;
     return info?.listed === undefined
@@ -240,7 +246,9 @@ export class DiscoveringNetwork implements Network {
   }
 
   #meet(trusted: Asked): void {
-    const [info, { sender }, own] = [infoIn(trusted), trusted.reply, this.#identity];
+    const info = infoIn(trusted);
+    const { sender } = trusted.reply;
+    const own = this.#identity;
     if (sender === undefined || sender.run === own.run || this.copyReason !== null) return;
     const { replica, run } = sender;
     if (sender.clusterId !== own.clusterId || (replica === own.replica && sender.diskId !== own.diskId)) {
@@ -268,7 +276,8 @@ export class DiscoveringNetwork implements Network {
   }
 
   #keepAway(stranger: Asked): void {
-    const [info, { sender }] = [infoIn(stranger), stranger.reply];
+    const info = infoIn(stranger);
+    const { sender } = stranger.reply;
     if (sender === undefined || this.#trusted.get(sender.run) === true) return;
     if (stranger.standing === "foreign") {
       this.#trusted.delete(sender.run);

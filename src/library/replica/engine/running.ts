@@ -211,16 +211,14 @@ export class Running<C, R, Q, A> implements Phase<C> {
     });
     const catchUp = () => reads.catchUp(clock.now());
     this.reconciler = new MembershipReconciler({
-      ...{
-        identity: opened.identity,
-        wording: options.wording,
-        clock,
-        events,
-        core,
-        executor,
-        peers,
-        catchUp,
-      },
+      identity: opened.identity,
+      wording: options.wording,
+      clock,
+      events,
+      core,
+      executor,
+      peers,
+      catchUp,
       settings: options.cluster.members,
       policy: options.policy,
       versionLimit: options.versionLimit,
@@ -234,7 +232,11 @@ export class Running<C, R, Q, A> implements Phase<C> {
     );
     path.subscribe(() => this.reconciler.onExecuted());
     this.preferred = new PreferredLeader(this, {
-      ...{ self: options.id, electionMs: options.electionMs, questions: context.questions, clock, catchUp },
+      self: options.id,
+      electionMs: options.electionMs,
+      questions: context.questions,
+      clock,
+      catchUp,
       isFit: () => this.#isFitToLead,
       onBroken: (error) => events.onBroken(error),
     });
@@ -306,7 +308,10 @@ export class Running<C, R, Q, A> implements Phase<C> {
   watchRoster(replica: LocalReplica): RosterWatch {
     const { context, opened, peers } = this.#joined;
     return new RosterWatch(replica, {
-      ...{ options: context.options, events: context.events, state: this, saveMembers: opened.saveMembers },
+      options: context.options,
+      events: context.events,
+      state: this,
+      saveMembers: opened.saveMembers,
       diskId: opened.identity.diskId,
       engine: opened.held.machine.engine,
       isSaved: () => opened.executor.roster !== null,

@@ -39,7 +39,9 @@ function cluster() {
 
 test("a copy of a state that had to catch up proves nothing about the slots that it caught up on", async () => {
   const { add, doubts } = cluster();
-  const [copier, asker] = [await add(1, 0), await add(2, 0), await add(3, 150)];
+  const copier = await add(1, 0);
+  const asker = await add(2, 0);
+  await add(3, 150);
   assert.equal(await copier.findAt(3, { slot: 100, digest: 1 }), 200);
   copier.copied();
   assert.equal(await asker.findAt(1, { slot: 150, digest: 2 }), 200);
@@ -49,7 +51,9 @@ test("a copy of a state that had to catch up proves nothing about the slots that
 
 test("a copy of a state that has missed nothing has all of the past", async () => {
   const { add, doubts } = cluster();
-  const [copier, asker] = [await add(1, 0), await add(2, 0), await add(3, 200)];
+  const copier = await add(1, 0);
+  const asker = await add(2, 0);
+  await add(3, 200);
   assert.equal(await copier.findAt(3, { slot: 100, digest: 1 }), 200);
   copier.copied();
   assert.equal(await asker.findAt(1, { slot: 190, digest: 3 }), 200);
@@ -58,7 +62,8 @@ test("a copy of a state that has missed nothing has all of the past", async () =
 
 test("a snapshot that nobody has vouched for proves nothing, unless the operator has chosen it", async () => {
   const { add } = cluster();
-  const [copier, asker] = [await add(1, 50), await add(2, 0)];
+  const copier = await add(1, 50);
+  const asker = await add(2, 0);
   copier.copied();
   assert.equal(await asker.findAt(1, { slot: 100, digest: 1 }), null);
   copier.copiesKept();

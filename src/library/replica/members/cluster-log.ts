@@ -132,10 +132,13 @@ export class ClusterLog {
     const { id: self, cluster } = this.#ports.options;
     // A new member, or one that rebuilds its state, first goes through changes that are long past.
     if (unsoundReason !== null || self >= roster.nextId) return;
-    const [before, earlier] = [this.#members, this.#membership];
+    const before = this.#members;
+    const earlier = this.#membership;
     this.#onLease(roster.lease);
     const members = listMembers(roster, membership.voters, cluster.members);
-    [this.#members, this.#roster, this.#membership] = [members, roster, membership];
+    this.#members = members;
+    this.#roster = roster;
+    this.#membership = membership;
     if (before === null || earlier === null) {
       this.#log("info", {}, say`the cluster has ${listed(members.map(described), "; ")}`);
       return;
@@ -151,7 +154,8 @@ export class ClusterLog {
     for (const { id } of before.filter(({ id }) => id !== self && !members.some((one) => one.id === id))) {
       this.#log("info", { peer: id }, say`${replicaOf(id)} was removed from the cluster`);
     }
-    const [then, now] = [quorumsOf(earlier), quorumsOf(membership)];
+    const then = quorumsOf(earlier);
+    const now = quorumsOf(membership);
     const isResized = now.accept.size !== then.accept.size || now.prepare.size !== then.prepare.size;
     if (isResized && String(earlier.voters) === String(membership.voters)) {
       const sizes = `${now.accept.size} to accept, ${now.prepare.size} to prepare`;

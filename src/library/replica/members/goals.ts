@@ -127,7 +127,9 @@ function added(view: GoalsView, asked: NewMember, again: ReplicaId | undefined):
   if (holder !== undefined) throw refusedChange("MEMBER_EXISTS", nameTakenText(holder));
   const id = roster.nextId;
   const member: Member = {
-    ...{ id, address, goal: learner ? "learner" : "voter" },
+    id,
+    address,
+    goal: learner ? "learner" : "voter",
     ...(name === undefined ? {} : { name }),
     ...(replaces === undefined ? {} : { replaces }),
     ...(old?.isWitness === true ? { isWitness: true } : {}),
@@ -169,7 +171,11 @@ function entered(view: GoalsView, entrant: Entrant): Outcome {
   const isFull = kept.filter(({ goal }) => goal === "voter").length >= (view.policy?.maxVoters ?? NEVER);
   const usualGoal = isFull && old === undefined ? "learner" : "voter";
   const member: Member = {
-    ...{ id: roster.nextId, diskId, name, address, goal: dropped.at(-1)?.goal ?? usualGoal },
+    id: roster.nextId,
+    diskId,
+    name,
+    address,
+    goal: dropped.at(-1)?.goal ?? usualGoal,
     ...(old === undefined ? {} : { replaces: old.id }),
     ...(isWitness ? { isWitness } : {}),
     ...(peerUrls === undefined ? {} : { peerUrls }),

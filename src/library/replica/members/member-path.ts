@@ -266,7 +266,10 @@ export class MembershipReconciler {
     );
     const down = () => this.#awaited.filter((id) => id !== identity.replica && !peers.linked.includes(id));
     this.#stuck = new MissingMembers({
-      ...{ members: () => peers.members, clock, events, graceMs: STUCK_MS },
+      members: () => peers.members,
+      clock,
+      events,
+      graceMs: STUCK_MS,
       missing: () => (down().length > 0 ? down() : this.#awaited),
       reason: (names) =>
         down().length > 0
@@ -367,7 +370,12 @@ export class MembershipReconciler {
       if (!voters.includes(id)) this.#progress.note(id, core.syncedUpTo(id), chosenUpTo, this.#clock.now());
     }
     return {
-      ...{ self: identity.replica, roster, membership, voters, from, chosenUpTo },
+      self: identity.replica,
+      roster,
+      membership,
+      voters,
+      from,
+      chosenUpTo,
       isSettled: this.isSettled,
       policy: this.#ports.policy,
       versionLimit: this.#ports.versionLimit?.(),

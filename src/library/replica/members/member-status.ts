@@ -63,8 +63,14 @@ function statusOf(member: Member, voters: readonly ReplicaId[]): MemberStatus {
     priority,
   } = member;
   return {
-    ...{ id, name, address, peerUrls: [...peerUrls], clientUrls: [...clientUrls] },
-    ...{ isVoter: voters.includes(id), goal, hasStarted: diskId !== undefined },
+    id,
+    name,
+    address,
+    peerUrls: [...peerUrls],
+    clientUrls: [...clientUrls],
+    isVoter: voters.includes(id),
+    goal,
+    hasStarted: diskId !== undefined,
     ...(replaces === undefined ? {} : { replaces }),
     ...(isWitness === true ? { isWitness } : {}),
     ...(priority === undefined ? {} : { priority }),

@@ -22,9 +22,13 @@ function view(
   changed: Partial<GoalsView> = {},
 ): GoalsView {
   return {
-    ...{ self: 1, isSettled: true, from: 50, chosenUpTo: 100 },
+    self: 1,
+    isSettled: true,
+    from: 50,
+    chosenUpTo: 100,
     roster: { nextId: 9, version: VERSION, members },
-    ...{ voters, membership: majorityOf(voters) },
+    voters,
+    membership: majorityOf(voters),
     linked: members.map(({ id }) => id).filter((id) => id !== 1),
     syncedUpTo: () => 100,
     hasCaughtUp: () => true,

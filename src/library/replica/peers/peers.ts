@@ -90,7 +90,11 @@ export class Peers implements NetworkHandlers {
     this.wording = options.wording;
     const { members, clock, events, bootstrap } = options;
     this.#forming = new MissingMembers({
-      ...{ members: () => members, clock, events, graceMs: FIRST_START_MS, reportsEachChange: true },
+      members: () => members,
+      clock,
+      events,
+      graceMs: FIRST_START_MS,
+      reportsEachChange: true,
       missing: () => bootstrap.awaited,
       reason: (names) =>
         say`waiting for ${names}: all members must be running when a cluster starts for the first time`,
@@ -98,14 +102,20 @@ export class Peers implements NetworkHandlers {
     });
     this.#rivals = new Rivals(options);
     this.#majority = new MissingMembers({
-      ...{ members: () => this.members, clock, events, graceMs: RESTART_MS },
+      members: () => this.members,
+      clock,
+      events,
+      graceMs: RESTART_MS,
       missing: () => (this.#isFormed && this.toleratedFailures < 0 ? this.#unlinked : []),
       reason: (names) =>
         say`this member cannot reach a ${quorumName(this.#membership)} of its cluster: it has no connection to ${names}; start those that are down, or check the network`,
       relief: () => `this member can reach a ${quorumName(this.#membership)} of its cluster again`,
     });
     this.#reserve = new MissingMembers({
-      ...{ members: () => this.members, clock, events, graceMs: LONG_RESTART_MS },
+      members: () => this.members,
+      clock,
+      events,
+      graceMs: LONG_RESTART_MS,
       missing: () => (this.#isFormed && this.toleratedFailures === 0 ? this.#unlinked : []),
       reason: (names) =>
         say`one more failure would stop the cluster: this member has no connection to ${names}; start or replace those that are down, or check the network`,

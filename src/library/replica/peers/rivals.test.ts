@@ -16,7 +16,11 @@ function alone({ name = "a", token = "t", isRestored = false } = {}) {
   const bootstrap = new Bootstrap(1, "d1", config, null, false);
   const seen = { now: 0, ousted: [] as readonly Rival[] };
   const rivals = new Rivals({
-    ...{ ...config, self: 1, clusterId, isRestored, bootstrap },
+    ...config,
+    self: 1,
+    clusterId,
+    isRestored,
+    bootstrap,
     roster: () => firstRoster(bootstrap.genesis!),
     clock: { now: () => seen.now },
     onOusted: (found) => {

@@ -106,7 +106,11 @@ function holdNothing<C, R, Q, A>(
   witness: WitnessState,
 ): HeldMachine<C, R, Q, A> {
   return {
-    ...{ machine, durable: witness, snapshots, witness, isSnapshotted: true },
+    machine,
+    durable: witness,
+    snapshots,
+    witness,
+    isSnapshotted: true,
     pace: { bytes: 0, ms: WITNESS_MS, mostBytes: Number.POSITIVE_INFINITY, atClose: true },
     isCopying: () => false,
     safeUpTo: (slot) => Math.min(slot, Math.max(witness.neededAfter, snapshots.newest?.slot ?? 0)),

@@ -7,7 +7,8 @@ import { summaryOf } from "./asking.js";
 import { type Directory, decide, type Replies, type StartSettings } from "./decide.js";
 
 const cluster = defaultConfig("own", MEMBERS);
-const [clusterId, genesis] = [clusterIdOf(cluster), genesisOf(cluster)];
+const clusterId = clusterIdOf(cluster);
+const genesis = genesisOf(cluster);
 const identity = {
   format: 2,
   clusterId,
@@ -30,7 +31,8 @@ const SETTINGS = {
 const empty = { identity: null, genesis: null, hasTakenPart: false, nested: null };
 const searching = { ...empty, identity: { ...identity, replica: 0, genesisCrc: 0 } };
 const DIRECTORIES = {
-  ...{ empty, searching },
+  empty,
+  searching,
   nested: { ...searching, nested: "/above" },
   "half pledged": { ...empty, identity: { ...identity, genesisCrc: 0 }, genesis },
   unused: { ...empty, identity, genesis },

@@ -49,7 +49,8 @@ function restoreInto(disk: Disk, backup: Backup, machine = counter()): Promise<C
 }
 
 test("a restore that was interrupted at any step can be repeated, and nothing else starts before that", async () => {
-  const [backup, other] = [await backupOf(5), await backupOf(6)];
+  const backup = await backupOf(5);
+  const other = await backupOf(6);
   const steps = await stopEverywhere({
     before: async () => new MemoryDisk(),
     run: async (disk) => void (await restoreInto(disk, backup)),

@@ -28,7 +28,8 @@ export class AuditLog {
   async #write(): Promise<void> {
     this.#isWriting = true;
     while (this.#waiting.length > 0) {
-      const [lines, lost] = [this.#waiting, this.#lost];
+      const lines = this.#waiting;
+      const lost = this.#lost;
       this.#waiting = [];
       try {
         await this.#append(lines.join("") + (lost > 0 ? lineOf({ outcome: "lost", lines: lost }) : ""));

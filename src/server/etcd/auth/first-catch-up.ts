@@ -58,7 +58,8 @@ export class FirstCatchUp {
 
   /** It does not wait for the first call, because the majority may be gone by then. */
   async #keepTrying(): Promise<void> {
-    const [replica, signal] = [this.#replica, this.#stopped];
+    const replica = this.#replica;
+    const signal = this.#stopped;
     while (!this.#isDone && !signal.aborted) {
       await replica.waiters.until(() => replica.leader !== 0, { signal });
       // Calls make attempts of their own, and are told why those fail.

@@ -114,8 +114,10 @@ export function simpleTokens(
       const [, name = "", ...numbers] = SIMPLE_FORM.exec(token) ?? [];
       const user = access.accounts.users.get(Buffer.from(name, "base64url").toString());
       if (user === undefined || user.hash === "" || !access.accounts.isEnabled) return null;
-      const [revision, expiresAt] = [Number(numbers[0]), Number(numbers[1])];
-      const [given, right] = [Buffer.from(token), Buffer.from(signed(user, revision, expiresAt))];
+      const revision = Number(numbers[0]);
+      const expiresAt = Number(numbers[1]);
+      const given = Buffer.from(token);
+      const right = Buffer.from(signed(user, revision, expiresAt));
       const isRight = given.length === right.length && timingSafeEqual(given, right);
       return isRight ? { name: user.name, revision, expiresAt } : null;
     },

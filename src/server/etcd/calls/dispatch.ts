@@ -211,7 +211,8 @@ export class Dispatch {
 
   /** Throws `GrpcError` only. */
   async *stream(method: StreamMethod, request: Uint8Array, origin: Origin): AsyncGenerator<Uint8Array> {
-    const [since, counts] = [this.#options.clock.now(), this.#begin(method, request)];
+    const since = this.#options.clock.now();
+    const counts = this.#begin(method, request);
     const stream = this.#open(method, origin, request);
     try {
       await stream.admitted;
@@ -232,7 +233,8 @@ export class Dispatch {
 
   /** Resolves when the handler has ended the call well. Rejects with `GrpcError` only. */
   async exchange(method: ExchangeMethod, raw: RawExchange, origin: Origin): Promise<void> {
-    const [since, counts] = [this.#options.clock.now(), this.#begin(method, NO_REQUEST)];
+    const since = this.#options.clock.now();
+    const counts = this.#begin(method, NO_REQUEST);
     const stream = this.#open(method, origin, NO_REQUEST);
     const { signal, admitted } = stream;
     const next = async (): Promise<Uint8Array | null> => {

@@ -13,7 +13,10 @@ import type { ExchangeMethod, RawExchange } from "../calls/service.js";
 const ORIGIN: Origin = {
   dueAt: Number.POSITIVE_INFINITY,
   client: { address: "", commonName: "" },
-  ...{ metadata: () => undefined, field: () => undefined, onCancel: () => {}, liftTimeLimit: () => {} },
+  metadata: () => undefined,
+  field: () => undefined,
+  onCancel: () => {},
+  liftTimeLimit: () => {},
 };
 
 const creation = (startRevision: number) =>
@@ -21,7 +24,8 @@ const creation = (startRevision: number) =>
 
 async function run(t: TestContext, exchange: RawExchange) {
   const { replica, store, cluster, api } = await runMember(t, PATIENT_THREE);
-  const [calls, resume] = [countCalls(t, replica), cluster.pauseOthers()];
+  const calls = countCalls(t, replica);
+  const resume = cluster.pauseOthers();
   const method = api.dispatch.methods.get("/etcdserverpb.Watch/Watch") as ExchangeMethod;
   const failure = api.dispatch.exchange(method, exchange, ORIGIN).catch(String);
   return { watches: store.watches, calls, resume, failure };

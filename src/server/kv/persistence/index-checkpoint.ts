@@ -134,7 +134,8 @@ export class ChunkEncoder {
   /** Returns what a checkpoint has about a key whose last change up to the base is a put at this revision. */
   #factsOf(id: number, main: number, sub: number): Facts {
     const { index, leases } = this.#store;
-    const [created, version] = [index.created(id), index.version(id)];
+    const created = index.created(id);
+    const version = index.version(id);
     if (index.main(id) === main && index.sub(id) === sub) return { created, version, lease: leases.of(id) };
     if (index.main(id) <= this.#committed && created <= main) {
       // The key has not been created again since, so each later put has added one to its version. The lease does not

@@ -130,7 +130,9 @@ test("any frame that is lost, repeated or moved is noticed, and nothing changes"
   const wrong: Uint8Array[][] = [];
   // The first two are the header and the leases.
   for (let i = 2; i < frames.length; i += 1) {
-    const [head, frame, tail] = [frames.slice(0, i), frames[i]!, frames.slice(i + 1)];
+    const head = frames.slice(0, i);
+    const frame = frames[i]!;
+    const tail = frames.slice(i + 1);
     wrong.push([...head, ...tail], [...head, frame, frame, ...tail]);
     if (tail.length > 0) wrong.push([...head, tail[0]!, frame, ...tail.slice(1)]);
   }

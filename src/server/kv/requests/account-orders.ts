@@ -44,8 +44,11 @@ export function writeOrder(writer: ByteWriter, order: AccountOrder): void {
 export function readOrder(reader: ByteReader): AccountOrder {
   const action = ACCOUNT_ACTIONS[reader.u8()];
   if (action === undefined) throw new TypeError("it changes users or roles in an unknown way");
-  const [user, role, hash] = [readText(reader), readText(reader), readText(reader)];
-  const [noPassword, secret] = [reader.u8() === 1, readCopy(reader)];
+  const user = readText(reader);
+  const role = readText(reader);
+  const hash = readText(reader);
+  const noPassword = reader.u8() === 1;
+  const secret = readCopy(reader);
   return { action, user, role, hash, noPassword, secret, permission: readPermission(reader) };
 }
 

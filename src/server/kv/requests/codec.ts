@@ -217,7 +217,8 @@ function readLeaseTimes(reader: ByteReader): { ballot: number; leases: GrantedLe
 }
 
 function readLeaseCheckpoint(reader: ByteReader): KvCommand {
-  const [ballot, number] = [reader.varint(), reader.varint()];
+  const ballot = reader.varint();
+  const number = reader.varint();
   const read = () => ({ id: readLeaseId(reader), grant: reader.varint(), remainingMs: reader.varint() });
   return { kind: "leaseCheckpoint", ballot, number, leases: readAll(reader, read) };
 }
@@ -240,7 +241,9 @@ let lastDecoded = { caller: MEMBER, bytes: encodedCaller(MEMBER) };
 function decodeWithCaller(bytes: Uint8Array): KvCommand {
   if (!startsWith(bytes, lastDecoded.bytes)) {
     const reader = new ByteReader(bytes, 1);
-    const [by, revision, name] = [PROOFS[reader.u8()], reader.varint(), readText(reader)];
+    const by = PROOFS[reader.u8()];
+    const revision = reader.varint();
+    const name = readText(reader);
     if (by === undefined || reader.failed) throw new TypeError("its caller is invalid");
     lastDecoded = {
       caller: { by, name, revision },

@@ -35,8 +35,12 @@ for (const count of [0, 3, 6_000]) {
   test(`responses with ${count} items`, () => {
     const keys = Array.from({ length: count }, (_, i) => bytes(`key-${i}`));
     const kvs = keys.map((key) => ({
-      ...{ key, value: bytes(""), lease: 0n },
-      ...{ createRevision: 2, modRevision: 2, version: 1 },
+      key,
+      value: bytes(""),
+      lease: 0n,
+      createRevision: 2,
+      modRevision: 2,
+      version: 1,
     }));
     const deletion = { header, deleted: count, prevKvs: kvs };
     const responses = [

@@ -41,7 +41,9 @@ export function readAccountChange(reader: ByteReader): AccountChange {
   const name = readText(reader);
   if (kind === "role") return { kind, name, permissions: readList(reader, readPermission) };
   if (kind !== "user") return { kind, name };
-  const [id, since, hash] = [reader.varint(), reader.varint(), readText(reader)];
+  const id = reader.varint();
+  const since = reader.varint();
+  const hash = readText(reader);
   return { kind, name, id, since, hash, noPassword: reader.u8() === 1, roles: readList(reader, readText) };
 }
 

@@ -100,7 +100,8 @@ test("a count that takes many slices has everything up to its start, and later w
   await first.machine.close();
   const { machine, refusalOf, change, set, count } = await open(medium);
   set(QUOTA, 1e9);
-  let [isDone, meanwhile] = [false, 0];
+  let isDone = false;
+  let meanwhile = 0;
   const counting = count().finally(() => {
     isDone = true;
   });
@@ -149,7 +150,8 @@ test("the limit on operations holds for writes and reads, and allows no deeper n
 });
 
 test("replicas whose limits differ have different digests and hashes", async () => {
-  const [one, other] = [await open(), await open()];
+  const one = await open();
+  const other = await open();
   one.set(QUOTA, 1000);
   other.set(QUOTA, 1001);
   assert.notEqual(one.machine.digest(), other.machine.digest());

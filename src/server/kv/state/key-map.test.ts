@@ -6,7 +6,8 @@ import { KeyMap } from "./key-map.js";
 const keyOf = (length: number, number: number): string => String(number).padStart(length, "k");
 
 test("short and long keys are set, replaced and deleted as in a Map", () => {
-  const [map, model] = [new KeyMap<number>(), new Map<string, number>()];
+  const map = new KeyMap<number>();
+  const model = new Map<string, number>();
   for (let step = 0; step < 150; step += 1) {
     const key = keyOf([3, 16_384, 40_000][step % 3]!, step % 10);
     for (const one of [map, model]) {

@@ -33,7 +33,8 @@ for (const loaded of [0, 1, 57, 4_000]) {
       states[id] = "absent";
     };
     const check = () => {
-      const [from, to] = [random.below(KEYS), random.below(KEYS + 1)];
+      const from = random.below(KEYS);
+      const to = random.below(KEYS + 1);
       const end = to === KEYS ? null : keyOf(to);
       const visited: number[] = [];
       tree.visit(keyOf(from), end, (key, id) => key === keyOf(id) && visited.push(id) > 0);

@@ -18,7 +18,8 @@ test("the order and the bytes are the same, also if the role was not sorted at f
   for (let round = 0; round < 30; round += 1) {
     let permissions: readonly Permission[] = Array.from({ length: below(5) }, some);
     for (let i = 0; i < 20; i += 1) {
-      const [one, isGrant] = [some(), below(3) > 0];
+      const one = some();
+      const isGrant = below(3) > 0;
       const change = (all: readonly Permission[]) =>
         isGrant
           ? [...all, one].sort((a, b) => compareBytes(a.key, b.key))

@@ -65,7 +65,8 @@ function encodedOf(permissions: Permissions): Encoded {
 
 /** By binary search. */
 function countWhile(permissions: Permissions, holds: (permission: Permission) => boolean): number {
-  let [low, high] = [0, permissions.length];
+  let low = 0;
+  let high = permissions.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (holds(permissions[middle]!)) low = middle + 1;

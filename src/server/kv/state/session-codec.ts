@@ -22,8 +22,14 @@ export function writeSessionChange(writer: ByteWriter, change: SessionChange): v
 
 /** What it returns means nothing if the reader has failed. Answers are copies. */
 export function readSessionChange(reader: ByteReader): SessionChange {
-  let [lastUse, id, owner] = [reader.varint(), reader.varint(), 0];
-  if (id === 0) [owner, lastUse, id] = [reader.varint(), reader.varint(), reader.varint()];
+  let lastUse = reader.varint();
+  let id = reader.varint();
+  let owner = 0;
+  if (id === 0) {
+    owner = reader.varint();
+    lastUse = reader.varint();
+    id = reader.varint();
+  }
   if (lastUse === 0) return id;
   const settled = reader.varint();
   const answers: [number, Uint8Array][] = [];

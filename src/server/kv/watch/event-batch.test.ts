@@ -48,7 +48,9 @@ test("a long batch is sent from where its events are, without those of other wat
       undefined,
     );
   };
-  const [all, some, few] = [new EventBatch(), new EventBatch(), new EventBatch()];
+  const all = new EventBatch();
+  const some = new EventBatch();
+  const few = new EventBatch();
   for (let i = 1; i <= 200; i += 1) {
     const event = eventOf(i);
     all.add(i, event);

@@ -137,7 +137,8 @@ async function live(seed: number): Promise<void> {
     log.push(command);
   };
   const change = (): void => {
-    const [one, other] = [key(), key()];
+    const one = key();
+    const other = key();
     const value = `${random.below(1000)}`;
     switch (random.below(7)) {
       case 0:
