@@ -96,6 +96,34 @@ export function codeOf(text: string): string {
   return code;
 }
 
+/** The index just after the bracket that closes the one at `at`. `code` comes from `codeOf`. */
+export function afterBrackets(code: string, at: number): number {
+  let depth = 0;
+  for (let i = at; i < code.length; i += 1) {
+    if ("([{".includes(code[i]!)) depth += 1;
+    else if (")]}".includes(code[i]!)) depth -= 1;
+    if (depth === 0) return i + 1;
+  }
+  return code.length;
+}
+
+/** The elements of the array or pattern that opens at `at`, as `text` has them. `code` is `codeOf(text)`. */
+export function elementsAt(text: string, code: string, at: number): string[] {
+  const end = afterBrackets(code, at) - 1;
+  const elements: string[] = [];
+  let start = at + 1;
+  let i = start;
+  while (i < end) {
+    if (code[i] === ",") {
+      elements.push(text.slice(start, i).trim());
+      start = i + 1;
+    }
+    i = "([{".includes(code[i]!) ? afterBrackets(code, i) : i + 1;
+  }
+  const last = text.slice(start, end).trim();
+  return last === "" ? elements : [...elements, last];
+}
+
 export function lineAt(text: string, index: number): number {
   return text.slice(0, index).split("\n").length;
 }

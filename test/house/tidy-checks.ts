@@ -2,7 +2,7 @@
 // on the project.
 import { posix } from "node:path";
 import { GENERATED, type Layout, MAX_COLUMNS, MAX_TEXT_COLUMNS } from "./layers.js";
-import { codeOf, importsOf, lineAt, type SourceFile } from "./source-text.js";
+import { afterBrackets, codeOf, elementsAt, importsOf, lineAt, type SourceFile } from "./source-text.js";
 
 /** `path:line: what is wrong`. */
 export type Finding = string;
@@ -66,7 +66,8 @@ function wrongFile(path: string, from: string, layout: Layout): string | null {
       return `${folder} may not import ${target}`;
   }
   for (const [folder, order] of Object.entries(layout.order)) {
-    const [own, other] = [partOf(path, folder), partOf(target, folder)];
+    const own = partOf(path, folder);
+    const other = partOf(target, folder);
     if (own !== null && other !== null && order.indexOf(other) < order.indexOf(own))
       return `${folder}/${own} may not import ${other}, which is above it`;
   }
@@ -187,6 +188,60 @@ export function checkColumns(files: readonly SourceFile[]): Finding[] {
 function columnLimit(line: string, code: string): number {
   const isCode = code.trim() !== "";
   return isCode && code.replace(/ {2,}/g, " ").length < line.length - 2 ? MAX_TEXT_COLUMNS : MAX_COLUMNS;
+}
+
+/** Folders that still have the tricks that only save lines. */
+const MAY_SAVE_LINES = ["src/objects", "verify/objects"];
+
+/** Finds the tricks that only save lines: `...{ a, b }` in an object, and `[a, b] = [x, y]` unless it is a swap. */
+export function checkLineSaving(files: readonly SourceFile[]): Finding[] {
+  const findings: Finding[] = [];
+  for (const { path, text } of files) {
+    if (isGenerated(path) || MAY_SAVE_LINES.some((folder) => isIn(path, folder))) continue;
+    const code = codeOf(text);
+    for (const at of spreadLiterals(code)) {
+      findings.push(`${path}:${lineAt(code, at)}: spreads an object literal: list its properties`);
+    }
+    for (const at of pairedAssignments(text, code)) {
+      findings.push(`${path}:${lineAt(code, at)}: unpacks an array literal: give each variable a statement`);
+    }
+  }
+  return findings;
+}
+
+/** Where an object literal is spread whole, unlike in `...{ a, b }[key]`. */
+function spreadLiterals(code: string): number[] {
+  return [...code.matchAll(/\.\.\.\(?(?=\{)/g)]
+    .map((match) => match.index + match[0].length)
+    .filter((at) => /^\s*(?:[,}]|as const\))/.test(code.slice(afterBrackets(code, at))));
+}
+
+/** What stands before the bracket of a pattern, but not before that of an index or a type. */
+const BEFORE_PATTERN = /(?:\b(?:const|let|var|else) |\) |(?:^|[;{}(])\s*)(?=\[[^\]])/g;
+/** From the end of a pattern, past its type if it has one, to an array literal. */
+const UP_TO_LITERAL = /^(?::(?:=>|[^=;])*)?\s*=\s*(?=\[)/;
+
+/** Where a pattern takes apart an array that is written out only for that purpose. */
+function pairedAssignments(text: string, code: string): number[] {
+  const found: number[] = [];
+  for (const match of code.matchAll(BEFORE_PATTERN)) {
+    const pattern = match.index + match[0].length;
+    const afterPattern = afterBrackets(code, pattern);
+    const between = UP_TO_LITERAL.exec(code.slice(afterPattern));
+    if (between === null) continue;
+    const literal = afterPattern + between[0].length;
+    const isWhole = /^\s*(?:[;,)]|as\b)/.test(code.slice(afterBrackets(code, literal)));
+    const values = elementsAt(text, code, literal);
+    const isWrittenOut = isWhole && !values.some((value) => value.startsWith("..."));
+    if (isWrittenOut && !isSwap(elementsAt(text, code, pattern), values)) found.push(pattern);
+  }
+  return found;
+}
+
+function isSwap(targets: readonly string[], values: readonly string[]): boolean {
+  const sorted = (elements: readonly string[]): string =>
+    String(elements.map((element) => element.replace(/!$/, "")).sort());
+  return sorted(targets) === sorted(values);
 }
 
 export function checkOpening(files: readonly SourceFile[]): Finding[] {

@@ -13,6 +13,7 @@ import {
   checkCycles,
   checkImports,
   checkLeftovers,
+  checkLineSaving,
   checkMessageTable,
   checkNames,
   checkOpening,
@@ -154,6 +155,30 @@ describe("tidy: how the checks fail", () => {
     assert.equal(bad(`// ${"b".repeat(120)}`), 1);
   });
 
+  test("object literals that are spread only to save lines", () => {
+    const bad = (...lines: string[]): number => checkLineSaving([file("src/base/a.ts", ...lines)]).length;
+    assert.equal(bad("f({ ...{ a, b }, c });"), 1);
+    assert.equal(bad("f({", "  c,", "  ...{ a: { b } }", "});"), 1);
+    assert.equal(bad('f({ ...({ kind: "a" } as const), c });'), 1);
+    assert.equal(bad("f({ ...(a && { a }), ...b });"), 0, "a condition");
+    assert.equal(bad("f([...{ a: [1], b: [2] }[key]]);"), 0, "a table");
+  });
+
+  test("variables that share a statement only to save lines", () => {
+    const bad = (...lines: string[]): number => checkLineSaving([file("src/base/a.ts", ...lines)]).length;
+    assert.equal(bad("const [a, b] = [x, f(y, z)];"), 1);
+    assert.equal(bad("export const [A, B] = [", '  "a",', '  "b",', "] as const;"), 1);
+    assert.equal(bad("const [a, b]: [A[], () => B] = [[], f];"), 1);
+    assert.equal(bad("for (let [i, sum] = [0, 0]; i < n; i += 1) f();"), 1);
+    assert.equal(bad("f();", "[this.a, this.b] = [null, null];"), 1);
+    assert.equal(bad("if (x) [a, b] = [b, a + b];"), 1);
+    assert.equal(bad("[a, b] = [b, a];", "[c[i], c[j]] = [c[j]!, c[i]!];"), 0, "swaps");
+    assert.equal(bad("const [a, b] = [x, y].map(f);"), 0, "the result of a call");
+    assert.equal(bad("const [first, ...others] = [...set];"), 0, "an iterable");
+    assert.equal(bad("rows[i] = [x, y];", "const pair: [A, B] = [x, y];"), 0, "no pattern");
+    assert.equal(bad("const rows: { a: A }[] = [x, y];"), 0, "a type");
+  });
+
   test("sources without an opening comment", () => {
     assert.equal(checkOpening([file("src/base/a.ts", 'import { b } from "./b.js";', "// late")]).length, 1);
     assert.equal(checkOpening([file("bin/a.js", "#!/usr/bin/env node", "// what it is")]).length, 0);
@@ -226,6 +251,7 @@ describe("tidy: this project", () => {
   test("pure folders are pure", () => assertNone(checkPurity(files, LAYOUT, PLATFORM_USES)));
   test("proofs of a sync are created only in src/library/wal/", () => assertNone(checkProofs(files)));
   test("lines are short", () => assertNone(checkColumns(files)));
+  test("no tricks save lines", () => assertNone(checkLineSaving(files)));
   test("every source opens with a comment", () => assertNone(checkOpening(files)));
   test("names are in kebab-case and say something", () => assertNone(checkNames(files)));
   test("nothing is skipped, silenced or left over", () => {
