@@ -16,7 +16,7 @@ export const PLANTS: Readonly<Record<string, Plant>> = {
   },
   "no-directory-sync": {
     what: "directories are never synced",
-    file: "src/library/node/directory/make-directory.ts",
+    file: "src/library/node/directory/file-names.ts",
     find: "await directory.sync();",
     replace: "",
   },
