@@ -8,6 +8,7 @@ import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { LeaseTerms } from "../../../paxos/terms/lease-terms.js";
 import { holdersOf } from "../../../paxos/terms/membership.js";
+import type { Message } from "../../../paxos/terms/message.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
 import { fault, replicasOf, type Sentence, say, worded } from "../../faults/sentence.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
@@ -23,14 +24,16 @@ import { type LocalReplica, MembershipReconciler } from "../members/member-path.
 import { quorumsOf } from "../members/quorum-status.js";
 import { decodeRequest, encodeAnswer } from "../members/requests.js";
 import { RosterWatch } from "../members/roster-watch.js";
-import { REPLICA_SIZES } from "../sizes.js";
+import { REPLICA_SIZES, type ReplicaSizes } from "../sizes.js";
 import { LogRecall } from "../snapshots/log-recall.js";
 import { LogServer } from "../snapshots/log-server.js";
 import { StateTransfer } from "../snapshots/state-transfer.js";
+import type { WitnessState } from "../state/witness-state.js";
 import type { StateSnapshot } from "../status.js";
 import { Timekeeper } from "../time/timekeeper.js";
 import { type AppliedListener, CommandPath, type Core } from "./command-path.js";
 import type { Joining } from "./joining.js";
+import type { SearchOptions } from "./options.js";
 import type { Phase, PhaseStatus } from "./phase.js";
 import { heldByAll, WitnessKeeper } from "./witness-keeper.js";
 
@@ -62,63 +65,123 @@ export class Running<C, R, Q, A> implements Phase<C> {
   #version: number;
   /** How often a witness has tried another replica as its way to the leader. */
   #waysTried = 0;
+  /** The slot of the last request for chosen values that the executor had no room for; 0: none. */
+  #heldBack = 0;
   #isLeaving = false;
   /** What the core was told last. */
   #lease: LeaseTerms | undefined;
 
+  /** The order matters: a part may use earlier ones at once, and the subscribers of the path are called in turn. */
   constructor(joined: Joining<C, R, Q, A>) {
-    const { context, opened, lostData, peers } = joined;
-    const { options, proposals, reads, timer, events } = context;
-    const { clock, network, tunnel } = options;
-    const { machine, wal, executor, space } = opened;
+    const { opened } = joined;
+    const { witness } = opened.held;
     this.#joined = joined;
     this.genesis = opened.bootstrap.genesis!;
     this.#firstRoster = firstRoster(this.genesis);
     this.#core = makeCore(joined);
-    const core = this.#core;
-    this.#standstill = new Standstill({
+    this.#standstill = this.#makeStandstill();
+    this.#path = this.#makePath();
+    this.#followExecution();
+
+    this.#divergence = this.#makeDivergence();
+    this.#past = this.#makeKnownPast();
+    this.keptState = this.#makeKeptState();
+
+    this.#keeper = witness === undefined ? null : this.#makeWitnessKeeper(witness);
+    this.#answerWitnesses();
+    this.#transfer = this.#makeStateTransfer();
+    this.#logServer = this.#makeLogServer();
+    this.#recall = this.#makeLogRecall();
+
+    this.reconciler = this.#makeReconciler();
+    this.#connectReconciler();
+    this.preferred = this.#makePreferredLeader();
+    this.time = this.#makeTimekeeper();
+    this.#version = opened.version();
+    this.#followRoster();
+
+    this.#start();
+  }
+
+  #start(): void {
+    const { options, timer, events } = this.#joined.context;
+    this.#listenToStorage();
+    timer.add(this.#path);
+    timer.add(this.#transfer);
+    if (this.#keeper !== null) timer.add(this.#keeper);
+    this.#joined.opened.space.watch((isFull) => this.#path.post({ kind: "room", isFull }));
+    this.#divergence.start();
+    this.#listenToPeers();
+    this.#path.wake();
+    if (options.checksReplay === true && !this.isWitness)
+      this.#past.start().catch((error: Error) => events.onBroken(error));
+    this.#checkQuorums();
+  }
+
+  #makeStandstill(): Standstill {
+    const { context, opened } = this.#joined;
+    const { options, events } = context;
+    const { clock } = options;
+    const { executor, space } = opened;
+    return new Standstill({
       executor,
       events,
       now: () => clock.now(),
       isCopying: opened.held.isCopying,
       isExplained: () => executor.isFenced || executor.isReplacing || space.isFull,
     });
-    /** The slot of the last request for chosen values that the executor had no room for; 0: none. */
-    let heldBack = 0;
-    const path = new CommandPath({
-      core,
+  }
+
+  #makePath(): CommandPath {
+    const { context, opened } = this.#joined;
+    const { options, proposals, reads, timer, events } = context;
+    const { clock } = options;
+    const { wal, executor } = opened;
+    return new CommandPath({
+      core: this.#core,
       requests: [{ take: () => (this.#mayPropose ? proposals.take() : NOTHING) }, reads, executor],
       log: wal,
-      network: {
-        send: (to, message) => {
-          const waits =
-            message.kind === "learn" &&
-            (this.#keeper?.isLearning === false || !executor.takes(message.fromSlot));
-          if (!waits) this.#transfer.send(to, message);
-          else if (this.#keeper === null) heldBack = message.fromSlot;
-        },
-      },
+      network: { send: (to, message) => this.#send(to, message) },
       executor,
       clock,
       onNotice: (notice) => this.#onNotice(notice),
       onStep: () => {
         this.#standstill.check();
-        this.#recall.follow(core.chosenUpTo);
-        if (executor.digestAtRest()) clock.soon(() => path.execute());
+        this.#recall.follow(this.#core.chosenUpTo);
+        if (executor.digestAtRest()) clock.soon(() => this.#path.execute());
         timer.rearm();
       },
       onBroken: (error) => events.onBroken(error),
     });
-    this.#path = path;
-    path.subscribe(() => lostData.applied());
-    path.subscribe((appliedUpTo) => reads.applied(appliedUpTo));
-    path.subscribe(() => joined.commit());
-    path.subscribe(() => {
-      if (heldBack === 0 || !executor.takes(heldBack)) return;
-      heldBack = 0;
-      path.post({ kind: "mayLearn" });
+  }
+
+  /** Asks for no chosen values that there is no room for. */
+  #send(to: readonly ReplicaId[], message: Message): void {
+    const { executor } = this.#joined.opened;
+    const waits =
+      message.kind === "learn" && (this.#keeper?.isLearning === false || !executor.takes(message.fromSlot));
+    if (!waits) this.#transfer.send(to, message);
+    else if (this.#keeper === null) this.#heldBack = message.fromSlot;
+  }
+
+  #followExecution(): void {
+    const { context, opened, lostData } = this.#joined;
+    const { reads } = context;
+    this.#path.subscribe(() => lostData.applied());
+    this.#path.subscribe((appliedUpTo) => reads.applied(appliedUpTo));
+    this.#path.subscribe(() => this.#joined.commit());
+    this.#path.subscribe(() => {
+      if (this.#heldBack === 0 || !opened.executor.takes(this.#heldBack)) return;
+      this.#heldBack = 0;
+      this.#path.post({ kind: "mayLearn" });
     });
-    this.#divergence = new Divergence(opened, {
+  }
+
+  #makeDivergence(): Divergence {
+    const { context, opened, peers } = this.#joined;
+    const { options, events } = context;
+    const { clock, network } = options;
+    return new Divergence(opened, {
       clock,
       network,
       members: () => this.voters,
@@ -130,61 +193,84 @@ export class Running<C, R, Q, A> implements Phase<C> {
       findPast: async (peer, digest) => (this.voters.includes(peer) ? this.#past.findAt(peer, digest) : null),
       onKept: () => {
         this.#past.kept();
-        path.execute();
+        this.#path.execute();
       },
       onOtherKept: () => this.#past.copiesKept(),
-      post: (event) => path.post(event),
+      post: (event) => this.#path.post(event),
       refuseAll: () => this.#refuseAll(this.fenceReason!),
     });
-    this.#past = new KnownPast({
+  }
+
+  #makeKnownPast(): KnownPast {
+    const { context, opened, peers } = this.#joined;
+    const { options, reads, questions } = context;
+    const { clock } = options;
+    const { executor } = opened;
+    return new KnownPast({
       clock,
-      questions: context.questions,
+      questions,
       executor,
       checkedUpTo: opened.replayCheck.checkedUpTo,
       catchUp: () => reads.catchUp(clock.now()),
       knowsPast: (peer) => peers.knownVersion(peer) >= SINCE.checkedReplays,
       onDoubt: (past) => this.#divergence.doubt(past),
     });
-    this.keptState = new KeptState({
+  }
+
+  #makeKeptState(): KeptState {
+    const { context, opened, lostData, peers } = this.#joined;
+    const { options, questions } = context;
+    const { clock } = options;
+    const { wal, executor } = opened;
+    return new KeptState({
       clock,
-      questions: context.questions,
+      questions,
       divergence: this.#divergence,
       isRebuilding: () => lostData.rebuildingUpTo > 0,
       executor,
       wal,
       reachable: () => [options.id, ...peers.linked],
     });
-    const { sizes = REPLICA_SIZES } = options;
-    const tailBytes = options.tailBytes ?? TAIL_SEGMENTS * (options.segmentBytes ?? SEGMENT_BYTES);
-    const { witness } = opened.held;
-    this.#keeper =
-      witness === undefined
-        ? null
-        : new WitnessKeeper(opened, witness, {
-            core,
-            clock,
-            mostBytes: tailBytes,
-            askLeader: (question) => context.questions.ask(Topic.witness, question, clock.now()),
-            send: (to, message) => network.send(to, message),
-            post: (event) => path.post(event),
-            onDroppable: () => {
-              this.#transfer.committed();
-              // It may have skipped to another roster, which the subscribers must see.
-              path.execute();
-            },
-            onDeadline: () => timer.rearm(),
-            onBroken: (error) => events.onBroken(error),
-          });
-    context.questions.answerWith(Topic.witness, async () =>
-      heldByAll(core, opened, this.reconciler.isSettled),
-    );
-    this.#transfer = new StateTransfer(opened, {
+  }
+
+  #makeWitnessKeeper(witness: WitnessState): WitnessKeeper<C, R, Q, A> {
+    const { context, opened } = this.#joined;
+    const { options, questions, timer, events } = context;
+    const { clock, network } = options;
+    return new WitnessKeeper(opened, witness, {
+      core: this.#core,
+      clock,
+      mostBytes: tailBytesOf(options),
+      askLeader: (question) => questions.ask(Topic.witness, question, clock.now()),
+      send: (to, message) => network.send(to, message),
+      post: (event) => this.#path.post(event),
+      onDroppable: () => {
+        this.#transfer.committed();
+        // It may have skipped to another roster, which the subscribers must see.
+        this.#path.execute();
+      },
+      onDeadline: () => timer.rearm(),
+      onBroken: (error) => events.onBroken(error),
+    });
+  }
+
+  #answerWitnesses(): void {
+    const { context, opened } = this.#joined;
+    const { questions } = context;
+    questions.answerWith(Topic.witness, async () => heldByAll(this.#core, opened, this.reconciler.isSettled));
+  }
+
+  #makeStateTransfer(): StateTransfer<C, R, Q, A> {
+    const { context, opened, peers } = this.#joined;
+    const { options, proposals, timer, events } = context;
+    const { clock, network } = options;
+    return new StateTransfer(opened, {
       clock,
       network,
-      sizes,
-      tailBytes: witness === undefined ? tailBytes : 0,
+      sizes: sizesOf(options),
+      tailBytes: this.isWitness ? 0 : tailBytesOf(options),
       keep: (info) => this.#keeper!.keep(info),
-      post: (event) => path.post(event),
+      post: (event) => this.#path.post(event),
       isWanted: (from, slot) => this.#keeper?.isWanted(slot) ?? this.#divergence.isWanted(from, slot),
       isTrusted: () => this.#divergence.isTrusted,
       linked: () => peers.linked,
@@ -193,97 +279,78 @@ export class Running<C, R, Q, A> implements Phase<C> {
         this.#past.copied();
         proposals.superseded(hasExecuted);
       },
-      onEnded: () => path.execute(),
+      onEnded: () => this.#path.execute(),
       onDeadline: () => timer.rearm(),
       onFault: (text) => events.onFault(text),
       onBroken: (error) => events.onBroken(error),
     });
-    this.#logServer = new LogServer({
+  }
+
+  #makeLogServer(): LogServer {
+    const { context, opened } = this.#joined;
+    const { options, events } = context;
+    const { network } = options;
+    return new LogServer({
       network,
-      readChosen: (fromSlot) => wal.readChosen(fromSlot, sizes.catchUpBytes),
+      readChosen: (fromSlot) => opened.wal.readChosen(fromSlot, sizesOf(options).catchUpBytes),
       onFault: (text) => events.onFault(text),
     });
-    this.#recall = new LogRecall({
+  }
+
+  #makeLogRecall(): LogRecall {
+    const { context, opened } = this.#joined;
+    const { options, events } = context;
+    return new LogRecall({
       upTo: opened.unreadUpTo,
-      readChosen: (fromSlot) => wal.readChosen(fromSlot, sizes.catchUpBytes),
-      post: (event) => path.post(event),
+      readChosen: (fromSlot) => opened.wal.readChosen(fromSlot, sizesOf(options).catchUpBytes),
+      post: (event) => this.#path.post(event),
       onBroken: (error) => events.onBroken(error),
     });
-    const catchUp = () => reads.catchUp(clock.now());
-    this.reconciler = new MembershipReconciler({
+  }
+
+  #makeReconciler(): MembershipReconciler {
+    const { context, opened, peers } = this.#joined;
+    const { options, reads, events } = context;
+    const { clock } = options;
+    const { executor } = opened;
+    return new MembershipReconciler({
       identity: opened.identity,
       wording: options.wording,
       clock,
       events,
-      core,
+      core: this.#core,
       executor,
       peers,
-      catchUp,
+      catchUp: () => reads.catchUp(clock.now()),
       settings: options.cluster.members,
       policy: options.policy,
       versionLimit: options.versionLimit,
       areSettingsShared: options.isUnlisted !== true,
       roster: () => this.roster,
       diskOf: (replica) => opened.bootstrap.diskOf(replica),
-      post: (event) => path.post(event),
+      post: (event) => this.#path.post(event),
     });
-    context.questions.answerWith(Topic.members, async (bytes) =>
+  }
+
+  #connectReconciler(): void {
+    this.#joined.context.questions.answerWith(Topic.members, async (bytes) =>
       encodeAnswer(await this.reconciler.answer(decodeRequest(bytes))),
     );
-    path.subscribe(() => this.reconciler.onExecuted());
-    this.preferred = new PreferredLeader(this, {
+    this.#path.subscribe(() => this.reconciler.onExecuted());
+  }
+
+  #makePreferredLeader(): PreferredLeader {
+    const { options, reads, questions, events } = this.#joined.context;
+    const { clock } = options;
+    return new PreferredLeader(this, {
       self: options.id,
       electionMs: options.electionMs,
-      questions: context.questions,
+      questions,
       clock,
-      catchUp,
+      catchUp: () => reads.catchUp(clock.now()),
       isFit: () => this.#isFitToLead,
       onBroken: (error) => events.onBroken(error),
     });
-    this.time = this.#makeTimekeeper();
-    this.#version = opened.version();
-    path.subscribe(() => this.#noteVersion());
-    path.subscribe(() => this.#noteLease());
-    this.#noteLease();
-    opened.listen({
-      onSynced: (proof) => {
-        path.onSynced(proof);
-        joined.commit();
-      },
-      onLogDamaged: (slot) => this.#transfer.lost(slot),
-      onCommitted: () => {
-        this.#transfer.committed();
-        path.execute();
-      },
-      onCopied: () => path.execute(),
-    });
-    for (const part of [path, this.#transfer]) timer.add(part);
-    if (this.#keeper !== null) timer.add(this.#keeper);
-    space.watch((isFull) => path.post({ kind: "room", isFull }));
-    this.#divergence.start();
-    peers.know(core.memberships);
-    tunnel?.open(opened.identity, network);
-    peers.attach({
-      post: (event) => {
-        if (event.kind === "linkUp" || event.kind === "linkDown") {
-          context.questions.onLink(event.peer);
-          tunnel?.onLink(event.peer, event.kind === "linkUp");
-          clock.soon(() => this.time.onPeersChanged());
-        } else if (event.kind === "carrying") tunnel?.onCarrying(event.peer);
-        const left = admitted(event, { machine, space, wal, core });
-        if (left !== null) path.post(left);
-      },
-      onSnapshot: (from, message) => {
-        this.#transfer.onMessage(from, message);
-        timer.rearm();
-      },
-      onBundle: (from, message) => tunnel?.onBundle(from, message),
-      onProgram: (from, message) => context.questions.onMessage(from, message, clock.now()),
-    });
-    path.wake();
-    if (options.checksReplay === true && witness === undefined)
-      this.#past.start().catch((error: Error) => events.onBroken(error));
-    this.#checkQuorums();
   }
 
   #makeTimekeeper(): Timekeeper {
@@ -302,6 +369,53 @@ export class Running<C, R, Q, A> implements Phase<C> {
       roster: () => this.roster,
       propose: (command) => proposals.propose(command, options.clock.now(), undefined),
       onChange: () => context.onTime(),
+    });
+  }
+
+  #followRoster(): void {
+    this.#path.subscribe(() => this.#noteVersion());
+    this.#path.subscribe(() => this.#noteLease());
+    this.#noteLease();
+  }
+
+  #listenToStorage(): void {
+    this.#joined.opened.listen({
+      onSynced: (proof) => {
+        this.#path.onSynced(proof);
+        this.#joined.commit();
+      },
+      onLogDamaged: (slot) => this.#transfer.lost(slot),
+      onCommitted: () => {
+        this.#transfer.committed();
+        this.#path.execute();
+      },
+      onCopied: () => this.#path.execute(),
+    });
+  }
+
+  #listenToPeers(): void {
+    const { context, opened, peers } = this.#joined;
+    const { options, questions, timer } = context;
+    const { clock, network, tunnel } = options;
+    const { machine, wal, space } = opened;
+    peers.know(this.#core.memberships);
+    tunnel?.open(opened.identity, network);
+    peers.attach({
+      post: (event) => {
+        if (event.kind === "linkUp" || event.kind === "linkDown") {
+          questions.onLink(event.peer);
+          tunnel?.onLink(event.peer, event.kind === "linkUp");
+          clock.soon(() => this.time.onPeersChanged());
+        } else if (event.kind === "carrying") tunnel?.onCarrying(event.peer);
+        const left = admitted(event, { machine, space, wal, core: this.#core });
+        if (left !== null) this.#path.post(left);
+      },
+      onSnapshot: (from, message) => {
+        this.#transfer.onMessage(from, message);
+        timer.rearm();
+      },
+      onBundle: (from, message) => tunnel?.onBundle(from, message),
+      onProgram: (from, message) => questions.onMessage(from, message, clock.now()),
     });
   }
 
@@ -592,6 +706,14 @@ function noQuorum(text: string, votes: readonly ReplicaId[]): Sentence {
   return fault("MEMBERS_MISSING", say`${text} (${who} acknowledged it)`);
 }
 
+function sizesOf({ sizes = REPLICA_SIZES }: SearchOptions): ReplicaSizes {
+  return sizes;
+}
+
+function tailBytesOf({ tailBytes, segmentBytes = SEGMENT_BYTES }: SearchOptions): number {
+  return tailBytes ?? TAIL_SEGMENTS * segmentBytes;
+}
+
 function makeCore<C, R, Q, A>({ context, opened }: Joining<C, R, Q, A>): Core {
   const { id, clock, heartbeatMs, electionMs, randomHex, makeCore: make } = context.options;
   const { identity, bootstrap, recovered, executor } = opened;
@@ -605,6 +727,6 @@ function makeCore<C, R, Q, A>({ context, opened }: Joining<C, R, Q, A>): Core {
     now: clock.now(),
     heartbeatMs,
     electionMs,
-    sizes: context.options.sizes ?? REPLICA_SIZES,
+    sizes: sizesOf(context.options),
   });
 }
