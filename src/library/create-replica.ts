@@ -1,8 +1,10 @@
-// Starts a replica of a program's own state machine: connects it with the sockets, files and clock of Node.js.
+// Creates a replica in two steps: `checkReplica` checks its options, and `startReplica` connects it with the sockets,
+// files and clock of Node.js. Programs, objects, the directory of shards and the server all take this way.
 
 import { isIP } from "node:net";
 import type { HostPort } from "../base/host-port.js";
-import { defaultConfig } from "../paxos/cluster/genesis.js";
+import { type ClusterConfig, defaultConfig } from "../paxos/cluster/genesis.js";
+import type { LeaderOptions } from "../paxos/cluster/roster.js";
 import { Paxos } from "../paxos/paxos.js";
 import type { GivenQuorums } from "../paxos/terms/quorum-sizes.js";
 import type { PeerTls } from "../transport/tls/peer-tls.js";
@@ -14,31 +16,37 @@ import type { StateMachine } from "./machine/machine.js";
 import { assignBackupTurns } from "./node/backup/backup-turns.js";
 import { ledgerOf } from "./node/backup/ledger.js";
 import type { Ledger } from "./node/backup/ownership.js";
+import type { BackupPlan } from "./node/backup/series.js";
 import { backupPlanOf } from "./node/backup-options.js";
 import { diskTimes, timingInto } from "./node/directory/disk-times.js";
 import { ofDataDirectory } from "./node/directory/file-errors.js";
 import { embeddedBackups } from "./node/embedded-backups.js";
 import type { MachineSource } from "./node/embedded-storage.js";
 import { askOver } from "./node/network/ask-members.js";
-import { networkCounters } from "./node/network/network-options.js";
+import { type NetworkCounters, networkCounters } from "./node/network/network-options.js";
 import type { SeveralAddresses } from "./node/network/several-addresses.js";
 import { parseAddress } from "./node/option-values.js";
 import { NODE_PLATFORM, type Platform } from "./node/platform.js";
 import { waitForPredecessor } from "./node/predecessor-wait.js";
-import { checkOptions } from "./node/replica-options.js";
+import { type CheckedOptions, checkOptions } from "./node/replica-options.js";
 import { GreetingNetwork } from "./replica/custom/greeting.js";
 import type { ReplicaNetwork } from "./replica/custom/network.js";
 import type { ReplicaStorage } from "./replica/custom/storage.js";
 import { AutoMembership } from "./replica/discovery/auto-membership.js";
 import { DiscoveryClient } from "./replica/discovery/discovery-client.js";
-import type { SearchOptions, ServerOptions } from "./replica/engine/options.js";
+import { openingStatus } from "./replica/engine/opening.js";
+import type { ServerOptions, TuningOptions } from "./replica/engine/options.js";
+import { wholeStatus } from "./replica/engine/phase.js";
 import { type LeaderLease, leaderOptionsOf } from "./replica/members/leader-settings.js";
+import { listMembers, type MemberStatus } from "./replica/members/member-status.js";
 import type { Network, Tunnel } from "./replica/ports.js";
 import { Replica } from "./replica/replica.js";
+import type { ReplicaConfig } from "./replica/replica-config.js";
 import { askingAt, type StartMode } from "./replica/startup/asking.js";
 import type { StartSettings } from "./replica/startup/decide.js";
 import type { RestoreSource } from "./replica/startup/restoring.js";
-import type { Logger, StateSnapshot } from "./replica/status.js";
+import type { Logger, ReplicaMeasurements, ReplicaStatus, StateSnapshot } from "./replica/status.js";
+import { UNTOUCHED_SPACE } from "./wal/disk-space.js";
 import type { Inquiry } from "./wire/newcomer.js";
 
 /** How replicas with the same options find each other. */
@@ -194,62 +202,221 @@ export function createReplica<
 export function createReplica<Command, Result, Query, Answer>(
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
-  return startReplica({ waitsForLock: true }, options);
+  return createReplicaWith({ waitsForLock: true }, options);
 }
 
 /** `createReplica` with options that programs do not have, such as a simulated platform. */
-export function startReplica<Command, Result, Query, Answer>(
+export function createReplicaWith<Command, Result, Query, Answer>(
   own: OwnOptions,
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
-  const replica = startServerReplica({ ...own, checksReplay: true }, options);
-  return embed(replica, { measurements: replica.measurements, backups: replica.backups });
+  const started = startReplica(checkReplica({ ...own, checksReplay: true }, options));
+  return embed(started.replica, started);
 }
 
-export interface OwnOptions extends ServerOptions, SearchOptions {
+/** The options that Synod's own users of a replica have, and programs do not. */
+export interface OwnOptions extends OwnProgramOptions, OwnServerOptions, OwnDirectoryOptions, TuningOptions {
+  /** Default: that of Node.js. The searches simulate one, and nodes of objects adapt it. */
   readonly platform?: Platform;
-  readonly tunnel?: Tunnel;
+}
+
+/** What `createReplica` and `createNode` set. */
+interface OwnProgramOptions {
+  /** As `EngineOptions` has it. Not for the directory of shards, whose commands are Synod's. */
   readonly checksReplay?: boolean;
-  /** For a replica whose backups hold something other than its own state. */
+  /** Waits a while for a predecessor to free the data directory. A server would be refused for its ports anyway. */
+  readonly waitsForLock?: boolean;
+}
+
+/** What the server sets. */
+interface OwnServerOptions extends ServerOptions {
+  /** A member may listen at several addresses, and be reached at several. */
+  readonly several?: SeveralAddresses;
+  /** The ids in `members` count only in a new cluster. Without data, the replica asks at `join`, if it has any. */
+  readonly byName?: { readonly join: readonly string[] } | undefined;
+}
+
+/** What the directory of a cluster with shards sets. */
+interface OwnDirectoryOptions {
+  /** Carries the messages of the shards over this replica's connections. */
+  readonly tunnel?: Tunnel;
+  /** Its backups hold the shards, not its own state. */
   readonly backing?: {
     readonly snapshot: () => Promise<StateSnapshot>;
     readonly convert: (backup: RestoreSource) => RestoreSource;
   };
   /** With discovery: members that join when there are this many voters become learners. */
   readonly maxVoters?: number;
-  readonly several?: SeveralAddresses;
-  /** The ids in `members` count only in a new cluster. Without data, the replica asks at `join`, if it has any. */
-  readonly byName?: { readonly join: readonly string[] } | undefined;
-  /** Not for the server: its ports are in use too, and it is refused for those. */
-  readonly waitsForLock?: boolean;
 }
 
-/** The replica itself, for the server, which needs more of it than embedding programs get. */
-export function startServerReplica<Command, Result, Query, Answer>(
-  { platform = NODE_PLATFORM, several, waitsForLock, byName, maxVoters, backing, ...server }: OwnOptions,
+/** All that is needed to start a replica. */
+export interface CheckedReplica<Command, Result, Query, Answer> extends CheckedOptions {
+  readonly own: OwnOptions;
+  /** With `join` and `discover`, this is provisional. */
+  readonly cluster: ClusterConfig;
+  readonly machine: MachineSource<StateMachine<Command, Result, Query, Answer>>;
+  /** Undefined with `secrets`, from which the start makes certificates. */
+  readonly tls: PeerTls | undefined;
+  readonly leaderOptions: LeaderOptions;
+  /** Null: no scheduled backups. */
+  readonly backupPlan: BackupPlan | null;
+  readonly logger: Logger | undefined;
+  readonly metrics: MetricsRegistry | undefined;
+}
+
+/** Throws a `TypeError` if an option is invalid. Starts nothing, and touches no clock, disk or network. */
+export function checkReplica<Command, Result, Query, Answer>(
+  own: OwnOptions,
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
-): Replica<Command, Result, Query, Answer> & EmbeddedParts & { readonly backupLedger: Ledger } {
-  const { id, members, join, discovery, secrets, token, quorum, witness, tcp, ...checked } =
-    checkOptions(options);
-  const { heartbeatMs, electionMs, requestTimeoutMs } = checked;
+): CheckedReplica<Command, Result, Query, Answer> {
+  const checked = checkOptions(options);
   const { machine, logger, metrics } = options;
-  const tls =
-    secrets === null ? sharing(options.tls ?? undefined, discovery?.hosts) : tlsFromSecrets(secrets);
+  const tls = sharing(options.tls ?? undefined, checked.discovery?.hosts);
   const leaderOptions = leaderOptionsOf(options);
   const backupPlan = backupPlanOf(options.backups, checked.dataDir);
   if (metrics) checkRegistry(metrics);
-  const cluster = defaultConfig(token, members, quorum, witness);
-  const counters = networkCounters();
+  return {
+    ...checked,
+    own,
+    cluster: defaultConfig(checked.token, checked.members, checked.quorum, checked.witness),
+    machine,
+    tls,
+    leaderOptions,
+    backupPlan,
+    logger: logger ?? undefined,
+    metrics,
+  };
+}
+
+/** What `status()`, `members()` and `measurements()` return. */
+export interface Readings {
+  readonly status: ReplicaStatus;
+  readonly members: readonly MemberStatus[];
+  readonly measurements: ReplicaMeasurements;
+}
+
+/** The readings of a replica that has only just been started, for those who ask before there is one. */
+export function firstReadings({ id, cluster }: ReplicaConfig): Readings {
+  const voters = cluster.members.map((member) => member.id);
+  const members = listMembers(null, voters, cluster.members);
+  const counters = { faults: 0, ...networkCounters() };
+  return {
+    status: wholeStatus(openingStatus(cluster, UNTOUCHED_SPACE), { id, members, counters }),
+    members,
+    measurements: { logSyncs: diskTimes().copy(), peers: [] },
+  };
+}
+
+/** A replica with all its methods, which are more than programs get, and what has been started beside it. */
+export interface StartedReplica<Command, Result, Query, Answer> extends EmbeddedParts {
+  readonly replica: Replica<Command, Result, Query, Answer>;
+  readonly backupLedger: Ledger;
+}
+
+/** Problems of the start reject the replica's `started()` and `ready()`, or resolve its `crashed`. */
+export function startReplica<Command, Result, Query, Answer>(
+  checked: CheckedReplica<Command, Result, Query, Answer>,
+): StartedReplica<Command, Result, Query, Answer> {
+  const { id, cluster, dataDir, backupPlan, logger, metrics } = checked;
+  const {
+    platform = NODE_PLATFORM,
+    several,
+    waitsForLock,
+    byName,
+    maxVoters,
+    backing,
+    ...ofEngine
+  } = checked.own;
   const { clock, randomHex } = platform;
-  const network =
-    checked.network === null
-      ? platform.network({ ...tcp!, ...(byName && { members: new Map() }), several, counters, tls })
-      : new GreetingNetwork({
-          network: checked.network,
-          members: new Map(members.map((member) => [member.id, member.address])),
-          clock,
-          counters,
-        });
+  const counters = networkCounters();
+  const tls = checked.secrets === null ? checked.tls : tlsFromSecrets(checked.secrets);
+  const network = networkOf(checked, platform, tls, counters);
+  const finding = findingOf(checked, platform, tls, network, () => replica);
+  const logSyncs = diskTimes();
+  const lockWait = waitForPredecessor(
+    clock,
+    () => replica.isClosing,
+    (text) => logger?.info({ replica: id }, text),
+  );
+  const replica: Replica<Command, Result, Query, Answer> = new Replica({
+    ...ofEngine,
+    id,
+    cluster,
+    ...finding,
+    about: checked.about,
+    leaderOptions: checked.leaderOptions,
+    checkAddress: checked.tcp === null ? undefined : (address) => void parseAddress(address, "address"),
+    openStorage: platform.storage({
+      ...checked,
+      convertBackup: backing?.convert,
+      lockWait: waitsForLock ? lockWait : undefined,
+    }),
+    clock,
+    randomHex,
+    makeCore: (core) => new Paxos(core),
+    heartbeatMs: checked.heartbeatMs,
+    electionMs: checked.electionMs,
+    requestTimeoutMs: checked.requestTimeoutMs,
+    logger,
+    onUnheard: warnOfFault,
+    explainFailure: checked.storage === null ? (error) => ofDataDirectory(error, dataDir) : undefined,
+    counters: () => ({ ...counters }),
+    timeSync: timingInto(logSyncs),
+  });
+  const measurements = () => ({ logSyncs: logSyncs.copy(), peers: network.measured });
+  assignBackupTurns(replica, clock);
+  const backupLedger = ledgerOf(replica, checked.discovery?.hosts ?? []);
+  const backups =
+    backupPlan === null
+      ? undefined
+      : embeddedBackups(replica, backupPlan, { dataDir, ledger: backupLedger }, backing?.snapshot);
+  if (metrics) {
+    const status = () => statusWith(replica.status(), backups);
+    fillRegistry(metrics, { isOpen: () => replica.isOpen, status, measurements });
+  }
+  replica.start();
+  return { replica, measurements, backups, backupLedger };
+}
+
+/** A promise while the certificates are made from secrets. */
+type Tls = PeerTls | Promise<PeerTls> | undefined;
+
+/** TCP, or the program's own network. */
+function networkOf<C, R, Q, A>(
+  { network, tcp, members, own: { byName, several } }: CheckedReplica<C, R, Q, A>,
+  platform: Platform,
+  tls: Tls,
+  counters: NetworkCounters,
+): ReturnType<Platform["network"]> {
+  if (network === null)
+    return platform.network({ ...tcp!, ...(byName && { members: new Map() }), several, counters, tls });
+  const addresses = new Map(members.map((member) => [member.id, member.address]));
+  return new GreetingNetwork({ network, members: addresses, clock: platform.clock, counters });
+}
+
+/** How the replica finds out who it is, unless `id` and `members` say so. Discovery also wraps the network. */
+function findingOf<C, R, Q, A>(
+  checked: CheckedReplica<C, R, Q, A>,
+  platform: Platform,
+  tls: Tls,
+  network: Network,
+  replica: () => Replica<C, R, Q, A>,
+): { mode?: StartMode; policy?: AutoMembership; network: Network } {
+  const { id, cluster, members, join, discovery, token, quorum } = checked;
+  const { byName, several, maxVoters } = checked.own;
+  const { clock } = platform;
+  if (discovery !== null) {
+    const settings = { ...discovery, token, quorum, maxVoters, peerUrls: checked.about.peerUrls };
+    const ports = platform.discovery({
+      ...discovery,
+      listen: several?.listen ?? [discovery.listen],
+      tls: tls!,
+      clock,
+      report: (text) => replica().report(text),
+    });
+    const policy = new AutoMembership(network, replica, settings, ports);
+    return { policy, network: policy.network, mode: new DiscoveryClient(settings, ports) };
+  }
   const ask = checked.network === null ? platform.askOverTcp(tls) : askOver(checked.network);
   const joiningAt = (
     peers: readonly string[],
@@ -259,77 +426,13 @@ export function startServerReplica<Command, Result, Query, Answer>(
     settings: async () => settings,
     round: askingAt(peers, { address, name }, clock, ask),
   });
-  let finding: { mode?: StartMode; policy?: AutoMembership; network: Network } = { network };
-  if (join !== null) finding.mode = joiningAt(join.members, join, { kind: "join", ...join, token });
   if (byName !== undefined) {
     const settings = { kind: "named", id, cluster, joins: byName.join.length > 0 } as const;
-    finding.mode = joiningAt(byName.join, members[id - 1]!, settings);
+    return { network, mode: joiningAt(byName.join, members[id - 1]!, settings) };
   }
-  if (discovery !== null) {
-    const settings = { ...discovery, token, quorum, maxVoters, peerUrls: checked.about.peerUrls };
-    const listen = several?.listen ?? [discovery.listen];
-    const ports = platform.discovery({
-      ...discovery,
-      listen,
-      tls: tls!,
-      clock,
-      report: (text) => replica.report(text),
-    });
-    const policy = new AutoMembership(network, () => replica, settings, ports);
-    finding = { policy, network: policy.network, mode: new DiscoveryClient(settings, ports) };
-  }
-  const logSyncs = diskTimes();
-  const lockWait = waitForPredecessor(
-    clock,
-    () => replica.isClosing,
-    (text) => logger?.info({ replica: id }, text),
-  );
-  const replica: Replica<Command, Result, Query, Answer> = new Replica({
-    ...server,
-    id,
-    cluster,
-    ...finding,
-    about: checked.about,
-    leaderOptions,
-    checkAddress: tcp === null ? undefined : (address) => void parseAddress(address, "address"),
-    openStorage: platform.storage({
-      ...checked,
-      id,
-      cluster,
-      machine,
-      convertBackup: backing?.convert,
-      lockWait: waitsForLock ? lockWait : undefined,
-    }),
-    clock,
-    randomHex,
-    makeCore: (core) => new Paxos(core),
-    heartbeatMs,
-    electionMs,
-    requestTimeoutMs,
-    logger: logger ?? undefined,
-    onUnheard: warnOfFault,
-    explainFailure: checked.storage === null ? (error) => ofDataDirectory(error, checked.dataDir) : undefined,
-    counters: () => ({ ...counters }),
-    timeSync: timingInto(logSyncs),
-  });
-  const measurements = () => ({ logSyncs: logSyncs.copy(), peers: network.measured });
-  assignBackupTurns(replica, clock);
-  const backupLedger = ledgerOf(replica, discovery?.hosts ?? []);
-  const backups =
-    backupPlan === null
-      ? undefined
-      : embeddedBackups(
-          replica,
-          backupPlan,
-          { dataDir: checked.dataDir, ledger: backupLedger },
-          backing?.snapshot,
-        );
-  if (metrics) {
-    const status = () => statusWith(replica.status(), backups);
-    fillRegistry(metrics, { isOpen: () => replica.isOpen, status, measurements });
-  }
-  replica.start();
-  return Object.assign(replica, { measurements, backups, backupLedger });
+  if (join !== null)
+    return { network, mode: joiningAt(join.members, join, { kind: "join", ...join, token }) };
+  return { network };
 }
 
 /** Replicas that are found under a name connect by IP address, which their certificates need not have. */

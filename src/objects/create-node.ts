@@ -1,7 +1,12 @@
 // Starts a node: a replica whose state machine has the program's objects, or its part of a cluster with shards.
 
 import { checkKnown } from "../base/known-options.js";
-import { type OwnOptions, type ReplicaOptions, startServerReplica } from "../library/create-replica.js";
+import {
+  checkReplica,
+  type OwnOptions,
+  type ReplicaOptions,
+  startReplica,
+} from "../library/create-replica.js";
 import { NODE_PLATFORM } from "../library/node/platform.js";
 import { REPLICA_OPTIONS } from "../library/node/replica-options.js";
 import type { ObjectTypes } from "./machine/json-object.js";
@@ -96,6 +101,6 @@ export function startNode<Types extends ObjectTypes>(
   if (settings !== null)
     return startShardedNode({ own, folders, simulated, settings, program, replica: rest });
   const machine = objectMachine(program);
-  const replica = startServerReplica({ ...own, checksReplay: true }, { ...rest, machine });
-  return nodeOf(replica, machine.objects, replica);
+  const started = startReplica(checkReplica({ ...own, checksReplay: true }, { ...rest, machine }));
+  return nodeOf(started.replica, machine.objects, started);
 }

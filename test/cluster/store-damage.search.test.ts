@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OutcomeUnknown, Unavailable } from "../../src/library/replica/calls/errors.js";
-import type { SearchOptions } from "../../src/library/replica/engine/options.js";
+import type { TuningOptions } from "../../src/library/replica/engine/options.js";
 import { REPLICA_SIZES } from "../../src/library/replica/sizes.js";
 import { DEFAULT_DIGEST_INTERVAL } from "../../src/paxos/cluster/genesis.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
@@ -22,7 +22,7 @@ class Lab {
   /** Stores that were set aside. */
   readonly aside: MemoryMedium[] = [];
   readonly machines = new Map<number, KvMachine>();
-  readonly differing = new Map<number, SearchOptions>();
+  readonly differing = new Map<number, TuningOptions>();
   readonly c: MemoryCluster<KvCommand, KvResult, KvQuery, KvAnswer>;
 
   constructor(replicas: number, tailBytes: number, digestInterval = DEFAULT_DIGEST_INTERVAL) {

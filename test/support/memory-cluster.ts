@@ -6,7 +6,7 @@ import { isNoSpace } from "../../src/base/no-space.js";
 import { Random } from "../../src/base/random.js";
 import { type EmbeddedReplica, embed } from "../../src/library/api/embed.js";
 import type { StateMachine } from "../../src/library/machine/machine.js";
-import type { SearchOptions } from "../../src/library/replica/engine/options.js";
+import type { TuningOptions } from "../../src/library/replica/engine/options.js";
 import type { Replica } from "../../src/library/replica/replica.js";
 import { SNAPSHOT_BYTES } from "../../src/library/replica/snapshots/held-machine.js";
 import { WitnessMachine } from "../../src/library/replica/state/witness-machine.js";
@@ -35,7 +35,7 @@ export interface MemoryClusterOptions<C, R, Q, A> {
   readonly segmentBytes?: number;
   readonly tailBytes?: number;
   /** What differs at single replicas. */
-  readonly differing?: ReadonlyMap<number, SearchOptions>;
+  readonly differing?: ReadonlyMap<number, TuningOptions>;
   readonly snapshotBytes?: number;
   readonly digestInterval?: number;
   readonly quorum?: QuorumRule;

@@ -5,7 +5,7 @@ import { planOf } from "../../src/cli/serve/serve-command.js";
 import { gatherSettings } from "../../src/cli/serve/settings-sources.js";
 import { identityOptions } from "../../src/cli/serve/start-member.js";
 import { jsonMachine } from "../../src/index.js";
-import { startServerReplica } from "../../src/library/create-replica.js";
+import { checkReplica, startReplica } from "../../src/library/create-replica.js";
 import { NodeDisk } from "../../src/library/node/directory/node-disk.js";
 import { NodeClock } from "../../src/library/node/node-clock.js";
 import { NODE_PLATFORM, type Platform } from "../../src/library/node/platform.js";
@@ -133,7 +133,7 @@ export async function trialStart(flags: Readonly<Record<string, string>>, reply?
     const plan = await planOf(gatherSettings(new Map(Object.entries(flags)), {}), notes);
     const { dataDir, token, quorums } = plan;
     const { byName, ...identity } = identityOptions(plan);
-    const replica = startServerReplica(
+    const checked = checkReplica(
       { platform, byName, segmentBytes: 1 << 16 },
       {
         ...identity,
@@ -145,6 +145,7 @@ export async function trialStart(flags: Readonly<Record<string, string>>, reply?
         logger: { info() {}, warn() {}, error() {} },
       },
     );
+    const { replica } = startReplica(checked);
     const error = await replica.crashed;
     await replica.close();
     if (error !== connects) throw error;

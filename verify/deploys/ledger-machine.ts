@@ -1,5 +1,5 @@
 // A machine of the simulated server's world that runs the ledger in place of a member.
-import { startReplica } from "../../src/library/create-replica.js";
+import { createReplicaWith } from "../../src/library/create-replica.js";
 import type { ReplicaEvents } from "../../src/library/replica/status.js";
 import { Machine } from "../server/world/machine.js";
 import { Process } from "../server/world/process.js";
@@ -44,7 +44,7 @@ export class LedgerMachine extends Machine {
     this.tell(`* starts with a fee of ${this.fee}`);
     this.process = process;
     process.life.wallAhead = this.#clockErrorMs;
-    const ledger = startReplica(
+    const ledger = createReplicaWith(
       { ...ownOptions, platform: process.host().platform },
       { ...replica, dataDir: this.name, machine: ledgerWith(this.fee) },
     ) as Ledger;

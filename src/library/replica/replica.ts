@@ -9,7 +9,7 @@ import { isNoSpace } from "../../base/no-space.js";
 import { allKnow } from "../../base/protocol-versions.js";
 import { inTime } from "../../base/wait.js";
 import type { Roster } from "../../paxos/cluster/roster.js";
-import { type Ballot, type ReplicaId, roundOf } from "../../paxos/terms/ballot.js";
+import type { Ballot, ReplicaId } from "../../paxos/terms/ballot.js";
 import type { GivenQuorums } from "../../paxos/terms/quorum-sizes.js";
 import { fault, inWording, REPLICA, replicaOf, say, type Words, worded } from "../faults/sentence.js";
 import { copyOf } from "../machine/copy.js";
@@ -28,7 +28,7 @@ import { DueTimer } from "./engine/due-timer.js";
 import { Joining } from "./engine/joining.js";
 import { Opening } from "./engine/opening.js";
 import type { EngineOptions } from "./engine/options.js";
-import type { Phase } from "./engine/phase.js";
+import { type Phase, wholeStatus } from "./engine/phase.js";
 import { Running } from "./engine/running.js";
 import { Ousted } from "./health/ousted-file.js";
 import { leave, transferLeadership } from "./leadership/handover.js";
@@ -264,7 +264,7 @@ export class Replica<C, R, Q, A> {
     const { ballot, signal } = options;
     const refusal = this.#phase.refusal(command);
     if (refusal !== null) throw refusal;
-    const machine = this.#machine;
+    const machine = this.machine;
     if (ballot !== undefined) checkBallot(ballot, machine);
     const stamp = this.#stamps.next(this.wallNow(), allKnow(this.roster, "extendedSeeds"), ballot);
     const payload = bytesOf(machine, command, stamp);
@@ -320,7 +320,7 @@ export class Replica<C, R, Q, A> {
     this.checkOpen();
     if (this.#opening.machine === null) await this.#started;
     this.checkOpen();
-    const refusal = this.#phase.refusal(this.#machine.decode(payload));
+    const refusal = this.#phase.refusal(this.machine.decode(payload));
     if (refusal !== null) throw refusal;
     return this.#send(payload, options.signal);
   }
@@ -388,17 +388,18 @@ export class Replica<C, R, Q, A> {
 
   status(): ReplicaStatus {
     const { id, counters, wording } = this.options;
-    const status = this.#phase.status();
-    const isOver = this.#stage === "closed" || this.#stage === "crashed";
-    return {
+    const status = wholeStatus(this.#phase.status(), {
       id,
+      members: this.members(),
+      counters: { faults: this.#faults, ...counters?.() },
+      wording,
+    });
+    if (this.#stage !== "closed" && this.#stage !== "crashed") return status;
+    return {
       ...status,
-      ...(isOver && status.role === "leader" ? { role: "follower" } : {}),
-      ...(isOver ? { leader: 0, isServing: false } : {}),
-      alarms: status.alarms.map((alarm) => worded(alarm, wording)),
-      round: roundOf(status.ballot),
-      members: this.members().map(({ id, address, name }) => ({ id, address, ...(name && { name }) })),
-      counters: { ...status.counters, faults: this.#faults, ...counters?.() },
+      role: status.role === "leader" ? "follower" : status.role,
+      leader: 0,
+      isServing: false,
     };
   }
 
@@ -559,7 +560,7 @@ export class Replica<C, R, Q, A> {
 
   /** The command that `ExecutionListener` got the bytes of; null if the library proposed it, and not a caller. */
   proposed(payload: Uint8Array): { readonly command: C } | null {
-    const machine = this.#machine;
+    const machine = this.machine;
     if (machine.proposed === undefined) return { command: machine.decode(payload) };
     const command = machine.proposed(payload);
     return command === null ? null : { command };
@@ -614,7 +615,8 @@ export class Replica<C, R, Q, A> {
     return worded(replicaOf(this.options.id), this.options.wording);
   }
 
-  get #machine(): StateMachine<C, R, Q, A> {
+  /** Only once the storage is open. */
+  get machine(): StateMachine<C, R, Q, A> {
     const { machine } = this.#opening;
     assert(machine !== null, "the machine is used when it is open");
     return machine;
@@ -624,7 +626,7 @@ export class Replica<C, R, Q, A> {
   #query(query: Q, signal: CancelSignal | undefined): A | Promise<A> {
     if (query === NO_QUERY) return undefined as A;
     try {
-      const answer = answerOf(this.#machine, query, signal, this.wallNow());
+      const answer = answerOf(this.machine, query, signal, this.wallNow());
       return answer instanceof Promise ? answer.catch((error) => this.#failRead(error)) : answer;
     } catch (error) {
       return this.#failRead(error);

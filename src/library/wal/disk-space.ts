@@ -42,6 +42,16 @@ export interface SpaceEvents {
 
 const NOBODY: SpaceEvents = { onFault: () => {}, onWell: () => {}, onBroken: () => {} };
 
+/** What the status of a replica shows of its `DiskSpace`. */
+export type SpaceStatus = Pick<DiskSpace, "isFull" | "alarms" | "counters">;
+
+/** Before anything has been written. */
+export const UNTOUCHED_SPACE: SpaceStatus = {
+  isFull: false,
+  alarms: [],
+  counters: { fullDisks: 0, droppedForRoom: 0 },
+};
+
 /**
  * Knows whether the disk is full, keeps a reserve, and decides who may still write:
  * - The log, the state and other files of a member wait until there is space, and may use up the reserve (`allocate`).

@@ -2,6 +2,7 @@
 
 import type { Clock } from "../../base/clock.js";
 import type { RandomHex } from "../../base/random.js";
+import type { ReplicaMeasurements } from "../../library/replica/status.js";
 import type { LeaseTimes } from "../kv/expiry/lease-times.js";
 import type { Access } from "../kv/requests/authorize.js";
 import type { StoreSizes } from "../kv/sizes.js";
@@ -15,7 +16,7 @@ import { simpleTokens, type TokenFormat, Tokens } from "./auth/tokens.js";
 import type { BackupStatus } from "./calls/alarms.js";
 import { Dispatch } from "./calls/dispatch.js";
 import { Headers } from "./calls/header.js";
-import type { KvReplica } from "./calls/kv-replica.js";
+import { type KvReplica, limitsOf } from "./calls/kv-replica.js";
 import { LeaderLoss } from "./calls/leader-loss.js";
 import { MESSAGE_OVERHEAD_BYTES } from "./calls/limits.js";
 import { type MemberMemory, UNLIMITED_MEMORY } from "./calls/member-memory.js";
@@ -77,6 +78,8 @@ export interface ApiOptions {
   readonly randomHex: RandomHex;
   readonly passwords: PasswordHasher;
   readonly replica: KvReplica;
+  /** Of the replica's disk and network. */
+  readonly measurements: () => ReplicaMeasurements;
   /** The watches on the replica's state. */
   readonly watches: Watches;
   /** The users and their rights in that state. */
@@ -140,7 +143,7 @@ export function startEtcdApi(options: ApiOptions): EtcdApi {
     hasCertificateUsers,
     audit,
   });
-  const countsFor = (name: LimitName) => new UserCounts(options.access, () => replica.limits().values[name]);
+  const countsFor = (name: LimitName) => new UserCounts(options.access, () => limitsOf(replica).values[name]);
   const watch = new WatchService({
     ofUsers: countsFor("max-watches-per-user"),
     clock,

@@ -92,6 +92,7 @@ export async function startEtcdServer(api: EtcdApi, options: ServerOptions): Pro
     ...api.measured,
     name,
     replica,
+    measurements: () => api.options.measurements(),
     dispatch,
     budget,
     port: port.counts,

@@ -2,12 +2,19 @@
 // background.
 
 import { isForeseen } from "../../base/thrown.js";
-import { type OwnOptions, type ReplicaOptions, startServerReplica } from "../../library/create-replica.js";
+import {
+  checkReplica,
+  type OwnOptions,
+  type ReplicaOptions,
+  type StartedReplica,
+  startReplica,
+} from "../../library/create-replica.js";
 import { ScheduledBackups } from "../../library/node/backup/scheduled-backups.js";
 import type { BackupPlan } from "../../library/node/backup/series.js";
 import { diskTimes } from "../../library/node/directory/disk-times.js";
 import type { Logger } from "../../library/replica/status.js";
 import { type ApiOptions, type AuthOptions, type EtcdApi, startEtcdApi } from "../etcd/api.js";
+import type { KvReplica } from "../etcd/calls/kv-replica.js";
 import { AlarmBoard } from "../etcd/services/alarm-board.js";
 import { LeaseTimes } from "../kv/expiry/lease-times.js";
 import type { KvMachine } from "../kv/machine.js";
@@ -44,9 +51,10 @@ export interface MemberPlan
 }
 
 export class Member {
-  readonly replica: ReturnType<typeof startServerReplica<KvCommand, KvResult, KvQuery, KvAnswer>>;
+  readonly replica: KvReplica;
   /** Undefined for a witness, and until it has started. */
   store: KvMachine | undefined;
+  readonly #started: StartedReplica<KvCommand, KvResult, KvQuery, KvAnswer>;
   readonly #plan: MemberPlan;
   readonly #host: MemberHost;
   readonly #logger: Logger;
@@ -66,7 +74,7 @@ export class Member {
     this.#logger = logger;
     this.#names = new MemberNames(plan.name, () => this.replica);
     const acknowledged = (): string | null => writesOf(this.store);
-    this.replica = startServerReplica(
+    const checked = checkReplica(
       { ...plan.ownOptions, platform: host.platform, acknowledged, wording: serverWording(this.#names) },
       {
         ...plan.replica,
@@ -81,6 +89,8 @@ export class Member {
         },
       },
     );
+    this.#started = startReplica(checked);
+    this.replica = this.#started.replica;
   }
 
   /** Errors that prevent the start or stop the replica are reported only once, as the reason for exiting. */
@@ -186,7 +196,8 @@ export class Member {
       clusterId,
       memory,
       auth: plan.auth(clusterId),
-      replica: Object.assign(replica, { limits: () => store.limits }),
+      replica,
+      measurements: this.#started.measurements,
       watches: store.watches,
       access: store.access,
       sizes: store.sizes,
@@ -234,7 +245,7 @@ export class Member {
       directory: () => {
         const { id, clusterId } = replica.status();
         const diskIds = replica.firstDiskIds;
-        const ledger = replica.backupLedger;
+        const ledger = this.#started.backupLedger;
         return (
           diskIds && this.#host.backupDirectory(plan, { clusterId, diskIds, replica: id, dataDir, ledger })
         );

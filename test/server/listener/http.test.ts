@@ -273,12 +273,12 @@ test("every method has all codes and durations from the start", async (t) => {
 });
 
 test("metrics of disk and members have etcd's names, labels and meaning", async (t) => {
-  const { address, replica, cluster } = await run(t);
+  const { address, api, cluster } = await run(t);
   const logSyncs = new Histogram([0.001, 0.002]);
   const roundTrips = new Histogram([0.001]);
   for (const seconds of [0.0005, 0.0015, 3]) logSyncs.observe(seconds);
   const peers = [{ id: 2, sentBytes: 10, receivedBytes: 20, failedSends: 3, roundTrips }];
-  t.mock.method(replica, "measurements", () => ({ logSyncs, peers }));
+  t.mock.method(api.options, "measurements", () => ({ logSyncs, peers }));
   const lines = await firstMetrics(address);
   const size = Number(
     lines.find((line) => line.startsWith("etcd_mvcc_db_total_size_in_bytes"))!.split(" ")[1],

@@ -2,11 +2,11 @@
 // shows as chosen.
 
 import { newAbortion } from "../../../base/cancel.js";
-import { clusterIdOf } from "../../../paxos/cluster/genesis.js";
+import { type ClusterConfig, clusterIdOf } from "../../../paxos/cluster/genesis.js";
 import { membershipOf } from "../../../paxos/terms/membership.js";
 import { type Words, worded } from "../../faults/sentence.js";
 import { StateCorrupt, type StateMachine } from "../../machine/machine.js";
-import { DATA_DIRECTORY, DiskSpace } from "../../wal/disk-space.js";
+import { DATA_DIRECTORY, DiskSpace, type SpaceStatus } from "../../wal/disk-space.js";
 import { isWitnessIn } from "../../wal/identity.js";
 import { lookAtLog } from "../../wal/open-log.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
@@ -104,34 +104,7 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
   }
 
   status(): PhaseStatus {
-    const { cluster } = this.context.options;
-    const ids = cluster.members.map(({ id }) => id);
-    return {
-      role: "starting",
-      leader: 0,
-      ballot: 0,
-      promised: 0,
-      chosenUpTo: 0,
-      appliedUpTo: 0,
-      clusterId: clusterIdOf(cluster),
-      quorums: quorumsOf(membershipOf(ids, cluster.quorum)),
-      logBytes: 0,
-      isServing: false,
-      isFenced: false,
-      rebuildingUpTo: 0,
-      isOutOfSpace: this.space.isFull,
-      toleratedFailures: 0,
-      connected: [],
-      copyProgress: null,
-      alarms: this.space.alarms,
-      counters: {
-        turns: 0,
-        executedCommands: 0,
-        ignoredMessages: 0,
-        fences: 0,
-        ...this.space.counters,
-      },
-    };
+    return openingStatus(this.context.options.cluster, this.space);
   }
 
   /** From now on, the replica fails instead of waiting for disk space or for its id. */
@@ -158,4 +131,35 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
       () => this.#storage?.release(),
     ]);
   }
+}
+
+/** Until the data directory is read, only the settings and the free space are known. */
+export function openingStatus(cluster: ClusterConfig, space: SpaceStatus): PhaseStatus {
+  const ids = cluster.members.map(({ id }) => id);
+  return {
+    role: "starting",
+    leader: 0,
+    ballot: 0,
+    promised: 0,
+    chosenUpTo: 0,
+    appliedUpTo: 0,
+    clusterId: clusterIdOf(cluster),
+    quorums: quorumsOf(membershipOf(ids, cluster.quorum)),
+    logBytes: 0,
+    isServing: false,
+    isFenced: false,
+    rebuildingUpTo: 0,
+    isOutOfSpace: space.isFull,
+    toleratedFailures: 0,
+    connected: [],
+    copyProgress: null,
+    alarms: space.alarms,
+    counters: {
+      turns: 0,
+      executedCommands: 0,
+      ignoredMessages: 0,
+      fences: 0,
+      ...space.counters,
+    },
+  };
 }

@@ -14,7 +14,7 @@ import type { StartMode } from "../startup/asking.js";
 import type { OpenStorage } from "../startup/open-directory.js";
 import type { Core } from "./command-path.js";
 
-/** What only the server has. */
+/** What the server tells its replica. Shards also have a `wording`. */
 export interface ServerOptions {
   /** For logs, alarms, refusals and errors. Default: the library's. */
   readonly wording?: Wording | undefined;
@@ -26,8 +26,8 @@ export interface ServerOptions {
   readonly acknowledged?: (() => string | null) | undefined;
 }
 
-/** What only tests and searches set. */
-export interface SearchOptions {
+/** Sizes and limits that programs cannot set. Shards make their logs smaller; tests and searches change any of them. */
+export interface TuningOptions {
   /** Size of a file of the log; 16 MiB. */
   readonly segmentBytes?: number;
   /** Bytes of log that stay when it is compacted, for replicas that were away for a while; four of its files. */
@@ -42,7 +42,7 @@ export interface SearchOptions {
   readonly knownVersion?: number | undefined;
 }
 
-export interface EngineOptions<C, R, Q, A> extends ReplicaConfig, ServerOptions, SearchOptions {
+export interface EngineOptions<C, R, Q, A> extends ReplicaConfig, ServerOptions, TuningOptions {
   /** What the other members are to know about this one, besides what `cluster` says. */
   readonly about?: About | undefined;
   readonly leaderOptions?: LeaderOptions | undefined;

@@ -4,10 +4,13 @@
 //   `Running`  takes part in the protocol
 // This file has what they have in common.
 
-import type { Words } from "../../faults/sentence.js";
+import { type ReplicaId, roundOf } from "../../../paxos/terms/ballot.js";
+import { type Words, worded } from "../../faults/sentence.js";
+import type { Wording } from "../../faults/wording.js";
 import type { Proposals } from "../calls/proposals.js";
 import type { Questions } from "../calls/questions.js";
 import type { Reads } from "../calls/reads.js";
+import type { MemberStatus } from "../members/member-status.js";
 import type { EngineEvents } from "../ports.js";
 import type { Execution } from "../state/executor.js";
 import type { ReplicaStatus } from "../status.js";
@@ -31,6 +34,28 @@ export interface ReplicaContext<C, R, Q, A> {
 export type PhaseStatus = Omit<ReplicaStatus, "id" | "members" | "round" | "alarms"> & {
   readonly alarms: readonly Words[];
 };
+
+/** What a replica knows in every phase. */
+interface LastingStatus {
+  readonly id: ReplicaId;
+  readonly members: readonly MemberStatus[];
+  readonly counters: ReplicaStatus["counters"];
+  readonly wording?: Wording | undefined;
+}
+
+export function wholeStatus(
+  status: PhaseStatus,
+  { id, members, counters, wording }: LastingStatus,
+): ReplicaStatus {
+  return {
+    id,
+    ...status,
+    alarms: status.alarms.map((alarm) => worded(alarm, wording)),
+    round: roundOf(status.ballot),
+    members: members.map(({ id, address, name }) => ({ id, address, ...(name && { name }) })),
+    counters: { ...status.counters, ...counters },
+  };
+}
 
 export interface Phase<C> {
   /** Why the current state must not be read; null if it may be. */

@@ -33,7 +33,7 @@ import type { StateSnapshot } from "../status.js";
 import { Timekeeper } from "../time/timekeeper.js";
 import { type AppliedListener, CommandPath, type Core } from "./command-path.js";
 import type { Joining } from "./joining.js";
-import type { SearchOptions } from "./options.js";
+import type { TuningOptions } from "./options.js";
 import type { Phase, PhaseStatus } from "./phase.js";
 import { heldByAll, WitnessKeeper } from "./witness-keeper.js";
 
@@ -706,11 +706,11 @@ function noQuorum(text: string, votes: readonly ReplicaId[]): Sentence {
   return fault("MEMBERS_MISSING", say`${text} (${who} acknowledged it)`);
 }
 
-function sizesOf({ sizes = REPLICA_SIZES }: SearchOptions): ReplicaSizes {
+function sizesOf({ sizes = REPLICA_SIZES }: TuningOptions): ReplicaSizes {
   return sizes;
 }
 
-function tailBytesOf({ tailBytes, segmentBytes = SEGMENT_BYTES }: SearchOptions): number {
+function tailBytesOf({ tailBytes, segmentBytes = SEGMENT_BYTES }: TuningOptions): number {
   return tailBytes ?? TAIL_SEGMENTS * segmentBytes;
 }
 

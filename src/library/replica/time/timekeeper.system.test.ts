@@ -7,7 +7,7 @@ import { freePorts } from "../../../../test/support/free-port.js";
 import { scratchFolder } from "../../../../test/support/scratch-folder.js";
 import { until } from "../../../../test/support/until.js";
 import { jsonMachine, type ReplicaOf } from "../../../index.js";
-import { startReplica } from "../../create-replica.js";
+import { createReplicaWith } from "../../create-replica.js";
 import { NodeClock } from "../../node/node-clock.js";
 import { NODE_PLATFORM } from "../../node/platform.js";
 
@@ -35,7 +35,7 @@ async function clusterWith(t: TestContext, errorsMs: number[], restore?: string)
   const replicas = ids.map((id) => {
     const clock = Object.assign(new NodeClock(), { wallNow: () => Date.now() + errorsMs[id - 1]! });
     const options = { id, members, dataDir: scratchFolder(), machine: diary(), restore };
-    const replica = startReplica({ platform: { ...NODE_PLATFORM, clock } }, options);
+    const replica = createReplicaWith({ platform: { ...NODE_PLATFORM, clock } }, options);
     t.after(() => replica.close());
     return replica.on("fault", (fault) => faults.push(fault)) as ReplicaOf<ReturnType<typeof diary>>;
   });

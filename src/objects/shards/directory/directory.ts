@@ -1,7 +1,12 @@
 // The directory: a Paxos group of which every node is a member, and whose state is the plan. Its roster is the list of
 // nodes and its connections are theirs, so a node joins, is recognized and leaves exactly as a replica does.
 import { type EmbeddedReplica, embed } from "../../../library/api/embed.js";
-import { type OwnOptions, type ReplicaOptions, startServerReplica } from "../../../library/create-replica.js";
+import {
+  checkReplica,
+  type OwnOptions,
+  type ReplicaOptions,
+  startReplica,
+} from "../../../library/create-replica.js";
 import { jsonMachine } from "../../../library/machine/json-machine.js";
 import type { StateMachine } from "../../../library/machine/machine.js";
 import type { Replica } from "../../../library/replica/replica.js";
@@ -52,9 +57,10 @@ export function startDirectory(
   const wording = { ...SHARD_WORDING, advice: { ...SHARD_WORDING.advice, restoreAlike } };
   // A node without shards must not take this cluster for its own.
   const { token = "synod" } = options;
-  const replica = startServerReplica(
+  const checked = checkReplica(
     { ...LOG, ...own, maxVoters: DIRECTORY_VOTERS, wording },
     { ...options, machine, token: `${token}, with shards` },
   );
-  return { replica, embedded: embed(replica, replica) };
+  const started = startReplica(checked);
+  return { replica: started.replica, embedded: embed(started.replica, started) };
 }

@@ -4,7 +4,7 @@ import { failsUnlessBusy } from "../../../library/api/busy.js";
 import { pause, waitUntil } from "../../../library/api/waiting.js";
 import { ofDataDirectory } from "../../../library/node/directory/file-errors.js";
 import type { Platform } from "../../../library/node/platform.js";
-import type { SearchOptions } from "../../../library/replica/engine/options.js";
+import type { TuningOptions } from "../../../library/replica/engine/options.js";
 import { MemberError } from "../../../library/replica/members/member-error.js";
 import { removeMember } from "../../../library/replica/members/member-path.js";
 import { Replica } from "../../../library/replica/replica.js";
@@ -38,11 +38,11 @@ export interface HostOptions {
   readonly program: ObjectOptions<ObjectTypes>;
   readonly dataDir: string;
   readonly times: Readonly<Record<"heartbeatMs" | "electionMs" | "requestTimeoutMs", number>>;
-  readonly search: SearchOptions;
+  readonly search: TuningOptions;
 }
 
 /** The logs of all shards together take as much of a node's disk and memory as that of one replica. */
-export function logShare(shards: number): SearchOptions {
+export function logShare(shards: number): TuningOptions {
   const part = 2 ** -Math.ceil(Math.log2(shards));
   const { queuedBytes, recentBytes } = REPLICA_SIZES;
   return {

@@ -4,7 +4,7 @@ import type { CancelSignal } from "../../../base/cancel.js";
 import { sleep } from "../../../base/wait.js";
 import type { Access } from "../../kv/requests/authorize.js";
 import { CallSignal } from "../calls/call-signal.js";
-import type { KvReplica } from "../calls/kv-replica.js";
+import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 
 const RETRY_MS = 100;
 
@@ -30,7 +30,7 @@ export class FirstCatchUp {
   get isNeeded(): boolean {
     if (this.#isDone) return false;
     const replica = this.#replica;
-    if (this.#access.accounts.areUsed || replica.isLearner || replica.limits().isMigrating) return true;
+    if (this.#access.accounts.areUsed || replica.isLearner || limitsOf(replica).isMigrating) return true;
     const { leader, isOutOfSpace, appliedUpTo, chosenUpTo, rebuildingUpTo } = replica.status();
     return appliedUpTo < Math.max(chosenUpTo, rebuildingUpTo) || (leader !== 0 && !isOutOfSpace);
   }

@@ -5,7 +5,7 @@ import type { ScheduledBackups } from "../../../library/node/backup/scheduled-ba
 import type { ReplicaStatus } from "../../../library/replica/status.js";
 import { type AlarmMember, AlarmType } from "../../../transport/proto/gen/rpc.js";
 import type { ClusterLimits } from "../../kv/state/cluster-limits.js";
-import type { KvReplica } from "./kv-replica.js";
+import { type KvReplica, limitsOf } from "./kv-replica.js";
 
 export type BackupStatus = Pick<ScheduledBackups, "lastAt" | "intervalMs" | "alarms">;
 
@@ -16,7 +16,7 @@ export const WAITS_TO_VOTE =
 export function alarmTexts(replica: KvReplica, backups: BackupStatus | undefined): string[] {
   const { alarms, waitsToVote } = replica.status();
   const own = [...alarms, ...(waitsToVote ? [WAITS_TO_VOTE] : []), ...(backups?.alarms() ?? [])];
-  return [...own, ...quotaAlarms(replica.limits())];
+  return [...own, ...quotaAlarms(limitsOf(replica))];
 }
 
 /** Those that follow a fault of the member. */

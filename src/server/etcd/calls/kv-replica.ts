@@ -1,10 +1,14 @@
 // The replica of a member, as etcd's API knows it.
-import type { EmbeddedParts } from "../../../library/api/embed.js";
+import { assert } from "../../../base/assert.js";
 import type { Replica } from "../../../library/replica/replica.js";
+import { KvMachine } from "../../kv/machine.js";
 import type { ClusterLimits } from "../../kv/state/cluster-limits.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../kv/state/commands.js";
 
-export interface KvReplica extends Replica<KvCommand, KvResult, KvQuery, KvAnswer>, EmbeddedParts {
-  /** As far as this replica has executed the log. Only for reading. */
-  limits(): ClusterLimits;
+export type KvReplica = Replica<KvCommand, KvResult, KvQuery, KvAnswer>;
+
+/** As far as the replica has executed the log. Only for reading. */
+export function limitsOf({ machine }: KvReplica): ClusterLimits {
+  assert(machine instanceof KvMachine, "a member that serves the API has a store");
+  return machine.limits;
 }

@@ -2,7 +2,7 @@
 import type { Distribution } from "../../../base/histogram.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
 import type { KvAnswer } from "../../kv/state/commands.js";
-import type { KvReplica } from "./kv-replica.js";
+import { type KvReplica, limitsOf } from "./kv-replica.js";
 
 /** What is known about the disk without asking the store. */
 export interface StoreDisk {
@@ -51,5 +51,5 @@ export async function storeSizeOf(
   const store = (await storeStatusOf(replica)) ?? { ...known, size: usedBytes };
   // A full disk still has reserved space, but not for new data.
   const growth = replica.status().isOutOfSpace ? 0 : freeBytes;
-  return { store, limit: replica.limits().quota || store.size + growth };
+  return { store, limit: limitsOf(replica).quota || store.size + growth };
 }

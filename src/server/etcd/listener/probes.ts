@@ -2,7 +2,7 @@
 // whether a restart would help, /readyz whether it can serve requests.
 import { AlarmType } from "../../../transport/proto/gen/rpc.js";
 import { activeAlarms, WAITS_TO_VOTE } from "../calls/alarms.js";
-import type { KvReplica } from "../calls/kv-replica.js";
+import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 import { storeStatusOf } from "../calls/store-status.js";
 import type { Target } from "./target.js";
 
@@ -58,7 +58,7 @@ export class Probes {
    */
   async #health(isSerializable: boolean, excluded: readonly string[]): Promise<Reply> {
     const { isOutOfSpace, leader, waitsToVote } = this.#replica.status();
-    const limits = this.#replica.limits();
+    const limits = limitsOf(this.#replica);
     const isFull = isOutOfSpace || limits.isFull || limits.isRaised(AlarmType.NOSPACE);
     if (isFull && !excluded.includes("NOSPACE")) return unhealthy("ALARM NOSPACE");
     if (limits.isRaised(AlarmType.CORRUPT) && !excluded.includes("CORRUPT"))
@@ -86,7 +86,7 @@ export class Probes {
   #corruption(): string | null {
     const isCorrupt =
       activeAlarms(this.#replica.status()).includes(AlarmType.CORRUPT) ||
-      this.#replica.limits().isRaised(AlarmType.CORRUPT);
+      limitsOf(this.#replica).isRaised(AlarmType.CORRUPT);
     return isCorrupt ? "alarm activated: CORRUPT" : null;
   }
 

@@ -1,13 +1,17 @@
 // Metrics of a member's disk and network, with etcd's names.
 import type { Distribution } from "../../../base/histogram.js";
-import type { KvReplica } from "../calls/kv-replica.js";
+import type { ReplicaMeasurements } from "../../../library/replica/status.js";
 import type { ScrapedMetrics } from "./scraped-metrics.js";
 
-export function addDiskMetrics(metrics: ScrapedMetrics, replica: KvReplica, commits: Distribution): void {
+export function addDiskMetrics(
+  metrics: ScrapedMetrics,
+  measurements: () => ReplicaMeasurements,
+  commits: Distribution,
+): void {
   metrics.histogram(
     "etcd_disk_wal_fsync_duration_seconds",
     "Time spent waiting for the log to be synced to disk.",
-    () => replica.measurements().logSyncs,
+    () => measurements().logSyncs,
   );
   metrics.histogram(
     "etcd_disk_backend_commit_duration_seconds",
@@ -19,11 +23,11 @@ export function addDiskMetrics(metrics: ScrapedMetrics, replica: KvReplica, comm
 /** `memberId` converts a replica id to etcd's notation. */
 export function addPeerMetrics(
   metrics: ScrapedMetrics,
-  replica: KvReplica,
+  measurements: () => ReplicaMeasurements,
   memberId: (id: number) => string,
 ): void {
   const network = "etcd_network_peer";
-  const peers = () => replica.measurements().peers;
+  const peers = () => measurements().peers;
   metrics.counters(`${network}_sent_bytes_total`, "Bytes sent to members.", ["To"], () =>
     peers().map(({ id, sentBytes }) => ({ labels: { To: memberId(id) }, value: sentBytes })),
   );

@@ -2,12 +2,13 @@
 // calls, and `synod_*` for everything else. All values are read on a scrape, so that calls cost nothing.
 import { Counter, Registry } from "prom-client";
 import { counterMetric, STATUS_GAUGES } from "../../../library/replica/metrics.js";
+import type { ReplicaMeasurements } from "../../../library/replica/status.js";
 import { AlarmType } from "../../../transport/proto/gen/rpc.js";
 import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
 import { alarmTexts, type BackupStatus } from "../calls/alarms.js";
 import type { Dispatch } from "../calls/dispatch.js";
 import type { Headers } from "../calls/header.js";
-import type { KvReplica } from "../calls/kv-replica.js";
+import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 import type { MemberMemory } from "../calls/member-memory.js";
 import type { SharedBudget } from "../calls/shared-budget.js";
 import { NO_STORE_STATUS, type StoreDisk, type StoreStatus, storeSizeOf } from "../calls/store-status.js";
@@ -25,6 +26,7 @@ export interface MetricSources {
   readonly name: string;
   readonly headers: Headers;
   readonly replica: KvReplica;
+  readonly measurements: () => ReplicaMeasurements;
   readonly dispatch: Dispatch;
   readonly budget: SharedBudget;
   readonly memory: MemberMemory;
@@ -80,8 +82,8 @@ export class Metrics {
     addLeaseMetrics(this.#metrics, sources.leases);
     this.#addWatches();
     addCallMetrics(this.#metrics, sources.dispatch);
-    addDiskMetrics(this.#metrics, sources.replica, sources.disk.commits);
-    addPeerMetrics(this.#metrics, sources.replica, (id) => sources.headers.memberId(id).toString(16));
+    addDiskMetrics(this.#metrics, sources.measurements, sources.disk.commits);
+    addPeerMetrics(this.#metrics, sources.measurements, (id) => sources.headers.memberId(id).toString(16));
     this.#addBorder();
     addCertificateMetrics(this.#metrics, sources.certificates);
     if (sources.backups !== undefined) addBackupMetrics(this.#metrics, sources.backups);
@@ -175,7 +177,7 @@ export class Metrics {
       "synod_quota_used_bytes",
       "Bytes that count against the quota; 0 without one.",
       () => {
-        const { quota, liveBytes } = this.#sources.replica.limits();
+        const { quota, liveBytes } = limitsOf(this.#sources.replica);
         return quota > 0 ? liveBytes : 0;
       },
     );
@@ -183,7 +185,7 @@ export class Metrics {
       "synod_writes_suspended",
       "1 during a migration, and while an alarm that a client has raised keeps the cluster from taking writes.",
       () => {
-        const limits = this.#sources.replica.limits();
+        const limits = limitsOf(this.#sources.replica);
         return Number(
           limits.isMigrating || limits.isRaised(AlarmType.NOSPACE) || limits.isRaised(AlarmType.CORRUPT),
         );

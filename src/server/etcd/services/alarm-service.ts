@@ -12,7 +12,7 @@ import {
 import { alarmName, distinctAlarms } from "../calls/alarms.js";
 import { failureOf, refused } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
-import type { KvReplica } from "../calls/kv-replica.js";
+import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 import { type Call, type Method, unary } from "../calls/service.js";
 import { NO_STORE_STATUS, storeStatusOf } from "../calls/store-status.js";
 import type { AlarmBoard } from "./alarm-board.js";
@@ -31,7 +31,7 @@ export function alarmMethods(
   /** Those of clients come first, because etcdctl disarms one after the other and stops at the first refusal. */
   const list = async ({ alarm }: AlarmRequest): Promise<AlarmMember[]> => {
     const [ofMembers] = await Promise.all([board.list(), catchUp(replica, clock)]);
-    const { isFull, state } = replica.limits();
+    const { isFull, state } = limitsOf(replica);
     const full = isFull
       ? replica.members().filter(({ isWitness, hasStarted }) => hasStarted && !isWitness)
       : [];
@@ -51,7 +51,7 @@ export function alarmMethods(
   const clear = async (request: AlarmRequest, call: Call): Promise<AlarmMember[]> => {
     const { memberID, alarm } = request;
     const active = await list(request);
-    const { raised } = replica.limits().state;
+    const { raised } = limitsOf(replica).state;
     if (raised.some((one) => one.memberID === memberID && one.alarm === alarm)) {
       await keeper.change({ kind: "clear", alarm: { memberID, alarm } }, call);
       return [{ memberID, alarm }];

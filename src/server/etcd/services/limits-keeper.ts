@@ -7,7 +7,7 @@ import { repeat, sleep } from "../../../base/wait.js";
 import { LIMIT_NAMES, type LimitsChange, type LimitValues } from "../../kv/state/cluster-limits.js";
 import { quotaAlarms } from "../calls/alarms.js";
 import { failureOf, notAllUpgraded, refused } from "../calls/errors.js";
-import type { KvReplica } from "../calls/kv-replica.js";
+import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 import type { Asker, UnaryCall } from "../calls/service.js";
 
 const INTERVAL_MS = 200;
@@ -74,7 +74,7 @@ export class LimitsKeeper {
 
   /** If space is short, a compaction is answered only when its space can be used, since the next call may need it. */
   async compacted(call: UnaryCall): Promise<void> {
-    if (!this.#ports.replica.limits().isNearlyFull) return;
+    if (!limitsOf(this.#ports.replica).isNearlyFull) return;
     call.liftTimeLimit();
     await this.counted();
   }
@@ -83,7 +83,7 @@ export class LimitsKeeper {
   async counted(): Promise<void> {
     // A count in progress may have begun before the last of them.
     await this.#counting;
-    if (!this.#ports.replica.limits().isCountDue) return;
+    if (!limitsOf(this.#ports.replica).isCountDue) return;
     this.#counting ??= this.#attempt(() => this.#count()).finally(() => {
       this.#counting = null;
     });
@@ -107,18 +107,18 @@ export class LimitsKeeper {
     if (!this.#areFlagsEntered()) await this.change({ kind: "flags", member: id, values: flags });
     this.#tell();
     if (role !== "leader") return;
-    for (const member of replica.limits().state.flags.keys()) {
+    for (const member of limitsOf(replica).state.flags.keys()) {
       const hasStore = replica.members().some((one) => one.id === member && !one.isWitness);
       if (!hasStore) await this.change({ kind: "flags", member, values: {} });
     }
-    const isUrgent = replica.limits().isNearlyFull;
+    const isUrgent = limitsOf(replica).isNearlyFull;
     if (this.#counting === null && (isUrgent || this.#ports.clock.now() >= this.#restsUntil))
       void this.counted();
   }
 
   #tell(): void {
     const { replica, flags, onNotice } = this.#ports;
-    const limits = replica.limits();
+    const limits = limitsOf(replica);
     // Until the count, the store may only seem to be that full.
     if (limits.isCountDue && !limits.isFull) return;
     const overruled = LIMIT_NAMES.filter(
@@ -140,12 +140,12 @@ export class LimitsKeeper {
 
   #hasLimits(): boolean {
     const { replica, flags } = this.#ports;
-    return replica.limits().areUsed || Object.keys(flags).length > 0;
+    return limitsOf(replica).areUsed || Object.keys(flags).length > 0;
   }
 
   #areFlagsEntered(): boolean {
     const { replica, flags } = this.#ports;
-    const entered = replica.limits().state.flags.get(replica.status().id) ?? {};
+    const entered = limitsOf(replica).state.flags.get(replica.status().id) ?? {};
     return LIMIT_NAMES.every((name) => entered[name] === flags[name]);
   }
 

@@ -7,14 +7,14 @@ import {
   LimitsResponse,
 } from "../../../transport/proto/gen/limits.js";
 import { LIMIT_NAMES, type LimitName } from "../../kv/state/cluster-limits.js";
-import type { KvReplica } from "../calls/kv-replica.js";
+import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 import { type Method, type UnaryCall, unary } from "../calls/service.js";
 import type { LimitsKeeper } from "./limits-keeper.js";
 import type { StoreCalls } from "./store-calls.js";
 
 export function limitsMethods(replica: KvReplica, store: StoreCalls, keeper: LimitsKeeper): Method[] {
   const limitOf = (name: LimitName): Limit => {
-    const { values, state } = replica.limits();
+    const { values, state } = limitsOf(replica);
     const flags = replica.members().flatMap(({ id, name: member }) => {
       const value = state.flags.get(id)?.[name];
       return value === undefined ? [] : [{ member, value }];
@@ -24,7 +24,7 @@ export function limitsMethods(replica: KvReplica, store: StoreCalls, keeper: Lim
   const answer = async (call: UnaryCall): Promise<LimitsResponse> => {
     call.liftTimeLimit();
     await keeper.counted();
-    const { quota, liveBytes } = replica.limits();
+    const { quota, liveBytes } = limitsOf(replica);
     return { limits: LIMIT_NAMES.map(limitOf), liveBytes: quota > 0 ? liveBytes : 0 };
   };
   return [

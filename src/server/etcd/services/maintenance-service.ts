@@ -26,7 +26,7 @@ import { backupBytes, backupPieces } from "../../kv/persistence/backup-format.js
 import { activeAlarms, alarmName, alarmTexts, type BackupStatus, distinctAlarms } from "../calls/alarms.js";
 import { badTransferee, notLeader } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
-import type { KvReplica } from "../calls/kv-replica.js";
+import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 import { type Call, type Method, serverStream, unary } from "../calls/service.js";
 import { type StoreDisk, storeSizeOf } from "../calls/store-status.js";
 import { API_CLUSTER_VERSION, API_VERSION, clusterVersionOf } from "../calls/version.js";
@@ -46,7 +46,7 @@ export function maintenanceMethods(
     const { store: size, limit } = await storeSizeOf(replica, disk);
     const known = replica.status();
     const { id, leader, round, chosenUpTo, appliedUpTo } = known;
-    const limits = replica.limits();
+    const limits = limitsOf(replica);
     const alarms = alarmTexts(replica, backups);
     const own = [...(limits.isFull ? [AlarmType.NOSPACE] : []), ...activeAlarms(known)].map((alarm) => ({
       memberID: headers.memberId(id),

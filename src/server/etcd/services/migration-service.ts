@@ -11,7 +11,7 @@ import {
 } from "../../../transport/proto/gen/migration.js";
 import { ONLY_COMPACTS } from "../../kv/requests/migration.js";
 import { notAllUpgraded, refused, requestTooLarge, tooManyRequests } from "../calls/errors.js";
-import type { KvReplica } from "../calls/kv-replica.js";
+import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 import { decode } from "../calls/messages.js";
 import { exchange, type Method, unary } from "../calls/service.js";
 import type { LimitsKeeper } from "./limits-keeper.js";
@@ -25,7 +25,7 @@ const PIECE_BYTES = 256;
 export function migrationMethods(replica: KvReplica, store: StoreCalls, keeper: LimitsKeeper): Method[] {
   let heldBytes = 0;
   const progressAt = (revision: number): MigrationProgress => {
-    const { source = 0n, isDone = false } = replica.limits().state.migration ?? {};
+    const { source = 0n, isDone = false } = limitsOf(replica).state.migration ?? {};
     return { source, isDone, revision };
   };
   return [
@@ -56,7 +56,7 @@ export function migrationMethods(replica: KvReplica, store: StoreCalls, keeper: 
         const result = await replica.propose(command, { signal });
         if (result.kind === "refused") throw refused(result.refusal);
         // The next step may need the space that this one has freed.
-        if (replica.limits().isNearlyFull) await keeper.counted();
+        if (limitsOf(replica).isNearlyFull) await keeper.counted();
         await send(progressAt(result.revision));
       } finally {
         heldBytes -= bytes;

@@ -16,7 +16,7 @@ import type { StoreSizes } from "../../kv/sizes.js";
 import type { ClientCommand, KvAnswer, KvCommand, KvQuery, KvResult } from "../../kv/state/commands.js";
 import { nestedTooDeeply, notForLearners, refused, requestTooLarge, shortOfMemory } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
-import type { KvReplica } from "../calls/kv-replica.js";
+import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 import type { MemberMemory } from "../calls/member-memory.js";
 import type { Asker, Call, UnaryCall } from "../calls/service.js";
 import { sessionWriteOf } from "./session-service.js";
@@ -87,7 +87,7 @@ export class StoreCalls {
     call: UnaryCall,
     local: boolean,
   ): Promise<AnswerTo<Kind>> {
-    const refusal = checkQuery(query, this.#replica.limits().maxTxnOps);
+    const refusal = checkQuery(query, limitsOf(this.#replica).maxTxnOps);
     if (refusal !== null) throw refused(refusal);
     await this.#ask({ kind: "revision" }, call, local);
     call.liftTimeLimit();
@@ -121,7 +121,7 @@ export class StoreCalls {
   };
 
   #ask(query: KvQuery, call: Asker, local: boolean): Promise<KvAnswer> {
-    const refusal = checkQuery(query, this.#replica.limits().maxTxnOps);
+    const refusal = checkQuery(query, limitsOf(this.#replica).maxTxnOps);
     if (refusal !== null) throw refused(refusal);
     if (!local && this.#replica.isLearner) throw notForLearners();
     return this.#replica.read(askedBy(call, query), { signal: call.signal, local });
@@ -186,7 +186,7 @@ export class StoreCalls {
   }
 
   #check(command: KvCommand): void {
-    const refusal = checkCommand(command, this.#replica.limits().maxTxnOps);
+    const refusal = checkCommand(command, limitsOf(this.#replica).maxTxnOps);
     if (refusal !== null) throw refused(refusal);
     this.checkMemory(command);
   }
