@@ -114,7 +114,8 @@ test("a new field without a migration is reported, and an older version does not
 
 test("a backup has the objects, their alarms and effects, and the results of once", async (t) => {
   const { start, folder, members } = await clusterOf(t);
-  const [restore, foreign] = [join(folder, "backup"), join(folder, "foreign")];
+  const restore = join(folder, "backup");
+  const foreign = join(folder, "foreign");
   const old = start({ cart: { ...cart, effects: { ship: () => new Promise(() => {}) } } });
   const before = old.objects.cart.get("ada").commands;
   await before.add("tea", { once: "1" });
@@ -146,7 +147,8 @@ test("a backup has the objects, their alarms and effects, and the results of onc
 
 test("TLS, a witness, a leader lease, metrics and scheduled backups work together", async (t) => {
   const { start, folder } = await clusterOf(t, [1, 2, 3]);
-  const [metrics, to] = [new Registry(), join(folder, "backups")];
+  const metrics = new Registry();
+  const to = join(folder, "backups");
   const shared = {
     witness: 3,
     secret: "0123456789abcdef".repeat(2),

@@ -4,9 +4,9 @@ import type { Elsewhere } from "../library/machine/another-time.js";
 import { MachineMismatch } from "../library/machine/machine.js";
 import { resultText } from "../library/machine/result-text.js";
 import { typeIn } from "../objects/machine/ids.js";
-import type { LogCommand } from "../objects/machine/object-machine.js";
+import { type LogCommand, operationIn } from "../objects/machine/log-format.js";
 import { literalOf } from "./literal.js";
-import { describeCommand, objectsIn } from "./object-program.js";
+import { describeOperation, objectsIn } from "./object-program.js";
 import type { SomeMachine } from "./some-machine.js";
 
 /** A command that a replica has executed. */
@@ -159,7 +159,9 @@ export function commandOf({
     const command = machine.proposed === undefined ? machine.decode(payload) : machine.proposed(payload);
     if (command === null) return "a command of the library itself";
     const objects = objectsIn(machine);
-    return objects === null ? literalOf(command) : describeCommand(objects, command as LogCommand);
+    return objects === null
+      ? literalOf(command)
+      : describeOperation(objects, operationIn(command as LogCommand));
   } catch {
     return `the bytes ${payload.join(" ")}`;
   }

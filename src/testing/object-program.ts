@@ -1,17 +1,14 @@
 // A program with objects, as the simulated cluster runs it: each replica is a node.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { clearTimeout, setTimeout } from "node:timers";
+import { unreachable } from "../base/assert.js";
 import { describeId } from "../objects/machine/ids.js";
 import type { ObjectTypes } from "../objects/machine/json-object.js";
-import {
-  type LogCommand,
-  type ObjectMachine,
-  type ObjectOptions,
-  objectMachine,
-} from "../objects/machine/object-machine.js";
+import { type ObjectMachine, type ObjectOptions, objectMachine } from "../objects/machine/object-machine.js";
 import type { Types } from "../objects/machine/object-type.js";
-import { type AtTime, Objects } from "../objects/machine/objects.js";
-import type { Alarm } from "../objects/store/store.js";
+import { Objects } from "../objects/machine/objects.js";
+import type { Call, DueAlarm, Operation } from "../objects/machine/operations.js";
+import type { Alarm } from "../objects/store/records.js";
 import { literalOf } from "./literal.js";
 import type { PassingTime } from "./passing-time.js";
 import type { MakeMachine, SomeMachine } from "./some-machine.js";
@@ -78,26 +75,43 @@ export function allIds({ types, store }: Objects, names: Iterable<string> = type
   return [...names].flatMap((type) => store.database.objects.ids(`${type}/`, `${type}/`, 2 ** 30));
 }
 
-/** A command of the log in the program's terms. Only before it is executed does the state show an alarm's name. */
-export function describeCommand(objects: Objects, command: LogCommand): string {
-  const call = (id: string, name: string, argument: unknown) =>
-    `${literalOf(argument === undefined ? name : { [name]: argument })} of ${describeId(id)}`;
-  if ("call" in command) return call(command.call[0], command.call[1], command.call[3]);
-  if ("routed" in command) return describeCommand(objects, { call: command.routed[1] });
-  if ("batch" in command)
-    return command.batch.map((routed) => describeCommand(objects, { routed })).join(", ");
-  if ("alarm" in command) {
-    const [id] = command.alarm;
-    const alarm = dueAlarm(objects, command.alarm);
-    return alarm === null ? `an alarm of ${describeId(id)}` : `${call(id, alarm[0], alarm[3])} (an alarm)`;
+/** An operation in the program's terms. Only before it is executed does the state show an alarm's name. */
+export function describeOperation(objects: Objects, operation: Operation): string {
+  switch (operation.kind) {
+    case "call":
+      return describeCall(operation.call);
+    case "routed":
+      return describeCall(operation.routed.call);
+    case "batch":
+      return operation.calls.map(({ call }) => describeCall(call)).join(", ");
+    case "alarm": {
+      const { id } = operation.due;
+      const alarm = dueAlarm(objects, operation.due);
+      return alarm === null
+        ? `an alarm of ${describeId(id)}`
+        : `${describeCall({ ...alarm, id })} (an alarm)`;
+    }
+    case "migrate":
+      return `the migration of ${describeId(operation.migrated.id)}`;
+    case "postpone":
+      return `postponing an alarm of ${describeId(operation.due.id)}`;
+    case "define":
+    case "adopt":
+      return "putting the program in force";
+    case "effectDone":
+      return "an effect has run";
+    case "effectFailed":
+      return "an effect has failed";
+    default:
+      return unreachable(operation);
   }
-  if ("migrate" in command) return `the migration of ${describeId(command.migrate[0])}`;
-  if ("postpone" in command) return `postponing an alarm of ${describeId(command.postpone[0])}`;
-  if ("define" in command || "adopt" in command) return "putting the program in force";
-  return "effectDone" in command ? "an effect has run" : "an effect has failed";
 }
 
-function dueAlarm({ openStore }: Objects, [id, time]: AtTime): Alarm | null {
+function describeCall({ id, command, argument }: Omit<Call, "once">): string {
+  return `${literalOf(argument === undefined ? command : { [command]: argument })} of ${describeId(id)}`;
+}
+
+function dueAlarm({ openStore }: Objects, { id, time }: DueAlarm): Alarm | null {
   const alarm = openStore?.get(id)?.alarms[0];
-  return alarm !== undefined && alarm[1] <= time ? alarm : null;
+  return alarm !== undefined && alarm.at <= time ? alarm : null;
 }

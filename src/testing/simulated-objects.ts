@@ -4,7 +4,8 @@ import { stateIn } from "../library/machine/json-state.js";
 import type { CallOf } from "../library/machine/named-functions.js";
 import { describeId, typeIn } from "../objects/machine/ids.js";
 import type { ObjectTypes } from "../objects/machine/json-object.js";
-import type { LogCommand, ObjectOptions } from "../objects/machine/object-machine.js";
+import { type LogCommand, operationIn } from "../objects/machine/log-format.js";
+import type { ObjectOptions } from "../objects/machine/object-machine.js";
 import { stateOf } from "../objects/machine/reading.js";
 import type { Cluster } from "./cluster.js";
 import { commandOf, type Execution } from "./executions.js";
@@ -85,14 +86,17 @@ export class ObjectChecks {
     const objects = objectsIn(execution.machine)!;
     const command = execution.machine.proposed!(execution.payload) as LogCommand | null;
     if (command === null) return;
-    if ("alarm" in command && execution.thrown !== undefined) this.#failures.set(command.alarm[0], execution);
+    const operation = operationIn(command);
+    if (operation.kind === "alarm" && execution.thrown !== undefined)
+      this.#failures.set(operation.due.id, execution);
     const { invariant } = objects.catalog.generation > 1 ? this.#given.upgrade! : this.#given;
     const check = (id: string, when: () => string) =>
       judge(invariant?.[typeIn(id)] ?? (() => true), copyOf(stateOf(objects, id)), when);
-    const [id] = "call" in command ? command.call : "alarm" in command ? command.alarm : [];
-    if (id !== undefined) check(id, () => `after ${commandOf(execution)}`);
+    const after = (): string => `after ${commandOf(execution)}`;
+    if (operation.kind === "call") check(operation.call.id, after);
+    if (operation.kind === "alarm") check(operation.due.id, after);
     // Also those that no later command uses.
-    if ("define" in command)
+    if (operation.kind === "define")
       for (const id of allIds(objects)) check(id, () => `for ${describeId(id)} after the upgrade`);
   }
 
@@ -101,7 +105,7 @@ export class ObjectChecks {
     const objects = cluster.objects[0]!;
     const alarms = () =>
       allIds(objects, objects.catalog.entries.keys()).flatMap((id) =>
-        objects.store.get(id)!.alarms.map(([, at, failures]) => ({ id, at, failures })),
+        objects.store.get(id)!.alarms.map(({ at, failures }) => ({ id, at, failures })),
       );
     for (let jumps = 0; jumps < LAST_JUMPS && alarms().length > 0; jumps += 1) {
       const ms = alarms().reduce((most, { at }) => Math.max(most, at - cluster.now), DAY_MS);

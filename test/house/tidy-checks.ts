@@ -190,14 +190,11 @@ function columnLimit(line: string, code: string): number {
   return isCode && code.replace(/ {2,}/g, " ").length < line.length - 2 ? MAX_TEXT_COLUMNS : MAX_COLUMNS;
 }
 
-/** Folders that still have the tricks that only save lines. */
-const MAY_SAVE_LINES = ["src/objects", "verify/objects"];
-
 /** Finds the tricks that only save lines: `...{ a, b }` in an object, and `[a, b] = [x, y]` unless it is a swap. */
 export function checkLineSaving(files: readonly SourceFile[]): Finding[] {
   const findings: Finding[] = [];
   for (const { path, text } of files) {
-    if (isGenerated(path) || MAY_SAVE_LINES.some((folder) => isIn(path, folder))) continue;
+    if (isGenerated(path)) continue;
     const code = codeOf(text);
     for (const at of spreadLiterals(code)) {
       findings.push(`${path}:${lineAt(code, at)}: spreads an object literal: list its properties`);
@@ -300,8 +297,8 @@ export function checkMessageTable(messages: string, protocol: string): Finding[]
   ];
 }
 
-/** A rule or claim (A1, S13) from docs/internals/protocol.md, or a trap (F1; F13a is part of one) from traps.md. */
-const CITED = /(?<![\w.#%/:'-])([ACDEFGLPRSTX][1-9]\d?)[a-c]?(?!\w|\.\d|-\d)/g;
+/** From docs/internals/: a rule or claim (A1, S13, H2), or a trap (F1; F13a is part of one). */
+const CITED = /(?<![\w.#%/:'-])([ACDEFGHLPRSTX][1-9]\d?)[a-c]?(?!\w|\.\d|-\d)/g;
 /** A reference to a section of a document that does not exist. */
 const UNNAMED = /\bdesign \d[\d.]*|(?<=\((?:\w+, )*)2\.(?:[6-9]|10)(?=[,;)])/g;
 

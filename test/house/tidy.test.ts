@@ -269,7 +269,9 @@ describe("tidy: this project", () => {
     const others = files.filter(({ path }) => path !== "test/house/tidy.test.ts");
     const scenarios = readSources(/\.(?:txt|scenario|c|h)$/);
     assert.ok(scenarios.some(({ path }) => path.startsWith("test/scenarios/")));
-    const documents = readText("docs/internals/protocol.md") + readText("docs/internals/traps.md");
+    const documents = ["protocol", "shards", "traps"]
+      .map((name) => readText(`docs/internals/${name}.md`))
+      .join("");
     assertNone(checkCitations([...others, ...scenarios], documents));
   });
   test("the lock file contains no download addresses", () => {

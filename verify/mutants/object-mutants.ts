@@ -30,7 +30,7 @@ const BUGS: readonly Mutant[] = [
     name: "objects alarm early",
     what: "the proposal of an alarm that is gone runs the next one, due or not",
     file: OBJECTS,
-    find: "if (alarm === undefined || alarm[1] > time)",
+    find: "if (alarm === undefined || alarm.at > time)",
     replace: "if (alarm === undefined)",
   },
   {
@@ -51,8 +51,8 @@ const BUGS: readonly Mutant[] = [
     name: "objects once command",
     what: "two commands of an object share their idempotency keys",
     file: OBJECTS,
-    find: "JSON.stringify([id, command, once])",
-    replace: "JSON.stringify([id, once])",
+    find: "resultIdOf(id, command, once)",
+    replace: 'resultIdOf(id, "", once)',
   },
   {
     name: "objects once expired",

@@ -3,8 +3,8 @@ import type { Mutant } from "./mutant.js";
 
 const SESSIONS = "src/objects/machine/call-sessions.ts";
 const ROUTE = "src/objects/shards/routing/route.ts";
-const STEP = "src/objects/shards/directory/next-step.ts";
-const PLACEMENT = "src/objects/shards/directory/placement.ts";
+const STEP = "src/objects/shards/placement/next-step.ts";
+const PLACEMENT = "src/objects/shards/placement/layout.ts";
 const KEEPER = "src/objects/shards/host/copy-keeper.ts";
 
 const BUGS: readonly Mutant[] = [
@@ -25,9 +25,9 @@ const BUGS: readonly Mutant[] = [
   {
     name: "shards call restarted",
     what: "a node that has restarted gets the results of its last run",
-    file: "src/objects/shards/routing/router.ts",
-    find: "[self, incarnation,",
-    replace: "[self, 1,",
+    file: "src/objects/shards/routing/call-path.ts",
+    find: "node: self, incarnation,",
+    replace: "node: self, incarnation: 1,",
   },
   {
     name: "shards call skipped",
@@ -62,7 +62,7 @@ const BUGS: readonly Mutant[] = [
     what: "a call fails because one copy of three has a full disk",
     file: "src/objects/shards/host/requests.ts",
     find: "await verdictWhenFull(copy)",
-    replace: "Verdict.failed",
+    replace: '"failed"',
   },
   {
     name: "shards watch stranded",
@@ -97,7 +97,7 @@ const BUGS: readonly Mutant[] = [
     name: "shards founded again",
     what: "a founder that has lost its folder starts with an empty one",
     file: KEEPER,
-    find: "isPlanConfirmed && !isFormed(plan) &&",
+    find: "mayFound &&",
     replace: "",
   },
   {
@@ -118,7 +118,7 @@ const BUGS: readonly Mutant[] = [
     name: "shards move together",
     what: "a move begins before the last one is done",
     file: STEP,
-    find: "=> isMoving(view, shard) &&",
+    find: "=> isMoving(shard) &&",
     replace: "=> false &&",
   },
   {
@@ -179,7 +179,7 @@ const BUGS: readonly Mutant[] = [
   },
   {
     name: "shards votes in one zone",
-    what: "the directory's voters are chosen without regard to zones",
+    what: "the placement group's voters are chosen without regard to zones",
     file: STEP,
     find: "= nextVoter(voters, learners, zones)",
     replace: "= nextVoter(voters, learners, {})",
@@ -188,8 +188,8 @@ const BUGS: readonly Mutant[] = [
     name: "shards backup partial",
     what: "a backup lacks the first shard",
     file: "src/objects/shards/backups/backups.ts",
-    find: "of this.#view.copies.keys()",
-    replace: "of [...this.#view.copies.keys()].slice(1)",
+    find: "let shard = 0;",
+    replace: "let shard = 1;",
   },
   {
     name: "shards results astray",

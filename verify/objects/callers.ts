@@ -49,11 +49,9 @@ export class Callers {
       model,
       site: { dice },
     } = this.#cluster;
-    const [type, key, command] = [
-      givenType ?? dice.pick(typesIn(running.release)),
-      givenKey ?? dice.pick(KEYS),
-      dice.pick(commandsIn(running.release)),
-    ];
+    const type = givenType ?? dice.pick(typesIn(running.release));
+    const key = givenKey ?? dice.pick(KEYS);
+    const command = dice.pick(commandsIn(running.release));
     // Other objects and commands have the same ids.
     const earlier = this.#repeatable.filter(
       (call) => call.type === type && call.key === key && call.command === command,
@@ -116,7 +114,8 @@ export class Callers {
     if (!isPatient && dice.chance(0.2))
       running.process.life.after(dice.below(dice.pick([3, 500])), () => impatience.abort());
     call.attempts += 1;
-    let [told, isRefused] = ["", false];
+    let told = "";
+    let isRefused = false;
     try {
       told = await running.node.objects[type]!.get(key).commands[command]!(action, {
         once,
@@ -132,7 +131,8 @@ export class Callers {
         );
         return false;
       }
-      [told, isRefused] = [(error.cause as Error).message, true];
+      told = (error.cause as Error).message;
+      isRefused = true;
     }
     const execution = executions
       .slice(Math.max(0, before - 1))

@@ -1,5 +1,7 @@
 // The machines of one run. Each command's result and digest are compared between them, and the model follows the first.
-import type { LogCommand, ObjectMachine } from "../../src/objects/machine/object-machine.js";
+import { type LogCommand, operationIn } from "../../src/objects/machine/log-format.js";
+import type { ObjectMachine } from "../../src/objects/machine/object-machine.js";
+import type { Operation, RoutedCall } from "../../src/objects/machine/operations.js";
 import { Executions } from "../../src/testing/executions.js";
 import { PassingTime } from "../../src/testing/passing-time.js";
 import { demand } from "../server/checks/answers.js";
@@ -52,11 +54,13 @@ export class Cluster implements Surroundings {
         executed = this.#invocations.splice(0);
       },
       onExecuted: ({ slot, outcome, machine, payload }) => {
-        const command = machine.decode(payload) as LogCommand;
-        const calls = "batch" in command ? command.batch : "routed" in command ? [command.routed] : [];
-        for (const [ticket] of calls)
-          if (tickets.size === tickets.add(String(ticket.slice(0, 3))).size)
-            this.model.reached.add("a routed call arrives twice");
+        const command = machine.proposed!(payload) as LogCommand | null;
+        const calls = command === null ? [] : routedCallsIn(operationIn(command));
+        for (const { ticket } of calls) {
+          const name = `${ticket.node} ${ticket.incarnation} ${ticket.number}`;
+          if (tickets.has(name)) this.model.reached.add("a routed call arrives twice");
+          tickets.add(name);
+        }
         if (executed.length > 0 && executed.length < calls.length)
           this.model.reached.add("only some calls of a batch run");
         this.hasCatalog ||= (machine as ObjectMachine).objects.catalog.generation > 0;
@@ -130,4 +134,9 @@ export class Cluster implements Surroundings {
       () => "progress: the cluster is not whole",
     );
   }
+}
+
+function routedCallsIn(operation: Operation): readonly RoutedCall[] {
+  if (operation.kind === "batch") return operation.calls;
+  return operation.kind === "routed" ? [operation.routed] : [];
 }

@@ -94,7 +94,8 @@ export async function sendRequests(
   ) {
     if (cluster.serving.length === 0) continue;
     const running = dice.pick(cluster.serving);
-    const [type, key] = [dice.pick(typesIn(running.release)), dice.pick(KEYS)];
+    const type = dice.pick(typesIn(running.release));
+    const key = dice.pick(KEYS);
     const requests = {
       call: () => callers.call(running),
       repeat: () => callers.repeat(running),

@@ -4,26 +4,33 @@ import { test } from "node:test";
 import { CallSessions, Forgotten } from "./call-sessions.js";
 
 const never = () => assert.fail("executed again");
+const ticket = (node: number, incarnation: number, number: number) => ({
+  node,
+  incarnation,
+  number,
+  settled: 0,
+});
 
 test("a call whose outcome has expired, or of an earlier run, is never executed again", () => {
   const sessions = new CallSessions();
   assert.equal(
-    sessions.once([1, 1, 5, 0], 0, () => "a"),
+    sessions.once(ticket(1, 1, 5), 0, () => "a"),
     "a",
   );
-  assert.equal(sessions.once([1, 1, 5, 0], 1000, never), "a");
-  sessions.once([2, 2, 1, 0], 700_000, () => "b");
-  assert.throws(() => sessions.once([1, 1, 5, 0], 700_000, never), Forgotten);
-  assert.throws(() => sessions.once([2, 1, 9, 0], 700_000, never), Forgotten);
+  assert.equal(sessions.once(ticket(1, 1, 5), 1000, never), "a");
+  sessions.once(ticket(2, 2, 1), 700_000, () => "b");
+  assert.throws(() => sessions.once(ticket(1, 1, 5), 700_000, never), Forgotten);
+  assert.throws(() => sessions.once(ticket(2, 1, 9), 700_000, never), Forgotten);
 });
 
 test("a burst of large results is returned, but only some are kept", () => {
-  const [sessions, large] = [new CallSessions(), new Uint8Array(500_000)];
+  const sessions = new CallSessions();
+  const large = new Uint8Array(500_000);
   for (let number = 1; number <= 10; number += 1)
     assert.equal(
-      sessions.once([1, 1, number, 0], 0, () => large),
+      sessions.once(ticket(1, 1, number), 0, () => large),
       large,
     );
-  assert.equal(sessions.once([1, 1, 1, 0], 0, never), large);
-  assert.throws(() => sessions.once([1, 1, 10, 0], 0, never), Forgotten);
+  assert.equal(sessions.once(ticket(1, 1, 1), 0, never), large);
+  assert.throws(() => sessions.once(ticket(1, 1, 10), 0, never), Forgotten);
 });

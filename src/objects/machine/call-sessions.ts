@@ -1,6 +1,7 @@
 // The outcomes of routed calls, until their callers have them. They are part of the state, so a call that is sent again
 // to another member, even to one that has joined since, is not executed again.
 import { mixNumber } from "../../base/digest.js";
+import type { Ticket } from "./operations.js";
 import type { Packed } from "./outcomes.js";
 
 /** Far longer than any call is retried. */
@@ -8,9 +9,6 @@ const KEPT_MS = 600_000;
 /** Every commit saves all outcomes. So the n-th of a session is kept only up to 1/n of this size. */
 const KEPT_BYTES = 2 << 20;
 const DROPPED = new Uint8Array(0);
-
-/** Names a call. Its node no longer waits for the calls up to `settled`. */
-export type Ticket = readonly [node: number, incarnation: number, number: number, settled: number];
 
 interface Session {
   readonly incarnation: number;
@@ -34,7 +32,7 @@ export class CallSessions {
   saved: SavedSessions | undefined;
 
   /** Calls `execute` at most once for a ticket, unless it throws. */
-  once([node, incarnation, number, settled]: Ticket, now: number, execute: () => Packed): Packed {
+  once({ node, incarnation, number, settled }: Ticket, now: number, execute: () => Packed): Packed {
     this.saved ??= { sweptAt: now, byNode: new Map() };
     if (now - this.saved.sweptAt > KEPT_MS) sweep(this.saved, now);
     let session = this.saved.byNode.get(node);

@@ -57,3 +57,21 @@ export function checkCatalog({ entries }: Catalog, own: Entries): void {
     );
   }
 }
+
+/** Whether the catalog lets nodes propose this command. */
+export function isInForce({ entries }: Catalog, type: string, command: string): boolean {
+  return entries.get(type)?.commands.includes(command) === true;
+}
+
+/**
+ * A program comes into force once all `nodes` run it. Returns those whose checksum is not `sum`, or null while that of
+ * one is unknown.
+ */
+export function nodesWithOtherProgram(
+  nodes: readonly number[],
+  sumAt: (node: number) => number | undefined,
+  sum: number,
+): number[] | null {
+  if (nodes.some((node) => sumAt(node) === undefined)) return null;
+  return nodes.filter((node) => sumAt(node) !== sum);
+}

@@ -3,7 +3,7 @@ import { copyOf } from "../../library/machine/copy.js";
 import { checkData, treeOf } from "../../library/machine/json-value.js";
 import type { CommandContext } from "../../library/machine/named-functions.js";
 import { shown } from "../../library/node/option-values.js";
-import { type Alarm, type Effect, limitedBytes } from "../store/store.js";
+import { type Alarm, type Effect, effectRecord, limitedBytes } from "../store/records.js";
 import type { CatalogEntry } from "./catalog.js";
 import { keyIn, typeIn } from "./ids.js";
 import type { ObjectContext } from "./json-object.js";
@@ -38,32 +38,33 @@ export function contextFor(
           `schedule needs a time in milliseconds since 1970, such as now + 1000, not ${shown(at)}`,
         );
       if (draft.isRemoved) throw new TypeError("schedule cannot follow remove, which deletes all alarms");
-      draft.alarms = withAlarm(draft.alarms, [
+      draft.alarms = withAlarm(draft.alarms, {
         command,
-        Math.ceil(Math.max(at, draft.earliest)),
-        0,
-        dataOf(command, argument),
-      ]);
+        at: Math.ceil(Math.max(at, draft.earliest)),
+        failures: 0,
+        argument: dataOf(command, argument),
+      });
     },
     cancel(command) {
-      if (!draft.alarms.some(([other]) => other === command))
+      if (!draft.alarms.some((alarm) => alarm.command === command))
         checkName(id, "command", command, entry.commands);
-      draft.alarms = draft.alarms.filter(([other]) => other !== command);
+      draft.alarms = draft.alarms.filter((alarm) => alarm.command !== command);
     },
     remove() {
       draft.isRemoved = true;
     },
     effect(name, argument) {
       checkName(id, "effect", name, entry.effects);
-      const effect: Effect = [id, name, 0, dataOf(name, argument)];
-      draft.effects.push(limitedBytes(effect, `the argument of ${name}`));
+      const effect: Effect = { object: id, name, failures: 0, argument: dataOf(name, argument) };
+      draft.effects.push(effectRecord(effect, limitedBytes));
     },
   };
 }
 
 /** Of two alarms with the same time, the older one runs first. */
 export function withAlarm(alarms: readonly Alarm[], alarm: Alarm): Alarm[] {
-  return [...alarms.filter(([command]) => command !== alarm[0]), alarm].sort((a, b) => a[1] - b[1]);
+  const others = alarms.filter(({ command }) => command !== alarm.command);
+  return [...others, alarm].sort((a, b) => a.at - b.at);
 }
 
 export function checkName(id: string, kind: string, name: string, names: readonly string[]): void {

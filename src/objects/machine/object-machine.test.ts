@@ -1,4 +1,4 @@
-// The machine alone, on disks that are full or damaged.
+// The machine alone, on disks that are full or damaged. The commands are spelled out in the released format of the log.
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,14 +6,15 @@ import { test } from "node:test";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { driver, execute, faulty, NOW, plainDatabase } from "../../sqlite/machines-for-tests.js";
 import { cart } from "../objects-for-tests.js";
-import { type LogCommand, type ObjectMachine, objectMachine } from "./object-machine.js";
+import type { LogCommand } from "./log-format.js";
+import { type ObjectMachine, objectMachine } from "./object-machine.js";
 
 const META = Uint8Array.of(7);
 const add = (key: string, item: string, once = ""): LogCommand => ({
   call: [`cart/${key}`, "add", once, item],
 });
 const itemsOf = (machine: ObjectMachine, key: string) =>
-  machine.query({ answer: [`cart/${key}`, "items", undefined] });
+  machine.query({ answer: { id: `cart/${key}`, query: "items", argument: undefined } });
 const fileIn = (dataDir: string) => join(dataDir, "objects/state-1.db");
 
 async function opened(dataDir: string, ownDriver = driver) {
@@ -29,14 +30,15 @@ for (const [at, slot] of [
   ["wal_checkpoint", 2],
 ] as const) {
   test(`a disk that is full at ${at} loses nothing, and the next commit saves it`, async () => {
-    const [{ driver, fault }, folder] = [faulty(), scratchFolder()];
+    const { driver, fault } = faulty();
+    const folder = scratchFolder();
     const machine = await opened(folder, driver);
     execute(machine, add("gone", "tea"));
     await machine.durable.commit(1, META);
     execute(machine, { call: ["cart/gone", "drop", ""] });
     execute(machine, add("ada", "tea", "1"));
     // This writes the changes to the transaction.
-    assert.deepEqual(machine.query({ ids: ["cart/", "", 10] }), ["cart/ada"]);
+    assert.deepEqual(machine.query({ ids: { prefix: "cart/", after: "", limit: 10 } }), ["cart/ada"]);
     execute(machine, add("ada", "jam"));
     fault.at = at;
     await assert.rejects(machine.durable.commit(2, META), { code: "ENOSPC" });
@@ -112,10 +114,10 @@ for (const [index, finders] of Object.entries<((machine: ObjectMachine) => unkno
   sqlite_autoindex_objects_1: [
     scrub,
     (machine) => itemsOf(machine, "ada"),
-    (machine) => machine.query({ ids: ["cart/", "", 9] }),
+    (machine) => machine.query({ ids: { prefix: "cart/", after: "", limit: 9 } }),
   ],
   sqlite_autoindex_results_1: [scrub, (machine) => execute(machine, add("ada", "tea", "1"))],
-  objects_due: [scrub, (machine) => machine.query({ upcoming: ["objects", 9] })],
+  objects_due: [scrub, (machine) => machine.query({ upcoming: { queue: "objects", limit: 9 } })],
   sqlite_autoindex_head_1: [],
 })) {
   test(`a flipped bit in ${index} gives no wrong answer`, async () => {

@@ -1,5 +1,5 @@
-// The state machine of all objects of one replica. The commands here are those of the log: their names and arguments
-// are a stored format. A program's own commands are arguments of `call`.
+// The state machine of all objects of one replica. Its commands are the operations of `operations.ts`; a program's own
+// commands are what a `call` names.
 
 import { crc32 } from "../../base/crc32.js";
 import { mixNumber } from "../../base/digest.js";
@@ -8,15 +8,14 @@ import { namedCommands } from "../../library/machine/named-commands.js";
 import type { CallOf, CommandContext } from "../../library/machine/named-functions.js";
 import { shown } from "../../library/node/option-values.js";
 import { builtInDriver, checkDriver, type SqliteDriver } from "../../sqlite/driver.js";
-import type { Effect } from "../store/store.js";
+import type { Effect } from "../store/records.js";
 import type { DueRow } from "../store/table.js";
-import type { Catalog, Entries } from "./catalog.js";
 import { typeIn } from "./ids.js";
 import type { ObjectTypes } from "./json-object.js";
+import { type LogArguments, type LogCommand, type LogName, OPERATION_IN, operationIn } from "./log-format.js";
 import { typesOf } from "./object-type.js";
-import { type AtTime, type Call, type Migrated, Objects, type RoutedCall } from "./objects.js";
-import type { Packed } from "./outcomes.js";
-import { answer, migrationOf } from "./reading.js";
+import { Objects } from "./objects.js";
+import { answer, migrationOf, type Page } from "./reading.js";
 import { SavedObjects, type Share } from "./saved-objects.js";
 
 export interface ObjectOptions<Types extends ObjectTypes> {
@@ -31,34 +30,36 @@ export interface ObjectOptions<Types extends ObjectTypes> {
 /** The tables whose rows the leader works off. */
 export type Queue = "objects" | "effects";
 
+function executing<Name extends LogName>(name: Name) {
+  const read = OPERATION_IN[name];
+  return (objects: Objects, argument: LogArguments[Name], context: CommandContext): unknown =>
+    objects.execute(read(argument), context);
+}
+
 const COMMANDS = {
-  call: (objects: Objects, call: Call, context: CommandContext) => objects.call(call, context),
-  routed: (objects: Objects, call: RoutedCall, context: CommandContext): Packed =>
-    objects.routed(call, context),
-  batch: (objects: Objects, calls: readonly RoutedCall[], context: CommandContext) =>
-    objects.batch(calls, context),
-  alarm: (objects: Objects, at: AtTime, context: CommandContext) => objects.alarm(at, context),
-  postpone: (objects: Objects, at: AtTime) => objects.postpone(at),
-  migrate: (objects: Objects, migrated: Migrated) => objects.migrate(migrated),
-  effectDone: (objects: Objects, id: string) => objects.store.deleteEffect(id),
-  effectFailed: (objects: Objects, at: AtTime) => objects.retryEffect(at),
-  define: (objects: Objects, given: readonly [generation: number, entries: Entries]) =>
-    objects.define(...given),
-  adopt: (objects: Objects, catalog: Catalog) => objects.adopt(catalog),
+  call: executing("call"),
+  routed: executing("routed"),
+  batch: executing("batch"),
+  alarm: executing("alarm"),
+  postpone: executing("postpone"),
+  migrate: executing("migrate"),
+  effectDone: executing("effectDone"),
+  effectFailed: executing("effectFailed"),
+  define: executing("define"),
+  adopt: executing("adopt"),
 };
 
 const QUERIES = {
   answer,
   migration: migrationOf,
-  ids: ({ store }: Objects, page: readonly [prefix: string, after: string, limit: number]) =>
-    store.database.objects.ids(...page),
-  upcoming: ({ store }: Objects, [queue, limit]: readonly [Queue, number]): DueRow[] =>
+  ids: ({ store }: Objects, { prefix, after, limit }: Page): string[] =>
+    store.database.objects.ids(prefix, after, limit),
+  upcoming: ({ store }: Objects, { queue, limit }: { queue: Queue; limit: number }): DueRow[] =>
     store.database[queue].nextDue(limit),
-  firstAlarm: ({ store }: Objects, id: string) => store.get(id)?.alarms[0]?.[0],
+  firstAlarm: ({ store }: Objects, id: string): string | undefined => store.get(id)?.alarms[0]?.command,
   effect: ({ store }: Objects, id: string): Effect | null => store.effect(id),
 };
 
-export type LogCommand = CallOf<typeof COMMANDS>;
 export type LogQuery = CallOf<typeof QUERIES>;
 
 export interface ObjectMachine extends StateMachine<LogCommand, unknown, LogQuery, unknown> {
@@ -108,9 +109,10 @@ export function objectMachine(
 
 /** Alarms wait for space, but an effect that has run should not run again because of a full disk. */
 function grows({ types }: Objects, command: LogCommand): boolean {
-  const call = "call" in command ? command.call : "routed" in command ? command.routed[1] : null;
+  const operation = operationIn(command);
   // The calls of a refused batch are proposed one by one.
-  if (call === null) return "alarm" in command || "batch" in command;
-  const [id, name, , argument] = call;
+  if (operation.kind === "alarm" || operation.kind === "batch") return true;
+  if (operation.kind !== "call" && operation.kind !== "routed") return false;
+  const { id, command: name, argument } = operation.kind === "call" ? operation.call : operation.routed.call;
   return types.get(typeIn(id))?.grows?.({ [name]: argument }) ?? true;
 }

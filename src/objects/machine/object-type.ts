@@ -6,7 +6,7 @@ import { isReservedName, NamedMethods } from "../../library/machine/named-calls.
 import { isPlain } from "../../library/machine/plain.js";
 import { versionsOf } from "../../library/machine/versions.js";
 import { shown } from "../../library/node/option-values.js";
-import { limitedBytes } from "../store/store.js";
+import { limitedBytes } from "../store/records.js";
 import type { CatalogEntry } from "./catalog.js";
 
 const OPTIONS = ["initial", "commands", "queries", "effects", "version", "migrations", "onceMs", "grows"];

@@ -1,24 +1,20 @@
-// The replicated state of all objects, and what each command of the log does to it.
+// The replicated state of all objects, and what each operation does to it.
 // Rule: the log has the results of migrations, so no replica runs one here. A program with a corrected migration
 // therefore gets the same state as one in which it fails.
 
+import { assert, unreachable } from "../../base/assert.js";
 import { copyOf } from "../../library/machine/copy.js";
-import { stateBytes, stateIn } from "../../library/machine/json-state.js";
+import { stateIn } from "../../library/machine/json-state.js";
 import { MachineMismatch, StateClosed, StateCorrupt } from "../../library/machine/machine.js";
 import type { CommandContext } from "../../library/machine/named-functions.js";
 import { Recording } from "../../library/machine/recording/recording.js";
 import { APPLY_IS_ASYNC, isPromise } from "../../library/machine/synchronous.js";
-import {
-  type Alarm,
-  type Effect,
-  fieldsOf,
-  limitedBytes,
-  type ObjectStore,
-  type StoredObject,
-} from "../store/store.js";
-import { CallSessions, type Ticket } from "./call-sessions.js";
+import { type Alarm, effectRecord, limitedBytes, objectRecord, resultIdOf } from "../store/records.js";
+import type { ObjectStore, StoredObject } from "../store/store.js";
+import { CallSessions } from "./call-sessions.js";
 import {
   type Catalog,
+  type CatalogEntry,
   catalogAfter,
   checkCatalog,
   EMPTY_CATALOG,
@@ -30,26 +26,26 @@ import { checkName, contextFor, type Draft, withAlarm } from "./draft.js";
 import { typeIn } from "./ids.js";
 import { ObjectFailed } from "./object-failed.js";
 import type { Types } from "./object-type.js";
+import type {
+  Call,
+  Definition,
+  DueAlarm,
+  FailedEffect,
+  Migrated,
+  Operation,
+  RoutedCall,
+} from "./operations.js";
 import { type Packed, pack, refusalRecord, resultRecord, unpack } from "./outcomes.js";
 
 const FIRST_RETRY_MS = 1000;
 const LONGEST_RETRY_MS = 3_600_000;
 const NO_ALARMS: readonly Alarm[] = [];
 
-/** `once` is empty if there is none. */
-export type Call = readonly [id: string, command: string, once: string, argument?: unknown];
-export type RoutedCall = readonly [Ticket, Call];
 export interface BatchOutcome {
   readonly outcomes: readonly Packed[];
   /** The indexes of the calls that had no effect, and have no outcome. */
   readonly skipped: readonly number[];
 }
-export type Migrated = readonly [id: string, from: number, to: number, state: Uint8Array];
-/**
- * `time` is the leader's. Unlike a command's `now`, no other node's clock can have moved it ahead.
- * With `only`, an alarm for another command is left alone.
- */
-export type AtTime = readonly [id: string, time: number, only?: string];
 
 /** The object must be migrated first. The command had no effect. */
 export class Outdated extends Error {
@@ -101,13 +97,40 @@ export class Objects {
     return this.openStore;
   }
 
-  /** `generation` is the one that the leader knew, so that a delayed command undoes no later one. */
-  define(generation: number, entries: Entries): void {
-    if (generation === this.catalog.generation) this.adopt(catalogAfter(this.catalog, entries));
+  /** Returns what the proposer gets. */
+  execute(operation: Operation, context: CommandContext): unknown {
+    switch (operation.kind) {
+      case "call":
+        return this.#call(operation.call, context, false);
+      case "routed":
+        return this.#routed(operation.routed, context);
+      case "batch":
+        return this.#batch(operation.calls, context);
+      case "alarm":
+        return this.#alarm(operation.due, context);
+      case "postpone":
+        return this.#postpone(operation.due);
+      case "migrate":
+        return this.#migrate(operation.migrated);
+      case "effectDone":
+        return this.store.deleteEffect(operation.id);
+      case "effectFailed":
+        return this.#retryEffect(operation.failed);
+      case "define":
+        return this.#define(operation.definition);
+      case "adopt":
+        return this.#adopt(operation.catalog);
+      default:
+        return unreachable(operation);
+    }
   }
 
-  /** With shards, the directory decides on the catalog. */
-  adopt(catalog: Catalog): void {
+  #define({ generation, entries }: Definition): void {
+    if (generation === this.catalog.generation) this.#adopt(catalogAfter(this.catalog, entries));
+  }
+
+  /** With shards, the placement group decides on the catalog. */
+  #adopt(catalog: Catalog): void {
     if (catalog.generation <= this.catalog.generation) return;
     checkCatalog(catalog, this.ownEntries);
     this.catalog = catalog;
@@ -115,10 +138,10 @@ export class Objects {
   }
 
   /** A call that may arrive several times, through any member. A refusal is an outcome like any other. */
-  routed([ticket, call]: RoutedCall, context: CommandContext): Packed {
+  #routed({ ticket, call }: RoutedCall, context: CommandContext): Packed {
     return this.sessions.once(ticket, context.now, () => {
       try {
-        return this.call(call, context, true) as Packed;
+        return this.#call(call, context, true) as Packed;
       } catch (error) {
         if (error instanceof Outdated || isFatal(error)) throw error;
         return refusalRecord(error);
@@ -127,11 +150,11 @@ export class Objects {
   }
 
   /** The calls share the time and one sequence of random numbers. */
-  batch(calls: readonly RoutedCall[], context: CommandContext): BatchOutcome {
+  #batch(calls: readonly RoutedCall[], context: CommandContext): BatchOutcome {
     const skipped: number[] = [];
     const outcomes = calls.map((call, i) => {
       try {
-        return this.routed(call, context);
+        return this.#routed(call, context);
       } catch (error) {
         if (isFatal(error)) throw error;
         skipped.push(i);
@@ -141,9 +164,9 @@ export class Objects {
     return { outcomes, skipped };
   }
 
-  call([id, command, once, argument]: Call, context: CommandContext, isRouted = false): unknown {
+  #call({ id, command, once, argument }: Call, context: CommandContext, isRouted: boolean): unknown {
     const { store } = this;
-    const resultId = once === "" ? null : JSON.stringify([id, command, once]);
+    const resultId = once === "" ? null : resultIdOf(id, command, once);
     const first = resultId === null ? null : store.result(resultId, context.now);
     if (first !== null) return isRouted ? first.slice() : unpack(first);
     const object = store.get(id);
@@ -160,53 +183,63 @@ export class Objects {
   }
 
   /** Runs the object's first alarm if it is due, and deletes it in the same step. */
-  alarm([id, dueBy, only]: AtTime, context: CommandContext): void {
+  #alarm({ id, time: dueBy, only }: DueAlarm, context: CommandContext): void {
     // The leader's clock may have been set back during a migration.
     const time = Math.min(dueBy, context.now);
     const object = this.store.get(id);
     const [alarm, ...alarms] = object?.alarms ?? NO_ALARMS;
-    if (alarm === undefined || alarm[1] > time) return;
-    if (only !== undefined && only !== alarm[0]) return;
+    if (alarm === undefined || alarm.at > time) return;
+    if (only !== undefined && only !== alarm.command) return;
     if (this.#isOutdated(id, object)) throw new Outdated();
-    const [command, , , argument] = alarm;
+    const { command, argument } = alarm;
     try {
       this.#run({ id, object, alarms, command, argument: copyOf(argument), resultId: null, time }, context);
     } catch (error) {
       if (isFatal(error)) throw error;
-      this.postpone([id, time]);
+      this.#postpone({ id, time });
       throw new ObjectFailed("ALARM_FAILED", id, `the alarm ${command}`, error);
     }
   }
 
   /** Counts a failure of the object's first alarm, if it is due. */
-  postpone([id, time, only]: AtTime): void {
+  #postpone({ id, time, only }: DueAlarm): void {
     const object = this.store.get(id);
     const alarm = object?.alarms[0];
-    if (object === null || alarm === undefined || alarm[1] > time) return;
-    if (only !== undefined && only !== alarm[0]) return;
-    const [command, , failures, argument] = alarm;
-    const alarms = withAlarm(object.alarms, [command, retryAt(time, failures), failures + 1, argument]);
+    if (object === null || alarm === undefined || alarm.at > time) return;
+    if (only !== undefined && only !== alarm.command) return;
+    const { failures } = alarm;
+    const alarms = withAlarm(object.alarms, {
+      ...alarm,
+      at: retryAt(time, failures),
+      failures: failures + 1,
+    });
     this.store.put(id, object, { ...object, alarms });
   }
 
   /** No command changes an outdated object, so its shape says whether it still has the state that was migrated. */
-  migrate([id, from, shape, state]: Migrated): void {
+  #migrate({ id, from, to: shape, state }: Migrated): void {
     const object = this.store.get(id);
     if (object?.shape !== from) return;
     this.store.put(id, object, { shape, alarms: object.alarms, state: stateIn(state) as object });
     this.onChange(id);
   }
 
-  retryEffect([id, time]: AtTime): void {
+  #retryEffect({ id, time }: FailedEffect): void {
     const effect = this.store.effect(id);
     if (effect === null) return;
-    const [object, name, failures, argument] = effect;
-    const record = stateBytes([object, name, failures + 1, argument] satisfies Effect);
+    const { failures } = effect;
+    const record = effectRecord({ ...effect, failures: failures + 1 });
     this.store.putEffect(id, retryAt(time, failures), record);
   }
 
   #isOutdated(id: string, object: StoredObject | null): boolean {
-    return object !== null && object.shape < shapeOf(this.catalog.entries.get(typeIn(id))!);
+    return object !== null && object.shape < shapeOf(this.#entryOf(id));
+  }
+
+  #entryOf(id: string): CatalogEntry {
+    const entry = this.catalog.entries.get(typeIn(id));
+    assert(entry !== undefined, "no call is proposed before its type is in the catalog");
+    return entry;
   }
 
   /** If it throws, nothing has changed. */
@@ -216,7 +249,7 @@ export class Objects {
   ): unknown {
     const { store } = this;
     const type = typeIn(id);
-    const entry = this.catalog.entries.get(type)!;
+    const entry = this.#entryOf(id);
     checkName(id, "command", command, entry.commands);
     const method = this.types.get(type)?.commands.get(command);
     if (method === undefined) {
@@ -235,7 +268,7 @@ export class Objects {
     let record: Uint8Array | null;
     let returned: unknown;
     try {
-      record = draft.isRemoved ? null : limitedBytes(fieldsOf(value), "the object");
+      record = draft.isRemoved ? null : objectRecord(value, limitedBytes);
       returned = isRouted ? pack(result, "the result of a command", limitedBytes) : result;
       if (resultId !== null)
         this.#keep(id, resultId, resultRecord(result, "the result of a call with once"), context);
@@ -251,7 +284,7 @@ export class Objects {
   }
 
   #keep(id: string, resultId: string, record: Uint8Array, { now }: CommandContext): void {
-    this.store.putResult(resultId, Math.ceil(now + this.catalog.entries.get(typeIn(id))!.onceMs), record);
+    this.store.putResult(resultId, Math.ceil(now + this.#entryOf(id).onceMs), record);
   }
 
   /** The count alone would repeat in another cluster, and after a restore. */

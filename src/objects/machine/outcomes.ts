@@ -3,12 +3,13 @@
 import { messageOf } from "../../base/thrown.js";
 import { stateBytes, stateIn } from "../../library/machine/json-state.js";
 import { StateNotWritable } from "../../library/machine/machine.js";
-import { limitedBytes } from "../store/store.js";
+import { limitedBytes } from "../store/records.js";
 
 const MOST_TEXT = 4096;
 /** About what a waiting call takes in memory, apart from its argument. */
 const CALL_BYTES = 1024;
 
+/** A released format. */
 type Outcome = readonly [isRefusal: false, result: unknown] | readonly [isRefusal: true, error: object];
 
 /** A record, or else a simple value, which stands for itself and needs no encoding. */
@@ -62,5 +63,6 @@ export function unpack(packed: Packed, wrap?: (refusal: Error) => Error): unknow
 
 /** The inverse of `refusalRecord`. */
 export function refusalIn(record: Uint8Array): Error {
-  return Object.assign(new Error(), (stateIn(record) as Outcome)[1]);
+  const [, fields] = stateIn(record) as Outcome;
+  return Object.assign(new Error(), fields);
 }

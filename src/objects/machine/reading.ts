@@ -1,19 +1,35 @@
 // Reads one object. If it is outdated, a copy is migrated, and the state stays as it is.
+import { assert } from "../../base/assert.js";
 import { copyOf } from "../../library/machine/copy.js";
 import { stateBytes, stateIn } from "../../library/machine/json-state.js";
 import type { QueryContext } from "../../library/machine/named-functions.js";
 import { isPromise } from "../../library/machine/synchronous.js";
-import { fieldsOf, limitedBytes, type StoredObject } from "../store/store.js";
+import { limitedBytes, objectRecord } from "../store/records.js";
+import type { StoredObject } from "../store/store.js";
 import { type CatalogEntry, shapeOf } from "./catalog.js";
 import { keyIn, typeIn } from "./ids.js";
 import type { ObjectQueryContext } from "./json-object.js";
 import { ObjectFailed } from "./object-failed.js";
-import type { Migrated, Objects } from "./objects.js";
+import type { Objects } from "./objects.js";
+import type { Migrated } from "./operations.js";
 
-export type Question = readonly [id: string, query: string, argument: unknown];
+/** A program's query of one object. */
+export interface Question {
+  readonly id: string;
+  readonly query: string;
+  readonly argument: unknown;
+}
 
-export function answer(objects: Objects, [id, query, argument]: Question, { now }: QueryContext): unknown {
-  const method = objects.types.get(typeIn(id))!.queries.get(query)!;
+/** Asks for the first `limit` ids that begin with `prefix` and follow `after`. */
+export interface Page {
+  readonly prefix: string;
+  readonly after: string;
+  readonly limit: number;
+}
+
+export function answer(objects: Objects, { id, query, argument }: Question, { now }: QueryContext): unknown {
+  const method = objects.types.get(typeIn(id))?.queries.get(query);
+  assert(method !== undefined, "only queries of this program are asked");
   const context: ObjectQueryContext = { key: keyIn(id), now, version: entryOf(objects, id).version };
   return objects.recording.read(stateOf(objects, id), (view) =>
     method(view as never, argument as never, context as never),
@@ -33,12 +49,14 @@ export function migrationOf(objects: Objects, id: string): Migrated | null {
   const shape = shapeOf(entryOf(objects, id));
   const object = objects.store.get(id);
   if (object === null || object.shape >= shape) return null;
-  return [id, object.shape, shape, stateBytes(migratedCopy(objects, id, object))];
+  return { id, from: object.shape, to: shape, state: stateBytes(migratedCopy(objects, id, object)) };
 }
 
 /** A type that is not in force yet has no objects, and can be read all the same. */
 function entryOf({ catalog, ownEntries }: Objects, id: string): CatalogEntry {
-  return catalog.entries.get(typeIn(id)) ?? ownEntries.get(typeIn(id))!;
+  const entry = catalog.entries.get(typeIn(id)) ?? ownEntries.get(typeIn(id));
+  assert(entry !== undefined, "the type of an object is in the catalog or in the program");
+  return entry;
 }
 
 function migratedCopy(objects: Objects, id: string, { shape, alarms, state: old }: StoredObject): object {
@@ -51,7 +69,7 @@ function migratedCopy(objects: Objects, id: string, { shape, alarms, state: old 
       objects.recording.run(state, (view) => {
         if (isPromise(migration(view, { key: keyIn(id) }))) throw new TypeError("it must not be async");
       });
-      limitedBytes(fieldsOf({ shape: number, alarms, state }), "the object");
+      objectRecord({ shape: number, alarms, state }, limitedBytes);
     } catch (error) {
       throw new ObjectFailed("MIGRATION_FAILED", id, `migration ${number}`, error);
     }

@@ -9,8 +9,8 @@ import { CommandRefused } from "../../library/replica/calls/errors.js";
 import { keyIn, typeIn } from "../machine/ids.js";
 import type { EffectContext } from "../machine/json-object.js";
 import { ObjectFailed } from "../machine/object-failed.js";
-import type { AtTime } from "../machine/objects.js";
-import type { Effect } from "../store/store.js";
+import type { DueAlarm } from "../machine/operations.js";
+import type { Effect } from "../store/records.js";
 import { workOff } from "./due-work.js";
 import type { Group } from "./group.js";
 
@@ -37,19 +37,19 @@ export function leadAlarmsAndEffects(group: Group): void {
 
 /** If an earlier leader has proposed it too, the second command finds nothing due. */
 async function runAlarm(group: Group, id: string): Promise<void> {
-  let at: AtTime = [id, group.replica.wallNow()];
+  let due: DueAlarm = { id, time: group.replica.wallNow() };
   try {
     if (!group.objects.isOwnInForce) {
       const command = await group.read<string | undefined>({ firstAlarm: id }, { local: true });
       if (command === undefined) return;
-      at = [id, at[1], command];
+      due = { ...due, only: command };
       checkRunnable(group, id, command);
     }
-    await group.propose(id, { alarm: at });
+    await group.proposeMigrating(id, { kind: "alarm", due });
   } catch (error) {
     if (error instanceof CommandRefused && error.cause instanceof ObjectFailed) group.report(error.cause);
     // Only this node has seen the failure, such as that of a migration.
-    else if (error instanceof ObjectFailed) await group.replica.propose({ postpone: at });
+    else if (error instanceof ObjectFailed) await group.propose({ kind: "postpone", due });
     else throw error;
   }
 }
@@ -67,7 +67,7 @@ async function runEffect(group: Group, id: string, term: PlatformSignal): Promis
   const { clock } = replica;
   const effect = await group.read<Effect | null>({ effect: id }, { local: true });
   if (effect === null || term.aborted) return;
-  const [object, name, , argument] = effect;
+  const { object, name, argument } = effect;
   const attempt = new AbortController();
   const { signal } = attempt;
   const onEndOfTerm = (): void => attempt.abort(term.reason);
@@ -90,5 +90,6 @@ async function runEffect(group: Group, id: string, term: PlatformSignal): Promis
     clock.cancel(timer);
     term.removeEventListener("abort", onEndOfTerm);
   }
-  await replica.propose(hasFailed ? { effectFailed: [id, replica.wallNow()] } : { effectDone: id });
+  if (hasFailed) await group.propose({ kind: "effectFailed", failed: { id, time: replica.wallNow() } });
+  else await group.propose({ kind: "effectDone", id });
 }

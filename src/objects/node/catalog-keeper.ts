@@ -8,7 +8,7 @@ import { waitUntil } from "../../library/api/waiting.js";
 import { stateIn } from "../../library/machine/json-state.js";
 import { hearReports, REPORT_MS, reportToLeader } from "../../library/replica/calls/leader-reports.js";
 import { Topic } from "../../library/replica/calls/questions.js";
-import { type Entries, shapeOf } from "../machine/catalog.js";
+import { type Entries, nodesWithOtherProgram, shapeOf } from "../machine/catalog.js";
 import type { Group } from "./group.js";
 
 interface Report {
@@ -60,8 +60,8 @@ export class CatalogKeeper {
     const { replica, objects } = this.#group;
     if (objects.catalog.generation === 0) return true;
     const ids = executing(replica.members()).map(({ id }) => id);
-    if (!ids.every((id) => recent.has(id))) return false;
-    const others = ids.filter((id) => recent.get(id)!.sum !== objects.ownSum).join(", ");
+    const others = nodesWithOtherProgram(ids, (id) => recent.get(id)?.sum, objects.ownSum)?.join(", ");
+    if (others === undefined) return false;
     if (others !== "" && others !== this.#lastDifference) {
       replica.report(
         `cannot put the new objects in force, because node ${replica.options.id} differs from ${others}: run the same program on all nodes, with a constant initial`,
@@ -76,7 +76,7 @@ export class CatalogKeeper {
     const { generation, entries } = objects.catalog;
     this.#isProposing = true;
     await failsUnlessBusy(replica, "put the new objects in force", async () => {
-      await replica.propose({ define: [generation, objects.ownEntries] });
+      await this.#group.propose({ kind: "define", definition: { generation, entries: objects.ownEntries } });
       for (const text of missingMigrations(entries, objects.ownEntries)) replica.report(text);
     });
     this.#isProposing = false;

@@ -51,7 +51,10 @@ export async function workOff(
   /** Returns when the next row is due; 0 if one is due already, but there is no room for it. */
   const startDue = async (): Promise<number> => {
     hasOneEnded = false;
-    const rows = await group.read<DueRow[]>({ upcoming: [queue, MOST_IN_FLIGHT + 1] }, { local: true });
+    const rows = await group.read<DueRow[]>(
+      { upcoming: { queue, limit: MOST_IN_FLIGHT + 1 } },
+      { local: true },
+    );
     for (const { id, due, bytes } of rows) {
       if (inFlight.has(id)) continue;
       if (due > replica.wallNow()) return due;

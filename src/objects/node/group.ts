@@ -6,10 +6,13 @@ import { waitUntil } from "../../library/api/waiting.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import { CommandRefused, OutcomeUnknown, Unavailable } from "../../library/replica/calls/errors.js";
 import type { Replica } from "../../library/replica/replica.js";
+import { isInForce } from "../machine/catalog.js";
 import { describeId } from "../machine/ids.js";
+import { type LogCommand, logCommandOf } from "../machine/log-format.js";
 import { ObjectFailed } from "../machine/object-failed.js";
-import type { LogCommand, LogQuery } from "../machine/object-machine.js";
-import { type Call, type Migrated, type Objects, Outdated } from "../machine/objects.js";
+import type { LogQuery } from "../machine/object-machine.js";
+import { type Objects, Outdated } from "../machine/objects.js";
+import type { Call, Migrated, Operation } from "../machine/operations.js";
 
 export type ObjectReplica = Replica<LogCommand, unknown, LogQuery, unknown>;
 
@@ -47,12 +50,15 @@ export class Group {
   }
 
   call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
-    if (this.isInForce(type, call[1])) return this.propose(call[0], { call }, signal);
-    return this.#untilInForce(type, call[1], signal).then(() => this.propose(call[0], { call }, signal));
+    const operation: Operation = { kind: "call", call };
+    if (this.isInForce(type, call.command)) return this.proposeMigrating(call.id, operation, signal);
+    return this.#untilInForce(type, call.command, signal).then(() =>
+      this.proposeMigrating(call.id, operation, signal),
+    );
   }
 
   isInForce(type: string, command: string): boolean {
-    return this.objects.catalog.entries.get(type)?.commands.includes(command) === true;
+    return isInForce(this.objects.catalog, type, command);
   }
 
   async #untilInForce(type: string, command: string, signal: CancelSignal | undefined): Promise<void> {
@@ -69,16 +75,17 @@ export class Group {
     throw notInForce(type, command, signal?.reason);
   }
 
-  /** Proposes a command that needs object `id` in the current shape. */
-  propose(id: string, command: LogCommand, signal?: CancelSignal): Promise<unknown> {
-    return this.replica.propose(command, { signal }).catch(async (error: unknown) => {
+  propose(operation: Operation, signal?: CancelSignal): Promise<unknown> {
+    return this.replica.propose(logCommandOf(operation), { signal });
+  }
+
+  /** Proposes an operation that needs object `id` in the current shape. */
+  proposeMigrating(id: string, operation: Operation, signal?: CancelSignal): Promise<unknown> {
+    return this.propose(operation, signal).catch(async (error: unknown) => {
       if (!(error instanceof CommandRefused && error.cause instanceof Outdated)) throw error;
-      if (!this.#migrations.has(id))
-        this.#migrations.set(
-          id,
-          this.#migrate(id).finally(() => this.#migrations.delete(id)),
-        );
-      const migrated = this.#migrations.get(id)!;
+      const migrated =
+        this.#migrations.get(id) ?? this.#migrate(id).finally(() => this.#migrations.delete(id));
+      this.#migrations.set(id, migrated);
       await (signal ? untilCanceled(migrated, signal) : migrated).catch((cause: unknown) => {
         if (!(cause instanceof OutcomeUnknown) && signal?.aborted !== true) throw cause;
         throw new Unavailable(
@@ -86,13 +93,13 @@ export class Group {
           { cause },
         );
       });
-      return this.propose(id, command, signal);
+      return this.proposeMigrating(id, operation, signal);
     });
   }
 
   async #migrate(id: string): Promise<void> {
     const migrated = await this.read<Migrated | null>({ migration: id }, { local: true });
-    if (migrated !== null) await this.replica.propose({ migrate: migrated });
+    if (migrated !== null) await this.propose({ kind: "migrate", migrated });
   }
 
   async read<Answer>(query: LogQuery, options?: ReadOptions): Promise<Answer> {
@@ -105,7 +112,8 @@ export class Group {
   }
 
   report(failure: ObjectFailed): void {
-    const [kind, now] = [`${failure.code} ${failure.type}`, this.replica.clock.now()];
+    const kind = `${failure.code} ${failure.type}`;
+    const now = this.replica.clock.now();
     if (now - (this.#reportedAt.get(kind) ?? Number.NEGATIVE_INFINITY) < REPORT_PAUSE_MS) return;
     this.#reportedAt.set(kind, now);
     this.replica.report(failure.message, failure);

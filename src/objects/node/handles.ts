@@ -11,8 +11,8 @@ import { shown } from "../../library/node/option-values.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import { checkKey, idOf, keyIn } from "../machine/ids.js";
 import type { ObjectType } from "../machine/object-type.js";
-import type { Call } from "../machine/objects.js";
-import type { Question } from "../machine/reading.js";
+import type { Call } from "../machine/operations.js";
+import type { Page, Question } from "../machine/reading.js";
 
 export interface CommandOptions {
   /**
@@ -61,8 +61,6 @@ export interface ObjectCollection<Commands extends AnyFunctions, Queries extends
   keys(options?: KeysOptions): AsyncIterableIterator<string>;
 }
 
-export type Page = readonly [prefix: string, after: string, limit: number];
-
 /** Where the objects are: in this node's replica, or in shards. */
 export interface Backend {
   call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown>;
@@ -71,15 +69,13 @@ export interface Backend {
   answers(question: Question, options: WatchOptions): AsyncIterableIterator<unknown>;
 }
 
-export async function* paged(
-  [prefix, after, limit]: Page,
-  read: (page: Page) => Promise<string[]>,
-): AsyncGenerator<string> {
-  for (let last = after; ; ) {
-    const ids = await read([prefix, last, limit]);
+export async function* paged(first: Page, read: (page: Page) => Promise<string[]>): AsyncGenerator<string> {
+  for (let page = first; ; ) {
+    const ids = await read(page);
     yield* ids;
-    if (ids.length < limit) return;
-    last = ids.at(-1)!;
+    const last = ids.at(-1);
+    if (last === undefined || ids.length < page.limit) return;
+    page = { ...page, after: last };
   }
 }
 
@@ -99,16 +95,17 @@ export function collectionOf(
     if (options?.once !== undefined) checkKey(options.once, "once");
     const { once = "", signal } = options ?? {};
     checkSignal(signal);
-    if (argument === undefined) return await backend.call(type.name, [id, name, once], signal);
+    if (argument === undefined)
+      return await backend.call(type.name, { id, command: name, once, argument }, signal);
     if (
       typeof (argument as CommandOptions | null)?.once === "string" &&
-      type.commands.get(name)!.length < 2 &&
+      (type.commands.get(name)?.length ?? 0) < 2 &&
       options === undefined
     )
       throw new TypeError(`once belongs in the options, after the argument: ${name}(undefined, { once })`);
     checkData(argument, `the argument of ${name}`);
     // The caller may change it before the command is proposed again.
-    return await backend.call(type.name, [id, name, once, copyOf(argument)], signal);
+    return await backend.call(type.name, { id, command: name, once, argument: copyOf(argument) }, signal);
   };
 
   async function* keys({
@@ -117,8 +114,8 @@ export function collectionOf(
     pageSize = 1000,
     ...read
   }: KeysOptions): AsyncGenerator<string> {
-    for await (const id of backend.ids([idOf(type.name, prefix), idOf(type.name, after), pageSize], read))
-      yield keyIn(id);
+    const first: Page = { prefix: idOf(type.name, prefix), after: idOf(type.name, after), limit: pageSize };
+    for await (const id of backend.ids(first, read)) yield keyIn(id);
   }
 
   return {
@@ -130,10 +127,11 @@ export function collectionOf(
         commands[name] = (argument, options) => call(id, name, argument, options);
       const queries: Record<string, Method<ReadOptions>> = {};
       for (const name of type.queryNames)
-        queries[name] = (argument, options) => backend.read([id, name, argument], options);
+        queries[name] = (argument, options) => backend.read({ id, query: name, argument }, options);
       const watch = (query: unknown, options: WatchOptions = {}): AsyncGenerator<never> => {
         checkWatchOptions(options);
-        return backend.answers([id, ...type.queries.parse(copyOf(query))], options) as AsyncGenerator<never>;
+        const [name, argument] = type.queries.parse(copyOf(query));
+        return backend.answers({ id, query: name, argument }, options) as AsyncGenerator<never>;
       };
       return { key, commands, queries, watch };
     },

@@ -1,7 +1,7 @@
 // What `status()` of a node says.
 import type { ReplicaStatus } from "../../library/replica/status.js";
 
-/** With shards, the fields of a replica describe the directory, and `alarms` include those of the shards. */
+/** With shards, the fields of a replica describe the placement group, and `alarms` include those of the shards. */
 export interface NodeStatus extends ReplicaStatus {
   /** Only with shards: the cluster as this node sees it. */
   readonly placement?: Placement;

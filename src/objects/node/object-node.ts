@@ -40,8 +40,6 @@ export interface ObjectNode<Types extends ObjectTypes>
 /** How long a new program waits after its start to come into force. In a rolling upgrade, it waits in vain. */
 const READY_WAIT_MS = 1000;
 
-const NOT_FOR_OBJECTS = ["propose", "proposeAll", "read", "watch", "applied", "lead", "commands", "queries"];
-
 type Listen = <Name extends keyof ReplicaEvents>(
   name: Name,
   listener: (event: ReplicaEvents[Name]) => void,
@@ -51,10 +49,31 @@ type Listen = <Name extends keyof ReplicaEvents>(
 export type Control = Omit<ObjectNode<ObjectTypes>, "objects" | "drain" | "on" | "once" | "off" | symbol> &
   Record<"on" | "once" | "off", Listen>;
 
-export function controlOf<C, R, Q, A>(embedded: EmbeddedReplica<C, R, Q, A>): Control {
-  return Object.fromEntries(
-    Object.entries(embedded).filter(([name]) => !NOT_FOR_OBJECTS.includes(name)),
-  ) as Control;
+/** Those that a node has from its replica. */
+export function controlOf<C, R, Q, A>(replica: EmbeddedReplica<C, R, Q, A>): Control {
+  return {
+    started: replica.started,
+    ready: replica.ready,
+    crashed: replica.crashed,
+    snapshot: replica.snapshot,
+    status: replica.status,
+    measurements: replica.measurements,
+    transferLeadership: replica.transferLeadership,
+    members: replica.members,
+    addMember: replica.addMember,
+    promoteMember: replica.promoteMember,
+    removeMember: replica.removeMember,
+    updateMember: replica.updateMember,
+    changeQuorums: replica.changeQuorums,
+    changeLeaderLease: replica.changeLeaderLease,
+    changePriority: replica.changePriority,
+    keepState: replica.keepState,
+    resetTime: replica.resetTime,
+    close: replica.close,
+    on: replica.on,
+    once: replica.once,
+    off: replica.off,
+  };
 }
 
 export function withObjects<Types extends ObjectTypes>(
@@ -71,12 +90,17 @@ export function withObjects<Types extends ObjectTypes>(
   let isDraining = false;
   const node: ObjectNode<Types> = {
     ...control,
-    ...{ on: chained(control.on), once: chained(control.once), off: chained(control.off) },
+    on: chained(control.on),
+    once: chained(control.once),
+    off: chained(control.off),
     objects: Object.fromEntries(
       Array.from(types, ([name, type]) => [name, collectionOf(type, backend)]),
     ) as ObjectNode<Types>["objects"],
     crashed: new Promise((resolve) => {
-      void control.crashed.then((error) => (isDraining && error instanceof MemberRemoved) || resolve(error));
+      void control.crashed.then((error) => {
+        // A drain ends with the removal of this node, which is no failure.
+        if (!(isDraining && error instanceof MemberRemoved)) resolve(error);
+      });
     }),
     async drain() {
       await control.started();

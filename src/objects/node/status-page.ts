@@ -1,5 +1,5 @@
 // A node's status as a web page: a row for each node, and a column for each shard.
-import type { NodeStatus, PlacedNode, Placement } from "./node-status.js";
+import type { NodeStatus, PlacedNode, PlacedShard, Placement } from "./node-status.js";
 
 const MARKS = { leader: "●", copy: "○", arriving: "↓", leaving: "↑", down: "✕" };
 
@@ -12,7 +12,7 @@ export function statusPage({ id, leader, alarms, toleratedFailures, placement }:
   return `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <meta http-equiv="refresh" content="2"><title>Synod: node ${id}</title><style>${STYLE}</style>
 <h1>The cluster as node ${id} sees it</h1>
-<p>${placement ? "Leader of the directory" : "Leader"}: ${leader === 0 ? "none" : `node ${leader}`}.
+<p>${placement ? "Leader of the placement group" : "Leader"}: ${leader === 0 ? "none" : `node ${leader}`}.
 Further failures that the cluster can survive: ${toleratedFailures}.</p>
 ${alarms.map((alarm) => `<p class="down">${escaped(alarm)}</p>`).join("")}
 ${placement ? tableOf(placement) : "<p>It has one shard.</p>"}</html>`;
@@ -38,17 +38,20 @@ function rowOf(
   { id, name, address, zone, isConnected, isDraining }: PlacedNode,
   placement: Placement,
 ): string {
-  const cells = placement.shards.map((_, shard) => {
-    const role = roleOf(id, shard, placement);
+  const cells = placement.shards.map((placed, shard) => {
+    const move = placement.moves.find((one) => one.shard === shard);
+    const role = roleOf(id, placed, move);
     return role === null ? "<td>" : `<td class="${role}" title="${role}">${MARKS[role]}`;
   });
   const state = isConnected ? `<td>${isDraining ? "draining" : "up"}` : '<td class="down">down';
   return `<tr><th>${id} ${escaped(name)}<td>${escaped(address)}<td>${escaped(zone)}${state}${cells.join("")}`;
 }
 
-function roleOf(node: number, shard: number, { shards, moves }: Placement): keyof typeof MARKS | null {
-  const { leader, nodes, serving } = shards[shard]!;
-  const move = moves.find((one) => one.shard === shard);
+function roleOf(
+  node: number,
+  { leader, nodes, serving }: PlacedShard,
+  move: Placement["moves"][number] | undefined,
+): keyof typeof MARKS | null {
   if (!nodes.includes(node)) return move?.to.includes(node) ? "arriving" : null;
   if (!serving.includes(node)) return "down";
   if (node === leader) return "leader";

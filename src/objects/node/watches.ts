@@ -68,7 +68,7 @@ export class Watches {
 
   async *answers(question: Question, options: WatchOptions): AsyncGenerator<unknown, void, void> {
     await this.#catchUp(options.signal);
-    const [id] = question;
+    const { id } = question;
     const watched = this.#watched.get(id) ?? new WatchedObject(this.#group);
     this.#watched.set(id, watched);
     watched.watches += 1;

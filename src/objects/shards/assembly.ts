@@ -7,13 +7,13 @@ import type { ObjectTypes } from "../machine/json-object.js";
 import { type ObjectOptions, objectMachine } from "../machine/object-machine.js";
 import type { Types as CheckedTypes } from "../machine/object-type.js";
 import { type Control, controlOf, type ObjectNode } from "../node/object-node.js";
-import { addNode, drainNode } from "./directory/node-changes.js";
 import type { HostOptions } from "./host/copy.js";
 import type { Folders } from "./host/copy-folders.js";
 import { closeAll, Host } from "./host/host.js";
 import { Hub } from "./hub.js";
 import type { HubPort } from "./mesh/messages.js";
 import { SharedClock } from "./mesh/shared-clock.js";
+import { addNode, drainNode } from "./placement/node-changes.js";
 import { Router } from "./routing/router.js";
 import type { ShardSettings } from "./shard-options.js";
 import { shardedNode } from "./sharded-node.js";
@@ -92,12 +92,16 @@ export function startHub(
   const { replaceAfterMs, threads: _, ...facts } = settings;
   const { discover } = replica;
   const hub = new Hub({
-    ...{ own: { ...own, platform }, facts: { ...facts, sum }, entries, replaceAfterMs },
+    own: { ...own, platform },
+    facts: { ...facts, sum },
+    entries,
+    replaceAfterMs,
     windowBytes: simulated?.windowBytes,
     backups: {
       ...times,
       ...platform,
       folders,
+      shards: settings.shards,
       dataDir: simulated?.workDir ?? replica.dataDir,
       driver: program.driver ?? builtInDriver("createNode"),
     },
@@ -108,12 +112,12 @@ export function startHub(
 }
 
 function hubControl(hub: Hub, closeHosts: () => Promise<unknown>): Control {
-  const { directory, crashed } = hub;
+  const { placementGroup, crashed } = hub;
   return {
-    ...controlOf(directory.embedded),
+    ...controlOf(placementGroup.embedded),
     crashed,
-    addMember: (member) => addNode(directory, member),
-    removeMember: (id) => drainNode(directory, id),
+    addMember: (member) => addNode(placementGroup, member),
+    removeMember: (id) => drainNode(placementGroup, id),
     snapshot: () => hub.backups.snapshot(),
     close: async () => {
       try {

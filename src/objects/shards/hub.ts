@@ -1,6 +1,7 @@
-// The middle of a node with shards: its member of the directory and its connections. It passes messages between the
-// router, the hosts and the other nodes, and gives each part a view of the cluster whenever that changes.
+// The middle of a node with shards: its member of the placement group and its connections. It passes messages between
+// the router, the hosts and the other nodes, and gives each part a view of the cluster whenever that changes.
 
+import { assert } from "../../base/assert.js";
 import { every } from "../../base/wait.js";
 import { pause } from "../../library/api/waiting.js";
 import type { OwnOptions, ReplicaOptions } from "../../library/create-replica.js";
@@ -12,22 +13,14 @@ import type { ReplicaEvents } from "../../library/replica/status.js";
 import { checkCatalog, type Entries } from "../machine/catalog.js";
 import { missingCommands } from "../node/catalog-keeper.js";
 import { Backups, type BackupsOptions } from "./backups/backups.js";
-import { type Directory, startDirectory } from "./directory/directory.js";
-import { Planner } from "./directory/planner.js";
 import { hostOf } from "./host/host.js";
-import type { Ask, Frame, HostPort, HubPort, Message, Reply, RouterPort } from "./mesh/messages.js";
+import type { HostPort, HubPort, Message, RouterPort, ShardMessage } from "./mesh/messages.js";
 import { Multiplexer, type MultiplexerEvents } from "./mesh/multiplexer.js";
-import {
-  type ConnectedNode,
-  type CopyReport,
-  isFormed,
-  NO_VIEW,
-  type NodeFacts,
-  type NodeId,
-  type NodeReport,
-  type Plan,
-  type View,
-} from "./mesh/view.js";
+import { isFormed, type Plan } from "./mesh/plan.js";
+import type { CopyReport, NodeFacts, NodeId, NodeReport } from "./mesh/reports.js";
+import { type ConnectedNode, NO_VIEW, plannedView, type View } from "./mesh/view.js";
+import { type PlacementGroup, startPlacementGroup } from "./placement/placement-group.js";
+import { Planner } from "./placement/planner.js";
 
 const TICK_MS = 1000;
 const RETRY_MS = 100;
@@ -43,7 +36,7 @@ export interface HubOptions {
 }
 
 export class Hub implements HubPort {
-  readonly directory: Directory;
+  readonly placementGroup: PlacementGroup;
   readonly backups: Backups;
   /** Resolves with the reason if the node has to stop. */
   readonly crashed: Promise<Error>;
@@ -52,7 +45,8 @@ export class Hub implements HubPort {
   readonly #planner: Planner;
   readonly #ownCopies = new Map<number, CopyReport>();
   readonly #reports = new Map<NodeId, NodeReport>();
-  readonly #links = new Map<NodeId, number>();
+  /** By node: the number of the last reset of its connection. */
+  readonly #connections = new Map<NodeId, number>();
   readonly #stopTimer: () => void;
   /** Set by `attach`. */
   #router!: RouterPort;
@@ -61,8 +55,9 @@ export class Hub implements HubPort {
   #plan: Plan | null = null;
   #isPlanConfirmed = false;
   #resets = 0;
-  /** Whether the other nodes lack the newest report, and the parts here the newest view. */
+  /** The other nodes lack the newest report. */
   #isReportDue = false;
+  /** The parts of this node lack the newest view. */
   #isViewDue = false;
   view: View = NO_VIEW;
   fail!: (error: Error) => void;
@@ -73,43 +68,43 @@ export class Hub implements HubPort {
     const events: MultiplexerEvents = {
       onOpen: (identity) => {
         this.#identity = identity;
-        this.#changed(false);
+        this.#viewChanged();
       },
       onReset: (node) => {
-        this.#links.set(node, ++this.#resets);
-        this.#multiplexer.send(node, ["report", this.#report]);
-        this.#changed(false);
+        this.#connections.set(node, ++this.#resets);
+        this.#multiplexer.send(node, { kind: "report", report: this.#report });
+        this.#viewChanged();
       },
       onDown: (node) => {
         this.#reports.delete(node);
-        this.#changed(false);
+        this.#viewChanged();
       },
       onCarrying: (node) => {
-        for (const host of this.#hosts) host.carrying(node);
+        for (const host of this.#hosts) host.onCarrying(node);
       },
       onMessage: (from, message) => this.#onMessage(from, message),
       onMalformed: (from, error) => this.warn({ text: `node ${from} sent a malformed message`, error }),
     };
     this.#multiplexer = new Multiplexer(events, options.windowBytes);
     this.backups = new Backups({ ...options.backups, hub: this });
-    const backing = this.backups.backing(options.facts.shards, options.entries);
-    this.directory = startDirectory(
+    const backing = this.backups.backing(options.entries);
+    this.placementGroup = startPlacementGroup(
       options.facts.shards,
       { ...options.own, tunnel: this.#multiplexer, backing },
       options.replica,
     );
-    this.#planner = new Planner(this.directory, options.entries, options.replaceAfterMs);
+    this.#planner = new Planner(this.placementGroup, options.entries, options.replaceAfterMs);
     this.crashed = new Promise((resolve) => {
       this.fail = resolve;
     });
-    this.#stopTimer = every(this.directory.replica.clock, TICK_MS, () => {
+    this.#stopTimer = every(this.placementGroup.replica.clock, TICK_MS, () => {
       this.#multiplexer.probe();
       this.#planner.tick(TICK_MS);
     });
-    void this.directory.replica.crashed.then(this.fail);
+    void this.placementGroup.replica.crashed.then(this.fail);
     void this.crashed.then((error) => {
-      // The directory reports its own failure.
-      if (this.directory.replica.failure === null)
+      // The placement group reports its own failure.
+      if (this.placementGroup.replica.failure === null)
         this.warn({ code: "STOPPED", text: `this node has stopped: ${error.message}` });
     });
     this.#followPlan().catch(this.fail);
@@ -122,28 +117,28 @@ export class Hub implements HubPort {
   }
 
   async #followPlan(): Promise<void> {
-    for await (const plan of this.directory.embedded.watch("plan")) this.#know(plan);
+    for await (const plan of this.placementGroup.embedded.watch("plan")) this.#onPlan(plan);
   }
 
   async #confirmPlan(): Promise<void> {
-    const { replica, embedded } = this.directory;
+    const { replica, embedded } = this.placementGroup;
     while (replica.isOpen && !this.#isPlanConfirmed) {
       try {
-        this.#know(await embedded.read("plan"));
+        this.#onPlan(await embedded.read("plan"));
         this.#isPlanConfirmed = true;
-        this.#changed(false);
+        this.#viewChanged();
       } catch (error) {
         if (!isBusy(error)) throw error;
         await pause(replica, RETRY_MS);
       }
     }
-    if (!isFormed(this.#plan)) return;
-    for (const text of missingCommands(this.#plan!.catalog.entries, this.#options.entries))
+    if (this.#plan === null || !isFormed(this.#plan)) return;
+    for (const text of missingCommands(this.#plan.catalog.entries, this.#options.entries))
       this.warn({ text });
   }
 
   /** Throws if this node's options or program do not fit the cluster. */
-  #know(plan: Plan | null): void {
+  #onPlan(plan: Plan | null): void {
     const { facts, entries } = this.#options;
     if (plan === null || plan.revision <= (this.#plan?.revision ?? 0)) return;
     if (plan.wanted.length !== facts.shards) {
@@ -152,11 +147,12 @@ export class Hub implements HubPort {
       );
     }
     checkCatalog(plan.catalog, entries);
+    assert(this.#plan === null || !isFormed(this.#plan) || isFormed(plan), "shards that are formed stay so");
     this.#plan = plan;
-    this.#changed(true);
+    this.#reportChanged();
   }
 
-  send(to: NodeId, message: Frame | Ask | Reply): void {
+  send(to: NodeId, message: ShardMessage): void {
     if (to === this.#identity?.replica) this.#deliver(to, message);
     else {
       this.#sendReport();
@@ -165,9 +161,9 @@ export class Hub implements HubPort {
   }
 
   #onMessage(from: NodeId, message: Message): void {
-    if (message[0] === "report") {
-      this.#reports.set(from, message[1]);
-      this.#changed(false);
+    if (message.kind === "report") {
+      this.#reports.set(from, message.report);
+      this.#viewChanged();
       return;
     }
     // The message may be from a copy that has only just been reported.
@@ -175,31 +171,33 @@ export class Hub implements HubPort {
     this.#deliver(from, message);
   }
 
-  /** Later releases may add kinds, which this one ignores. */
-  #deliver(from: NodeId, message: Frame | Ask | Reply): void {
-    if (message[0] === "reply") {
+  #deliver(from: NodeId, message: ShardMessage): void {
+    if (message.kind === "reply") {
       this.#router.receive(from, message);
       this.backups.receive(from, message);
-    } else if (message[0] === "frame" || message[0] === "ask")
-      this.#hosts[hostOf(message[1], this.#hosts.length)]!.receive(from, message);
+    } else hostOf(this.#hosts, message.shard).receive(from, message);
   }
 
   publish(shard: number, copy: CopyReport | null): void {
     if (copy !== null) this.#ownCopies.set(shard, copy);
     else if (!this.#ownCopies.delete(shard)) return;
-    this.#changed(true);
+    this.#reportChanged();
   }
 
   warn({ text, code, error }: ReplicaEvents["fault"]): void {
-    this.directory.replica.report(code === undefined ? text : fault(code, text), error);
+    this.placementGroup.replica.report(code === undefined ? text : fault(code, text), error);
+  }
+
+  #reportChanged(): void {
+    this.#isReportDue = true;
+    this.#viewChanged();
   }
 
   /** Changes come in bursts, such as the elections of all shards, so they are passed on together. */
-  #changed(isOwn: boolean): void {
-    this.#isReportDue ||= isOwn;
+  #viewChanged(): void {
     if (this.#isViewDue) return;
     this.#isViewDue = true;
-    this.directory.replica.clock.soon(() => this.#sendView());
+    this.placementGroup.replica.clock.soon(() => this.#sendView());
   }
 
   get #report(): NodeReport {
@@ -214,7 +212,7 @@ export class Hub implements HubPort {
     if (!this.#isReportDue) return;
     this.#isReportDue = false;
     const report = this.#report;
-    for (const node of this.#multiplexer.connected) this.#multiplexer.send(node, ["report", report]);
+    for (const node of this.#multiplexer.connected) this.#multiplexer.send(node, { kind: "report", report });
   }
 
   #sendView(): void {
@@ -223,25 +221,22 @@ export class Hub implements HubPort {
     if (this.#identity === null) return;
     this.#sendReport();
     const { replica: self, incarnation } = this.#identity;
-    const nodes = new Map<NodeId, ConnectedNode>();
-    const copies = Array.from({ length: this.#options.facts.shards }, (): CopyReport[] => []);
-    for (const [node, report] of [[self, this.#report] as const, ...this.#reports]) {
-      nodes.set(node, { facts: report.facts, revision: report.revision, link: this.#links.get(node) ?? 0 });
-      for (const copy of report.copies) copies[copy.shard]?.push(copy);
+    const nodes = new Map<NodeId, ConnectedNode>([[self, { ...this.#report, connection: 0 }]]);
+    for (const [node, report] of this.#reports) {
+      const connection = this.#connections.get(node);
+      assert(connection !== undefined, "reports come only from connected nodes");
+      nodes.set(node, { ...report, connection });
     }
-    this.view = {
-      self,
-      incarnation,
-      plan: this.#plan,
-      isPlanConfirmed: this.#isPlanConfirmed,
-      nodes,
-      copies,
-    };
-    for (const part of [...this.#hosts, this.#router, this.#planner, this.backups]) part.know(this.view);
+    const surroundings = { self, incarnation, nodes };
+    this.view =
+      this.#plan === null
+        ? { ...surroundings, stage: "joining" }
+        : plannedView(surroundings, this.#plan, this.#isPlanConfirmed);
+    for (const part of [...this.#hosts, this.#router, this.#planner, this.backups]) part.onView(this.view);
   }
 
   async close(): Promise<void> {
     this.#stopTimer();
-    await Promise.all([this.directory.embedded.close(), this.backups.close()]);
+    await Promise.all([this.placementGroup.embedded.close(), this.backups.close()]);
   }
 }

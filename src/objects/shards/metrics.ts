@@ -1,4 +1,4 @@
-// The metrics of shards, beside those of the directory's replica. Several nodes in a process can share a registry.
+// The metrics of shards, beside those of the placement group. Several nodes in a process can share a registry.
 import { type ScrapedMetric, scrapedMetric } from "../../base/scraped-metric.js";
 import type { MetricsRegistry } from "../../library/api/fill-registry.js";
 import type { NodeStatus, PlacedShard, Placement } from "../node/node-status.js";
@@ -65,7 +65,7 @@ function metricsOf(nodes: Set<MeasuredNode>): ScrapedMetric[] {
   return GAUGES.map(([name, help, values]) =>
     scrapedMetric(name, help, "gauge", () =>
       statuses().flatMap((status) =>
-        values(status.placement!, status).map(([labels, value]) => ({
+        (status.placement === undefined ? [] : values(status.placement, status)).map(([labels, value]) => ({
           labels: { cluster: status.clusterId, replica: String(status.id), ...labels },
           value,
         })),

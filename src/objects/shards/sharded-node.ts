@@ -1,4 +1,5 @@
-// What a program gets of a node with shards: the objects through the router, and the cluster through the directory.
+// What a program gets of a node with shards: the objects through the router, and the cluster through the placement
+// group.
 
 import { join } from "node:path";
 import { checkSignal, untilCanceled } from "../../base/cancel.js";
@@ -11,7 +12,8 @@ import type { ObjectTypes } from "../machine/json-object.js";
 import type { Types } from "../machine/object-type.js";
 import { type Control, type ObjectNode, withObjects } from "../node/object-node.js";
 import { type Folders, SHARDS_NAME } from "./host/copy-folders.js";
-import { type CopyReport, isFormed, leaderAmong, type View } from "./mesh/view.js";
+import { leaderAmong } from "./mesh/reports.js";
+import { ownFacts, type ShardView, type View } from "./mesh/view.js";
 import { addShardMetrics } from "./metrics.js";
 import type { Router } from "./routing/router.js";
 import { disagreements, statusOf } from "./status.js";
@@ -67,7 +69,7 @@ async function notWithShards(method: "keepState" | "resetTime"): Promise<never> 
   );
 }
 
-/** Neither the directory nor every shard is needed, because the others serve without them. */
+/** Neither the placement group nor every shard is needed, because the others serve without them. */
 function isUseful({ view, routes }: Router): boolean {
   return hasStarted(view) && routes.some(({ problem }) => problem === null);
 }
@@ -80,12 +82,12 @@ async function untilArrived(router: Router, ownCopies: Promise<readonly string[]
   // If the folder cannot be read, the start reports why.
   const [found] = await Promise.allSettled([ownCopies]);
   if (found.status === "rejected" || found.value.length > 0) return;
-  const hasArrived = ({ plan, self, copies }: View): boolean =>
-    isFormed(plan) && self in plan!.zones && copies.every(hasAllCopies);
+  const hasArrived = (view: View): boolean =>
+    view.stage === "formed" && view.self in view.plan.zones && view.shards.every(hasAllCopies);
   await waitUntil(router, () => hasArrived(router.view));
 }
 
-function hasAllCopies(copies: readonly CopyReport[]): boolean {
+function hasAllCopies({ copies }: ShardView): boolean {
   const voters = leaderAmong(copies)?.members.filter(({ isVoter }) => isVoter);
   return voters?.every(({ id }) => copies.some((copy) => copy.id === id && copy.isServing)) ?? false;
 }
@@ -101,10 +103,11 @@ async function ready(
   checkSignal(signal);
   const { clock } = router;
   const notReady = (): Error => {
-    const reason = disagreements(router.view)[0] ?? (isFormed(router.view.plan) ? LACKS_COPIES : NOT_FORMED);
+    const reason =
+      disagreements(router.view)[0] ?? (router.view.stage === "formed" ? LACKS_COPIES : NOT_FORMED);
     return new Unavailable(`this node is not ready yet: ${reason}`, { cause: signal?.reason });
   };
-  // If the directory is not ready either, its error says more.
+  // If the placement group is not ready either, its error says more.
   await Promise.race([
     arrival,
     control.ready(options).then(() => (signal ? untilCanceled(arrival, signal, notReady) : arrival)),
@@ -116,20 +119,25 @@ async function ready(
   router.checkOpen();
 }
 
-function hasStarted({ plan, copies, self }: View): boolean {
-  return isFormed(plan) && !copies.flat().some(({ node, phase }) => node === self && phase === "starting");
+function hasStarted(view: View): boolean {
+  return (
+    view.stage === "formed" &&
+    view.nodes.get(view.self)?.copies.every(({ phase }) => phase !== "starting") === true
+  );
 }
 
-function isOwnInForce({ plan, nodes, self }: View): boolean {
-  return plan!.catalog.sum === nodes.get(self)!.facts.sum;
+function isOwnInForce(view: View): boolean {
+  return view.stage === "formed" && view.plan.catalog.sum === ownFacts(view).sum;
 }
 
 /** Whether every shard serves, and does so here if it has a vote here. */
-function isComplete({ plan, copies, self }: View): boolean {
-  return copies.every((all) => {
-    const serving = all.filter(
+function isComplete(view: View): boolean {
+  if (view.stage !== "formed") return false;
+  const { plan, shards, self } = view;
+  return shards.every(({ copies }) => {
+    const serving = copies.filter(
       ({ isServing, leader, generation }) =>
-        isServing && leader !== 0 && generation >= plan!.catalog.generation,
+        isServing && leader !== 0 && generation >= plan.catalog.generation,
     );
     const votesHere = serving[0]?.members.some(({ node, isVoter }) => node === self && isVoter);
     return serving.some(({ node }) => !votesHere || node === self);

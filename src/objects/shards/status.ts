@@ -1,47 +1,57 @@
-// The status of a node with shards, from that of its member of the directory and from its view.
+// The status of a node with shards, from that of its member of the placement group and from its view.
 import type { MemberStatus } from "../../library/replica/members/member-status.js";
 import type { ReplicaStatus } from "../../library/replica/status.js";
 import type { NodeStatus, PlacedShard, Placement } from "../node/node-status.js";
-import { bestInformed, type CopyReport, isFormed, isMoving, type NodeId, type View } from "./mesh/view.js";
+import { bestInformed } from "./mesh/reports.js";
+import { isMoving, type ShardView, type View } from "./mesh/view.js";
 
-export function statusOf(directory: ReplicaStatus, members: readonly MemberStatus[], view: View): NodeStatus {
-  const { plan, nodes, copies, self } = view;
-  const wanted = plan?.wanted ?? [];
-  const shards = wanted.map((places, shard) => shardStatus(copies[shard]!, places));
+export function statusOf(group: ReplicaStatus, members: readonly MemberStatus[], view: View): NodeStatus {
+  const plan = view.stage === "joining" ? null : view.plan;
+  const views = view.stage === "joining" ? [] : view.shards;
+  const shards = views.map(shardStatus);
   const placement: Placement = {
     nodes: members.map(({ id, name, address }) => ({
-      ...{ id, name, address, zone: plan?.zones[id] ?? "" },
-      isConnected: nodes.has(id),
+      id,
+      name,
+      address,
+      zone: plan?.zones[id] ?? "",
+      isConnected: view.nodes.has(id),
       isDraining: plan?.draining.includes(id) ?? false,
     })),
     shards,
-    moves: wanted.flatMap((places, shard) => {
-      if (!isMoving(view, shard)) return [];
-      const roster = bestInformed(copies[shard]!)!.members;
-      const from = roster.map(({ node }) => node).filter((node) => !places.includes(node));
-      return { shard, from, to: places.filter((node) => !shards[shard]!.nodes.includes(node)) };
-    }),
+    moves: views.filter(isMoving).map(moveOf),
   };
-  const down = isFormed(plan) ? [...shards.keys()].filter((shard) => shards[shard]!.leader === 0) : [];
+  const ofCopies = views
+    .flatMap(({ copies }) => copies.filter(({ node }) => node === view.self))
+    .flatMap(({ shard, alarms }) => alarms.map((alarm) => `shard ${shard}: ${alarm}`));
   const alarms = [
-    ...(down.length === 0
-      ? []
-      : [
-          `these shards have no known leader: ${down.join(", ")}; start the nodes that are down, or check the network`,
-        ]),
+    ...(view.stage === "formed" ? leaderlessAlarms(shards) : []),
     ...disagreements(view),
-    ...directory.alarms,
-    ...copies
-      .flat()
-      .flatMap(({ node, shard, alarms }) =>
-        node === self ? alarms.map((alarm) => `shard ${shard}: ${alarm}`) : [],
-      ),
+    ...group.alarms,
+    ...ofCopies,
   ];
-  const toleratedFailures = Math.min(...[directory, ...shards].map((group) => group.toleratedFailures));
-  return { ...directory, alarms, toleratedFailures, placement };
+  const toleratedFailures = Math.min(...[group, ...shards].map((one) => one.toleratedFailures));
+  return { ...group, alarms, toleratedFailures, placement };
 }
 
-function shardStatus(copies: readonly CopyReport[], wanted: readonly NodeId[]): PlacedShard {
+function leaderlessAlarms(shards: readonly PlacedShard[]): string[] {
+  const down = shards.flatMap(({ leader }, shard) => (leader === 0 ? shard : []));
+  if (down.length === 0) return [];
+  return [
+    `these shards have no known leader: ${down.join(", ")}; start the nodes that are down, or check the network`,
+  ];
+}
+
+function moveOf({ shard, wanted, copies }: ShardView): Placement["moves"][number] {
+  const roster = bestInformed(copies)?.members ?? [];
+  return {
+    shard,
+    from: roster.map(({ node }) => node).filter((node) => !wanted.includes(node)),
+    to: wanted.filter((node) => !roster.some((member) => member.node === node && member.isVoter)),
+  };
+}
+
+function shardStatus({ copies, wanted }: ShardView): PlacedShard {
   const source = bestInformed(copies);
   const nodes = (source?.members.filter(({ isVoter }) => isVoter).map(({ node }) => node) ?? wanted).toSorted(
     (a, b) => a - b,
@@ -57,15 +67,17 @@ function shardStatus(copies: readonly CopyReport[], wanted: readonly NodeId[]): 
 }
 
 /** A sentence for each option that keeps a cluster from forming or changing because its nodes differ in it. */
-export function disagreements({ self, nodes, plan }: View): string[] {
+export function disagreements(view: View): string[] {
+  const { self, nodes } = view;
   const own = nodes.get(self)?.facts;
+  if (own === undefined) return [];
   const texts = (["shards", "copies"] as const).flatMap((option) => {
-    const [node, other] = [...nodes].find(([, { facts }]) => facts[option] !== own![option]) ?? [];
+    const [node, other] = [...nodes].find(([, { facts }]) => facts[option] !== own[option]) ?? [];
     if (other === undefined) return [];
-    return `the option ${option} is ${own![option]} here, but ${other.facts[option]} on node ${node}: use the same value on all nodes`;
+    return `the option ${option} is ${own[option]} here, but ${other.facts[option]} on node ${node}: use the same value on all nodes`;
   });
-  const sums = new Set(Array.from(nodes.values(), ({ facts }) => facts.sum));
-  if (!isFormed(plan) || sums.size < 2 || sums.has(plan!.catalog.sum!)) return texts;
+  const sums = new Set<number | null>(Array.from(nodes.values(), ({ facts }) => facts.sum));
+  if (view.stage !== "formed" || sums.size < 2 || sums.has(view.plan.catalog.sum)) return texts;
   return [
     ...texts,
     "cannot put the new objects in force, because the nodes differ: run the same program on all of them, with a constant initial",

@@ -98,7 +98,8 @@ export class ObjectDatabase implements Transaction {
 
   /** An estimate of what the next commit writes. In a large file, each row has a page of its own. */
   get uncommittedBytes(): number {
-    let [rows, bytes] = [0, 0];
+    let rows = 0;
+    let bytes = 0;
     for (const table of this.#tables) {
       rows += table.changes;
       bytes += table.changedBytes;
@@ -133,7 +134,8 @@ export class ObjectDatabase implements Transaction {
   }
 
   scrub(isOver: () => boolean): ScrubStep {
-    let [checked, bytes] = [0, 0];
+    let checked = 0;
+    let bytes = 0;
     let isEnd = false;
     do {
       const { table, position } = this.#scrubbed;

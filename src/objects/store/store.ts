@@ -1,46 +1,20 @@
 // What the database holds, as values: objects with their alarms, the results of calls with `once`, and pending effects.
 // Rule: a cached object is always equal to its record, so that eviction never changes a result.
-import { stateBytes, stateBytesUpTo, stateIn } from "../../library/machine/json-state.js";
+
 import { Cache } from "./cache.js";
 import type { ObjectDatabase } from "./database.js";
+import { type Alarm, type Effect, effectIn, type ObjectValue, objectIn, objectRecord } from "./records.js";
 import { NEVER, type Row, rowOf, type Table } from "./table.js";
 
-/** The limit for an object with its alarms, for a result that is kept, and for the argument of an effect. */
-const MOST_BYTES = 1 << 20;
 /** A larger object counts as several in the cache. */
 const CACHE_UNIT_BYTES = 512;
 const NOTHING = new Uint8Array(0);
-
-export type Alarm = readonly [command: string, at: number, failures: number, argument: unknown];
-
-export interface ObjectValue {
-  /** The last migration that the state has, or 1. */
-  readonly shape: number;
-  /** By time. */
-  readonly alarms: readonly Alarm[];
-  readonly state: object;
-}
 
 export interface StoredObject extends ObjectValue {
   alarms: readonly Alarm[];
   sum: number;
   /** In the cache. */
   readonly weight: number;
-}
-
-export type Effect = readonly [object: string, name: string, failures: number, argument: unknown];
-
-/** Throws a `RangeError` if the value is too large. `what` begins its message. */
-export function limitedBytes(value: unknown, what: string): Uint8Array {
-  const bytes = stateBytesUpTo(value, MOST_BYTES);
-  if (bytes !== null) return bytes;
-  throw new RangeError(
-    `${what} would be larger than the limit of 1 MiB: spread the data over several objects`,
-  );
-}
-
-export function fieldsOf({ shape, alarms, state }: ObjectValue): unknown[] {
-  return [shape, state, ...alarms];
 }
 
 function weightOf(id: string, record: Uint8Array): number {
@@ -69,14 +43,14 @@ export class ObjectStore {
   reload(id: string): StoredObject | null {
     const row = this.database.objects.get(id);
     if (row === null) return this.#cached(id, null);
-    const [shape, state, ...alarms] = stateIn(row.record) as [number, object, ...Alarm[]];
+    const { shape, state, alarms } = objectIn(row.record);
     return this.#cached(id, { shape, alarms, state, sum: row.sum, weight: weightOf(id, row.record) });
   }
 
   /** `old` is what `get` has returned last. */
-  put(id: string, old: StoredObject | null, value: ObjectValue, record = stateBytes(fieldsOf(value))): void {
+  put(id: string, old: StoredObject | null, value: ObjectValue, record = objectRecord(value)): void {
     const { shape, alarms, state } = value;
-    const row = rowOf(id, alarms[0]?.[1] ?? null, record);
+    const row = rowOf(id, alarms[0]?.at ?? null, record);
     this.#replace(this.database.objects, id, old, row);
     const weight = weightOf(id, record);
     if (old?.state === state && old.shape === shape && old.weight === weight) {
@@ -115,7 +89,7 @@ export class ObjectStore {
 
   effect(id: string): Effect | null {
     const row = this.database.effects.get(id);
-    return row && (stateIn(row.record) as Effect);
+    return row && effectIn(row.record);
   }
 
   putEffect(id: string, due: number, record: Uint8Array): void {

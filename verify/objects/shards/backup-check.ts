@@ -40,7 +40,7 @@ export class BackupCheck {
     const { state = initialIn(Release.first), shape = 1, alarms = [] } = store.get(idOf(type, key)) ?? {};
     const answer = { state: state as State, version: shape };
     const expected = pastAlarms[history.find("backsUp: the restore", answer, history.seenBy(this.#begun))]!;
-    const found = alarms.map(([, , , action]) => (action as Action).id);
+    const found = alarms.map(({ argument }) => (argument as Action).id);
     const isDue = store.database.objects.nextDue(ALL).some(({ id }) => id === idOf(type, key));
     demand(
       found.length === expected.length && expected.every((id) => isDue && found.includes(id)),
@@ -73,7 +73,7 @@ export class BackupCheck {
   }
 
   #effects(store: ObjectStore, actions: readonly number[]): void {
-    const kept = store.database.effects.nextDue(ALL).map(({ id }) => `effect ${store.effect(id)![3]}`);
+    const kept = store.database.effects.nextDue(ALL).map(({ id }) => `effect ${store.effect(id)!.argument}`);
     for (const name of this.#model.pending) {
       if (!actions.some((id) => name.includes(` of ${id} with `))) continue;
       demand(kept.includes(name), () => `backsUp: ${name} is lost`);

@@ -7,7 +7,7 @@ import { withBackup } from "../../../src/library/node/embedded-storage.js";
 import { NodeClock } from "../../../src/library/node/node-clock.js";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { objectMachine } from "../../../src/objects/machine/object-machine.js";
-import { directorySource } from "../../../src/objects/shards/backups/restoring.js";
+import { placementGroupSource } from "../../../src/objects/shards/backups/restoring.js";
 import { partOf } from "../../../src/objects/shards/host/copy-backups.js";
 import { driver } from "../../../src/sqlite/machines-for-tests.js";
 import { withMachine } from "../../../src/testing/machine-folder.js";
@@ -30,9 +30,12 @@ export async function backUp(cluster: ShardCluster): Promise<void> {
   for (const end = log.now + 0.2 * FAULTS_MS; log.now < end && !isMoving(); ) await log.sleep(50);
   if (cluster.serving.length === 0) return;
   const { node, machine, process } = dice.pick(cluster.serving);
-  const [wasMoving, wasDown] = [isMoving(), cluster.serving.length < cluster.machines.length];
-  const [path, check] = [join(workDir, "backup"), new BackupCheck(model, log.now)];
-  let [isOver, isSaved] = [false, false];
+  const wasMoving = isMoving();
+  const wasDown = cluster.serving.length < cluster.machines.length;
+  const path = join(workDir, "backup");
+  const check = new BackupCheck(model, log.now);
+  let isOver = false;
+  let isSaved = false;
   const save = async (): Promise<void> => {
     try {
       await writeFile(path, (await node.snapshot()).pieces);
@@ -80,7 +83,7 @@ async function restore(path: string, dataDir: string, shards: number, check: Bac
     clock: new NodeClock(),
     entries: machines[0]!.objects.ownEntries,
   };
-  await withBackup(path, (backup) => directorySource(backup, options).check());
+  await withBackup(path, (backup) => placementGroupSource(backup, options).check());
   for (const [shard, machine] of machines.entries()) {
     await withMachine(
       () => machine as SomeMachine,

@@ -44,7 +44,8 @@ async function play(cluster: ShardCluster): Promise<void> {
   if (dice.chance(0.8)) await cluster.whole();
 
   const comparesClocks = copies > 1 && settings.versions[0] >= SINCE.clusterTime;
-  const [readers, callers] = [new Readers(cluster), new Callers(cluster)];
+  const readers = new Readers(cluster);
+  const callers = new Callers(cluster);
   const faults = (most: number, inject: (cluster: ShardCluster) => Promise<void>): Promise<void>[] =>
     Array.from({ length: isCalm ? 0 : 1 + dice.below(most) }, () => inject(cluster));
   await Promise.all([

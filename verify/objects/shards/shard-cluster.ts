@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PROTOCOL_VERSION, SINCE } from "../../../src/base/protocol-versions.js";
 import type { Placement } from "../../../src/objects/index.js";
-import type { NodeReport } from "../../../src/objects/shards/mesh/view.js";
+import type { NodeReport } from "../../../src/objects/shards/mesh/reports.js";
 import { demand } from "../../server/checks/answers.js";
 import type { Dice } from "../../server/world/dice.js";
 import type { Settings } from "../../server/world/settings.js";
@@ -30,8 +30,8 @@ export class ShardCluster extends Cluster {
   readonly copies: number;
   readonly windowBytes: number | undefined;
   readonly workDir = mkdtempSync(join(tmpdir(), "synod-shards-"));
-  /** While there are any, the directory's own messages are lost. */
-  directoryOutages = 0;
+  /** While there are any, the placement group's own messages are lost. */
+  placementOutages = 0;
   createdCopies = 0;
   /** Overhears what the nodes say about their copies. */
   onReport: ((report: NodeReport) => void) | null = null;
@@ -74,7 +74,7 @@ export class ShardCluster extends Cluster {
     for (const machine of machines) machine.setFull(false);
   }
 
-  /** As the directory's leader sees it. */
+  /** As the placement group's leader sees it. */
   get placement(): Placement | undefined {
     for (const { node } of this.serving) {
       const { role, placement } = node.status();
@@ -118,7 +118,7 @@ export class ShardCluster extends Cluster {
   get damage(): string | null {
     const { placement, machines } = this;
     if (placement === undefined || placement.shards.length === 0)
-      return "the directory has no leader or no plan";
+      return "the placement group has no leader or no plan";
     const ids = (list: readonly { readonly id: number }[]): string =>
       String(list.map(({ id }) => id).sort((a, b) => a - b));
     const connected = placement.nodes.filter(({ isConnected }) => isConnected);

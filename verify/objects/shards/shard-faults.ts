@@ -10,15 +10,17 @@ import type { ShardMachine } from "./shard-machine.js";
 export async function injectShardFault(cluster: ShardCluster): Promise<void> {
   const { dice, log, network } = cluster.site;
   await log.sleep(dice.below(FAULTS_MS));
-  const [machine, ms] = [dice.pick(cluster.machines), dice.below(3000)];
+  const machine = dice.pick(cluster.machines);
+  const ms = dice.below(3000);
   const copy = machine.copyOf(dice.below(cluster.shards));
-  const kind = dice.weighted({ directory: 2, noise: 2, blink: 2, disk: 2, absence: 1, full: 2 });
+  const kind = dice.weighted({ placement: 2, noise: 2, blink: 2, disk: 2, absence: 1, full: 2 });
   machine.tell(`* fault: ${kind} for ${ms} ms`);
-  if (kind === "directory") {
-    if (cluster.placement?.moves.length) cluster.reach("the directory loses its majority during a move");
-    cluster.directoryOutages += 1;
+  if (kind === "placement") {
+    if (cluster.placement?.moves.length)
+      cluster.reach("the placement group loses its majority during a move");
+    cluster.placementOutages += 1;
     await log.sleep(ms);
-    cluster.directoryOutages -= 1;
+    cluster.placementOutages -= 1;
   } else if (kind === "noise") {
     cluster.setWires({ loss: 0.03 });
     await log.sleep(ms);
@@ -101,7 +103,7 @@ export async function changeNodes(cluster: ShardCluster): Promise<void> {
 
 async function join(cluster: ShardCluster): Promise<void> {
   if (cluster.machines.length >= MOST_NODES) return;
-  if (cluster.machines.length >= 5) cluster.reach("a node joins as a learner of the directory");
+  if (cluster.machines.length >= 5) cluster.reach("a node joins as a learner of the placement group");
   await admit(cluster, cluster.add(0));
 }
 

@@ -1,7 +1,6 @@
-// A machine whose node has shards. The directory is on its own disk, and each copy's folder on another one.
+// A machine whose node has shards. The placement group is on its own disk, and each copy's folder on another one.
 
 import { basename, dirname } from "node:path";
-import { ByteReader } from "../../../src/base/bytes.js";
 import { sleep } from "../../../src/base/wait.js";
 import type { Platform } from "../../../src/library/node/platform.js";
 import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
@@ -9,8 +8,8 @@ import { DataDirectoryError } from "../../../src/library/wal/data-directory-erro
 import type { BundleMessage } from "../../../src/library/wire/peer-message.js";
 import type { Simulated } from "../../../src/objects/shards/assembly.js";
 import type { Folders } from "../../../src/objects/shards/host/copy-folders.js";
-import { readMessages } from "../../../src/objects/shards/mesh/bundle-format.js";
-import type { NodeReport } from "../../../src/objects/shards/mesh/view.js";
+import { decodeBundle } from "../../../src/objects/shards/mesh/bundle-format.js";
+import type { NodeReport } from "../../../src/objects/shards/mesh/reports.js";
 import type { SomeMachine } from "../../../src/testing/some-machine.js";
 import type { Process } from "../../server/world/process.js";
 import { SimDisk } from "../../sim/world/disk.js";
@@ -22,7 +21,7 @@ import type { Situation } from "../situations.js";
 interface ShardSurroundings
   extends Surroundings,
     Omit<Simulated, "hosts">,
-    Readonly<Record<"shards" | "copies" | "zones" | "replaceAfterMs" | "directoryOutages", number>> {
+    Readonly<Record<"shards" | "copies" | "zones" | "replaceAfterMs" | "placementOutages", number>> {
   readonly isCalm: boolean;
   readonly onReport: ((report: NodeReport) => void) | null;
   createdCopies: number;
@@ -60,7 +59,7 @@ export class ShardMachine extends NodeMachine {
     return [...this.copies.values()].find((copy) => copy.shard === shard);
   }
 
-  /** The directory and the copies can then use only the space that they free themselves. */
+  /** The placement group and the copies can then use only the space that they free themselves. */
   setFull(isFull: boolean): void {
     this.#isFull = isFull;
     for (const { memory } of [this.disk, ...Array.from(this.copies.values(), ({ disk }) => disk)])
@@ -93,9 +92,9 @@ export class ShardMachine extends NodeMachine {
         return network.start(identity, handlers);
       },
       send: (to, message) => {
-        const isOfDirectory = message.kind !== "bundle" && message.kind !== "genesis";
+        const isOfPlacementGroup = message.kind !== "bundle" && message.kind !== "genesis";
         if (message.kind === "bundle") this.#onBundle(message);
-        if (!isOfDirectory || this.#cluster.directoryOutages === 0) network.send(to, message);
+        if (!isOfPlacementGroup || this.#cluster.placementOutages === 0) network.send(to, message);
       },
     };
   }
@@ -104,10 +103,8 @@ export class ShardMachine extends NodeMachine {
     const { windowBytes, onReport } = this.#cluster;
     if (isBulk) this.#cluster.reach("a copy is sent a snapshot");
     if (windowBytes === undefined && onReport === null) return;
-    const reader = new ByteReader(bytes);
-    const [, , size] = [reader.varint(), reader.varint(), reader.varint(), reader.varint()];
-    if (onReport)
-      for (const message of readMessages(reader)) if (message[0] === "report") onReport(message[1]);
+    const { size, messages } = decodeBundle(bytes);
+    for (const message of messages) if (message.kind === "report") onReport?.(message.report);
     if (windowBytes && size >= windowBytes) this.#cluster.reach("requests fill the window between two nodes");
   }
 

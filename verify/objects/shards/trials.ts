@@ -1,7 +1,7 @@
 // What a cluster at rest must do under one fault. Each is a way in which systems with many groups have failed.
 import { Unavailable } from "../../../src/library/replica/calls/errors.js";
 import { idOf, shardOf } from "../../../src/objects/machine/ids.js";
-import { DIRECTORY_VOTERS } from "../../../src/objects/shards/directory/next-step.js";
+import { PLACEMENT_VOTERS } from "../../../src/objects/shards/placement/next-step.js";
 import { demand } from "../../server/checks/answers.js";
 import type { Callers } from "../callers.js";
 import { admit } from "../faults.js";
@@ -12,7 +12,7 @@ import type { ShardMachine } from "./shard-machine.js";
 
 /** An election, the longest leader lease, and a retry. */
 const FAILOVER_MS = 3500;
-/** Enough for the directory to give several new nodes their votes. */
+/** Enough for the placement group to give several new nodes their votes. */
 const PROMOTIONS_MS = 3000;
 /** Far more calls to one room than a segment of the log can hold. */
 const CALLS_TO_FILL = 2000;
@@ -58,7 +58,8 @@ async function allServe(
 
 async function nothingMoves(cluster: ShardCluster): Promise<void> {
   const { dice, log } = cluster.site;
-  const [before, machine] = [cluster.createdCopies, dice.pick(cluster.machines)];
+  const before = cluster.createdCopies;
+  const machine = dice.pick(cluster.machines);
   if (cluster.replaceAfterMs > 3000) {
     machine.stop(true);
     machine.downUntil = log.now + 1500;
@@ -71,16 +72,16 @@ async function nothingMoves(cluster: ShardCluster): Promise<void> {
   );
 }
 
-async function directoryIsDown(cluster: ShardCluster, callers: Callers): Promise<void> {
+async function placementGroupIsDown(cluster: ShardCluster, callers: Callers): Promise<void> {
   const { dice, log } = cluster.site;
-  cluster.directoryOutages += 1;
+  cluster.placementOutages += 1;
   await log.sleep(1000);
   const machine = dice.pick(cluster.machines);
   machine.stop(false);
   machine.start();
   await machine.running!.node.ready();
-  await allServe(cluster, callers, "without the directory");
-  cluster.reach("calls go on without the directory");
+  await allServe(cluster, callers, "without the placement group");
+  cluster.reach("calls go on without the placement group");
 }
 
 async function leaderIsFrozen(cluster: ShardCluster, callers: Callers): Promise<void> {
@@ -194,8 +195,8 @@ async function zoneIsLost(cluster: ShardCluster, callers: Callers): Promise<void
   await cluster.whole();
   await cluster.site.log.sleep(PROMOTIONS_MS);
   const voters = cluster.serving[0]!.node.members().filter(({ isVoter }) => isVoter);
-  if (voters.length > Math.max(before, DIRECTORY_VOTERS))
-    cluster.reach("the directory has extra voters when a zone is lost");
+  if (voters.length > Math.max(before, PLACEMENT_VOTERS))
+    cluster.reach("the placement group has extra voters when a zone is lost");
   cluster.isHealing = true;
   for (const machine of doomed) {
     machine.stop(true);
@@ -231,7 +232,7 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
   }
   const trials = {
     nothingMoves,
-    directoryIsDown,
+    placementGroupIsDown,
     leaderIsFrozen,
     leaderIsFull,
     followerIsFull,
@@ -242,7 +243,7 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
   };
   const name = cluster.site.dice.weighted({
     nothingMoves: 3,
-    directoryIsDown: 2,
+    placementGroupIsDown: 2,
     leaderIsFrozen: cluster.copies >= 3 ? 3 : 0,
     leaderIsFull: cluster.copies >= 3 ? 1 : 0,
     followerIsFull: cluster.copies >= 3 ? 2 : 0,

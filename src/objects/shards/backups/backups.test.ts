@@ -47,7 +47,8 @@ function isTidy(dataDir: string): boolean {
 
 test("objects, alarms, effects, results and the time pass through different numbers of shards", async (t) => {
   const random = new Random(1);
-  const [sent, attempts] = [new Set<number>(), new Set<string>()];
+  const sent = new Set<number>();
+  const attempts = new Set<string>();
   let maySend = false;
   const box = jsonObject({
     initial: { items: [] as number[], rung: -1, padding: "" },
@@ -88,7 +89,8 @@ test("objects, alarms, effects, results and the time pass through different numb
     const node = await start(shards, restore, -step * 10_000);
     const latest = Math.max(...calls.map(({ now }) => now));
     for (let i = 0; i < 30; i += 1) {
-      const [key, item] = [`é/"${random.below(60)}`, calls.length];
+      const key = `é/"${random.below(60)}`;
+      const item = calls.length;
       const now = await node.objects.box.get(key).commands.put(item, { once: `${item}` });
       assert.ok(now >= latest);
       calls.push({ key, now });
@@ -171,8 +173,10 @@ test("a node without copies makes backups, and names a shard that is unavailable
 });
 
 test("reading a snapshot may take any time, but must begin within a minute", async (t) => {
-  const [clock, dataDir] = [new NodeClock(), scratchFolder()];
-  const [at, cancel] = [clock.at.bind(clock), clock.cancel.bind(clock)];
+  const clock = new NodeClock();
+  const dataDir = scratchFolder();
+  const at = clock.at.bind(clock);
+  const cancel = clock.cancel.bind(clock);
   const distant = new Map<unknown, () => void>();
   clock.at = (time, task) => {
     const timer = at(time, task);
@@ -189,7 +193,8 @@ test("reading a snapshot may take any time, but must begin within a minute", asy
   t.after(() => node.close());
   await node.ready();
   await node.objects.cart.get("a").commands.add("x".repeat(500_000));
-  const [late, slow] = [await node.snapshot(), await node.snapshot()];
+  const late = await node.snapshot();
+  const slow = await node.snapshot();
   let bytes = 0;
   for await (const piece of slow.pieces) {
     for (const [timer, task] of [...distant]) {
@@ -242,7 +247,9 @@ test("an interrupted restore goes on, and later starts change nothing", async (t
 });
 
 test("a scheduled, encrypted backup has the objects, and a newer program migrates them", async (t) => {
-  const [to, identity, key] = [scratchFolder(), join(scratchFolder(), "key"), await generateIdentity()];
+  const to = scratchFolder();
+  const identity = join(scratchFolder(), "key");
+  const key = await generateIdentity();
   writeFileSync(identity, key);
   const { start, faults } = await clusterOf(t);
   const backups = { to, recipients: [await identityToRecipient(key)] };

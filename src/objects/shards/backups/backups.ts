@@ -18,11 +18,12 @@ import type { SqliteDriver } from "../../../sqlite/driver.js";
 import type { Entries } from "../../machine/catalog.js";
 import { TEMPORARY } from "../host/copy-backups.js";
 import type { Folders } from "../host/copy-folders.js";
-import type { HubPort, Reply, RouterPort } from "../mesh/messages.js";
-import { isFormed, NO_VIEW, type NodeId, type View } from "../mesh/view.js";
+import type { HubPort, ReplyMessage, RouterPort } from "../mesh/messages.js";
+import type { NodeId } from "../mesh/reports.js";
+import { NO_VIEW, type View } from "../mesh/view.js";
 import { Route, type RouteOptions } from "../routing/route.js";
 import { Regrouping } from "./regrouping.js";
-import { directorySource } from "./restoring.js";
+import { placementGroupSource } from "./restoring.js";
 import { fetchSnapshot } from "./transfer.js";
 
 /** A reader that has opened the file by then can read it to its end. */
@@ -30,6 +31,7 @@ const KEPT_MS = 60_000;
 
 export interface BackupsOptions extends Omit<RouteOptions, "nextNumber"> {
   readonly hub: Pick<HubPort, "send" | "warn">;
+  readonly shards: number;
   readonly dataDir: string;
   readonly driver: SqliteDriver;
   readonly folders: Folders;
@@ -51,22 +53,22 @@ export class Backups implements RouterPort {
     this.#waiters = new Waiters(options.clock);
   }
 
-  /** Makes the directory's options `backups` and `restore` apply to the objects. */
-  backing(shards: number, entries: Entries): NonNullable<OwnOptions["backing"]> {
+  /** Makes the placement group's options `backups` and `restore` apply to the objects. */
+  backing(entries: Entries): NonNullable<OwnOptions["backing"]> {
     return {
       snapshot: () => this.snapshot(true),
-      convert: (backup) => directorySource(backup, { ...this.#options, shards, entries }),
+      convert: (backup) => placementGroupSource(backup, { ...this.#options, entries }),
     };
   }
 
-  know(view: View): void {
+  onView(view: View): void {
     this.#view = view;
-    if (isFormed(view.plan) && !this.#closing.signal.aborted) this.#tidied ??= this.#track(this.#tidy());
-    for (const route of this.#routes) route.know(view);
+    if (view.stage === "formed" && !this.#closing.signal.aborted) this.#tidied ??= this.#track(this.#tidy());
+    for (const route of this.#routes) route.onView(view);
     this.#waiters.wake();
   }
 
-  receive(from: NodeId, reply: Reply): void {
+  receive(from: NodeId, reply: ReplyMessage): void {
     for (const route of this.#routes) route.receive(from, reply);
   }
 
@@ -88,7 +90,7 @@ export class Backups implements RouterPort {
     return done;
   }
 
-  /** A scheduled one is due as soon as the directory runs, so it waits for the shards however long they take. */
+  /** A scheduled one is due as soon as the placement group runs, so it waits for the shards however long they take. */
   async snapshot(isScheduled = false): Promise<StateSnapshot> {
     const { clock, requestTimeoutMs, dataDir, randomHex } = this.#options;
     const { signal } = this.#closing;
@@ -113,7 +115,8 @@ export class Backups implements RouterPort {
     const files = await SnapshotFiles.open(await NodeDisk.open(folder));
     const merged = join(folder, "merged");
     const { slot } = await Regrouping.into([merged], { ...this.#options, signal }, async (rows) => {
-      for (const shard of this.#view.copies.keys()) await this.#add(shard, join(folder, "shard"), rows);
+      for (let shard = 0; shard < this.#options.shards; shard += 1)
+        await this.#add(shard, join(folder, "shard"), rows);
     });
     const meta = encodeMeta({ sessions: new Sessions(), noted: null });
     const { bytes } = await files.write(slot, meta, chunksOf(merged, signal));
@@ -138,7 +141,7 @@ export class Backups implements RouterPort {
     let number = Number.parseInt(randomHex(6), 16);
     const route = new Route(shard, { ...this.#options, nextNumber: () => ++number });
     this.#routes.add(route);
-    route.know(this.#view);
+    route.onView(this.#view);
     try {
       await fetchSnapshot(route, path, clock, signal);
       await withBackup(path, (backup) => rows.add(backup.state()));

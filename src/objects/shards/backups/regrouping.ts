@@ -1,5 +1,6 @@
 // Copies the rows of any number of databases of objects into any number of new ones, a few at a time.
 import { rm, writeFile } from "node:fs/promises";
+import { assert } from "../../../base/assert.js";
 import type { Clock } from "../../../base/clock.js";
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
 import { decodeProgress, encodeProgress, NO_PROGRESS } from "../../../library/machine/progress.js";
@@ -8,7 +9,7 @@ import { type Catalog, EMPTY_CATALOG } from "../../machine/catalog.js";
 import { shardOf } from "../../machine/ids.js";
 import type { Head } from "../../machine/saved-objects.js";
 import { ObjectDatabase } from "../../store/database.js";
-import type { Effect } from "../../store/store.js";
+import { effectIn, objectOfResult } from "../../store/records.js";
 import type { Row } from "../../store/table.js";
 
 /** A commit blocks the thread, so it is small. */
@@ -18,8 +19,8 @@ const TURN_MS = 5;
 /** The id of the object that a row belongs to, by table. */
 const OWNERS = {
   objects: ({ id }: Row): string => id,
-  results: ({ id }: Row): string => (JSON.parse(id) as [string])[0],
-  effects: ({ record }: Row): string => (stateIn(record) as Effect)[0],
+  results: ({ id }: Row): string => objectOfResult(id),
+  effects: ({ record }: Row): string => effectIn(record).object,
 };
 
 export interface Tools {
@@ -103,7 +104,8 @@ export class Regrouping {
       row !== null;
       row = source[table].verifyAfter(row.position)
     ) {
-      const target = this.#targets[shardOf(OWNERS[table](row), this.#targets.length)]!;
+      const target = this.#targets[shardOf(OWNERS[table](row), this.#targets.length)];
+      assert(target !== undefined, "every shard has a database");
       target.database[table].put(row);
       target.digest = (target.digest + row.sum) | 0;
       if (target.database.uncommittedBytes >= COMMIT_BYTES) this.#commit(target);

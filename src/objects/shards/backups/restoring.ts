@@ -1,5 +1,5 @@
-// Restores a backup into shards, with the library's restore at both levels. The directory's splits the file into parts,
-// and its cluster id keeps nodes with different files apart. Each founding copy then restores its part.
+// Restores a backup into shards, with the library's restore at both levels. That of the placement group splits the file
+// into parts, and its cluster id keeps nodes with different files apart. Each founding copy then restores its part.
 import { createHash } from "node:crypto";
 import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,8 +12,8 @@ import { NodeDisk } from "../../../library/node/directory/node-disk.js";
 import { BadBackup } from "../../../library/replica/snapshots/bad-backup.js";
 import type { RestoreSource } from "../../../library/replica/startup/restoring.js";
 import { type Catalog, checkCatalog, type Entries } from "../../machine/catalog.js";
-import type { DirectoryState } from "../directory/directory.js";
 import { PARTS, partOf } from "../host/copy-backups.js";
+import type { PlacementState } from "../placement/placement-group.js";
 import { Regrouping, type Tools } from "./regrouping.js";
 
 interface Splitting extends Tools {
@@ -22,20 +22,22 @@ interface Splitting extends Tools {
   readonly entries: Entries;
 }
 
-/** What the directory restores in place of `backup`. Only an unused, locked data directory gets as far as `check`. */
-export function directorySource(backup: RestoreSource, options: Splitting): RestoreSource {
+/** What the placement group restores for `backup`. Only an unused, locked data directory gets as far as `check`. */
+export function placementGroupSource(backup: RestoreSource, options: Splitting): RestoreSource {
   // The library refuses a plain SQLite file.
   if (backup.database !== undefined) return backup;
   // The parts fit only this number of shards.
   const sum = createHash("sha256").update(`${backup.sum}/${options.shards}`).digest("hex");
   let catalog: Catalog;
   return {
-    ...{ path: backup.path, slot: 1, sum },
+    path: backup.path,
+    slot: 1,
+    sum,
     async check() {
       catalog = await split(backup, options);
     },
     async *state() {
-      yield stateBytes({ plan: null, restored: { sum, catalog } } satisfies DirectoryState);
+      yield stateBytes({ plan: null, restored: { sum, catalog } } satisfies PlacementState);
     },
   };
 }

@@ -3,8 +3,9 @@ import { writeFile } from "node:fs/promises";
 import type { Clock } from "../../../base/clock.js";
 import { inTime } from "../../../base/wait.js";
 import { unpack } from "../../machine/outcomes.js";
-import type { Piece } from "../host/copy-backups.js";
-import type { Route } from "../routing/route.js";
+import { pieceIn } from "../mesh/message-format.js";
+import type { SnapshotPiece } from "../mesh/messages.js";
+import type { Route, Stream } from "../routing/route.js";
 
 const PROBE_MS = 1000;
 /** The first piece comes only when the copy has written its whole snapshot. */
@@ -18,20 +19,23 @@ export async function fetchSnapshot(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<void> {
-  const stream = { opened: null };
-  const next = async (): Promise<Piece> => {
-    const asked = route.ask(["snapshot"], { signal, stream });
+  const stream: Stream = { opened: null };
+  const next = async (): Promise<SnapshotPiece> => {
+    const asked = route.request({ kind: "snapshot" }, { signal, stream });
     for (const end = clock.now() + PIECE_MS; clock.now() < end; ) {
       const piece = await inTime(clock, PROBE_MS, asked);
-      if (piece !== null) return unpack(piece) as Piece;
+      if (piece !== null) return pieceIn(unpack(piece));
       // A stream waits for ever, but a read fails if the shard is unavailable.
-      await route.ask(["ids", "", "", 1, {}], { signal });
+      await route.request(
+        { kind: "ids", page: { prefix: "", after: "", limit: 1 }, freshness: {} },
+        { signal },
+      );
     }
     throw new Error("its snapshot has not arrived in time");
   };
   try {
     for (let starts = 0; starts <= MOST_STARTS; ) {
-      const [offset, total, bytes] = await next();
+      const { offset, total, bytes } = await next();
       await writeFile(path, bytes, { flag: offset === 0 ? "w" : "a" });
       if (offset + bytes.length === total) return;
       if (offset === 0) starts += 1;

@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NoSpace, OutcomeUnknown } from "../../../index.js";
-import type { LogCommand } from "../../machine/object-machine.js";
-import type { RoutedCall } from "../../machine/objects.js";
+import { type LogCommand, operationIn } from "../../machine/log-format.js";
 import { Group, type ObjectReplica } from "../../node/group.js";
 import { Batcher } from "./batcher.js";
 
@@ -12,12 +11,14 @@ async function propose(calls: Record<string, number>, errorFor?: (names: string[
   const proposed: string[][] = [];
   const replica = {
     async propose(command: LogCommand) {
-      const { batch, routed } = command as { batch?: RoutedCall[]; routed: RoutedCall };
-      const names = (batch ?? [routed]).map(([, call]) => call[1]);
+      const operation = operationIn(command);
+      assert.ok(operation.kind === "batch" || operation.kind === "routed");
+      const batch = operation.kind === "batch" ? operation.calls : [operation.routed];
+      const names = batch.map(({ call }) => call.command);
       proposed.push(names);
       const error = errorFor?.(names);
       if (error) throw error;
-      return batch ? { outcomes: names, skipped: [] } : names[0];
+      return operation.kind === "batch" ? { outcomes: names, skipped: [] } : names[0];
     },
   };
   const batcher = new Batcher(new Group(replica as unknown as ObjectReplica, null!));
@@ -25,10 +26,10 @@ async function propose(calls: Record<string, number>, errorFor?: (names: string[
     Object.entries(calls).map(([name, bytes], i) =>
       batcher
         .propose(
-          [
-            [1, 1, i + 1, 0],
-            ["cart/ada", name, ""],
-          ],
+          {
+            ticket: { node: 1, incarnation: 1, number: i + 1, settled: 0 },
+            call: { id: "cart/ada", command: name, once: "", argument: undefined },
+          },
           bytes,
           true,
         )

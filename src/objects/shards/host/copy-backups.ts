@@ -7,7 +7,9 @@ import { BadBackup } from "../../../library/replica/snapshots/bad-backup.js";
 import type { RestoreSource } from "../../../library/replica/startup/restoring.js";
 import { type ClusterConfig, restoredConfig } from "../../../paxos/cluster/genesis.js";
 import type { ObjectReplica } from "../../node/group.js";
-import type { Plan } from "../mesh/view.js";
+import type { SnapshotPiece } from "../mesh/messages.js";
+import type { Plan } from "../mesh/plan.js";
+import { entryFor } from "../mesh/view.js";
 
 /** Folders in the data directory whose names begin like this are left over once the shards are formed. */
 export const TEMPORARY = "backup-work-";
@@ -25,7 +27,7 @@ export function copyStart(
 ): { readonly cluster: ClusterConfig; readonly restore: RestoreSource | null } {
   if (restored === undefined) return { cluster, restore: null };
   const { sum } = restored;
-  if (id > founders[shard]!.length) return { cluster: restoredConfig(cluster, sum), restore: null };
+  if (id > entryFor(founders, shard).length) return { cluster: restoredConfig(cluster, sum), restore: null };
   const path = partOf(dataDir, shard, founders.length);
   const check = async (): Promise<void> => {
     const file = await open(path).catch((cause: unknown) => {
@@ -39,9 +41,7 @@ export function copyStart(
   return { cluster, restore: { path, slot: 1, sum, check, state: () => chunksOf(path) } };
 }
 
-export type Piece = readonly [offset: number, total: number, bytes: Uint8Array];
-
-export async function* snapshotPieces(replica: ObjectReplica): AsyncGenerator<Piece, void, void> {
+export async function* snapshotPieces(replica: ObjectReplica): AsyncGenerator<SnapshotPiece, void, void> {
   await replica.catchUp();
   const { bytes, pieces } = await replica.snapshot().catch((cause: unknown) => {
     // After `Unavailable`, the route would ask a full disk again and again.
@@ -49,7 +49,7 @@ export async function* snapshotPieces(replica: ObjectReplica): AsyncGenerator<Pi
   });
   let offset = 0;
   for await (const piece of pieces) {
-    yield [offset, bytes, piece];
+    yield { offset, total: bytes, bytes: piece };
     offset += piece.length;
   }
 }

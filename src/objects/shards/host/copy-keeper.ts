@@ -1,12 +1,14 @@
 // Starts, restarts and deletes a node's copy of one shard. Rule: files are deleted only when a roster of the shard
-// shows that their member was removed, or has another folder. Both are final, unlike the plan.
+// shows that their member was removed, or has another folder. Both are final, unlike the plan (H3).
+import { assert } from "../../../base/assert.js";
 import { messageOf } from "../../../base/thrown.js";
 import { MachineMismatch } from "../../../library/machine/machine.js";
 import { Waiters } from "../../../library/replica/calls/waiters.js";
 import { MemberRemoved } from "../../../library/replica/members/member-error.js";
 import type { Share } from "../../machine/saved-objects.js";
-import { isFormed, type ShardMember, type View } from "../mesh/view.js";
-import { Copy, type HostOptions, idleReport } from "./copy.js";
+import { type CopyReport, idleReport, type ShardMember } from "../mesh/reports.js";
+import { entryFor, type PlannedView } from "../mesh/view.js";
+import { Copy, type HostOptions } from "./copy.js";
 import { findCopy, folderOf } from "./copy-folders.js";
 
 const FIRST_RESTART_MS = 500;
@@ -22,12 +24,11 @@ export class CopyKeeper {
   readonly #started = new Set<number>();
   readonly #removed = new Set<number>();
   readonly #ended: Promise<void>;
-  #view: View;
+  #view: PlannedView;
   #id = 0;
   #isClosing = false;
 
-  /** `view` has a plan. */
-  constructor(shard: number, view: View, share: Share, options: HostOptions) {
+  constructor(shard: number, view: PlannedView, share: Share, options: HostOptions) {
     this.#shard = shard;
     this.#view = view;
     this.#share = share;
@@ -36,9 +37,9 @@ export class CopyKeeper {
     this.#ended = this.#keep();
   }
 
-  know(view: View): void {
+  onView(view: PlannedView): void {
     this.#view = view;
-    this.copy?.know(view);
+    this.copy?.onView(view);
     this.#waiters.wake();
   }
 
@@ -50,11 +51,14 @@ export class CopyKeeper {
 
   async #keep(): Promise<void> {
     const { hub, folders, dataDir, platform } = this.#options;
-    const [shard, clock] = [this.#shard, platform.clock];
+    const { clock } = platform;
+    const shard = this.#shard;
     for (let restartMs = FIRST_RESTART_MS; !this.#isClosing; ) {
       const begun = clock.now();
       try {
-        this.#id = (await findCopy(folders, dataDir, shard)) || (await this.#awaitPlace());
+        const found = await findCopy(folders, dataDir, shard);
+        this.#id = found === 0 ? await this.#awaitPlace() : found;
+        assert(found !== 0 || !this.#started.has(this.#id), "no member gets a second, empty folder");
         if (!this.#isClosing) await this.#run(this.#id);
       } catch (error) {
         if (this.#isClosing) throw error;
@@ -70,38 +74,48 @@ export class CopyKeeper {
     }
   }
 
-  /** Resolves with the id of the member that this node is to start without files. */
+  /** Resolves with the id of the member that this node is to start without files (H4); with 0 if it closes first. */
   async #awaitPlace(): Promise<number> {
-    for (let toldLost: number | undefined; !this.#isClosing; ) {
+    let reportedLost: number | undefined;
+    while (!this.#isClosing) {
       const view = this.#view;
-      const { plan, self, isPlanConfirmed } = view;
-      const founder = plan!.founders[this.#shard]!.indexOf(self) + 1;
-      if (founder > 0 && isPlanConfirmed && !isFormed(plan) && !this.#started.has(founder)) return founder;
-      const own = isFormed(plan) ? this.#ownMember : undefined;
-      const lost = own !== undefined && (own.hasStarted || this.#started.has(own.id)) ? own.id : 0;
-      if (own !== undefined && lost === 0) return own.id;
-      if (lost !== toldLost)
+      const { self, stage, isPlanConfirmed } = view;
+      const founder = entryFor(view.shards, this.#shard).founders.indexOf(self) + 1;
+      const mayFound = isPlanConfirmed && stage === "forming";
+      if (founder > 0 && mayFound && !this.#started.has(founder)) return founder;
+      const own = stage === "formed" ? this.#ownMember : undefined;
+      if (own !== undefined && !own.hasStarted && !this.#started.has(own.id)) return own.id;
+      // A member that has started before has lost its files. The shard's leader then replaces it.
+      const lost = own?.id ?? 0;
+      if (lost !== reportedLost)
         this.#options.hub.publish(
           this.#shard,
           lost === 0 ? null : idleReport(this.#shard, self, lost, "lost"),
         );
-      toldLost = lost;
+      reportedLost = lost;
       await this.#waiters.until(() => this.#isClosing || this.#view !== view);
     }
     return 0;
   }
 
+  /** Of this shard, on all connected nodes. */
+  get #copies(): readonly CopyReport[] {
+    return entryFor(this.#view.shards, this.#shard).copies;
+  }
+
   /** This node's latest entry in any roster. */
   get #ownMember(): ShardMember | undefined {
-    const { copies, self } = this.#view;
-    return copies[this.#shard]!.flatMap(({ members }) => members)
+    const { self } = this.#view;
+    return this.#copies
+      .flatMap(({ members }) => members)
       .filter(({ node, id }) => node === self && !this.#isRemoved(id))
       .sort((a, b) => b.id - a.id || Number(b.hasStarted) - Number(a.hasStarted))[0];
   }
 
   #isRemoved(id: number): boolean {
-    const rosters = this.#view.copies[this.#shard]!;
-    if (rosters.some(({ nextId, members }) => id < nextId && members.every((member) => member.id !== id)))
+    if (
+      this.#copies.some(({ nextId, members }) => id < nextId && members.every((member) => member.id !== id))
+    )
       this.#removed.add(id);
     return this.#removed.has(id);
   }
@@ -112,9 +126,7 @@ export class CopyKeeper {
    */
   #hasWrongFolder({ network: { identity } }: Copy): boolean {
     if (identity === null) return false;
-    const ours = this.#view.copies[this.#shard]!.filter(
-      (copy) => copy.identity?.clusterId === identity.clusterId,
-    );
+    const ours = this.#copies.filter((copy) => copy.identity?.clusterId === identity.clusterId);
     return ours
       .flatMap(({ members }) => members)
       .some(

@@ -4,14 +4,15 @@ import { ByteWriter } from "../../../base/bytes.js";
 import type { Identity, Network, NetworkHandlers } from "../../../library/replica/ports.js";
 import { decodeMessage, encodeMessage } from "../../../library/wire/message-codec.js";
 import type { PeerMessage } from "../../../library/wire/peer-message.js";
-import type { Frame, HubPort } from "../mesh/messages.js";
-import type { NodeId, View } from "../mesh/view.js";
+import type { FrameMessage, HubPort } from "../mesh/messages.js";
+import type { NodeId } from "../mesh/reports.js";
+import { connectedNode, entryFor, type PlannedView } from "../mesh/view.js";
 
 interface Peer {
   readonly id: number;
   readonly node: NodeId;
   readonly run: number;
-  readonly link: number;
+  readonly connection: number;
   isUp: boolean;
 }
 
@@ -38,22 +39,23 @@ export class CopyNetwork implements Network {
     this.#onChange();
   }
 
-  know({ self, copies, nodes }: View): void {
+  onView(view: PlannedView): void {
     if (this.identity === null) return;
-    const others = copies[this.#shard]!.filter(
-      ({ node, identity }) => node !== self && identity?.clusterId === this.identity!.clusterId,
+    const { clusterId } = this.identity;
+    const others = entryFor(view.shards, this.#shard).copies.flatMap(({ node, identity }) =>
+      node !== view.self && identity?.clusterId === clusterId ? { node, identity } : [],
     );
     const before = this.#peers;
-    this.#peers = before.filter(({ run }) => others.some(({ identity }) => identity!.run === run));
+    this.#peers = before.filter(({ run }) => others.some(({ identity }) => identity.run === run));
     for (const peer of before)
       if (peer.isUp && !this.#peers.includes(peer)) this.#handlers.onLinkDown(peer.id);
-    for (const { node, identity } of others) this.#meet(node, nodes.get(node)!.link, identity!);
+    for (const { node, identity } of others) this.#meet(node, connectedNode(view, node).connection, identity);
   }
 
-  #meet(node: NodeId, link: number, identity: Identity): void {
+  #meet(node: NodeId, connection: number, identity: Identity): void {
     const { replica: id, run } = identity;
-    if (this.#peers.some((peer) => peer.id === id && peer.link === link)) return;
-    const peer: Peer = { id, node, run, link, isUp: true };
+    if (this.#peers.some((peer) => peer.id === id && peer.connection === connection)) return;
+    const peer: Peer = { id, node, run, connection, isUp: true };
     this.#peers = [...this.#peers.filter((other) => other.id !== id), peer];
     const refusal = this.#handlers.refusal(identity);
     if (refusal !== null)
@@ -61,7 +63,7 @@ export class CopyNetwork implements Network {
     peer.isUp = refusal === null && this.#handlers.onLinkUp(identity);
   }
 
-  receive(from: NodeId, [, , fromRun, toRun, bytes]: Frame): void {
+  receive(from: NodeId, { fromRun, toRun, bytes }: FrameMessage): void {
     const peer = this.#peers.find(({ node, run }) => run === fromRun && node === from);
     if (peer?.isUp !== true || toRun !== this.identity?.run) return;
     const message = decodeMessage(bytes);
@@ -69,17 +71,19 @@ export class CopyNetwork implements Network {
     else this.#handlers.onFault({ peer: peer.id, text: `node ${from} sent a malformed message` });
   }
 
-  carrying(node: NodeId): void {
+  onCarrying(node: NodeId): void {
     for (const peer of this.#peers) if (peer.node === node && peer.isUp) this.#handlers.onCarrying(peer.id);
   }
 
   send(to: readonly number[], message: PeerMessage): void {
-    const kind = message.kind === "snapshotChunk" ? "bulk" : "frame";
+    if (this.identity === null) return;
+    const fromRun = this.identity.run;
+    const isBulk = message.kind === "snapshotChunk";
     let bytes: Uint8Array | undefined;
     for (const { id, node, run, isUp } of this.#peers) {
       if (!isUp || !to.includes(id)) continue;
       bytes ??= bytesOf(message);
-      this.#hub.send(node, [kind, this.#shard, this.identity!.run, run, bytes]);
+      this.#hub.send(node, { kind: "frame", shard: this.#shard, fromRun, toRun: run, bytes, isBulk });
     }
   }
 

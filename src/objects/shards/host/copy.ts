@@ -1,5 +1,6 @@
 // One run of a copy: an ordinary replica of the objects of a shard. While it leads, it carries out the plan.
 
+import { unreachable } from "../../../base/assert.js";
 import { failsUnlessBusy } from "../../../library/api/busy.js";
 import { pause, waitUntil } from "../../../library/api/waiting.js";
 import { ofDataDirectory } from "../../../library/node/directory/file-errors.js";
@@ -19,7 +20,8 @@ import { leadAlarmsAndEffects } from "../../node/alarms-and-effects.js";
 import { Group, type ObjectReplica } from "../../node/group.js";
 import { Watches } from "../../node/watches.js";
 import type { HubPort } from "../mesh/messages.js";
-import { type CopyReport, isFormed, type NodeId, type ShardMember, type View } from "../mesh/view.js";
+import { type CopyReport, idleReport, type ShardMember } from "../mesh/reports.js";
+import { entryFor, type PlannedView } from "../mesh/view.js";
 import { SHARD_WORDING } from "../wording.js";
 import { Batcher } from "./batcher.js";
 import { copyStart } from "./copy-backups.js";
@@ -28,6 +30,7 @@ import { CopyNetwork } from "./copy-network.js";
 import { type Change, nextChange } from "./next-change.js";
 
 const RETRY_MS = 200;
+/** A copy has no address of its own, so its roster names its node, after this prefix. */
 const ADDRESS = "node ";
 
 /** What the copies of a host have in common. */
@@ -51,23 +54,6 @@ export function logShare(shards: number): TuningOptions {
   };
 }
 
-export function idleReport(shard: number, node: NodeId, id: number, phase: CopyReport["phase"]): CopyReport {
-  return {
-    shard,
-    node,
-    id,
-    phase,
-    identity: null,
-    isServing: false,
-    leader: 0,
-    ballot: 0,
-    members: [],
-    nextId: 0,
-    generation: 0,
-    alarms: [],
-  };
-}
-
 export class Copy {
   readonly replica: ObjectReplica;
   readonly group: Group;
@@ -76,19 +62,19 @@ export class Copy {
   readonly batcher: Batcher;
   readonly #shard: number;
   readonly #hub: HubPort;
-  #view: View;
+  #view: PlannedView;
   /** The last report, as text. */
   #published = "";
   /** The view or the replica has changed since the leader last compared them. */
   #hasNews = true;
 
-  /** `view` has a plan. Every copy has the founders as its settings; a later one learns the rest from the log. */
-  constructor(shard: number, id: number, view: View, share: Share, options: HostOptions) {
+  /** Every copy has the founders as its settings; a later one learns the rest from the log. */
+  constructor(shard: number, id: number, view: PlannedView, share: Share, options: HostOptions) {
     const { platform, hub } = options;
-    const { token, founders } = view.plan!;
-    const members = founders[shard]!.map((node, i) => ({ id: i + 1, address: ADDRESS + node }));
+    const { token, founders } = view.plan;
+    const members = entryFor(founders, shard).map((node, i) => ({ id: i + 1, address: ADDRESS + node }));
     const config = defaultConfig(`${token}/${shard}`, members);
-    const { cluster, restore } = copyStart(view.plan!, { shard, id, dataDir: options.dataDir }, config);
+    const { cluster, restore } = copyStart(view.plan, { shard, id, dataDir: options.dataDir }, config);
     const dataDir = folderOf(options.dataDir, shard, id);
     const machine = objectMachine({ ...options.program, share });
     this.#shard = shard;
@@ -99,7 +85,11 @@ export class Copy {
       ...logShare(founders.length),
       ...options.search,
       ...options.times,
-      ...{ id, cluster, network: this.network, clock: platform.clock, randomHex: platform.randomHex },
+      id,
+      cluster,
+      network: this.network,
+      clock: platform.clock,
+      randomHex: platform.randomHex,
       openStorage: platform.storage({
         id,
         cluster,
@@ -112,7 +102,7 @@ export class Copy {
       checksReplay: true,
       reportsClocks: false,
       wording: SHARD_WORDING,
-      versionLimit: () => this.#view.plan!.version,
+      versionLimit: () => this.#view.plan.version,
       makeCore: (core) => new Paxos(core),
       explainFailure: (error) => ofDataDirectory(error, dataDir),
     });
@@ -133,12 +123,12 @@ export class Copy {
     void this.#followPlan();
   }
 
-  know(view: View): void {
-    const isUpgraded = view.plan!.version !== this.#view.plan!.version;
+  onView(view: PlannedView): void {
+    const isUpgraded = view.plan.version !== this.#view.plan.version;
     this.#view = view;
     if (isUpgraded) this.replica.reconciler?.reconcile();
     this.#hasNews = true;
-    this.network.know(view);
+    this.network.onView(view);
     this.replica.waiters.wake();
   }
 
@@ -166,7 +156,12 @@ export class Copy {
         ? idle
         : {
             ...idle,
-            ...{ phase: "running", identity, leader, ballot, alarms, members: this.#members },
+            phase: "running",
+            identity,
+            leader,
+            ballot,
+            alarms,
+            members: this.#members,
             isServing: replica.isReadable && replica.voters.includes(id),
             nextId: replica.roster?.nextId ?? 0,
             generation: objects.catalog.generation,
@@ -183,7 +178,12 @@ export class Copy {
     return this.replica
       .members()
       .map(({ id, address, isVoter, goal, hasStarted, replaces, priority = 0 }) => ({
-        ...{ id, isVoter, goal, hasStarted, replaces, priority },
+        id,
+        isVoter,
+        goal,
+        hasStarted,
+        replaces,
+        priority,
         node: Number(address.slice(ADDRESS.length)),
         diskId: roster.members.find((member) => member.id === id)?.diskId,
       }));
@@ -196,7 +196,7 @@ export class Copy {
       this.#hasNews = false;
       if (this.#nextStep() === null) continue;
       let isDone = false;
-      await failsUnlessBusy(replica, "follow the directory's plan", async () => {
+      await failsUnlessBusy(replica, "move the shard as planned", async () => {
         // A new leader may not have executed the last changes yet.
         await replica.catchUp();
         await this.#nextStep()?.();
@@ -209,26 +209,31 @@ export class Copy {
 
   #nextStep(): (() => Promise<unknown>) | null {
     const { replica, objects } = this.group;
-    const { plan, nodes, copies } = this.#view;
-    const { catalog, revision, wanted, leaders, lease } = plan!;
-    if (!isFormed(plan) || replica.leadingBallot === 0) return null;
-    if (objects.catalog.generation < catalog.generation) return () => replica.propose({ adopt: catalog });
+    const { stage, plan, nodes, shards } = this.#view;
+    const { catalog, revision, lease } = plan;
+    if (stage !== "formed" || replica.leadingBallot === 0) return null;
+    if (objects.catalog.generation < catalog.generation)
+      return () => this.group.propose({ kind: "adopt", catalog });
     // With an old plan, it would undo a move.
     if ([...nodes.values()].some((node) => node.revision > revision)) return null;
-    const shard = this.#shard;
-    const change = nextChange(this.#members, wanted[shard]!, leaders[shard]!, copies[shard]!);
+    const change = nextChange(this.#members, entryFor(shards, this.#shard));
     if (change !== null) return () => this.#patiently(this.#make(change));
-    const own = replica.roster!.lease;
+    const own = replica.roster?.lease;
     if (own?.ms === lease?.ms && own?.drift === lease?.drift) return null;
     return () => this.#patiently(replica.changeLeaderLease(lease ?? { ms: 0 }));
   }
 
   #make(change: Change): Promise<unknown> {
-    if (change.kind === "add")
-      return this.replica.addMember({ address: ADDRESS + change.node, replaces: change.replaces });
-    return change.kind === "remove"
-      ? removeMember(this.replica, change.id, change.leastVoters)
-      : this.replica.changePriority(change.id, change.priority);
+    switch (change.kind) {
+      case "add":
+        return this.replica.addMember({ address: ADDRESS + change.node, replaces: change.replaces });
+      case "remove":
+        return removeMember(this.replica, change.id, change.leastVoters);
+      case "setPriority":
+        return this.replica.changePriority(change.id, change.priority);
+      default:
+        return unreachable(change);
+    }
   }
 
   /** A change is refused while members are missing. The node's status shows that, and the move that waits. */

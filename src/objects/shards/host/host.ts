@@ -1,16 +1,24 @@
 // Runs a node's copies of some of the shards, in one thread.
+import { assert } from "../../../base/assert.js";
 import { every } from "../../../base/wait.js";
-import type { Ask, Frame, HostPort } from "../mesh/messages.js";
-import type { NodeId, View } from "../mesh/view.js";
+import type { HostMessage, HostPort } from "../mesh/messages.js";
+import type { NodeId } from "../mesh/reports.js";
+import type { View } from "../mesh/view.js";
 import type { HostOptions } from "./copy.js";
 import { CopyKeeper } from "./copy-keeper.js";
 import { Requests } from "./requests.js";
 
 const ALARMS_MS = 2000;
 
-/** Which of a node's `hosts` has a shard. */
-export function hostOf(shard: number, hosts: number): number {
+function hostIndexOf(shard: number, hosts: number): number {
   return shard % hosts;
+}
+
+/** Which of a node's hosts has a shard. */
+export function hostOf<AnyHost>(hosts: readonly AnyHost[], shard: number): AnyHost {
+  const host = hosts[hostIndexOf(shard, hosts.length)];
+  assert(host !== undefined, "a node has at least one host");
+  return host;
 }
 
 /** Waits for all, even if one fails. */
@@ -40,26 +48,25 @@ export class Host implements HostPort {
     });
   }
 
-  know(view: View): void {
-    const { plan, self } = view;
-    this.#requests.know(view);
-    if (plan === null) return;
-    this.#share.copies = Math.max(1, plan.wanted.filter((nodes) => nodes.includes(self)).length);
-    for (const keeper of this.#keepers.values()) keeper.know(view);
+  onView(view: View): void {
+    this.#requests.onView(view);
+    if (view.stage === "joining") return;
+    this.#share.copies = Math.max(1, view.shards.filter(({ wanted }) => wanted.includes(view.self)).length);
+    for (const keeper of this.#keepers.values()) keeper.onView(view);
     if (this.#keepers.size > 0 || this.#isClosing) return;
-    for (const shard of plan.wanted.keys())
-      if (hostOf(shard, this.#hosts) === this.#index)
+    for (const { shard } of view.shards)
+      if (hostIndexOf(shard, this.#hosts) === this.#index)
         this.#keepers.set(shard, new CopyKeeper(shard, view, this.#share, this.#options));
   }
 
-  receive(from: NodeId, message: Frame | Ask): void {
-    const copy = this.#keepers.get(message[1])?.copy ?? null;
-    if (message[0] === "ask") void this.#requests.answer(from, message, copy);
+  receive(from: NodeId, message: HostMessage): void {
+    const copy = this.#keepers.get(message.shard)?.copy ?? null;
+    if (message.kind === "request") void this.#requests.answer(from, message, copy);
     else copy?.network.receive(from, message);
   }
 
-  carrying(node: NodeId): void {
-    for (const { copy } of this.#keepers.values()) copy?.network.carrying(node);
+  onCarrying(node: NodeId): void {
+    for (const { copy } of this.#keepers.values()) copy?.network.onCarrying(node);
   }
 
   /** The copies hand over their leadership, so the hub must stay open until this has settled. */

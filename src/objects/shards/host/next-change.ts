@@ -1,18 +1,32 @@
 // The next change that takes a shard's roster towards the plan. It follows from the present state alone, so the next
-// leader goes on where this one stops. Rule: a voter leaves only when its successor votes, which keeps the tolerance.
-import type { CopyReport, NodeId, ShardMember } from "../mesh/view.js";
+// leader goes on where this one stops.
+// Rule: a voter leaves only when its successor votes, which keeps the tolerance (H2).
+import { assert } from "../../../base/assert.js";
+import type { NodeId, ShardMember } from "../mesh/reports.js";
+import type { ShardView } from "../mesh/view.js";
 
 export type Change =
   | { readonly kind: "add"; readonly node: NodeId; readonly replaces: number | undefined }
   | { readonly kind: "remove"; readonly id: number; readonly leastVoters: number }
-  | { readonly kind: "rank"; readonly id: number; readonly priority: number };
+  | { readonly kind: "setPriority"; readonly id: number; readonly priority: number };
 
-/** `copies`: what the connected nodes say about theirs. Null if there is nothing to do, or nothing but to wait. */
-export function nextChange(
+/** `members` is the leader's own roster. Null if there is nothing to do, or nothing but to wait. */
+export function nextChange(members: readonly ShardMember[], shard: ShardView): Change | null {
+  const change = chooseChange(members, shard);
+  if (change?.kind === "remove") {
+    const otherVoters = members.filter(({ id, isVoter }) => isVoter && id !== change.id);
+    const isVoter = members.some((member) => member.id === change.id && member.isVoter);
+    assert(
+      !isVoter || otherVoters.length >= shard.wanted.length,
+      "a voter leaves only when its successor votes",
+    );
+  }
+  return change;
+}
+
+function chooseChange(
   members: readonly ShardMember[],
-  wanted: readonly NodeId[],
-  leader: NodeId,
-  copies: readonly CopyReport[],
+  { wanted, wantedLeader, copies }: ShardView,
 ): Change | null {
   const phaseOf = ({ id }: ShardMember): string | undefined => copies.find((copy) => copy.id === id)?.phase;
   const listed = members.filter(({ goal }) => goal !== "gone");
@@ -37,8 +51,8 @@ export function nextChange(
   if (!isComplete) return null;
   if (leaving !== undefined) return removal(leaving.id);
 
-  const misranked = staying.find(({ node, priority }) => priority !== Number(node === leader));
+  const misranked = staying.find(({ node, priority }) => priority !== Number(node === wantedLeader));
   return misranked === undefined
     ? null
-    : { kind: "rank", id: misranked.id, priority: Number(misranked.node === leader) };
+    : { kind: "setPriority", id: misranked.id, priority: Number(misranked.node === wantedLeader) };
 }

@@ -5,29 +5,39 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { ManualClock } from "../../../../test/support/wal-life.js";
 import { NoSpace } from "../../../index.js";
 import { Waiters } from "../../../library/replica/calls/waiters.js";
-import { type Reply, Verdict } from "../mesh/messages.js";
+import type { ReplyMessage, Verdict } from "../mesh/messages.js";
 import { Requests } from "./requests.js";
 
 const ELECTION_MS = 500;
 
 for (const [what, change, ms, verdict] of [
-  ["is sent elsewhere once the leader has handed over", { leadingBallot: 0 }, 0, Verdict.again],
-  ["fails if the leader does not hand over", {}, ELECTION_MS, Verdict.failed],
-  ["is sent elsewhere if the copy closes", { isOpen: false }, 0, Verdict.again],
-  ["fails at once if too many disks are full", { isQuorumFull: true }, 0, Verdict.failed],
-  ["is then refused by followers too", { isQuorumFull: true, leadingBallot: 0 }, 0, Verdict.failed],
+  ["is sent elsewhere once the leader has handed over", { leadingBallot: 0 }, 0, "retry"],
+  ["fails if the leader does not hand over", {}, ELECTION_MS, "failed"],
+  ["is sent elsewhere if the copy closes", { isOpen: false }, 0, "retry"],
+  ["fails at once if too many disks are full", { isQuorumFull: true }, 0, "failed"],
+  ["is then refused by followers too", { isQuorumFull: true, leadingBallot: 0 }, 0, "failed"],
 ] as const) {
   test(`a call that meets a full disk ${what}`, async () => {
     const clock = new ManualClock();
     const replica = {
-      ...{ clock, waiters: new Waiters(clock), options: { electionMs: ELECTION_MS } },
-      ...{ isOpen: true, isReadable: true, isQuorumFull: false, leadingBallot: 1 },
+      clock,
+      waiters: new Waiters(clock),
+      options: { electionMs: ELECTION_MS },
+      isOpen: true,
+      isReadable: true,
+      isQuorumFull: false,
+      leadingBallot: 1,
     };
     const batcher = { propose: () => Promise.reject(new NoSpace("the disk is full")) };
-    const verdicts: number[] = [];
-    const requests = new Requests({ send: (_: number, reply: Reply) => verdicts.push(reply[3]) } as never, 1);
+    const verdicts: Verdict[] = [];
+    const requests = new Requests(
+      { send: (_: number, reply: ReplyMessage) => verdicts.push(reply.verdict) } as never,
+      1,
+    );
     const copy = { replica, batcher, group: { isInForce: () => true } };
-    void requests.answer(1, ["ask", 0, 1, ["call", "cart/ada", "add", 1, "", [1, 1, 1, 0]]], copy as never);
+    const ticket = { node: 1, incarnation: 1, number: 1, settled: 0 };
+    const request = { kind: "call", id: "cart/ada", command: "add", argument: 1, once: "", ticket } as const;
+    void requests.answer(1, { kind: "request", shard: 0, number: 1, request }, copy as never);
     await nextTurn();
     assert.equal(verdicts.length, 0);
     Object.assign(replica, change);

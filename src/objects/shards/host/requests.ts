@@ -1,4 +1,5 @@
 // Answers the requests of routers with the copies of a host.
+import { unreachable } from "../../../base/assert.js";
 import { messageOf } from "../../../base/thrown.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import {
@@ -10,11 +11,20 @@ import {
   Unavailable,
 } from "../../../library/replica/calls/errors.js";
 import { typeIn } from "../../machine/ids.js";
-import type { Call } from "../../machine/objects.js";
 import { type Packed, pack, packedBytes, refusalRecord, unpack } from "../../machine/outcomes.js";
 import type { Question } from "../../machine/reading.js";
-import { type Ask, type HubPort, type Request, Verdict } from "../mesh/messages.js";
-import type { NodeId, View } from "../mesh/view.js";
+import { pieceFields } from "../mesh/message-format.js";
+import type {
+  CallRequest,
+  HubPort,
+  QueryRequest,
+  Request,
+  RequestMessage,
+  Verdict,
+  WatchRequest,
+} from "../mesh/messages.js";
+import type { NodeId } from "../mesh/reports.js";
+import type { View } from "../mesh/view.js";
 import type { Copy } from "./copy.js";
 import { snapshotPieces } from "./copy-backups.js";
 
@@ -28,9 +38,9 @@ interface Stream {
   readonly stop: AbortController;
 }
 
-/** The streams that one router has opened since its link last changed, by number. */
+/** The streams that one router has opened since its connection last changed, by number. */
 interface Client {
-  readonly link: number | undefined;
+  readonly connection: number;
   readonly streams: Map<number, Stream>;
 }
 
@@ -46,21 +56,21 @@ export class Requests {
     this.#freeBytes = part * WAITING_BYTES;
   }
 
-  know({ nodes }: View): void {
-    for (const [node, { link, streams }] of this.#clients) {
-      if (nodes.get(node)?.link === link) continue;
+  onView({ nodes }: View): void {
+    for (const [node, { connection, streams }] of this.#clients) {
+      if (nodes.get(node)?.connection === connection) continue;
       for (const number of streams.keys()) this.#end(node, number);
       this.#clients.delete(node);
     }
-    for (const [node, { link }] of nodes)
-      if (!this.#clients.has(node)) this.#clients.set(node, { link, streams: new Map() });
+    for (const [node, { connection }] of nodes)
+      if (!this.#clients.has(node)) this.#clients.set(node, { connection, streams: new Map() });
   }
 
-  async answer(from: NodeId, [, shard, number, request]: Ask, copy: Copy | null): Promise<void> {
-    if (request[0] === "end") return this.#end(from, number);
-    const bytes = request[0] === "call" ? packedBytes(request[3]) : 0;
+  async answer(from: NodeId, { shard, number, request }: RequestMessage, copy: Copy | null): Promise<void> {
+    if (request.kind === "end") return this.#end(from, number);
+    const bytes = request.kind === "call" ? packedBytes(request.argument) : 0;
     const isOverloaded = bytes > 0 && this.#freeBytes <= 0;
-    let verdict: number = Verdict.done;
+    let verdict: Verdict = "done";
     let value: Packed;
     this.#freeBytes -= bytes;
     this.#calls += Number(bytes > 0);
@@ -70,50 +80,63 @@ export class Requests {
       if (isOverloaded)
         throw new Overloaded(`too many commands are waiting for shard ${shard}: try again later`);
       const result = await this.#run(from, number, request, copy);
-      value = request[0] === "call" ? (result as Packed) : pack(result, "the answer to a query");
+      value = request.kind === "call" ? (result as Packed) : pack(result, "the answer to a query");
     } catch (error) {
       this.#end(from, number);
-      verdict = error instanceof NoSpace ? await verdictWhenFull(copy!) : verdictOf(error, copy);
+      verdict =
+        error instanceof NoSpace && copy !== null ? await verdictWhenFull(copy) : verdictOf(error, copy);
       // A refusal by the program is an outcome. This one comes from the sessions, and no retry would change it.
       const told = error instanceof CommandRefused ? new OutcomeUnknown(error.message) : error;
-      value = verdict === Verdict.failed ? refusalRecord(told) : messageOf(error);
+      value = verdict === "failed" ? refusalRecord(told) : messageOf(error);
     }
     this.#freeBytes += bytes;
     this.#calls -= Number(bytes > 0);
-    this.#hub.send(from, ["reply", shard, number, verdict, value]);
+    this.#hub.send(from, { kind: "reply", shard, number, verdict, value });
   }
 
-  #run(from: NodeId, number: number, request: Request, copy: Copy): Promise<unknown> {
-    const { group, watches } = copy;
-    switch (request[0]) {
-      case "call": {
-        const [, id, command, argument, once, ticket] = request;
-        const call: Call =
-          argument === undefined ? [id, command, once] : [id, command, once, unpack(argument)];
-        if (!group.isInForce(typeIn(id), command))
-          throw new Unavailable(`the command ${command} is not in force there`);
-        return copy.batcher.propose([ticket, call], packedBytes(argument), this.#calls > BUSY_CALLS);
-      }
+  #run(
+    from: NodeId,
+    number: number,
+    request: Exclude<Request, { kind: "end" }>,
+    copy: Copy,
+  ): Promise<unknown> {
+    switch (request.kind) {
+      case "call":
+        return this.#call(request, copy);
       case "query":
-        return group.read({ answer: questionIn(request, copy) }, request[4]);
+        return copy.group.read({ answer: questionIn(request, copy) }, request.freshness);
       case "ids":
-        return group.read({ ids: [request[1], request[2], request[3]] }, request[4]);
+        return copy.group.read({ ids: request.page }, request.freshness);
       case "watch": {
         const stop = new AbortController();
-        const values = watches.answers(questionIn(request, copy), { ...request[4], signal: stop.signal });
-        this.#clients.get(from)?.streams.set(number, { values, stop });
-        return this.#next(from, number);
+        const values = copy.watches.answers(questionIn(request, copy), {
+          ...request.options,
+          signal: stop.signal,
+        });
+        return this.#open(from, number, { values, stop });
       }
-      case "snapshot": {
-        const values = snapshotPieces(copy.replica);
-        this.#clients.get(from)?.streams.set(number, { values, stop: new AbortController() });
-        return this.#next(from, number);
-      }
+      case "snapshot":
+        return this.#open(from, number, { values: snapshotValues(copy), stop: new AbortController() });
       case "next":
         return this.#next(from, number);
-      default:
+      case "unsupported":
         throw new Unavailable("the node runs a release of Synod that does not know the request");
+      default:
+        return unreachable(request);
     }
+  }
+
+  #call({ id, command, argument, once, ticket }: CallRequest, { group, batcher }: Copy): Promise<unknown> {
+    const call = { id, command, once, argument: unpack(argument) };
+    if (!group.isInForce(typeIn(id), command))
+      throw new Unavailable(`the command ${command} is not in force there`);
+    return batcher.propose({ ticket, call }, packedBytes(argument), this.#calls > BUSY_CALLS);
+  }
+
+  /** Resolves with the first value. */
+  #open(from: NodeId, number: number, stream: Stream): Promise<unknown> {
+    this.#clients.get(from)?.streams.set(number, stream);
+    return this.#next(from, number);
   }
 
   async #next(from: NodeId, number: number): Promise<unknown> {
@@ -131,26 +154,27 @@ export class Requests {
   }
 }
 
-/** In a rolling upgrade, the caller may have a query that this node does not have yet. */
-function questionIn(
-  [, id, query, argument]: Extract<Request, { 0: "query" | "watch" }>,
-  { group }: Copy,
-): Question {
-  if (group.objects.types.get(typeIn(id))?.queries.get(query) === undefined)
-    throw new Unavailable(`the program there has no query ${query} of ${typeIn(id)}`);
-  return [id, query, unpack(argument)];
+async function* snapshotValues({ replica }: Copy): AsyncGenerator<unknown, void, void> {
+  for await (const piece of snapshotPieces(replica)) yield pieceFields(piece);
 }
 
-function verdictOf(error: unknown, copy: Copy | null): number {
-  if (error instanceof OutcomeUnknown) return Verdict.unknown;
+/** In a rolling upgrade, the caller may have a query that this node does not have yet. */
+function questionIn({ id, query, argument }: QueryRequest | WatchRequest, { group }: Copy): Question {
+  if (group.objects.types.get(typeIn(id))?.queries.get(query) === undefined)
+    throw new Unavailable(`the program there has no query ${query} of ${typeIn(id)}`);
+  return { id, query, argument: unpack(argument) };
+}
+
+function verdictOf(error: unknown, copy: Copy | null): Verdict {
+  if (error instanceof OutcomeUnknown) return "unknown";
   const hasStopped = error instanceof Closed || (error instanceof Error && error === copy?.replica.failure);
-  return hasStopped || error instanceof Unavailable ? Verdict.again : Verdict.failed;
+  return hasStopped || error instanceof Unavailable ? "retry" : "failed";
 }
 
 /** A full leader drops forwarded calls, so a retry at another copy is useless until it has handed over. */
-async function verdictWhenFull({ replica }: Copy): Promise<number> {
+async function verdictWhenFull({ replica }: Copy): Promise<Verdict> {
   const hasSteppedDown = (): boolean => replica.leadingBallot === 0 || !replica.isOpen;
   const at = replica.clock.now() + replica.options.electionMs;
   await waitUntil(replica, () => replica.isQuorumFull || hasSteppedDown(), { at });
-  return hasSteppedDown() && !replica.isQuorumFull ? Verdict.again : Verdict.failed;
+  return hasSteppedDown() && !replica.isQuorumFull ? "retry" : "failed";
 }

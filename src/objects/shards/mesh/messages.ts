@@ -3,68 +3,125 @@
 import type { WatchOptions } from "../../../library/api/watch.js";
 import type { ReadOptions } from "../../../library/replica/calls/call-options.js";
 import type { ReplicaEvents } from "../../../library/replica/status.js";
-import type { Ticket } from "../../machine/call-sessions.js";
+import type { Ticket } from "../../machine/operations.js";
 import type { Packed } from "../../machine/outcomes.js";
-import type { CopyReport, NodeId, NodeReport, View } from "./view.js";
+import type { Page } from "../../machine/reading.js";
+import type { CopyReport, NodeId, NodeReport } from "./reports.js";
+import type { View } from "./view.js";
 
 export type Freshness = Omit<ReadOptions, "signal">;
 
+export interface CallRequest {
+  readonly kind: "call";
+  /** Of the object. */
+  readonly id: string;
+  readonly command: string;
+  readonly argument: Packed;
+  readonly once: string;
+  readonly ticket: Ticket;
+}
+
+export interface QueryRequest {
+  readonly kind: "query";
+  readonly id: string;
+  readonly query: string;
+  readonly argument: Packed;
+  readonly freshness: Freshness;
+}
+
+/** Opens a stream, and asks for its first value. */
+export interface WatchRequest {
+  readonly kind: "watch";
+  readonly id: string;
+  readonly query: string;
+  readonly argument: Packed;
+  readonly options: Omit<WatchOptions, "signal">;
+}
+
 export type Request =
-  | readonly [kind: "call", id: string, command: string, argument: Packed, once: string, ticket: Ticket]
-  | readonly [kind: "query", id: string, query: string, argument: Packed, freshness: Freshness]
-  | readonly [kind: "ids", prefix: string, after: string, limit: number, freshness: Freshness]
-  /** Opens a stream, and asks for its first value. */
-  | readonly [
-      kind: "watch",
-      id: string,
-      query: string,
-      argument: Packed,
-      options: Omit<WatchOptions, "signal">,
-    ]
+  | CallRequest
+  | QueryRequest
+  | WatchRequest
+  | { readonly kind: "ids"; readonly page: Page; readonly freshness: Freshness }
   /** Opens a stream of the pieces of a fresh snapshot. */
-  | readonly [kind: "snapshot"]
+  | { readonly kind: "snapshot" }
   /** The next value of the stream that the request with the same number has opened. */
-  | readonly [kind: "next"]
+  | { readonly kind: "next" }
   /** Closes that stream. It gets no reply. */
-  | readonly [kind: "end"];
+  | { readonly kind: "end" }
+  /** What a request of a later release looks like to this one. */
+  | { readonly kind: "unsupported" };
 
-export const Verdict = {
-  done: 0,
-  /** It had no effect, and the value is the error for the caller. */
-  failed: 1,
+export type Verdict =
+  /** The value is the outcome. */
+  | "done"
+  /** The request had no effect, and the value is the error for the caller. */
+  | "failed"
   /** It had no effect, and may succeed later or elsewhere. The value is the reason. */
-  again: 2,
+  | "retry"
   /** The same, but the command may have been executed. */
-  unknown: 3,
-} as const;
+  | "unknown";
 
-/** A message of the protocol from one run of a copy to another. */
-export type Frame = readonly [
-  kind: "frame" | "bulk",
-  shard: number,
-  fromRun: number,
-  toRun: number,
-  bytes: Uint8Array,
-];
-export type Ask = readonly [kind: "ask", shard: number, number: number, request: Request];
-export type Reply = readonly [kind: "reply", shard: number, number: number, verdict: number, value: Packed];
-export type Message = Frame | Ask | Reply | readonly [kind: "report", report: NodeReport];
+export interface RequestMessage {
+  readonly kind: "request";
+  readonly shard: number;
+  /** Chosen by the sender, and repeated in the reply. */
+  readonly number: number;
+  readonly request: Request;
+}
+
+export interface ReplyMessage {
+  readonly kind: "reply";
+  readonly shard: number;
+  readonly number: number;
+  readonly verdict: Verdict;
+  readonly value: Packed;
+}
+
+/** A message of the Paxos protocol, from one run of a copy to another. */
+export interface FrameMessage {
+  readonly kind: "frame";
+  readonly shard: number;
+  readonly fromRun: number;
+  readonly toRun: number;
+  readonly bytes: Uint8Array;
+  /** A piece of a snapshot. It travels apart from the other messages, and may be lost unnoticed. */
+  readonly isBulk: boolean;
+}
+
+export interface ReportMessage {
+  readonly kind: "report";
+  readonly report: NodeReport;
+}
+
+export type HostMessage = FrameMessage | RequestMessage;
+/** Those that concern one shard. Reports stay between the hubs. */
+export type ShardMessage = HostMessage | ReplyMessage;
+export type Message = ShardMessage | ReportMessage;
+
+/** A value of the stream that `snapshot` opens. */
+export interface SnapshotPiece {
+  readonly offset: number;
+  /** The size of the whole snapshot. */
+  readonly total: number;
+  readonly bytes: Uint8Array;
+}
 
 export interface RouterPort {
-  know(view: View): void;
-  receive(from: NodeId, reply: Reply): void;
+  onView(view: View): void;
+  receive(from: NodeId, reply: ReplyMessage): void;
 }
 
 export interface HostPort {
-  know(view: View): void;
-  receive(from: NodeId, message: Frame | Ask): void;
+  onView(view: View): void;
+  receive(from: NodeId, message: HostMessage): void;
   /** A long message to or from the node is in transit. */
-  carrying(node: NodeId): void;
+  onCarrying(node: NodeId): void;
 }
 
 export interface HubPort {
-  /** Messages arrive in order, or else the `link` of the two nodes changes. Only `bulk` may be lost unnoticed. */
-  send(to: NodeId, message: Frame | Ask | Reply): void;
+  /** Messages arrive in order, or else the `connection` of the two nodes changes. Bulk frames are the exception. */
+  send(to: NodeId, message: ShardMessage): void;
   /** Null: this node has no copy of the shard. */
   publish(shard: number, copy: CopyReport | null): void;
   warn(fault: ReplicaEvents["fault"]): void;

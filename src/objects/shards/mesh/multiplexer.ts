@@ -1,13 +1,13 @@
-// Carries the messages of all shards over the directory's connections, in one bundle for each node and turn.
-// Rule: both sides detect a lost bundle, so reports and watches need no periodic resending.
+// Carries the messages of all shards over the placement group's connections, in one bundle for each node and turn.
+// Rule: both sides detect a lost bundle, so reports and watches need no periodic resending (H7).
 
-import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import { assert } from "../../../base/assert.js";
 import type { Identity, Network, Tunnel } from "../../../library/replica/ports.js";
 import type { BundleMessage } from "../../../library/wire/peer-message.js";
 import { packedBytes } from "../../machine/outcomes.js";
-import { readMessages, writeMessages } from "./bundle-format.js";
-import type { Message } from "./messages.js";
-import type { NodeId } from "./view.js";
+import { type Bundle, decodeBundle, encodeBundle } from "./bundle-format.js";
+import type { Message, ReplyMessage, RequestMessage } from "./messages.js";
+import type { NodeId } from "./reports.js";
 
 /** Requests and replies wait here beyond this much in flight, so that they never crowd out heartbeats. */
 const WINDOW_BYTES = 4 << 20;
@@ -24,15 +24,18 @@ export interface MultiplexerEvents {
 
 interface Channel {
   readonly node: NodeId;
+  /** Frames and reports, which leave with the next bundle. */
   outbox: Message[];
-  /** Those that the window has no room for yet. */
-  readonly held: Message[];
-  /** Positions in the stream of bundles, which advance by the estimated size of each. */
+  /** Requests and replies, which leave as soon as the window has room. */
+  readonly held: (RequestMessage | ReplyMessage)[];
+  /** The end of this side's stream of bundles, which advances by the estimated size of each. */
   sent: number;
-  received: number;
-  /** What the other side has confirmed, and what this one has. */
+  /** How much of that the other side has confirmed. */
   acknowledged: number;
-  told: number;
+  /** The end of the other side's stream, as far as it has arrived. */
+  received: number;
+  /** How much of that this side has confirmed. */
+  confirmed: number;
   /** Each side changes its epoch when it may have missed a bundle, and every bundle names it. */
   epoch: number;
   otherEpoch: number;
@@ -68,7 +71,7 @@ export class Multiplexer implements Tunnel {
         outbox: [],
         held: [],
         acknowledged: 0,
-        told: 0,
+        confirmed: 0,
         sent: 0,
         received: 0,
         epoch: ++this.#epochs,
@@ -85,11 +88,13 @@ export class Multiplexer implements Tunnel {
   send(to: NodeId, message: Message): void {
     const channel = this.#channels.get(to);
     if (channel === undefined) return;
-    if (message[0] === "bulk") this.#write(channel, [message], 0);
-    else {
-      (message[0] === "ask" || message[0] === "reply" ? channel.held : channel.outbox).push(message);
-      this.#flushSoon(channel);
+    if (message.kind === "frame" && message.isBulk) {
+      this.#write(channel, [message], 0);
+      return;
     }
+    if (message.kind === "request" || message.kind === "reply") channel.held.push(message);
+    else channel.outbox.push(message);
+    this.#flushSoon(channel);
   }
 
   /** Call this regularly: only a later bundle shows that the last one was lost. */
@@ -105,8 +110,14 @@ export class Multiplexer implements Tunnel {
   readonly #flush = (): void => {
     for (const channel of this.#unsent) {
       const { node, outbox, held } = channel;
-      let [count, size] = [0, 1];
-      while (count < held.length && size < this.#roomIn(channel)) size += sizeOf(held[count++]!);
+      let count = 0;
+      // Even an empty bundle advances the stream, so that its loss is noticed.
+      let size = 1;
+      for (const message of held) {
+        if (size >= this.#roomIn(channel)) break;
+        size += sizeOf(message);
+        count += 1;
+      }
       channel.outbox = [];
       if (this.#channels.get(node) === channel)
         this.#write(channel, outbox.concat(held.splice(0, count)), size);
@@ -116,37 +127,31 @@ export class Multiplexer implements Tunnel {
 
   /** A bulk bundle has the size 0, because it is not part of the stream. */
   #write(channel: Channel, messages: readonly Message[], size: number): void {
-    const writer = ByteWriter.forShort();
-    for (const number of [channel.epoch, channel.sent, size, channel.received]) writer.varint(number);
+    const { node, epoch, sent, received } = channel;
+    assert(size > 0 || messages.every(({ kind }) => kind === "frame"), "only frames may be lost unnoticed");
+    const bytes = encodeBundle({ epoch, position: sent, size, acknowledged: received, messages });
     channel.sent += size;
-    if (size > 0) channel.told = channel.received;
-    writeMessages(writer, messages);
-    this.#network.send([channel.node], { kind: "bundle", isBulk: size === 0, bytes: writer.take() });
+    if (size > 0) channel.confirmed = received;
+    this.#network.send([node], { kind: "bundle", isBulk: size === 0, bytes });
   }
 
   onBundle(from: NodeId, { bytes, isBulk }: BundleMessage): void {
     const channel = this.#channels.get(from);
     if (channel === undefined) return;
-    const reader = new ByteReader(bytes);
-    const [epoch, position, size, acknowledged] = [
-      reader.varint(),
-      reader.varint(),
-      reader.varint(),
-      reader.varint(),
-    ];
-    let messages: Message[];
+    let bundle: Bundle;
     try {
-      messages = readMessages(reader);
+      bundle = decodeBundle(bytes);
     } catch (error) {
       this.#events.onMalformed(from, error);
       return;
     }
+    const { epoch, position, size, acknowledged, messages } = bundle;
     if (!isBulk) {
       this.#checkOrder(channel, epoch, position);
       channel.received = position + size;
       channel.acknowledged = acknowledged;
       const canGoOn = channel.held.length > 0 && this.#roomIn(channel) > 1;
-      if (canGoOn || channel.received - channel.told > this.#windowBytes / 4) this.#flushSoon(channel);
+      if (canGoOn || channel.received - channel.confirmed > this.#windowBytes / 4) this.#flushSoon(channel);
     }
     for (const message of messages) this.#events.onMessage(from, message);
   }
@@ -163,6 +168,7 @@ export class Multiplexer implements Tunnel {
   }
 }
 
-function sizeOf(message: Message): number {
-  return packedBytes(message[0] === "ask" ? message[3][3] : message[4]);
+function sizeOf(message: RequestMessage | ReplyMessage): number {
+  if (message.kind === "reply") return packedBytes(message.value);
+  return packedBytes("argument" in message.request ? message.request.argument : undefined);
 }

@@ -17,6 +17,12 @@ class SharedTimer {
   }
 }
 
+/** The timers that fire together, and the one real timer for them. */
+interface Beat {
+  readonly timers: Set<SharedTimer>;
+  readonly handle: unknown;
+}
+
 export class SharedClock implements Clock {
   /**
    * For the replicas. It is a little shorter than the beat, so a heartbeat comes earlier each time until it falls just
@@ -28,7 +34,7 @@ export class SharedClock implements Clock {
   readonly #delayMs: number;
   /** Beats follow the time of day, so that the heartbeats of other nodes arrive while this one is awake anyway. */
   readonly #offsetMs: number;
-  readonly #beats = new Map<number, { readonly timers: Set<SharedTimer>; readonly handle: unknown }>();
+  readonly #beats = new Map<number, Beat>();
   #tasks: (() => void)[] = [];
   #isTurnScheduled = false;
 
@@ -53,16 +59,21 @@ export class SharedClock implements Clock {
     // A short wait is on the path of a command.
     const mayWait = beat - at <= this.#delayMs && at - this.now() > this.#delayMs;
     if (!mayWait) return this.#clock.at(at, task);
-    if (!this.#beats.has(beat))
-      this.#beats.set(beat, { timers: new Set(), handle: this.#clock.at(beat, () => this.#onBeat(beat)) });
+    const shared = this.#beats.get(beat) ?? this.#addBeat(beat);
     const timer = new SharedTimer(beat, task);
-    this.#beats.get(beat)!.timers.add(timer);
+    shared.timers.add(timer);
     return timer;
   }
 
-  #onBeat(beat: number): void {
-    for (const { task } of this.#beats.get(beat)!.timers) task();
-    this.#beats.delete(beat);
+  #addBeat(at: number): Beat {
+    const timers = new Set<SharedTimer>();
+    const handle = this.#clock.at(at, () => {
+      for (const { task } of timers) task();
+      this.#beats.delete(at);
+    });
+    const beat = { timers, handle };
+    this.#beats.set(at, beat);
+    return beat;
   }
 
   cancel(handle: unknown): void {
@@ -90,7 +101,7 @@ export class SharedClock implements Clock {
   readonly #turn = (): void => {
     const end = this.now() + TURN_MS;
     try {
-      for (let left = this.#tasks.length; left > 0 && this.now() < end; left -= 1) this.#tasks.shift()!();
+      for (let left = this.#tasks.length; left > 0 && this.now() < end; left -= 1) this.#tasks.shift()?.();
     } finally {
       // A listener of the program may throw.
       this.#isTurnScheduled = false;

@@ -4,32 +4,43 @@ import { test } from "node:test";
 import { ManualClock } from "../../../../test/support/wal-life.js";
 import { NoSpace } from "../../../index.js";
 import { refusalRecord } from "../../machine/outcomes.js";
-import { Verdict } from "../mesh/messages.js";
+import type { Verdict } from "../mesh/messages.js";
 import { NO_VIEW, type View } from "../mesh/view.js";
 import { Route } from "./route.js";
 
 /** Node 2 has the only copy of shard 1, and refuses the second attempt. */
-function callAfter(firstVerdict: number): Promise<unknown> {
+function callAfter(firstVerdict: Verdict): Promise<unknown> {
   const clock = new ManualClock();
   const options = { clock, electionMs: 500, requestTimeoutMs: 5000, nextNumber: () => 7 };
   const route = new Route(1, { ...options, hub: { send() {} } });
   const copy = { node: 2, id: 1, leader: 1, ballot: 1, isServing: true, identity: { run: 1 } };
-  route.know({ ...NO_VIEW, nodes: new Map([[2, { link: 1 }]]), copies: [[], [copy]] } as unknown as View);
-  const call = route.ask(["call", "cart/ada", "add", "tea", "", [1, 1, 1, 0]], {});
-  route.receive(2, ["reply", 1, 7, firstVerdict, "no leader"]);
+  const shards = [{ copies: [] }, { copies: [copy] }];
+  route.onView({
+    ...NO_VIEW,
+    stage: "formed",
+    nodes: new Map([[2, { connection: 1 }]]),
+    shards,
+  } as unknown as View);
+  const ticket = { node: 1, incarnation: 1, number: 1, settled: 0 };
+  const call = route.request(
+    { kind: "call", id: "cart/ada", command: "add", argument: "tea", once: "", ticket },
+    {},
+  );
+  const reply = { kind: "reply", shard: 1, number: 7 } as const;
+  route.receive(2, { ...reply, verdict: firstVerdict, value: "no leader" });
   clock.advance(100);
-  route.receive(2, ["reply", 1, 7, Verdict.failed, refusalRecord(new NoSpace("the disk is full"))]);
+  route.receive(2, { ...reply, verdict: "failed", value: refusalRecord(new NoSpace("the disk is full")) });
   return call;
 }
 
 test("the error for a full disk names the shard and the node", () =>
-  assert.rejects(callAfter(Verdict.again), {
+  assert.rejects(callAfter("retry"), {
     code: "NO_SPACE",
     message: "node 2 refused a call to shard 1: the disk is full",
   }));
 
 test("a refused retry says that the first attempt may have run", () =>
-  assert.rejects(callAfter(Verdict.unknown), {
+  assert.rejects(callAfter("unknown"), {
     code: "OUTCOME_UNKNOWN",
     message: /^the command may have been executed; its retry failed: .*the disk is full$/,
   }));

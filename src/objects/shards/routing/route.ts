@@ -1,15 +1,18 @@
 // The way to one shard: sends each request to the best copy, and again to another until it has an answer.
-// Rule: a call fails with anything but `OutcomeUnknown` only if every attempt is known to have had no effect.
+// Rule: a call fails with anything but `OutcomeUnknown` only if every attempt is known to have had no effect (H6).
+import { assert } from "../../../base/assert.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { NoSpace, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import { describeId } from "../../machine/ids.js";
 import { type Packed, refusalIn } from "../../machine/outcomes.js";
-import { type HubPort, type Reply, type Request, Verdict } from "../mesh/messages.js";
-import { type CopyReport, NO_VIEW, type NodeId, type View } from "../mesh/view.js";
+import type { HubPort, ReplyMessage, Request } from "../mesh/messages.js";
+import type { CopyReport, NodeId } from "../mesh/reports.js";
+import { connectedNode, entryFor, NO_VIEW, type View } from "../mesh/view.js";
 import { revived } from "./revived.js";
 
-const LOOK_MS = 50;
+/** How often the waiting requests are checked for timeouts. */
+const CHECK_MS = 50;
 const NEVER = Number.POSITIVE_INFINITY;
 
 export interface RouteOptions {
@@ -24,31 +27,37 @@ export interface RouteOptions {
 /** One attempt of a request. A stream goes on where it was opened. */
 export interface Attempt {
   readonly node: NodeId;
-  readonly link: number;
+  readonly connection: number;
   readonly number: number;
 }
 
-export interface AskOptions {
+export interface Stream {
+  opened: Attempt | null;
+}
+
+export interface RequestOptions {
   readonly signal?: CancelSignal | undefined;
   /** A copy may be able to answer without a leader. */
   readonly mayBeStale?: boolean;
   /** For the next value of a stream, which has no timeout. If that is gone, the request opens a new one. */
-  readonly stream?: { opened: Attempt | null };
+  readonly stream?: Stream;
 }
 
 interface Pending {
   readonly request: Request;
-  readonly options: AskOptions;
+  readonly options: RequestOptions;
   readonly deadline: number;
   readonly resolve: (value: Packed) => void;
   readonly reject: (error: unknown) => void;
   onAbort: (() => void) | null;
   /** All attempts share it, so that a late answer still counts. Each new stream gets its own. */
   number: number;
-  /** Null while it waits for a copy. */
+  /** Null exactly while it is among the unsent requests, and waits for a copy. */
   attempt: Attempt | null;
+  /** When the present attempt times out. */
   retryAt: number;
-  patienceMs: number;
+  /** It doubles with every attempt that gets no answer. */
+  attemptTimeoutMs: number;
   /** An earlier attempt has ended without a verdict. */
   isInDoubt: boolean;
   /** Why the last attempt has failed. */
@@ -65,10 +74,13 @@ export class Route {
   /** Until when a node that has failed a request comes last. */
   readonly #avoided = new Map<NodeId, number>();
   #view = NO_VIEW;
-  /** The copies that serve. The leader is first: calls share its batches, and it learns first what is chosen. */
+  /** All copies on connected nodes. */
   #copies: readonly CopyReport[] = [];
+  /** Those that serve. The leader is first: calls share its batches, and it learns first what is chosen. */
+  #serving: readonly CopyReport[] = [];
+  /** What matters of these for sending, as text. While it stays the same, so do all attempts. */
   #ranking = "";
-  /** A node that has answered a call since the last look; 0 if none has. */
+  /** A node that has answered a call since the last check; 0 if none has. */
   #answering: NodeId = 0;
   #timer: unknown = null;
 
@@ -77,41 +89,41 @@ export class Route {
     this.#options = options;
   }
 
-  know(view: View): void {
-    const { self, nodes, copies } = view;
-    const ballotOf = ({ leader, ballot }: CopyReport): number => (leader === 0 ? 0 : ballot);
-    const nearness = ({ node, id, leader }: CopyReport): number =>
-      id === leader ? 2 : Number(node === self);
-    const formerBest = this.#copies[0]?.node;
+  onView(view: View): void {
+    const formerBest = this.#serving[0]?.node;
     this.#view = view;
-    this.#copies = (copies[this.#shard] ?? [])
-      .filter(({ isServing }) => isServing)
-      .sort((a, b) => ballotOf(b) - ballotOf(a) || nearness(b) - nearness(a));
-    const ranking = String(
-      this.#copies.map(({ node, leader, identity }) => [node, nodes.get(node)!.link, leader, identity!.run]),
-    );
+    this.#copies = view.stage === "joining" ? [] : entryFor(view.shards, this.#shard).copies;
+    this.#serving = bestFirst(this.#copies, view.self);
+    const ranking = this.#serving
+      .map(
+        ({ node, leader, identity }) =>
+          `${node} ${connectedNode(view, node).connection} ${leader} ${identity?.run}`,
+      )
+      .join();
     if (ranking === this.#ranking) return;
     this.#ranking = ranking;
-    const best = this.#copies[0];
+    const best = this.#serving[0];
     const hasMoved = best !== undefined && best.leader !== 0 && best.node !== formerBest;
     if (hasMoved) this.#avoided.clear();
-    for (const pending of [...this.#sent.values(), ...this.#streams.values()])
-      if (
-        pending.attempt !== null &&
-        (!this.#holds(pending.attempt) || (hasMoved && pending.attempt.node !== best.node))
-      )
+    for (const pending of [...this.#sent.values(), ...this.#streams.values()]) {
+      const { attempt } = pending;
+      if (attempt === null) continue;
+      if (!this.#canBeAnswered(attempt) || (hasMoved && attempt.node !== best.node))
         this.#withdraw(pending, true);
+    }
     for (const pending of [...this.#unsent]) this.#send(pending);
   }
 
   /** Whether an attempt can still get an answer, from a copy that is not cut off from the others. */
-  #holds({ node, link }: Attempt): boolean {
-    const [best, copy] = [this.#copies[0], this.#copies.find((one) => one.node === node)];
-    if (copy === undefined || this.#view.nodes.get(node)!.link !== link) return false;
-    return best!.leader === 0 || (copy.leader !== 0 && copy.ballot === best!.ballot);
+  #canBeAnswered({ node, connection }: Attempt): boolean {
+    const best = this.#serving[0];
+    const copy = this.#serving.find((one) => one.node === node);
+    if (best === undefined || copy === undefined) return false;
+    if (connectedNode(this.#view, node).connection !== connection) return false;
+    return best.leader === 0 || (copy.leader !== 0 && copy.ballot === best.ballot);
   }
 
-  ask(request: Request, options: AskOptions): Promise<Packed> {
+  request(request: Request, options: RequestOptions): Promise<Packed> {
     const { clock, requestTimeoutMs, electionMs } = this.#options;
     const { signal, stream } = options;
     if (signal?.aborted) return Promise.reject(signal.reason);
@@ -127,7 +139,7 @@ export class Route {
         number: 0,
         attempt: null,
         retryAt: NEVER,
-        patienceMs: 2 * electionMs,
+        attemptTimeoutMs: 2 * electionMs,
         isInDoubt: false,
         reason: "",
       };
@@ -135,75 +147,84 @@ export class Route {
         pending.onAbort = () => this.#giveUp(pending, signal.reason, "aborted after the command was sent");
         signal.addEventListener("abort", pending.onAbort);
       }
-      if (stream?.opened && this.#holds(stream.opened)) this.#post(pending, stream.opened, ["next"]);
+      if (stream?.opened && this.#canBeAnswered(stream.opened))
+        this.#post(pending, stream.opened, { kind: "next" });
       else this.#send(pending);
     });
   }
 
-  endStream(stream: AskOptions["stream"]): void {
-    if (!stream?.opened) return;
+  endStream(stream: Stream): void {
+    if (stream.opened === null) return;
     const { node, number } = stream.opened;
     stream.opened = null;
-    this.#options.hub.send(node, ["ask", this.#shard, number, ["end"]]);
+    this.#options.hub.send(node, { kind: "request", shard: this.#shard, number, request: { kind: "end" } });
   }
 
   #send(pending: Pending): void {
+    assert(
+      pending.attempt === null,
+      "an attempt is withdrawn, and its doubt noted, before the next one is sent",
+    );
     const { stream, mayBeStale = false } = pending.options;
     const node = this.#stuckIn(pending) ? undefined : this.#choose(mayBeStale);
-    this.endStream(stream);
-    this.#lookLater();
+    if (stream !== undefined) this.endStream(stream);
+    this.#checkLater();
     if (node === undefined) {
       this.#unsent.add(pending);
       return;
     }
     if (pending.number === 0 || stream !== undefined) pending.number = this.#options.nextNumber();
-    const attempt = { node, link: this.#view.nodes.get(node)!.link, number: pending.number };
+    const attempt = { node, connection: connectedNode(this.#view, node).connection, number: pending.number };
     if (this.#unsent.size > 0) this.#unsent.delete(pending);
     if (stream !== undefined) stream.opened = attempt;
-    pending.retryAt = this.#options.clock.now() + pending.patienceMs;
+    pending.retryAt = this.#options.clock.now() + pending.attemptTimeoutMs;
     this.#post(pending, attempt, pending.request);
   }
 
   /** The copy whose thread the same query is blocking. */
   #stuckIn({ request }: Pending): CopyReport | undefined {
-    if (request[0] !== "query" && request[0] !== "watch") return undefined;
-    return this.#view.copies[this.#shard]?.find(
-      ({ stuck }) => stuck?.id === request[1] && stuck.query === request[2],
-    );
+    if (request.kind !== "query" && request.kind !== "watch") return undefined;
+    return this.#copies.find(({ stuck }) => stuck?.id === request.id && stuck.query === request.query);
   }
 
   /** Without a leader, a call stays here, where it can still fail without any doubt. */
   #choose(mayBeStale: boolean): NodeId | undefined {
     const { self } = this.#view;
-    if (mayBeStale && !this.#avoided.has(self) && this.#copies.some(({ node }) => node === self)) return self;
-    let [chosen, earliest]: [NodeId | undefined, number] = [undefined, NEVER];
-    for (const { node, leader } of this.#copies) {
-      const until = this.#avoided.get(node) ?? 0;
-      if (until < earliest && (leader !== 0 || mayBeStale)) [chosen, earliest] = [node, until];
-      if (earliest === 0) break;
+    if (mayBeStale && !this.#avoided.has(self) && this.#serving.some(({ node }) => node === self))
+      return self;
+    let chosen: NodeId | undefined;
+    let earliest = NEVER;
+    for (const { node, leader } of this.#serving) {
+      if (leader === 0 && !mayBeStale) continue;
+      const avoidedUntil = this.#avoided.get(node);
+      if (avoidedUntil === undefined) return node;
+      if (avoidedUntil >= earliest) continue;
+      chosen = node;
+      earliest = avoidedUntil;
     }
     return chosen;
   }
 
   #post(pending: Pending, attempt: Attempt, request: Request): void {
+    const { node, number } = attempt;
     pending.attempt = attempt;
-    pending.number = attempt.number;
-    (pending.options.stream === undefined ? this.#sent : this.#streams).set(attempt.number, pending);
-    this.#options.hub.send(attempt.node, ["ask", this.#shard, attempt.number, request]);
+    pending.number = number;
+    (pending.options.stream === undefined ? this.#sent : this.#streams).set(number, pending);
+    this.#options.hub.send(node, { kind: "request", shard: this.#shard, number, request });
   }
 
-  receive(from: NodeId, [, , number, verdict, value]: Reply): void {
+  receive(from: NodeId, { number, verdict, value }: ReplyMessage): void {
     const pending = this.#sent.get(number) ?? this.#streams.get(number);
     if (pending === undefined) return;
-    if (verdict === Verdict.done) {
-      if (pending.request[0] === "call") this.#answering = from;
+    if (verdict === "done") {
+      if (pending.request.kind === "call") this.#answering = from;
       this.#forget(pending);
       pending.resolve(value);
       return;
     }
     if (pending.attempt?.node !== from) return;
-    this.#withdraw(pending, verdict === Verdict.unknown);
-    if (verdict === Verdict.failed) {
+    this.#withdraw(pending, verdict === "unknown");
+    if (verdict === "failed") {
       const error = revived(refusalIn(value as Uint8Array));
       if (error instanceof NoSpace)
         error.message = `node ${from} refused a call to shard ${this.#shard}: ${error.message}`;
@@ -222,62 +243,70 @@ export class Route {
     pending.attempt = null;
     pending.isInDoubt ||= mayHaveEffect;
     this.#unsent.add(pending);
-    this.#lookLater();
+    this.#checkLater();
   }
 
   #forget(pending: Pending): void {
     const { attempt, number, onAbort, options } = pending;
     if (attempt === null) this.#unsent.delete(pending);
     if (!this.#sent.delete(number)) this.#streams.delete(number);
-    if (onAbort !== null) options.signal!.removeEventListener("abort", onAbort);
+    if (onAbort !== null) options.signal?.removeEventListener("abort", onAbort);
   }
 
   /** `doubt` is the message if it is a call that may have been executed. */
   #giveUp(pending: Pending, error: unknown, doubt: string): void {
-    const mayHaveRun = pending.request[0] === "call" && (pending.isInDoubt || pending.attempt !== null);
+    const mayHaveRun = pending.request.kind === "call" && (pending.isInDoubt || pending.attempt !== null);
     this.#forget(pending);
     pending.reject(mayHaveRun ? new OutcomeUnknown(doubt) : error);
   }
 
-  #lookLater(): void {
+  #checkLater(): void {
     const { clock } = this.#options;
-    this.#timer ??= clock.at(clock.now() + LOOK_MS, this.#look);
+    this.#timer ??= clock.at(clock.now() + CHECK_MS, this.#check);
   }
 
-  readonly #look = (): void => {
+  readonly #check = (): void => {
     const now = this.#options.clock.now();
     for (const [node, until] of this.#avoided) if (until <= now) this.#avoided.delete(node);
-    for (const pending of this.#sent.values()) {
-      // A copy that executes other calls is only busy, and must not be given the same work again.
-      if (pending.attempt?.node === this.#answering) pending.retryAt = now + pending.patienceMs;
-      if (pending.attempt === null || Math.min(pending.retryAt, pending.deadline) > now) continue;
-      this.#avoid(pending.attempt.node, pending, "no answer");
-      this.#withdraw(pending, true);
-      pending.patienceMs *= 2;
-    }
-    for (const pending of [...this.#unsent]) {
-      const blocked = this.#stuckIn(pending);
-      // An attempt at the last moment would only turn a clear failure into an unknown outcome.
-      if (pending.deadline - now > LOOK_MS && blocked?.phase !== "failed") this.#send(pending);
-      else {
-        const text = blocked
-          ? stuckText(blocked)
-          : `shard ${this.#shard} is unavailable: ${this.problem ?? pending.reason}`;
-        this.#giveUp(pending, new Unavailable(text), text);
-      }
-    }
+    for (const pending of this.#sent.values()) this.#withdrawIfLate(pending, now);
+    for (const pending of [...this.#unsent]) this.#sendOrGiveUp(pending, now);
     this.#answering = 0;
     this.#timer = null;
-    if (this.#sent.size + this.#unsent.size + this.#avoided.size > 0) this.#lookLater();
+    if (this.#sent.size + this.#unsent.size + this.#avoided.size > 0) this.#checkLater();
   };
+
+  #withdrawIfLate(pending: Pending, now: number): void {
+    const { attempt } = pending;
+    if (attempt === null) return;
+    // A copy that executes other calls is only busy, and must not be given the same work again.
+    if (attempt.node === this.#answering) pending.retryAt = now + pending.attemptTimeoutMs;
+    if (Math.min(pending.retryAt, pending.deadline) > now) return;
+    this.#avoid(attempt.node, pending, "no answer");
+    this.#withdraw(pending, true);
+    pending.attemptTimeoutMs *= 2;
+  }
+
+  #sendOrGiveUp(pending: Pending, now: number): void {
+    const blocked = this.#stuckIn(pending);
+    // An attempt at the last moment would only turn a clear failure into an unknown outcome.
+    if (pending.deadline - now > CHECK_MS && blocked?.phase !== "failed") {
+      this.#send(pending);
+      return;
+    }
+    const text = blocked?.stuck
+      ? `the query ${blocked.stuck.query} of ${describeId(blocked.stuck.id)} has not returned on node ${blocked.node}, so no other copy is asked`
+      : `shard ${this.#shard} is unavailable: ${this.problem ?? pending.reason}`;
+    this.#giveUp(pending, new Unavailable(text), text);
+  }
 
   /** Why the shard is unreachable; null if it is not. */
   get problem(): string | null {
-    const { plan, nodes } = this.#view;
-    if (this.#copies.some(({ leader }) => leader !== 0)) return null;
-    if (plan === null) return "this node has not joined its cluster yet";
-    const members = this.#copies[0]?.members.map(({ node }) => node) ?? plan.wanted[this.#shard]!;
-    const missing = members.filter((node) => !nodes.has(node));
+    const view = this.#view;
+    if (view.stage === "joining") return "this node has not joined its cluster yet";
+    if (this.#serving.some(({ leader }) => leader !== 0)) return null;
+    const members =
+      this.#serving[0]?.members.map(({ node }) => node) ?? entryFor(view.shards, this.#shard).wanted;
+    const missing = members.filter((node) => !view.nodes.has(node));
     return `it has no leader${missing.length === 0 ? "" : `, and this node has no connection to node ${missing.join(" or ")}`}`;
   }
 
@@ -288,6 +317,11 @@ export class Route {
   }
 }
 
-function stuckText({ stuck, node }: CopyReport): string {
-  return `the query ${stuck!.query} of ${describeId(stuck!.id)} has not returned on node ${node}, so no other copy is asked`;
+/** The copies that serve: by the newest ballot, and then the leader and this node's own before the others. */
+function bestFirst(copies: readonly CopyReport[], self: NodeId): CopyReport[] {
+  const ballotOf = ({ leader, ballot }: CopyReport): number => (leader === 0 ? 0 : ballot);
+  const nearness = ({ node, id, leader }: CopyReport): number => (id === leader ? 2 : Number(node === self));
+  return copies
+    .filter(({ isServing }) => isServing)
+    .sort((a, b) => ballotOf(b) - ballotOf(a) || nearness(b) - nearness(a));
 }

@@ -1,25 +1,25 @@
-// Takes a program's calls, reads and watches to the shards of their keys. It never asks the directory.
+// Takes a program's calls, reads and watches to the shards of their keys. It never asks the placement group.
 import { type CancelSignal, checkSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import type { WatchOptions } from "../../../library/api/watch.js";
 import { differingPaths } from "../../../library/machine/differing-paths.js";
 import type { ReadOptions } from "../../../library/replica/calls/call-options.js";
-import { checkCommandSize } from "../../../library/replica/calls/command-limit.js";
-import { Closed, CommandRefused, Overloaded, Unavailable } from "../../../library/replica/calls/errors.js";
+import { Closed, Overloaded, Unavailable } from "../../../library/replica/calls/errors.js";
 import { Waiters } from "../../../library/replica/calls/waiters.js";
-import type { Ticket } from "../../machine/call-sessions.js";
+import { isInForce } from "../../machine/catalog.js";
 import { shardOf } from "../../machine/ids.js";
-import type { Call } from "../../machine/objects.js";
+import type { Call } from "../../machine/operations.js";
 import { type Packed, pack, packedBytes, unpack } from "../../machine/outcomes.js";
-import type { Question } from "../../machine/reading.js";
+import type { Page, Question } from "../../machine/reading.js";
 import { notInForce } from "../../node/group.js";
-import { type Backend, type Page, paged } from "../../node/handles.js";
-import type { Freshness, Reply, Request, RouterPort } from "../mesh/messages.js";
-import { isFormed, NO_VIEW, type NodeId, type View } from "../mesh/view.js";
+import { type Backend, paged } from "../../node/handles.js";
+import type { Freshness, ReplyMessage, Request, RouterPort } from "../mesh/messages.js";
+import type { NodeId } from "../mesh/reports.js";
+import { entryFor, type FormedView, NO_VIEW, type View } from "../mesh/view.js";
+import { type Admission, CallPath } from "./call-path.js";
 import { merged } from "./merged.js";
-import { revived } from "./revived.js";
-import { Route, type RouteOptions } from "./route.js";
+import { Route, type RouteOptions, type Stream } from "./route.js";
 
 /** The memory for the pending calls and reads of all shards. */
 const WAITING_BYTES = 24 << 20;
@@ -27,34 +27,17 @@ const WAITING_BYTES = 24 << 20;
 const CLOSE_MS = 1000;
 const ARGUMENT = "the argument of a query";
 
-/** The numbers of this node's calls to one shard. */
-class Numbers {
-  readonly #open = new Set<number>();
-  #last = 0;
-  #settled = 0;
-
-  open({ self, incarnation }: View): Ticket {
-    this.#open.add(++this.#last);
-    return [self, incarnation, this.#last, this.#settled];
-  }
-
-  close([, , number]: Ticket): void {
-    this.#open.delete(number);
-    while (this.#settled < this.#last && !this.#open.has(this.#settled + 1)) this.#settled += 1;
-  }
-}
-
 export interface RouterOptions extends Omit<RouteOptions, "nextNumber"> {
   readonly shards: number;
   randomHex(bytes: number): string;
 }
 
-export class Router implements RouterPort, Backend {
+export class Router implements RouterPort, Backend, Admission {
   readonly clock: Clock;
   readonly routes: readonly Route[];
   /** Woken when the view changes, and when the node closes. */
   readonly waiters: Waiters;
-  readonly #numbers: readonly Numbers[];
+  readonly #calls: CallPath;
   readonly #timeoutMs: number;
   view = NO_VIEW;
   isOpen = true;
@@ -68,99 +51,92 @@ export class Router implements RouterPort, Backend {
     this.clock = options.clock;
     this.routes = Array.from({ length: options.shards }, (_, shard) => new Route(shard, shared));
     this.waiters = new Waiters(options.clock);
-    this.#numbers = this.routes.map(() => new Numbers());
+    this.#calls = new CallPath(this.routes, this);
     this.#timeoutMs = options.requestTimeoutMs;
   }
 
-  know(view: View): void {
+  onView(view: View): void {
     this.view = view;
-    for (const route of this.routes) route.know(view);
+    for (const route of this.routes) route.onView(view);
     this.waiters.wake();
   }
 
-  receive(from: NodeId, reply: Reply): void {
-    this.routes[reply[1]]?.receive(from, reply);
+  receive(from: NodeId, reply: ReplyMessage): void {
+    this.routes[reply.shard]?.receive(from, reply);
   }
 
-  async call(
-    type: string,
-    [id, command, once, given]: Call,
-    signal: CancelSignal | undefined,
-  ): Promise<unknown> {
-    if (!this.#isInForce(type, command)) await this.#untilInForce(type, command, signal);
-    const argument = pack(given, "the argument of a command");
-    const bytes = packedBytes(argument);
-    checkCommandSize(bytes, 2);
-    this.#admit(bytes);
-    const shard = shardOf(id, this.routes.length);
-    const ticket = this.#numbers[shard]!.open(this.view);
-    try {
-      const outcome = await this.routes[shard]!.ask(["call", id, command, argument, once, ticket], {
-        signal,
-      });
-      return unpack(outcome, refused);
-    } finally {
-      this.#numbers[shard]!.close(ticket);
-      this.#release(bytes);
-    }
+  async call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
+    const view = this.#viewWith(type, call.command) ?? (await this.#untilInForce(type, call.command, signal));
+    return await this.#calls.call(view, call, signal);
   }
 
-  #isInForce(type: string, command: string): boolean {
-    return this.view.plan?.catalog.entries.get(type)?.commands.includes(command) === true;
+  /** The view, if the command is in force in it. */
+  #viewWith(type: string, command: string): FormedView | null {
+    const { view } = this;
+    return view.stage === "formed" && isInForce(view.plan.catalog, type, command) ? view : null;
   }
 
-  async #untilInForce(type: string, command: string, signal: CancelSignal | undefined): Promise<void> {
+  async #untilInForce(type: string, command: string, signal: CancelSignal | undefined): Promise<FormedView> {
     await this.#untilFormed(signal);
-    await waitUntil(this, () => this.#isInForce(type, command), {
+    await waitUntil(this, () => this.#viewWith(type, command) !== null, {
       at: this.clock.now() + this.#timeoutMs,
       signal,
     });
-    if (this.isOpen && !this.#isInForce(type, command)) throw notInForce(type, command, signal?.reason);
+    this.checkOpen();
+    const view = this.#viewWith(type, command);
+    if (view === null) throw notInForce(type, command, signal?.reason);
+    return view;
+  }
+
+  get #isFormed(): boolean {
+    return this.view.stage === "formed";
   }
 
   async #untilFormed(signal: CancelSignal | undefined): Promise<void> {
-    await waitUntil(this, () => isFormed(this.view.plan), { at: this.clock.now() + this.#timeoutMs, signal });
-    if (this.isOpen && !isFormed(this.view.plan))
+    await waitUntil(this, () => this.#isFormed, { at: this.clock.now() + this.#timeoutMs, signal });
+    if (this.isOpen && !this.#isFormed)
       throw new Unavailable(
         "this node is not ready yet: it has not joined its cluster, or the shards are not formed",
         { cause: signal?.reason },
       );
   }
 
-  #admit(bytes: number): void {
+  admit(bytes: number): void {
     this.checkOpen();
     if (this.#waitingBytes > 0 && this.#waitingBytes + bytes > WAITING_BYTES)
       throw new Overloaded("too many commands and queries are waiting on this node: try again later");
     this.#waitingBytes += bytes;
   }
 
-  #release(bytes: number): void {
+  release(bytes: number): void {
     this.#waitingBytes -= bytes;
     if (!this.isOpen) this.waiters.wake();
   }
 
-  async read([id, query, given]: Question, options?: ReadOptions): Promise<unknown> {
+  async read({ id, query, argument: given }: Question, options?: ReadOptions): Promise<unknown> {
     const argument = pack(given, ARGUMENT);
-    return this.#read(
-      shardOf(id, this.routes.length),
-      (freshness) => ["query", id, query, argument, freshness],
+    const requestWith = (freshness: Freshness): Request => ({
+      kind: "query",
+      id,
+      query,
       argument,
-      options,
-    );
+      freshness,
+    });
+    return this.#read(this.#routeTo(id), requestWith, argument, options);
   }
 
   ids(first: Page, options: ReadOptions): AsyncIterable<string> {
-    const listingOf = (shard: number): AsyncGenerator<string> =>
-      paged(
-        first,
-        (page) =>
-          this.#read(shard, (freshness) => ["ids", ...page, freshness], "", options) as Promise<string[]>,
-      );
-    return merged(this.routes.map((_, shard) => listingOf(shard)));
+    const readPage = (route: Route, page: Page): Promise<string[]> =>
+      this.#read(route, (freshness) => ({ kind: "ids", page, freshness }), "", options) as Promise<string[]>;
+    return merged(this.routes.map((route) => paged(first, (page) => readPage(route, page))));
+  }
+
+  #routeTo(id: string): Route {
+    return entryFor(this.routes, shardOf(id, this.routes.length));
   }
 
   async #read(
-    shard: number,
+    route: Route,
     requestWith: (freshness: Freshness) => Request,
     argument: Packed,
     { signal, local, maxAgeMs }: ReadOptions = {},
@@ -168,35 +144,35 @@ export class Router implements RouterPort, Backend {
     checkSignal(signal);
     if (maxAgeMs !== undefined && typeof maxAgeMs !== "number")
       throw new TypeError("maxAgeMs must be a number of milliseconds");
-    if (!isFormed(this.view.plan)) await this.#untilFormed(signal);
+    if (!this.#isFormed) await this.#untilFormed(signal);
     const freshness = { ...(local === true && { local }), ...(maxAgeMs !== undefined && { maxAgeMs }) };
     const bytes = packedBytes(argument);
-    this.#admit(bytes);
+    this.admit(bytes);
     try {
       return unpack(
-        await this.routes[shard]!.ask(requestWith(freshness), {
+        await route.request(requestWith(freshness), {
           signal,
           mayBeStale: local === true || maxAgeMs !== undefined,
         }),
       );
     } finally {
-      this.#release(bytes);
+      this.release(bytes);
     }
   }
 
   /** Wherever a watch is opened, its first answer is linearizable. So it never goes back in time when it moves. */
   async *answers(
-    [id, query, argument]: Question,
+    { id, query, argument }: Question,
     { signal, ...options }: WatchOptions,
   ): AsyncGenerator<unknown> {
-    const request: Request = ["watch", id, query, pack(argument, ARGUMENT), options];
-    const route = this.routes[shardOf(id, this.routes.length)]!;
-    const stream = { opened: null };
+    const request: Request = { kind: "watch", id, query, argument: pack(argument, ARGUMENT), options };
+    const route = this.#routeTo(id);
+    const stream: Stream = { opened: null };
     let last: { readonly answer: unknown } | null = null;
     try {
-      await waitUntil(this, () => isFormed(this.view.plan), { signal });
+      await waitUntil(this, () => this.#isFormed, { signal });
       while (this.isOpen) {
-        const answer = await route.ask(request, { signal, stream });
+        const answer = await route.request(request, { signal, stream });
         if (options.distinct === true) {
           if (last !== null && differingPaths(last.answer, unpack(answer), 1).length === 0) continue;
           last = { answer: unpack(answer) };
@@ -229,8 +205,4 @@ export class Router implements RouterPort, Backend {
       await this.waiters.until(() => this.#waitingBytes === 0, { at: this.clock.now() + CLOSE_MS });
     for (const route of this.routes) route.close(this.#closed());
   }
-}
-
-function refused(refusal: Error): CommandRefused {
-  return new CommandRefused(refusal.message, { cause: revived(refusal) });
 }

@@ -1,44 +1,58 @@
 // The program of a host's thread.
-import { parentPort, workerData } from "node:worker_threads";
+import { workerData } from "node:worker_threads";
+import { assert } from "../../../base/assert.js";
 import { startHost, timingOf } from "../assembly.js";
-import type { HostPort, HubPort, RouterPort } from "../mesh/messages.js";
-import { Link } from "./link.js";
+import type { HubPort, ShardMessage } from "../mesh/messages.js";
+import type { NodeId } from "../mesh/reports.js";
 import { sentError, withError } from "./sent-error.js";
-import { assemblyOf, type HostData, type HostForHub, type HubForHost } from "./setup.js";
+import {
+  assemblyOf,
+  type HostData,
+  type HostForHub,
+  type HubForHost,
+  type NoFunctions,
+  portToParent,
+} from "./setup.js";
+import { ThreadPort } from "./thread-port.js";
 import { Watchdog } from "./watchdog.js";
 
-const { synodSetup, ports, index, notes } = workerData as HostData;
+const { synodSetup, port, index, notes } = workerData as HostData;
 const assembly = assemblyOf(synodSetup);
 const program = { ...assembly.program, objects: new Watchdog(assembly.program.objects, notes).objects };
 /** The numbers of the hub's own requests. All other replies to this node go straight to its router. */
 const askedByHub = new Set<number>();
 let self = 0;
 
-const router: Link<Pick<HostPort, "receive">, RouterPort> = new Link(ports[0]!, {
-  receive: (from, ask) => host.receive(from, ask),
-});
-const hub: Link<HostForHub, HubForHost> = new Link<HostForHub, HubForHost>(parentPort!, {
-  know(view) {
+function receive(from: NodeId, message: ShardMessage): void {
+  assert(message.kind !== "reply", "a host makes no requests");
+  host.receive(from, message);
+}
+
+function receiveFromHub(from: NodeId, message: ShardMessage): void {
+  if (from === self && message.kind === "request" && message.request.kind !== "end")
+    askedByHub.add(message.number);
+  receive(from, message);
+}
+
+const forHub: HostForHub = {
+  onView(view) {
     self = view.self;
-    host.know(view);
+    host.onView(view);
   },
-  receive(from, message) {
-    if (from === self && message[0] === "ask" && message[3][0] !== "end") askedByHub.add(message[2]);
-    host.receive(from, message);
-  },
-  carrying: (node) => host.carrying(node),
+  onCarrying: (node) => host.onCarrying(node),
   close: () => host.close(),
   // This ends only the thread, whatever the program's module keeps open. Unlike `terminate`, it loses no output.
   exit: () => process.exit(),
-});
-const port: HubPort = {
+};
+const router = new ThreadPort<NoFunctions, NoFunctions>(port, {}, receive);
+const hub = new ThreadPort<HostForHub, HubForHost>(portToParent(), forHub, receiveFromHub);
+const hubPort: HubPort = {
   send(to, message) {
-    if (to === self && message[0] === "reply" && !askedByHub.delete(message[2]))
-      router.tell("receive", to, message);
-    else hub.tell("send", to, message);
+    const isForRouter = to === self && message.kind === "reply" && !askedByHub.delete(message.number);
+    (isForRouter ? router : hub).send(to, message);
   },
   publish: (shard, copy) => hub.tell("publish", shard, copy),
   warn: (fault) => hub.tell("warn", withError(fault, sentError)),
   fail: (error) => hub.tell("fail", sentError(error)),
 };
-const host = startHost({ ...assembly, program }, timingOf(assembly), port, index);
+const host = startHost({ ...assembly, program }, timingOf(assembly), hubPort, index);

@@ -1,21 +1,27 @@
 // The program of the hub's thread. Rule: fresh readings go ahead of every event, view and answer.
-import { parentPort, workerData } from "node:worker_threads";
+import { workerData } from "node:worker_threads";
 import type { Logger } from "../../../library/replica/status.js";
 import { startHub, timingOf } from "../assembly.js";
 import { closeAll } from "../host/host.js";
-import { Link } from "./link.js";
 import { sentError, withError } from "./sent-error.js";
-import { assemblyOf, type HubForProgram, type ProgramForHub, readingsOf, type ThreadData } from "./setup.js";
+import {
+  assemblyOf,
+  type HubData,
+  type HubForProgram,
+  type ProgramForHub,
+  portToParent,
+  readingsOf,
+} from "./setup.js";
+import { ThreadPort } from "./thread-port.js";
 import { type WatchedHost, watchedHost } from "./watched-host.js";
 
 const READINGS_MS = 250;
 
-const { synodSetup, ports } = workerData as ThreadData;
+const { synodSetup, ports } = workerData as HubData;
 const waits = new Map<number, AbortController>();
 const snapshots = new Map<number, AsyncIterator<Uint8Array, undefined>>();
 
-const program: Link<HubForProgram, ProgramForHub> = new Link<HubForProgram, ProgramForHub>(parentPort!, {
-  send: (to, message) => hub.send(to, message),
+const forProgram: HubForProgram = {
   call: (method, values) =>
     (control[method] as (...values: unknown[]) => Promise<unknown>)(...values).finally(sendReadings),
   ready(id) {
@@ -38,7 +44,12 @@ const program: Link<HubForProgram, ProgramForHub> = new Link<HubForProgram, Prog
     return (await pieces?.[step]?.())?.value;
   },
   exit: () => process.exit(),
-});
+};
+const program = new ThreadPort<HubForProgram, ProgramForHub>(
+  portToParent(),
+  forProgram,
+  (to, message): void => hub.send(to, message),
+);
 
 function sendReadings(): void {
   program.tell("readings", readingsOf(control));
@@ -58,12 +69,13 @@ const assembly = assemblyOf({ ...synodSetup, replica: { ...synodSetup.replica, l
 const { hub, control } = startHub(assembly, timingOf(assembly), () => closeAll(hosts));
 let hangs = 0;
 const hosts: WatchedHost[] = ports.map((port, index) =>
-  watchedHost(hub, assembly.program.objects, { synodSetup, ports: [port], index }, (alarm) => {
-    if (++hangs === ports.length) announce("stalled", alarm);
+  watchedHost(hub, assembly.program.objects, { synodSetup, port, index }, (alarm) => {
+    hangs += 1;
+    if (hangs === ports.length) announce("stalled", alarm);
   }),
 );
 hub.attach(
-  { know: (view) => announce("know", view), receive: (from, reply) => program.tell("receive", from, reply) },
+  { onView: (view) => announce("onView", view), receive: (from, reply) => program.send(from, reply) },
   hosts,
 );
 for (const name of ["leader", "fault"] as const)

@@ -2,7 +2,8 @@
 // which starts and watches those of the hosts, so that none of them ever waits for the program's event loop.
 import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
-import { type MessagePort, Worker } from "node:worker_threads";
+import { type MessagePort, parentPort, Worker } from "node:worker_threads";
+import { assert } from "../../../base/assert.js";
 import type { OwnOptions } from "../../../library/create-replica.js";
 import { NODE_PLATFORM } from "../../../library/node/platform.js";
 import type { Logger, ReplicaEvents, StateSnapshot } from "../../../library/replica/status.js";
@@ -21,20 +22,31 @@ export interface Setup extends Pick<Assembly, "settings" | "replica"> {
   readonly search: OwnOptions;
 }
 
-export interface ThreadData {
+export interface HubData {
   readonly synodSetup: Setup;
   /** To the router, one for each host. */
   readonly ports: MessagePort[];
 }
 
-export type HostData = ThreadData & { readonly index: number; readonly notes: Int32Array };
+export interface HostData {
+  readonly synodSetup: Setup;
+  /** To the router. */
+  readonly port: MessagePort;
+  /** Which of the node's hosts it is. */
+  readonly index: number;
+  /** Shared with its `Watchdog`. */
+  readonly notes: Int32Array;
+}
+
+/** The port between the router and a host carries only messages. */
+export type NoFunctions = Record<never, never>;
 
 /** What the synchronous methods of a node return. */
 export type Readings = {
   readonly [Name in "status" | "members" | "measurements"]: ReturnType<Control[Name]>;
 };
 
-export interface ProgramForHub extends RouterPort {
+export interface ProgramForHub extends Pick<RouterPort, "onView"> {
   readings(readings: Readings): void;
   event(name: keyof ReplicaEvents, event: ReplicaEvents[keyof ReplicaEvents]): void;
   log(level: keyof Logger, fields: object, text: string): void;
@@ -44,7 +56,7 @@ export interface ProgramForHub extends RouterPort {
 }
 
 /** The caller chooses each `id`, to refer to the call later. */
-export interface HubForProgram extends Pick<HubPort, "send"> {
+export interface HubForProgram {
   call(method: keyof Control, values: unknown[]): Promise<unknown>;
   ready(id: number): Promise<void>;
   abort(id: number): void;
@@ -53,8 +65,8 @@ export interface HubForProgram extends Pick<HubPort, "send"> {
   exit(): void;
 }
 
-export type HubForHost = Omit<HubPort, "fail"> & { fail(error: SentError): void };
-export type HostForHub = HostPort & { close(): Promise<void>; exit(): void };
+export type HubForHost = Pick<HubPort, "publish" | "warn"> & { fail(error: SentError): void };
+export type HostForHub = Omit<HostPort, "receive"> & { close(): Promise<void>; exit(): void };
 
 export function readingsOf(control: Control): Readings {
   return { status: control.status(), members: control.members(), measurements: control.measurements() };
@@ -65,7 +77,7 @@ export function assemblyOf({ path, cacheSize, search, settings, replica }: Setup
   return { own, folders: NODE_FOLDERS, settings, replica, program: { ...loadProgram(path), cacheSize } };
 }
 
-export function startThread(part: "hub" | "host", workerData: ThreadData | HostData): Worker {
+export function startThread(part: "hub" | "host", workerData: HubData | HostData): Worker {
   const url = new URL(
     `dist/src/objects/shards/threads/${part}-thread.js`,
     packageOf(workerData.synodSetup.path),
@@ -74,8 +86,14 @@ export function startThread(part: "hub" | "host", workerData: ThreadData | HostD
   const source = encodeURIComponent(`import ${JSON.stringify(url)}`);
   return new Worker(new URL(`data:text/javascript,${source}`), {
     workerData,
-    transferList: workerData.ports,
+    transferList: "ports" in workerData ? workerData.ports : [workerData.port],
   });
+}
+
+/** In a thread that `startThread` has started: the port to the one that did. */
+export function portToParent(): MessagePort {
+  assert(parentPort !== null, "this module runs only in a worker thread");
+  return parentPort;
 }
 
 /** This file may be in a bundle or CommonJS, and not know where it is. The module of the objects imports Synod too. */

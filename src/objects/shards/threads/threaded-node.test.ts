@@ -47,7 +47,8 @@ async function threadedCluster(t: TestContext, ids = [1]) {
 
 test("calls, refusals, watches, effects, the log, metrics and backups work across threads", async (t) => {
   const { start, folder, faults } = await threadedCluster(t);
-  const [metrics, lines] = [new Registry(), [] as string[]];
+  const metrics = new Registry();
+  const lines: string[] = [];
   const log = (_: object, text: string) => lines.push(text);
   const node = start({ metrics, logger: { info: log, warn: log, error: log } });
   assert.deepEqual([node.status().role, node.members().length], ["starting", 1]);

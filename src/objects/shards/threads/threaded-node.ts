@@ -1,5 +1,6 @@
 // What a node with threads has in the program's own thread: the router, and a proxy of the hub's control.
 import { MessageChannel, workerData } from "node:worker_threads";
+import { assert } from "../../../base/assert.js";
 import { messageOf } from "../../../base/thrown.js";
 import { checkRegistry, fillRegistry } from "../../../library/api/fill-registry.js";
 import { waitUntil } from "../../../library/api/waiting.js";
@@ -10,21 +11,23 @@ import type { ObjectTypes } from "../../machine/json-object.js";
 import type { Control, ObjectNode } from "../../node/object-node.js";
 import { type Assembly, startHub, startRouter, timingOf } from "../assembly.js";
 import { hostOf } from "../host/host.js";
-import type { HostPort, RouterPort } from "../mesh/messages.js";
+import type { ShardMessage } from "../mesh/messages.js";
+import type { NodeId } from "../mesh/reports.js";
 import type { Router } from "../routing/router.js";
 import { shardedNode } from "../sharded-node.js";
-import { Link } from "./link.js";
 import { errorIn, withError } from "./sent-error.js";
 import {
   assemblyOf,
   type HubForProgram,
+  type NoFunctions,
   type ProgramForHub,
   readingsOf,
   type Setup,
   startThread,
 } from "./setup.js";
+import { ThreadPort } from "./thread-port.js";
 
-type HubLink = Link<ProgramForHub, HubForProgram>;
+type PortToHub = ThreadPort<ProgramForHub, HubForProgram>;
 
 export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): ObjectNode<Types> {
   if (workerData?.synodSetup !== undefined)
@@ -37,7 +40,10 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
   const frozen = frozenHub(assembly);
   const listeners = new Listeners(timing.platform.clock);
   let readings = readingsOf(frozen.control);
-  let [isRunning, ids, stall] = [false, 0, ""];
+  let isRunning = false;
+  let ids = 0;
+  /** Why the last host was stopped; empty while one runs. */
+  let stall = "";
   const read = {
     status: () => readings.status,
     members: () => readings.members,
@@ -56,11 +62,15 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
 
   const router: Router = startRouter(assembly, timing, {
     send(to, message) {
-      if (to !== router.view.self || message[0] !== "ask") hub.tell("send", to, message);
-      else hosts[hostOf(message[1], hosts.length)]!.tell("receive", to, message);
+      const isLocal = to === router.view.self && message.kind === "request";
+      (isLocal ? hostOf(hosts, message.shard) : hub).send(to, message);
     },
   });
-  const hosts = channels.map(({ port1 }) => new Link<RouterPort, Pick<HostPort, "receive">>(port1, router));
+  const receive = (from: NodeId, message: ShardMessage): void => {
+    assert(message.kind === "reply", "a router gets only replies");
+    router.receive(from, message);
+  };
+  const hosts = channels.map(({ port1 }) => new ThreadPort<NoFunctions, NoFunctions>(port1, {}, receive));
   const emit: ProgramForHub["event"] = (name, event) => {
     if ("text" in event && !logger && !listeners.has(name)) process.emitWarning(event.text, "SynodWarning");
     listeners.emit(name, event);
@@ -69,9 +79,8 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
   const crashed = new Promise<Error>((resolve) => {
     fail = resolve;
   });
-  const hub: HubLink = new Link<ProgramForHub, HubForProgram>(worker, {
-    know: (view) => router.know(view),
-    receive: (from, reply) => router.receive(from, reply),
+  const forHub: ProgramForHub = {
+    onView: (view) => router.onView(view),
     readings(fresh) {
       readings = fresh;
     },
@@ -83,7 +92,8 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
       stall = alarm;
       router.waiters.wake();
     },
-  });
+  };
+  const hub: PortToHub = new ThreadPort(worker, forHub, receive);
 
   const crash = (error: Error): void => {
     const text = `a thread has crashed, so the node stops: ${messageOf(error)}`;
@@ -156,7 +166,7 @@ function frozenHub(assembly: Assembly): ReturnType<typeof startHub> {
   return startHub(assembly, { ...timingOf(assembly), platform }, never);
 }
 
-async function snapshotOf(hub: HubLink, id: number): Promise<StateSnapshot> {
+async function snapshotOf(hub: PortToHub, id: number): Promise<StateSnapshot> {
   async function* pull(): AsyncGenerator<Uint8Array> {
     const next = (): Promise<Uint8Array | undefined> => hub.ask("piece", id, "next");
     try {

@@ -1,13 +1,20 @@
 // Finds a function of the program that never returns. A host notes in shared memory which one it is in, and the hub's
 // thread looks at that. Rule: it counts looks and not time, so that a paused process does not seem to hang.
 
+import { assert } from "../../../base/assert.js";
 import { idOf } from "../../machine/ids.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 
 const LONGEST_KEY = 1024;
 const KINDS = { commands: "command", queries: "query", migrations: "migration" };
-/** Places in the notes. The count of entries and exits is odd during a function. */
-const [COUNT, FUNCTION, KEY_LENGTH, KEY] = [0, 1, 2, 3];
+// The places in the notes.
+/** Counts entries and exits, so it is odd during a function. */
+const COUNT = 0;
+/** The index of that function's name. */
+const FUNCTION = 1;
+const KEY_LENGTH = 2;
+/** The first UTF-16 unit of the key of its object. */
+const KEY = 3;
 
 type Method = (...values: unknown[]) => unknown;
 
@@ -64,8 +71,9 @@ export class Watchdog {
     this.#looks = count === this.#count && count % 2 !== 0 ? this.#looks + 1 : 0;
     this.#count = count;
     if (this.#looks === 0) return null;
-    const key = String.fromCharCode(...notes.subarray(KEY, KEY + notes[KEY_LENGTH]!));
-    const named = this.#names[notes[FUNCTION]!]!;
+    const key = String.fromCharCode(...notes.subarray(KEY, KEY + Atomics.load(notes, KEY_LENGTH)));
+    const named = this.#names[Atomics.load(notes, FUNCTION)];
+    assert(named !== undefined, "both threads have the same functions");
     return { ...named, id: idOf(named.type, key), looks: this.#looks };
   }
 }

@@ -3,12 +3,11 @@ import { messageOf } from "../../../base/thrown.js";
 import { timesOf } from "../../../library/node/replica-options.js";
 import { describeId } from "../../machine/ids.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
-import { idleReport } from "../host/copy.js";
 import type { HostPort, HubPort } from "../mesh/messages.js";
-import type { CopyReport, StuckQuery } from "../mesh/view.js";
-import { Link } from "./link.js";
+import { type CopyReport, idleReport, type StuckQuery } from "../mesh/reports.js";
 import { errorIn, withError } from "./sent-error.js";
 import { type HostData, type HostForHub, type HubForHost, startThread } from "./setup.js";
+import { ThreadPort } from "./thread-port.js";
 import { Watchdog } from "./watchdog.js";
 
 const HANG_MS = 5000;
@@ -29,19 +28,21 @@ export function watchedHost(
   let stuck: StuckQuery | undefined;
   const publish: HubPort["publish"] = (shard, copy) =>
     hub.publish(shard, copy && stuck ? { ...copy, stuck } : copy);
-  const link = new Link<HubForHost, HostForHub>(worker, {
-    send: (to, message) => hub.send(to, message),
+  const forHost: HubForHost = {
     publish(shard, copy) {
       copies.set(shard, copy);
       publish(shard, copy);
     },
     warn: (fault) => hub.warn(withError(fault, errorIn)),
     fail: (error) => hub.fail(errorIn(error)),
-  });
+  };
+  const port = new ThreadPort<HubForHost, HostForHub>(worker, forHost, (to, message) =>
+    hub.send(to, message),
+  );
   let isExiting = false;
   const giveUp = (text: string, error?: Error): void => {
     isExiting = true;
-    link.end(new Error(text));
+    port.end(new Error(text));
     for (const [shard, copy] of copies)
       if (copy !== null)
         publish(shard, { ...idleReport(shard, copy.node, copy.id, "failed"), alarms: [text] });
@@ -54,7 +55,7 @@ export function watchedHost(
   // Routers must hear of a stuck query before they turn to a new leader.
   const lookMs = Math.min(250, timesOf(data.synodSetup.replica).electionMs / 5);
   const timer = setInterval(() => {
-    if (!link.isOpen) return;
+    if (!port.isOpen) return;
     const slow = watchdog.look();
     if ((slow?.kind === "query") !== (stuck !== undefined)) {
       stuck = slow === null ? undefined : { id: slow.id, query: slow.name };
@@ -71,18 +72,18 @@ export function watchedHost(
     if (!isExiting) crash(new Error(`the program has called process.exit(${code}) in a thread`));
   });
   return {
-    know: (view) => link.tell("know", view),
-    receive: (from, message) => link.tell("receive", from, message),
-    carrying: (node) => link.tell("carrying", node),
+    onView: (view) => port.tell("onView", view),
+    receive: (from, message) => port.send(from, message),
+    onCarrying: (node) => port.tell("onCarrying", node),
     async close() {
       try {
-        await link.ask("close");
+        await port.ask("close");
       } catch (error) {
         // Otherwise `giveUp` has reported it.
-        if (link.isOpen) throw error;
+        if (port.isOpen) throw error;
       } finally {
         isExiting = true;
-        link.tell("exit");
+        port.tell("exit");
         await exited;
       }
     },

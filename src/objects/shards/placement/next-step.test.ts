@@ -1,15 +1,18 @@
-// Which moves hold up the others, and who votes in the directory.
+// Which moves hold up the others, and who votes in the placement group.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { View } from "../mesh/view.js";
+import type { ShardView, View } from "../mesh/view.js";
 import { nextStep, nextVoter, type Situation, waitsForAbsent } from "./next-step.js";
 
 test("a move from node 3 to node 4 waits if its target is down, or most of its voters", () => {
   const members = [1, 2, 3, 4].map((id) => ({ id, node: id, isVoter: id !== 4 }));
   const waitsWith = (...up: number[]) => {
-    const copies = [up.map((id) => ({ id, node: id, phase: "running", leader: 0, nextId: 5, members }))];
+    const copies = up.map((id) => ({ id, node: id, phase: "running", leader: 0, nextId: 5, members }));
     const nodes = new Map(up.map((id) => [id, {}]));
-    return waitsForAbsent({ plan: { wanted: [[1, 2, 4]] }, nodes, copies } as unknown as View, 0);
+    return waitsForAbsent(
+      { nodes } as unknown as View,
+      { wanted: [1, 2, 4], copies } as unknown as ShardView,
+    );
   };
   assert.equal(waitsWith(1, 2, 3, 4), false);
   assert.equal(waitsWith(2, 3, 4), false);
@@ -17,7 +20,7 @@ test("a move from node 3 to node 4 waits if its target is down, or most of its v
   assert.equal(waitsWith(2, 4), true);
 });
 
-test("the directory gets five voters, and more only if it then survives the loss of any zone", () => {
+test("the placement group gets five voters, and more only if it then survives the loss of any zone", () => {
   /** Each letter is a node's zone; a space is a node without one. */
   const promoted = (voting: string, learning: string): string => {
     const zones = [...voting, ...learning].map((zone) => zone.trim());
@@ -49,7 +52,7 @@ function stepInDrain(voting: string, learning: string, isLed: boolean) {
   const members = zones.map((_, id) => ({ id, goal: id < voting.length ? "voter" : "learner" }));
   const nodes = new Map(zones.map((zone, id) => [id, { facts: { zone } }]));
   const roster = [{ id: 1, node: 1, isVoter: true, goal: "voter" }];
-  const copies = [[{ id: 1, node: 1, phase: "running", leader: Number(isLed), ballot: 1, members: roster }]];
+  const copies = [{ id: 1, node: 1, phase: "running", leader: Number(isLed), ballot: 1, members: roster }];
   const plan = {
     wanted: [[1]],
     copies: 1,
@@ -59,7 +62,7 @@ function stepInDrain(voting: string, learning: string, isLed: boolean) {
     lease: null,
     version: 6,
   };
-  const view = { self: 1, plan, nodes, copies };
+  const view = { stage: "formed", self: 1, plan, nodes, shards: [{ shard: 0, wanted: [1], copies }] };
   return nextStep({ view, members, overdue: [], lease: null, version: 6 } as unknown as Situation);
 }
 

@@ -1,7 +1,7 @@
 // Placement at sizes that the simulator does not run.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { afterMove, firstPlacement, improvement, spreadLeaders } from "./placement.js";
+import { afterMove, firstPlacement, improvement, spreadLeaders } from "./layout.js";
 
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i + 1);
 
@@ -19,14 +19,18 @@ test("a new node gets its share, with no more moves than that", () => {
     [64, 30],
     [64, 100],
   ] as const) {
-    const [rules, nodes] = [{ copies: 3, zones: {} }, upTo(size + 1)];
-    let [wanted, moves] = [firstPlacement(shards, rules, upTo(size)), 0];
+    const rules = { copies: 3, zones: {} };
+    const nodes = upTo(size + 1);
+    let wanted = firstPlacement(shards, rules, upTo(size));
+    let moves = 0;
     for (
       let move = improvement({ ...rules, wanted }, nodes);
       move;
       move = improvement({ ...rules, wanted }, nodes)
-    )
-      [wanted, moves] = [afterMove(wanted, move), moves + 1];
+    ) {
+      wanted = afterMove(wanted, move);
+      moves = moves + 1;
+    }
     assert.equal(moves, Math.floor((3 * shards) / nodes.length));
     assert.ok(
       spreadOf(wanted.flat(), nodes) <= 1 && spreadOf(spreadLeaders(wanted, []), nodes) <= 1,

@@ -1,5 +1,5 @@
-// The directory: a Paxos group of which every node is a member, and whose state is the plan. Its roster is the list of
-// nodes and its connections are theirs, so a node joins, is recognized and leaves exactly as a replica does.
+// The placement group: a Paxos group of which every node is a member, and whose state is the plan. Its roster is the
+// list of nodes and its connections are theirs, so a node joins, is recognized and leaves exactly as a replica does.
 import { type EmbeddedReplica, embed } from "../../../library/api/embed.js";
 import {
   checkReplica,
@@ -10,20 +10,20 @@ import {
 import { jsonMachine } from "../../../library/machine/json-machine.js";
 import type { StateMachine } from "../../../library/machine/machine.js";
 import type { Replica } from "../../../library/replica/replica.js";
-import type { Plan } from "../mesh/view.js";
+import type { Plan } from "../mesh/plan.js";
 import { SHARD_WORDING } from "../wording.js";
-import { DIRECTORY_VOTERS } from "./next-step.js";
+import { PLACEMENT_VOTERS } from "./next-step.js";
 
-/** A stored format. It has an effect only on the plan with this revision, and returns whether it had. */
+/** A released format, which only `revisePlan` and the machine know. */
 type Command = { readonly planShards: readonly [revision: number, changes: Partial<Plan>] };
 
 /** `restored` is here only until the first plan takes it over. */
-export interface DirectoryState {
+export interface PlacementState {
   plan: Plan | null;
   restored?: Plan["restored"];
 }
 
-export interface Directory {
+export interface PlacementGroup {
   readonly replica: Replica<Command, boolean, "plan", Plan | null>;
   readonly embedded: EmbeddedReplica<Command, boolean, "plan", Plan | null>;
 }
@@ -31,13 +31,13 @@ export interface Directory {
 /** The log is short, and leaves the node's disk to the shards. */
 const LOG = { segmentBytes: 256 << 10, snapshotBytes: 256 << 10 };
 
-export function startDirectory(
+export function startPlacementGroup(
   shards: number,
   own: OwnOptions,
   options: Omit<ReplicaOptions<never>, "machine">,
-): Directory {
+): PlacementGroup {
   const machine = jsonMachine({
-    initial: { plan: null } as DirectoryState,
+    initial: { plan: null } as PlacementState,
     commands: {
       planShards(state, [revision, changes]: Command["planShards"]) {
         if (revision !== (state.plan?.revision ?? 0)) return false;
@@ -58,9 +58,18 @@ export function startDirectory(
   // A node without shards must not take this cluster for its own.
   const { token = "synod" } = options;
   const checked = checkReplica(
-    { ...LOG, ...own, maxVoters: DIRECTORY_VOTERS, wording },
+    { ...LOG, ...own, maxVoters: PLACEMENT_VOTERS, wording },
     { ...options, machine, token: `${token}, with shards` },
   );
   const started = startReplica(checked);
   return { replica: started.replica, embedded: embed(started.replica, started) };
+}
+
+/** Changes the plan if it still has that `revision`, which is 0 before the first. Resolves with whether it had. */
+export function revisePlan(
+  { embedded }: PlacementGroup,
+  revision: number,
+  changes: Partial<Plan>,
+): Promise<boolean> {
+  return embedded.propose({ planShards: [revision, changes] });
 }

@@ -1,6 +1,9 @@
 // Where the copies and leaders of the shards should be. Different zones come first, then even numbers of copies.
-// Rule: every step that is not a repair improves one of these, so a cluster in which nothing happens comes to rest.
-import type { NodeId, Plan } from "../mesh/view.js";
+// Rule: every step that is not a repair improves one of these, so an undisturbed cluster comes to rest (H8).
+import { assert } from "../../../base/assert.js";
+import type { Plan } from "../mesh/plan.js";
+import type { NodeId } from "../mesh/reports.js";
+import { entryFor } from "../mesh/view.js";
 
 type Wanted = Plan["wanted"];
 type Layout = Pick<Plan, "wanted" | "zones" | "copies">;
@@ -13,7 +16,10 @@ export interface Move {
 }
 
 export function afterMove(wanted: Wanted, { shard, from, to }: Move): Wanted {
-  const kept = wanted[shard]!.filter((node) => node !== from);
+  const holders = entryFor(wanted, shard);
+  assert(from === undefined || holders.includes(from), "a copy moves from a node that has it");
+  assert(to === undefined || !holders.includes(to), "no node has two copies of a shard");
+  const kept = holders.filter((node) => node !== from);
   return wanted.with(shard, to === undefined ? kept : [...kept, to]);
 }
 
@@ -31,14 +37,14 @@ function crowding(
   leaving: NodeId | undefined,
 ): number {
   return zones[node]
-    ? wanted[shard]!.filter((other) => other !== leaving && zones[other] === zones[node]).length
+    ? entryFor(wanted, shard).filter((other) => other !== leaving && zones[other] === zones[node]).length
     : 0;
 }
 
 /** Those of `nodes` in the best zones for a new copy in place of that on `from`, the emptiest first. */
 export function targetsFor(layout: Layout, nodes: readonly NodeId[], shard: number, from?: NodeId): NodeId[] {
   const loadOf = countsOf(layout.wanted.flat());
-  const free = nodes.filter((node) => !layout.wanted[shard]!.includes(node));
+  const free = nodes.filter((node) => !entryFor(layout.wanted, shard).includes(node));
   const least = Math.min(...free.map((node) => crowding(layout, shard, node, from)));
   return free
     .filter((node) => crowding(layout, shard, node, from) === least)
@@ -51,14 +57,18 @@ export function improvement(layout: Layout, nodes: readonly NodeId[]): Move | nu
   // A zone counts for more than any difference in load.
   const cost = (shard: number, node: NodeId, from: NodeId): number =>
     2 * layout.wanted.length * crowding(layout, shard, node, from) + loadOf(node);
-  let [best, mostGain]: [Move | null, number] = [null, 1];
+  let best: Move | null = null;
+  // A gain of 1 would only swap the loads of two nodes.
+  let mostGain = 1;
   for (const [shard, holders] of layout.wanted.entries()) {
     if (holders.length > layout.copies)
       return { shard, from: holders.toSorted((a, b) => cost(shard, b, b) - cost(shard, a, a))[0] };
     for (const from of holders) {
       for (const to of nodes) {
         const gain = holders.includes(to) ? 0 : cost(shard, from, from) - cost(shard, to, from);
-        if (gain > mostGain) [best, mostGain] = [{ shard, from, to }, gain];
+        if (gain <= mostGain) continue;
+        best = { shard, from, to };
+        mostGain = gain;
       }
     }
   }
@@ -83,28 +93,37 @@ export function firstPlacement(
     wanted = afterMove(wanted, move);
   return spreadLeaders(wanted, []).map((leader, shard) => [
     leader,
-    ...wanted[shard]!.filter((node) => node !== leader),
+    ...entryFor(wanted, shard).filter((node) => node !== leader),
   ]);
 }
 
 /** As even as the copies allow, with few changes to the `former` ones. */
 export function spreadLeaders(wanted: Wanted, former: readonly NodeId[]): NodeId[] {
-  const leaders = wanted.map((nodes, shard) => (nodes.includes(former[shard]!) ? former[shard]! : nodes[0]!));
+  const leaders = wanted.map((nodes, shard) => {
+    const leader = nodes.find((node) => node === former[shard]) ?? nodes[0];
+    assert(leader !== undefined, "every shard is wanted on a node");
+    return leader;
+  });
   for (let chain = reliefIn(wanted, leaders); chain !== null; chain = reliefIn(wanted, leaders))
-    for (const { shard, to } of chain) leaders[shard] = to!;
+    for (const { shard, to } of chain) leaders[shard] = to;
   return leaders;
 }
 
+interface Handover {
+  readonly shard: number;
+  readonly to: NodeId;
+}
+
 /** Handovers from one node to the next that end at a node with two shards fewer to lead than the first has. */
-function reliefIn(wanted: Wanted, leaders: readonly NodeId[]): readonly Move[] | null {
+function reliefIn(wanted: Wanted, leaders: readonly NodeId[]): readonly Handover[] | null {
   const ledBy = countsOf(leaders);
   for (const busy of [...new Set(leaders)].sort((a, b) => ledBy(b) - ledBy(a))) {
     // A breadth-first search: the loop also visits the entries that it adds.
-    const chains = new Map<NodeId, readonly Move[]>([[busy, []]]);
+    const chains = new Map<NodeId, readonly Handover[]>([[busy, []]]);
     for (const [node, chain] of chains) {
       if (ledBy(node) <= ledBy(busy) - 2) return chain;
       for (const [shard, leader] of leaders.entries())
-        for (const to of leader === node ? wanted[shard]! : [])
+        for (const to of leader === node ? entryFor(wanted, shard) : [])
           if (!chains.has(to)) chains.set(to, [...chain, { shard, to }]);
     }
   }

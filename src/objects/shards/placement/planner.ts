@@ -1,15 +1,18 @@
-// Notes how long nodes have been away and, while this node leads the directory, takes the steps of `next-step.ts`.
+// Notes how long nodes have been away and, while this node leads the placement group, takes the steps of
+// `next-step.ts`.
 import { failsUnlessBusy } from "../../../library/api/busy.js";
 import { executing } from "../../../library/api/version.js";
 import { MemberError } from "../../../library/replica/members/member-error.js";
 import type { Entries } from "../../machine/catalog.js";
 import { missingMigrations } from "../../node/catalog-keeper.js";
-import { NO_VIEW, type NodeId, type Plan, type View } from "../mesh/view.js";
-import type { Directory } from "./directory.js";
+import type { Plan } from "../mesh/plan.js";
+import type { NodeId } from "../mesh/reports.js";
+import { entryFor, NO_VIEW, type View } from "../mesh/view.js";
 import { nextStep, type Step } from "./next-step.js";
+import { type PlacementGroup, revisePlan } from "./placement-group.js";
 
 export class Planner {
-  readonly #directory: Directory;
+  readonly #group: PlacementGroup;
   readonly #entries: Entries;
   readonly #replaceAfterMs: number;
   #view = NO_VIEW;
@@ -18,14 +21,14 @@ export class Planner {
   /** The last inputs that needed no action. */
   #atRest: readonly unknown[] = [];
 
-  constructor(directory: Directory, entries: Entries, replaceAfterMs: number) {
-    this.#directory = directory;
+  constructor(group: PlacementGroup, entries: Entries, replaceAfterMs: number) {
+    this.#group = group;
     this.#entries = entries;
     this.#replaceAfterMs = replaceAfterMs;
-    directory.replica.waiters.observe(() => this.#planSoon());
+    group.replica.waiters.observe(() => this.#planSoon());
   }
 
-  know(view: View): void {
+  onView(view: View): void {
     this.#view = view;
     for (const node of view.nodes.keys()) this.#awayMs.delete(node);
     this.#planSoon();
@@ -33,7 +36,7 @@ export class Planner {
 
   /** Call this every `ms`. Counting calls keeps a pause of this process from looking like an absence of the others. */
   tick(ms: number): void {
-    const { replica } = this.#directory;
+    const { replica } = this.#group;
     // Without a leader, it may be this node that is away.
     const passed = replica.leader === 0 ? 0 : ms;
     const away = (replica.roster?.members ?? []).filter(
@@ -44,9 +47,10 @@ export class Planner {
   }
 
   #planSoon(): void {
-    const { replica } = this.#directory;
-    if (this.#isBusy || replica.leadingBallot === 0 || !replica.isOpen || !replica.control!.first!.isKnown())
-      return;
+    const { replica } = this.#group;
+    if (this.#isBusy || replica.leadingBallot === 0 || !replica.isOpen) return;
+    // The first state must be in the log before any command.
+    if (replica.control?.first?.isKnown() !== true) return;
     this.#isBusy = true;
     replica.clock.soon(() => {
       const view = this.#view;
@@ -58,14 +62,19 @@ export class Planner {
   }
 
   #next(): Step | null {
-    const { replica } = this.#directory;
+    const { replica } = this.#group;
+    const { roster } = replica;
+    const view = this.#view;
     const overdue = [...this.#awayMs].filter(([, ms]) => ms >= this.#replaceAfterMs).map(([node]) => node);
-    const inputs = [this.#view, replica.roster, String(overdue)];
-    if (inputs.every((input, i) => input === this.#atRest[i])) return null;
-    const { lease = null, version } = replica.roster!;
+    const inputs = [view, roster, String(overdue)];
+    if (roster === null || inputs.every((input, i) => input === this.#atRest[i])) return null;
     const step = nextStep({
-      ...{ view: this.#view, overdue, entries: this.#entries, lease, version },
-      members: executing(replica.members()).filter(({ id }) => this.#view.plan !== null || this.#isFirst(id)),
+      view,
+      overdue,
+      entries: this.#entries,
+      lease: roster.lease ?? null,
+      version: roster.version,
+      members: executing(replica.members()).filter(({ id }) => view.stage !== "joining" || this.#isFirst(id)),
       newToken: () => replica.options.randomHex(16),
     });
     if (step === null) this.#atRest = inputs;
@@ -74,40 +83,41 @@ export class Planner {
 
   /** Only the initial nodes create shards, because a node that joins later has no backup to restore. */
   #isFirst(node: NodeId): boolean {
-    const { roster, firstDiskIds } = this.#directory.replica;
-    return roster!.members.some(({ id, diskId }) => id === node && firstDiskIds!.includes(diskId!));
+    const { roster, firstDiskIds } = this.#group.replica;
+    const diskId = roster?.members.find(({ id }) => id === node)?.diskId;
+    return diskId !== undefined && firstDiskIds?.includes(diskId) === true;
   }
 
   async #plan(): Promise<void> {
-    const { replica, embedded } = this.#directory;
+    const { replica, embedded } = this.#group;
     if (this.#next() === null) return;
     // A new leader may not have executed the last changes yet.
     const plan = await embedded.read("plan");
-    const step =
-      plan?.revision === this.#view.plan?.revision && replica.leadingBallot !== 0 ? this.#next() : null;
+    const revision = plan?.revision ?? 0;
+    const isViewCurrent = revision === (this.#view.stage === "joining" ? 0 : this.#view.plan.revision);
+    const step = isViewCurrent && replica.leadingBallot !== 0 ? this.#next() : null;
     if (step === null) return;
     if (step.kind === "revise") {
-      if (await embedded.propose({ planShards: [plan?.revision ?? 0, step.changes] }))
-        this.#log(plan, step.changes);
+      if (await revisePlan(this.#group, revision, step.changes)) this.#log(plan, step.changes);
       return;
     }
     try {
       await (step.kind === "promote" ? replica.promoteMember(step.node) : replica.removeMember(step.node));
-      if (step.kind === "remove" && !plan!.draining.includes(step.node))
+      if (step.kind === "remove" && !plan?.draining.includes(step.node))
         replica.report(`removed node ${step.node}, which had been away for longer than replaceAfterMs`);
     } catch (error) {
-      // It is behind, or other members are missing, which the directory reports itself.
+      // It is behind, or other members are missing, which the placement group reports itself.
       if (!(error instanceof MemberError)) throw error;
     }
   }
 
   #log(before: Plan | null, { wanted = [], catalog }: Partial<Plan>): void {
-    const { replica } = this.#directory;
+    const { replica } = this.#group;
     if (before === null) return;
     for (const text of catalog ? missingMigrations(before.catalog.entries, this.#entries) : [])
       replica.report(text);
     for (const [shard, to] of wanted.entries()) {
-      const from = before.wanted[shard]!;
+      const from = entryFor(before.wanted, shard);
       if (String(from) !== String(to))
         replica.options.logger?.info(
           { replica: replica.options.id, shard },

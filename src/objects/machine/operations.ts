@@ -1,0 +1,72 @@
+// What can happen to the objects of one Paxos group. Each operation is one command of its log; `log-format.ts` has
+// the stored form.
+import type { Catalog, Entries } from "./catalog.js";
+
+/** A program's call of a command of one object. */
+export interface Call {
+  /** Of the object. */
+  readonly id: string;
+  readonly command: string;
+  /** The caller's idempotency key; empty if there is none. */
+  readonly once: string;
+  readonly argument: unknown;
+}
+
+/** Names a call that a node sends to a shard, so that it runs once however often it arrives. */
+export interface Ticket {
+  readonly node: number;
+  /** Counts the starts of that node. */
+  readonly incarnation: number;
+  /** Counts that node's calls to this shard since its start. */
+  readonly number: number;
+  /** The node no longer waits for the calls up to this number. */
+  readonly settled: number;
+}
+
+export interface RoutedCall {
+  readonly ticket: Ticket;
+  readonly call: Call;
+}
+
+/** The first alarm of an object, if it is due. */
+export interface DueAlarm {
+  /** Of the object. */
+  readonly id: string;
+  /** The leader's. Unlike a command's `now`, no other node's clock can have moved it ahead. */
+  readonly time: number;
+  /** If set, an alarm for another command is left alone. */
+  readonly only?: string | undefined;
+}
+
+export interface FailedEffect {
+  /** Of the effect. */
+  readonly id: string;
+  /** The leader's. */
+  readonly time: number;
+}
+
+/** The result of migrating an object from one shape to another. */
+export interface Migrated {
+  readonly id: string;
+  readonly from: number;
+  readonly to: number;
+  readonly state: Uint8Array;
+}
+
+/** A program's types of objects, to be put in force. */
+export interface Definition {
+  /** Of the catalog that the leader knew, so that a delayed command undoes no later one. */
+  readonly generation: number;
+  readonly entries: Entries;
+}
+
+export type Operation =
+  | { readonly kind: "call"; readonly call: Call }
+  | { readonly kind: "routed"; readonly routed: RoutedCall }
+  | { readonly kind: "batch"; readonly calls: readonly RoutedCall[] }
+  | { readonly kind: "alarm" | "postpone"; readonly due: DueAlarm }
+  | { readonly kind: "migrate"; readonly migrated: Migrated }
+  | { readonly kind: "effectDone"; readonly id: string }
+  | { readonly kind: "effectFailed"; readonly failed: FailedEffect }
+  | { readonly kind: "define"; readonly definition: Definition }
+  | { readonly kind: "adopt"; readonly catalog: Catalog };

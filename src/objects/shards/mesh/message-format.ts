@@ -1,0 +1,129 @@
+// Messages as they travel between nodes and threads. This is a released format, in which fields have positions instead
+// of names; only this file and `bundle-format.ts` know these positions.
+import { unreachable } from "../../../base/assert.js";
+import { type TicketFields, ticketFields, ticketIn } from "../../machine/log-format.js";
+import type { Packed } from "../../machine/outcomes.js";
+import type { Freshness, Message, Request, SnapshotPiece, Verdict, WatchRequest } from "./messages.js";
+import type { NodeReport } from "./reports.js";
+
+type RequestFields =
+  | readonly [kind: "call", id: string, command: string, argument: Packed, once: string, ticket: TicketFields]
+  | readonly [kind: "query", id: string, query: string, argument: Packed, freshness: Freshness]
+  | readonly [kind: "watch", id: string, query: string, argument: Packed, options: WatchRequest["options"]]
+  | readonly [kind: "ids", prefix: string, after: string, limit: number, freshness: Freshness]
+  | readonly [kind: "snapshot" | "next" | "end" | "unsupported"];
+
+export type MessageFields =
+  | readonly [kind: "frame" | "bulk", shard: number, fromRun: number, toRun: number, bytes: Uint8Array]
+  | readonly [kind: "ask", shard: number, number: number, request: RequestFields]
+  | readonly [kind: "reply", shard: number, number: number, verdict: number, value: Packed]
+  | readonly [kind: "report", report: NodeReport];
+
+type PieceFields = readonly [offset: number, total: number, bytes: Uint8Array];
+
+/** By their numbers. */
+const VERDICTS: readonly Verdict[] = ["done", "failed", "retry", "unknown"];
+
+export function messageFields(message: Message): MessageFields {
+  switch (message.kind) {
+    case "frame":
+      return [
+        message.isBulk ? "bulk" : "frame",
+        message.shard,
+        message.fromRun,
+        message.toRun,
+        message.bytes,
+      ];
+    case "request":
+      return ["ask", message.shard, message.number, requestFields(message.request)];
+    case "reply":
+      return ["reply", message.shard, message.number, VERDICTS.indexOf(message.verdict), message.value];
+    case "report":
+      return ["report", message.report];
+    default:
+      return unreachable(message);
+  }
+}
+
+/** Null for a kind that a later release has added. */
+export function messageIn(fields: MessageFields): Message | null {
+  switch (fields[0]) {
+    case "frame":
+    case "bulk": {
+      const [kind, shard, fromRun, toRun, bytes] = fields;
+      return { kind: "frame", shard, fromRun, toRun, bytes, isBulk: kind === "bulk" };
+    }
+    case "ask": {
+      const [, shard, number, request] = fields;
+      return { kind: "request", shard, number, request: requestIn(request) };
+    }
+    case "reply": {
+      const [, shard, number, verdict, value] = fields;
+      return { kind: "reply", shard, number, verdict: VERDICTS[verdict] ?? "unknown", value };
+    }
+    case "report": {
+      const [, report] = fields;
+      return { kind: "report", report };
+    }
+    default:
+      return null;
+  }
+}
+
+function requestFields(request: Request): RequestFields {
+  switch (request.kind) {
+    case "call":
+      return [
+        "call",
+        request.id,
+        request.command,
+        request.argument,
+        request.once,
+        ticketFields(request.ticket),
+      ];
+    case "query":
+      return ["query", request.id, request.query, request.argument, request.freshness];
+    case "watch":
+      return ["watch", request.id, request.query, request.argument, request.options];
+    case "ids":
+      return ["ids", request.page.prefix, request.page.after, request.page.limit, request.freshness];
+    default:
+      return [request.kind];
+  }
+}
+
+function requestIn(fields: RequestFields): Request {
+  switch (fields[0]) {
+    case "call": {
+      const [kind, id, command, argument, once, ticket] = fields;
+      return { kind, id, command, argument, once, ticket: ticketIn(ticket) };
+    }
+    case "query": {
+      const [kind, id, query, argument, freshness] = fields;
+      return { kind, id, query, argument, freshness };
+    }
+    case "watch": {
+      const [kind, id, query, argument, options] = fields;
+      return { kind, id, query, argument, options };
+    }
+    case "ids": {
+      const [kind, prefix, after, limit, freshness] = fields;
+      return { kind, page: { prefix, after, limit }, freshness };
+    }
+    case "snapshot":
+    case "next":
+    case "end":
+      return { kind: fields[0] };
+    default:
+      return { kind: "unsupported" };
+  }
+}
+
+export function pieceFields({ offset, total, bytes }: SnapshotPiece): PieceFields {
+  return [offset, total, bytes];
+}
+
+export function pieceIn(value: unknown): SnapshotPiece {
+  const [offset, total, bytes] = value as PieceFields;
+  return { offset, total, bytes };
+}

@@ -1,0 +1,81 @@
+// What happens to a call with shards, from the program to the result. Steps 1, 2 and 7 are in this file.
+//   1. `call`                       the caller's node finds the shard from the object's id
+//   2. `TicketCounter.open`         it names the call with a ticket, which stays the same in every attempt
+//   3. `Route.request`              the route sends it to the copy that leads, as far as the view shows; the hubs of
+//                                   the two nodes carry it (`hub.ts`, `mesh/multiplexer.ts`)
+//   4. `Requests.answer`            that node's host hands it to its copy, which proposes it with others (`Batcher`)
+//   5. `CallSessions.once`          every copy executes it, unless its state has the ticket, and keeps the outcome
+//   6. `Route.receive`              the reply has the outcome. Without one, or if the view shows another leader, the
+//                                   route goes back to step 3
+//   7. `TicketCounter.close`        the caller has the result, and its next ticket lets the copies forget the outcome
+// So a call survives a crash or a move of its shard: the tickets are part of the shard's state, which every new copy
+// gets before it serves. An attempt there either is the first to run, or finds the outcome of the one that was (H5).
+import { assert } from "../../../base/assert.js";
+import type { CancelSignal } from "../../../base/cancel.js";
+import { checkCommandSize } from "../../../library/replica/calls/command-limit.js";
+import { CommandRefused } from "../../../library/replica/calls/errors.js";
+import { shardOf } from "../../machine/ids.js";
+import type { Call, Ticket } from "../../machine/operations.js";
+import { pack, packedBytes, unpack } from "../../machine/outcomes.js";
+import { entryFor, type FormedView } from "../mesh/view.js";
+import { revived } from "./revived.js";
+import type { Route } from "./route.js";
+
+/** Limits the memory for the requests that wait. */
+export interface Admission {
+  /** Throws if the node is closed or overloaded. */
+  admit(bytes: number): void;
+  release(bytes: number): void;
+}
+
+export class CallPath {
+  readonly #shards: readonly { readonly route: Route; readonly tickets: TicketCounter }[];
+  readonly #admission: Admission;
+
+  /** `routes` by shard. */
+  constructor(routes: readonly Route[], admission: Admission) {
+    this.#shards = routes.map((route) => ({ route, tickets: new TicketCounter() }));
+    this.#admission = admission;
+  }
+
+  async call(view: FormedView, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
+    const { id, command, once } = call;
+    const argument = pack(call.argument, "the argument of a command");
+    const bytes = packedBytes(argument);
+    checkCommandSize(bytes, 2);
+    this.#admission.admit(bytes);
+    const { route, tickets } = entryFor(this.#shards, shardOf(id, this.#shards.length));
+    const ticket = tickets.open(view);
+    try {
+      const outcome = await route.request({ kind: "call", id, command, argument, once, ticket }, { signal });
+      return unpack(outcome, refused);
+    } finally {
+      tickets.close(ticket);
+      this.#admission.release(bytes);
+    }
+  }
+}
+
+/** Numbers this node's calls to one shard. */
+class TicketCounter {
+  /** The numbers of the calls that wait for their outcome. */
+  readonly #open = new Set<number>();
+  #last = 0;
+  /** No call up to this number is open. */
+  #settled = 0;
+
+  open({ self, incarnation }: FormedView): Ticket {
+    this.#last += 1;
+    this.#open.add(this.#last);
+    return { node: self, incarnation, number: this.#last, settled: this.#settled };
+  }
+
+  close({ number }: Ticket): void {
+    assert(this.#open.delete(number), "a ticket is closed once");
+    while (this.#settled < this.#last && !this.#open.has(this.#settled + 1)) this.#settled += 1;
+  }
+}
+
+function refused(refusal: Error): CommandRefused {
+  return new CommandRefused(refusal.message, { cause: revived(refusal) });
+}
