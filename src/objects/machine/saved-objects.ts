@@ -10,6 +10,7 @@ import { ObjectDatabase } from "../store/database.js";
 import { ObjectStore } from "../store/store.js";
 import type { SavedSessions } from "./call-sessions.js";
 import { type Catalog, checkCatalog, EMPTY_CATALOG } from "./catalog.js";
+import { type BackupCaveats, restoredWith } from "./caveats.js";
 import type { Objects } from "./objects.js";
 
 /** What a commit saves beside the rows. */
@@ -22,6 +23,8 @@ export interface Head {
   readonly effectCount: number;
   readonly digest: number;
   readonly sessions?: SavedSessions;
+  /** Only in a backup of shards. The first commit after a restore drops it. */
+  readonly caveats?: BackupCaveats;
 }
 
 /** How many copies of shards share the memory of the node. It changes as they move. */
@@ -61,6 +64,7 @@ export class SavedObjects implements DurableState {
   readonly #options: SavedObjectsOptions;
   #openFiles: DatabaseFiles | null = null;
   #head = EMPTY;
+  #tell: StatePlace["tell"] = () => {};
 
   constructor(objects: Objects, options: SavedObjectsOptions) {
     this.#objects = objects;
@@ -78,6 +82,7 @@ export class SavedObjects implements DurableState {
       this.#open(path, place.mustSync),
     );
     this.#openFiles = files;
+    this.#tell = place.tell;
     this.#use(opened);
   }
 
@@ -139,12 +144,13 @@ export class SavedObjects implements DurableState {
     return this.#files.snapshot();
   }
 
-  restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { mustSync } = this.#files;
-    return this.#files.replace(chunks, {
+    await this.#files.replace(chunks, {
       check: (path) => this.#open(path, mustSync).close(),
       switchTo: (path) => this.#use(this.#open(path, mustSync)),
     });
+    if (this.#head.caveats !== undefined) this.#tell(restoredWith(this.#head.caveats));
   }
 
   scrub(isOver: () => boolean): ScrubStep {

@@ -82,6 +82,7 @@ async function restore(path: string, dataDir: string, shards: number, check: Bac
     driver,
     clock: new NodeClock(),
     entries: machines[0]!.objects.ownEntries,
+    hub: { warn() {} },
   };
   await withBackup(path, (backup) => placementGroupSource(backup, options).check());
   for (const [shard, machine] of machines.entries()) {

@@ -6,6 +6,7 @@ import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
 import { decodeProgress, encodeProgress, NO_PROGRESS } from "../../../library/machine/progress.js";
 import type { SqliteDriver } from "../../../sqlite/driver.js";
 import { type Catalog, EMPTY_CATALOG } from "../../machine/catalog.js";
+import type { BackupCaveats } from "../../machine/caveats.js";
 import { shardOf } from "../../machine/ids.js";
 import type { Head } from "../../machine/saved-objects.js";
 import { ObjectDatabase } from "../../store/database.js";
@@ -39,6 +40,10 @@ export class Regrouping {
   catalog: Catalog = EMPTY_CATALOG;
   /** The sum over the sources, so that it grows from one backup to the next. */
   slot = 0;
+  /** Set it in `fill` to label the new databases as a backup that is not of one instant. */
+  caveats: BackupCaveats | null = null;
+  /** The label of the last source that had one. It is not passed on. */
+  sourceCaveats: BackupCaveats | null = null;
   #now = 0;
   #effectCount = 0;
   readonly #tools: Tools;
@@ -84,7 +89,8 @@ export class Regrouping {
     try {
       const record = source.head();
       if (record === null) throw new Error("it is empty");
-      const { slot, progress, catalog, effectCount } = stateIn(record) as Head;
+      const { slot, progress, catalog, effectCount, caveats } = stateIn(record) as Head;
+      if (caveats !== undefined) this.sourceCaveats = caveats;
       if (catalog.generation > this.catalog.generation) this.catalog = catalog;
       this.slot += slot;
       this.#now = Math.max(this.#now, decodeProgress(progress).now);
@@ -117,7 +123,7 @@ export class Regrouping {
 
   /** Ballots and the sessions of routed calls mean nothing in another cluster, so they are left out. */
   #commit({ database, digest }: Target): void {
-    const { slot, catalog } = this;
+    const { slot, catalog, caveats } = this;
     const progress = encodeProgress({ ...NO_PROGRESS, now: this.#now });
     const head: Head = {
       slot,
@@ -126,6 +132,7 @@ export class Regrouping {
       catalog,
       effectCount: this.#effectCount,
       digest,
+      ...(caveats && { caveats }),
     };
     database.commit(stateBytes(head), this.#now, () => {});
   }

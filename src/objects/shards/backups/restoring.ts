@@ -12,11 +12,14 @@ import { NodeDisk } from "../../../library/node/directory/node-disk.js";
 import { BadBackup } from "../../../library/replica/snapshots/bad-backup.js";
 import type { RestoreSource } from "../../../library/replica/startup/restoring.js";
 import { type Catalog, checkCatalog, type Entries } from "../../machine/catalog.js";
+import { restoredWith } from "../../machine/caveats.js";
 import { PARTS, partOf } from "../host/copy-backups.js";
+import type { HubPort } from "../mesh/messages.js";
 import type { PlacementState } from "../placement/placement-group.js";
 import { Regrouping, type Tools } from "./regrouping.js";
 
 interface Splitting extends Tools {
+  readonly hub: Pick<HubPort, "warn">;
   readonly dataDir: string;
   readonly shards: number;
   readonly entries: Entries;
@@ -43,19 +46,22 @@ export function placementGroupSource(backup: RestoreSource, options: Splitting):
 }
 
 async function split(backup: RestoreSource, options: Splitting): Promise<Catalog> {
-  const { dataDir, shards, entries } = options;
+  const { hub, dataDir, shards, entries } = options;
   const folder = join(dataDir, PARTS);
   const paths = Array.from({ length: shards }, (_, shard) => partOf(dataDir, shard, shards));
   await rm(folder, { recursive: true, force: true });
   const disk = await NodeDisk.open(folder);
   try {
-    const { catalog } = await Regrouping.into(paths, options, (rows) => rows.add(backup.state()));
+    const { catalog, sourceCaveats } = await Regrouping.into(paths, options, (rows) =>
+      rows.add(backup.state()),
+    );
     checkCatalog(catalog, entries);
     for (const path of paths) {
       const file = await open(path, "r+");
       await file.sync().finally(() => file.close());
     }
     await disk.syncDirectory();
+    if (sourceCaveats !== null) hub.warn({ text: restoredWith(sourceCaveats) });
     return catalog;
   } catch (cause) {
     await rm(folder, { recursive: true });
