@@ -107,15 +107,15 @@ export class Developer {
         () => world.isWell || isDivided(),
         "hasWayOut: the previous release does not bring the past back",
       );
-      const isBack = world.isWell;
       await restart(machine, fee);
-      if (isBack) {
+      // Those commands make the states differ, which may show only after all have served again.
+      await world.site.log.sleep(NOTICED_MS);
+      if (world.isWell) {
         world.reached.add(
           "the replays of all replicas differ, and the previous release brings the past back",
         );
         return;
       }
-      await world.site.log.sleep(NOTICED_MS);
     } else if (replaysDiffer)
       world.reached.add("the replays of all replicas differ, and the operator keeps one");
     else if (wasDivided) world.reached.add("no majority agrees, and the operator keeps one state");
