@@ -5,7 +5,7 @@ import { timesOf } from "../../library/node/replica-options.js";
 import { builtInDriver } from "../../sqlite/driver.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import { type ObjectOptions, objectMachine } from "../machine/object-machine.js";
-import type { Types as CheckedTypes } from "../machine/object-type.js";
+import type { Objects } from "../machine/objects.js";
 import { type Control, controlOf, type ObjectNode } from "../node/object-node.js";
 import type { HostOptions } from "./host/copy.js";
 import type { Folders } from "./host/copy-folders.js";
@@ -14,6 +14,7 @@ import { Hub } from "./hub.js";
 import type { HubPort } from "./mesh/messages.js";
 import { SharedClock } from "./mesh/shared-clock.js";
 import { addNode, drainNode } from "./placement/node-changes.js";
+import { type CheckedPlacementGroup, checkPlacementGroup } from "./placement/placement-group.js";
 import { Router } from "./routing/router.js";
 import type { ShardSettings } from "./shard-options.js";
 import { shardedNode } from "./sharded-node.js";
@@ -42,12 +43,16 @@ export interface Assembly<Types extends ObjectTypes = ObjectTypes> {
 /** All parts in this thread. */
 export function startShardedNode<Types extends ObjectTypes>(assembly: Assembly<Types>): ObjectNode<Types> {
   const timing = timingOf(assembly);
-  const { hub, control, types } = startHub(assembly, timing, () => closeAll(hosts));
+  const checked = checkNode(assembly, timing);
+  const { hub, control } = startHub(assembly, timing, checked, () => closeAll(hosts));
   const router = startRouter(assembly, timing, hub);
   const length = assembly.simulated?.hosts ?? 1;
   const hosts: Host[] = Array.from({ length }, (_, index) => startHost(assembly, timing, hub, index));
   hub.attach(router, hosts);
-  return shardedNode(control, router, types, { ...assembly.replica, folders: assembly.folders });
+  return shardedNode(control, router, checked.objects.types, {
+    ...assembly.replica,
+    folders: assembly.folders,
+  });
 }
 
 /** What the parts in one thread share. */
@@ -82,17 +87,33 @@ export function startHost(
   return new Host(index, hosts, { ...timing, folders, hub, program, dataDir, search });
 }
 
-/** Throws a `TypeError` if an option is invalid. It touches nothing before the platform has opened the storage. */
-export function startHub(
-  { own, folders, settings, simulated, program, replica }: Assembly,
+interface CheckedNode {
+  readonly objects: Pick<Objects, "types" | "ownEntries" | "ownSum">;
+  readonly placementGroup: CheckedPlacementGroup;
+}
+
+/** Throws a `TypeError` if an option is invalid. Starts nothing, so any thread can call it. */
+export function checkNode(
+  { own, settings, program, replica }: Assembly,
   { platform, times }: Timing,
+): CheckedNode {
+  const { objects } = objectMachine(program);
+  // Discovery must not remove a node that a shard still needs.
+  const discover = replica.discover && { ...replica.discover, replaceAfterMs: undefined };
+  const options = { ...replica, ...times, discover };
+  return { objects, placementGroup: checkPlacementGroup(settings.shards, { ...own, platform }, options) };
+}
+
+export function startHub(
+  { folders, settings, simulated, program, replica }: Assembly,
+  { platform, times }: Timing,
+  { objects, placementGroup }: CheckedNode,
   closeHosts: () => Promise<unknown>,
-): { hub: Hub; control: Control; types: CheckedTypes } {
-  const { types, ownEntries: entries, ownSum: sum } = objectMachine(program).objects;
+): { hub: Hub; control: Control } {
+  const { ownEntries: entries, ownSum: sum } = objects;
   const { replaceAfterMs, threads: _, ...facts } = settings;
-  const { discover } = replica;
   const hub = new Hub({
-    own: { ...own, platform },
+    placementGroup,
     facts: { ...facts, sum },
     entries,
     replaceAfterMs,
@@ -105,10 +126,8 @@ export function startHub(
       dataDir: simulated?.workDir ?? replica.dataDir,
       driver: program.driver ?? builtInDriver("createNode"),
     },
-    // Discovery must not remove a node that a shard still needs.
-    replica: { ...replica, ...times, discover: discover && { ...discover, replaceAfterMs: undefined } },
   });
-  return { hub, control: hubControl(hub, closeHosts), types };
+  return { hub, control: hubControl(hub, closeHosts) };
 }
 
 function hubControl(hub: Hub, closeHosts: () => Promise<unknown>): Control {

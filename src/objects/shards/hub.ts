@@ -4,7 +4,6 @@
 import { assert } from "../../base/assert.js";
 import { every } from "../../base/wait.js";
 import { pause } from "../../library/api/waiting.js";
-import type { OwnOptions, ReplicaOptions } from "../../library/create-replica.js";
 import { fault } from "../../library/faults/sentence.js";
 import { MachineMismatch } from "../../library/machine/machine.js";
 import { isBusy } from "../../library/replica/calls/errors.js";
@@ -19,15 +18,18 @@ import { Multiplexer, type MultiplexerEvents } from "./mesh/multiplexer.js";
 import { isFormed, type Plan } from "./mesh/plan.js";
 import type { CopyReport, NodeFacts, NodeId, NodeReport } from "./mesh/reports.js";
 import { type ConnectedNode, NO_VIEW, plannedView, type View } from "./mesh/view.js";
-import { type PlacementGroup, startPlacementGroup } from "./placement/placement-group.js";
+import {
+  type CheckedPlacementGroup,
+  type PlacementGroup,
+  startPlacementGroup,
+} from "./placement/placement-group.js";
 import { Planner } from "./placement/planner.js";
 
 const TICK_MS = 1000;
 const RETRY_MS = 100;
 
 export interface HubOptions {
-  readonly own: OwnOptions;
-  readonly replica: Omit<ReplicaOptions<never>, "machine">;
+  readonly placementGroup: CheckedPlacementGroup;
   readonly facts: NodeFacts;
   readonly entries: Entries;
   readonly replaceAfterMs: number;
@@ -62,7 +64,7 @@ export class Hub implements HubPort {
   view: View = NO_VIEW;
   fail!: (error: Error) => void;
 
-  /** Throws a `TypeError` if an option is invalid. Call `attach` next. */
+  /** Call `attach` next. */
   constructor(options: HubOptions) {
     this.#options = options;
     const events: MultiplexerEvents = {
@@ -88,11 +90,7 @@ export class Hub implements HubPort {
     this.#multiplexer = new Multiplexer(events, options.windowBytes);
     this.backups = new Backups({ ...options.backups, hub: this });
     const backing = this.backups.backing(options.entries);
-    this.placementGroup = startPlacementGroup(
-      options.facts.shards,
-      { ...options.own, tunnel: this.#multiplexer, backing },
-      options.replica,
-    );
+    this.placementGroup = startPlacementGroup(options.placementGroup, { tunnel: this.#multiplexer, backing });
     this.#planner = new Planner(this.placementGroup, options.entries, options.replaceAfterMs);
     this.crashed = new Promise((resolve) => {
       this.fail = resolve;

@@ -5,9 +5,8 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { Registry } from "prom-client";
 import { until } from "../../../test/support/until.js";
-import { CommandRefused } from "../../index.js";
 import { REPLICA_SIZES } from "../../library/replica/sizes.js";
-import { jsonObject, statusPage } from "../index.js";
+import { CommandRefused, jsonObject, statusPage } from "../index.js";
 import { shardOf } from "../machine/ids.js";
 import { cart, clusterOf } from "../objects-for-tests.js";
 import { logShare } from "./host/copy.js";
@@ -48,6 +47,20 @@ test("wrong options and directories are refused, and lose nothing", async (t) =>
   for (const name of readdirSync(join(folder, "three")))
     if (name !== "shards") rmSync(join(folder, "three", name));
   await assert.rejects(use(3, "three"), /has copies of shards, but no identity/);
+});
+
+test("methods for one shard say so, and change nothing", async (t) => {
+  const node = (await clusterOf(t)).start({ cart }, { shards: 2 });
+  await node.ready();
+  const refusal = (method: string) => ({
+    name: "TypeError",
+    message: new RegExp(`^${method} is for a cluster with one shard`),
+  });
+  await assert.rejects(node.changeQuorums({ accept: 1 }), refusal("changeQuorums"));
+  await assert.rejects(node.changePriority(1, 5), refusal("changePriority"));
+  await assert.rejects(node.keepState(1), refusal("keepState"));
+  await assert.rejects(node.resetTime(), refusal("resetTime"));
+  assert.equal(node.members()[0]!.priority ?? 0, 0);
 });
 
 test("64 shards take about as much disk as one", async (t) => {

@@ -54,8 +54,11 @@ export function shardedNode<Given extends ObjectTypes>(
           options,
         ),
       status,
-      keepState: () => notWithShards("keepState"),
-      resetTime: () => notWithShards("resetTime"),
+      keepState: () => notWithShards("keepState", SHARD_WORDING.advice.keepState),
+      resetTime: () => notWithShards("resetTime", SHARD_WORDING.advice.resetTime),
+      changeQuorums: () =>
+        notWithShards("changeQuorums", "every shard uses majorities; set their size with the option copies"),
+      changePriority: () => notWithShards("changePriority", "the leaders are spread over all nodes"),
       close: () => close(null),
     },
     types,
@@ -63,10 +66,8 @@ export function shardedNode<Given extends ObjectTypes>(
   );
 }
 
-async function notWithShards(method: "keepState" | "resetTime"): Promise<never> {
-  throw new TypeError(
-    `${method} is for a cluster with one shard: with more, ${SHARD_WORDING.advice[method]}`,
-  );
+async function notWithShards(method: keyof Control, instead: string): Promise<never> {
+  throw new TypeError(`${method} is for a cluster with one shard: with more, ${instead}`);
 }
 
 /** Neither the placement group nor every shard is needed, because the others serve without them. */

@@ -2,6 +2,7 @@
 // list of nodes and its connections are theirs, so a node joins, is recognized and leaves exactly as a replica does.
 import { type EmbeddedReplica, embed } from "../../../library/api/embed.js";
 import {
+  type CheckedReplica,
   checkReplica,
   type OwnOptions,
   type ReplicaOptions,
@@ -31,11 +32,14 @@ export interface PlacementGroup {
 /** The log is short, and leaves the node's disk to the shards. */
 const LOG = { segmentBytes: 256 << 10, snapshotBytes: 256 << 10 };
 
-export function startPlacementGroup(
+export type CheckedPlacementGroup = CheckedReplica<Command, boolean, "plan", Plan | null>;
+
+/** Throws a `TypeError` if an option is invalid. Starts nothing. */
+export function checkPlacementGroup(
   shards: number,
   own: OwnOptions,
   options: Omit<ReplicaOptions<never>, "machine">,
-): PlacementGroup {
+): CheckedPlacementGroup {
   const machine = jsonMachine({
     initial: { plan: null } as PlacementState,
     commands: {
@@ -57,11 +61,15 @@ export function startPlacementGroup(
   const wording = { ...SHARD_WORDING, advice: { ...SHARD_WORDING.advice, restoreAlike } };
   // A node without shards must not take this cluster for its own.
   const { token = "synod" } = options;
-  const checked = checkReplica(
+  return checkReplica(
     { ...LOG, ...own, maxVoters: PLACEMENT_VOTERS, wording },
     { ...options, machine, token: `${token}, with shards` },
   );
-  const started = startReplica(checked);
+}
+
+/** `ofHub` connects it with the shards. */
+export function startPlacementGroup(checked: CheckedPlacementGroup, ofHub: OwnOptions): PlacementGroup {
+  const started = startReplica({ ...checked, own: { ...checked.own, ...ofHub } });
   return { replica: started.replica, embedded: embed(started.replica, started) };
 }
 

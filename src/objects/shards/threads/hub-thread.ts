@@ -1,7 +1,8 @@
 // The program of the hub's thread. Rule: fresh readings go ahead of every event, view and answer.
 import { workerData } from "node:worker_threads";
+import { announceLeftoversTo } from "../../../library/node/backup/leftovers.js";
 import type { Logger } from "../../../library/replica/status.js";
-import { startHub, timingOf } from "../assembly.js";
+import { checkNode, startHub, timingOf } from "../assembly.js";
 import { closeAll } from "../host/host.js";
 import { sentError, withError } from "./sent-error.js";
 import {
@@ -13,11 +14,13 @@ import {
   readingsOf,
 } from "./setup.js";
 import { ThreadPort } from "./thread-port.js";
-import { type WatchedHost, watchedHost } from "./watched-host.js";
+import { type Supervision, type WatchedHost, watchedHost } from "./watched-host.js";
 
 const READINGS_MS = 250;
 
-const { synodSetup, ports } = workerData as HubData;
+const { synodSetup, ports, leftovers } = workerData as HubData;
+announceLeftoversTo(leftovers);
+let isInspectorOpen = false;
 const waits = new Map<number, AbortController>();
 const snapshots = new Map<number, AsyncIterator<Uint8Array, undefined>>();
 
@@ -33,6 +36,9 @@ const forProgram: HubForProgram = {
     });
   },
   abort: (id) => waits.get(id)?.abort(),
+  inspectorChanged(isOpen) {
+    isInspectorOpen = isOpen;
+  },
   async snapshot(id) {
     const { slot, bytes, pieces } = await control.snapshot();
     snapshots.set(id, pieces[Symbol.asyncIterator]());
@@ -66,13 +72,18 @@ function logging(level: keyof Logger): Logger["info"] {
 
 const logger = { info: logging("info"), warn: logging("warn"), error: logging("error") };
 const assembly = assemblyOf({ ...synodSetup, replica: { ...synodSetup.replica, logger } });
-const { hub, control } = startHub(assembly, timingOf(assembly), () => closeAll(hosts));
+const timing = timingOf(assembly);
+const { hub, control } = startHub(assembly, timing, checkNode(assembly, timing), () => closeAll(hosts));
 let hangs = 0;
-const hosts: WatchedHost[] = ports.map((port, index) =>
-  watchedHost(hub, assembly.program.objects, { synodSetup, port, index }, (alarm) => {
+const supervision: Supervision = {
+  mayBeDebugged: () => isInspectorOpen,
+  onStopped(alarm) {
     hangs += 1;
     if (hangs === ports.length) announce("stalled", alarm);
-  }),
+  },
+};
+const hosts: WatchedHost[] = ports.map((port, index) =>
+  watchedHost(hub, assembly.program.objects, { synodSetup, port, index }, supervision),
 );
 hub.attach(
   { onView: (view) => announce("onView", view), receive: (from, reply) => program.send(from, reply) },

@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
 import { type MessagePort, parentPort, Worker } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
-import type { OwnOptions } from "../../../library/create-replica.js";
+import type { OwnOptions, Readings } from "../../../library/create-replica.js";
 import { NODE_PLATFORM } from "../../../library/node/platform.js";
 import type { Logger, ReplicaEvents, StateSnapshot } from "../../../library/replica/status.js";
 import type { Control } from "../../node/object-node.js";
@@ -26,6 +26,8 @@ export interface HubData {
   readonly synodSetup: Setup;
   /** To the router, one for each host. */
   readonly ports: MessagePort[];
+  /** For `announceLeftoversTo`. */
+  readonly leftovers: MessagePort;
 }
 
 export interface HostData {
@@ -41,11 +43,6 @@ export interface HostData {
 /** The port between the router and a host carries only messages. */
 export type NoFunctions = Record<never, never>;
 
-/** What the synchronous methods of a node return. */
-export type Readings = {
-  readonly [Name in "status" | "members" | "measurements"]: ReturnType<Control[Name]>;
-};
-
 export interface ProgramForHub extends Pick<RouterPort, "onView"> {
   readings(readings: Readings): void;
   event(name: keyof ReplicaEvents, event: ReplicaEvents[keyof ReplicaEvents]): void;
@@ -60,6 +57,8 @@ export interface HubForProgram {
   call(method: keyof Control, values: unknown[]): Promise<unknown>;
   ready(id: number): Promise<void>;
   abort(id: number): void;
+  /** Whether a debugger can attach to the process. Only the main thread is told that by Node.js. */
+  inspectorChanged(isOpen: boolean): void;
   snapshot(id: number): Promise<Pick<StateSnapshot, "slot" | "bytes">>;
   piece(id: number, step: "next" | "return"): Promise<Uint8Array | undefined>;
   exit(): void;
@@ -86,7 +85,7 @@ export function startThread(part: "hub" | "host", workerData: HubData | HostData
   const source = encodeURIComponent(`import ${JSON.stringify(url)}`);
   return new Worker(new URL(`data:text/javascript,${source}`), {
     workerData,
-    transferList: "ports" in workerData ? workerData.ports : [workerData.port],
+    transferList: "ports" in workerData ? [...workerData.ports, workerData.leftovers] : [workerData.port],
   });
 }
 

@@ -21,6 +21,11 @@ type MessageItem = [node: NodeId, fields: MessageFields];
 
 type Item = ControlItem | MessageItem;
 
+/** Others use the port of a worker too, such as `node --watch` and the modules that the program loads. */
+interface Batch {
+  readonly synodItems: readonly Item[];
+}
+
 interface Waiting {
   resolve(value: unknown): void;
   reject(error: Error): void;
@@ -45,8 +50,8 @@ export class ThreadPort<Own, Other> {
     this.#port = port;
     this.#own = own;
     this.#onMessage = onMessage;
-    port.on("message", (items: Item[]) => {
-      for (const item of items) if (this.isOpen) this.#receive(item);
+    port.on("message", (batch: Partial<Batch> | null | undefined) => {
+      for (const item of batch?.synodItems ?? []) if (this.isOpen) this.#receive(item);
     });
   }
 
@@ -86,7 +91,8 @@ export class ThreadPort<Own, Other> {
 
   #post(item: Item): void {
     if (!this.isOpen) return;
-    if (this.#outbox.length === 0) setImmediate(() => this.#port.postMessage(this.#outbox.splice(0)));
+    if (this.#outbox.length === 0)
+      setImmediate(() => this.#port.postMessage({ synodItems: this.#outbox.splice(0) } satisfies Batch));
     this.#outbox.push(item);
   }
 

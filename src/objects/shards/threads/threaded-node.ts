@@ -2,26 +2,27 @@
 import { MessageChannel, workerData } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
 import { messageOf } from "../../../base/thrown.js";
-import { checkRegistry, fillRegistry } from "../../../library/api/fill-registry.js";
+import { fillRegistry } from "../../../library/api/fill-registry.js";
 import { waitUntil } from "../../../library/api/waiting.js";
-import type { Platform } from "../../../library/node/platform.js";
+import { firstReadings } from "../../../library/create-replica.js";
+import { deleteLeftoversOf } from "../../../library/node/backup/leftovers.js";
 import { Closed, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import { Listeners, type StateSnapshot } from "../../../library/replica/status.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 import type { Control, ObjectNode } from "../../node/object-node.js";
-import { type Assembly, startHub, startRouter, timingOf } from "../assembly.js";
+import { checkNode, startRouter, timingOf } from "../assembly.js";
 import { hostOf } from "../host/host.js";
 import type { ShardMessage } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
 import type { Router } from "../routing/router.js";
 import { shardedNode } from "../sharded-node.js";
+import { isInspectorOpen } from "./inspector.js";
 import { errorIn, withError } from "./sent-error.js";
 import {
   assemblyOf,
   type HubForProgram,
   type NoFunctions,
   type ProgramForHub,
-  readingsOf,
   type Setup,
   startThread,
 } from "./setup.js";
@@ -35,11 +36,11 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
       `every thread loads ${setup.path}, so it must not call createNode: move that to another module`,
     );
   const { logger, metrics, ...replica } = setup.replica;
-  const assembly = assemblyOf({ ...setup, replica: { ...replica, logger } });
+  const assembly = assemblyOf(setup);
   const timing = timingOf(assembly);
-  const frozen = frozenHub(assembly);
+  const checked = checkNode(assembly, timing);
   const listeners = new Listeners(timing.platform.clock);
-  let readings = readingsOf(frozen.control);
+  let readings = firstReadings(checked.placementGroup);
   let isRunning = false;
   let ids = 0;
   /** Why the last host was stopped; empty while one runs. */
@@ -49,15 +50,15 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
     members: () => readings.members,
     measurements: () => readings.measurements,
   };
-  if (metrics) {
-    checkRegistry(metrics);
-    fillRegistry(metrics, { ...read, isOpen: () => isRunning });
-  }
+  if (metrics) fillRegistry(metrics, { ...read, isOpen: () => isRunning });
+  const leftovers = new MessageChannel();
   const channels = Array.from({ length: setup.settings.threads }, () => new MessageChannel());
   const worker = startThread("hub", {
     synodSetup: { ...setup, replica },
     ports: channels.map(({ port2 }) => port2),
+    leftovers: leftovers.port2,
   });
+  deleteLeftoversOf(leftovers.port1);
   isRunning = true;
 
   const router: Router = startRouter(assembly, timing, {
@@ -83,6 +84,7 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
     onView: (view) => router.onView(view),
     readings(fresh) {
       readings = fresh;
+      checkInspector();
     },
     event: (name, event) => emit(name, withError(event, errorIn)),
     // On its own, so that a logger that throws does not take the rest of the batch with it.
@@ -94,6 +96,13 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
     },
   };
   const hub: PortToHub = new ThreadPort(worker, forHub, receive);
+  let wasInspectorOpen = false;
+  const checkInspector = (): void => {
+    if (isInspectorOpen() === wasInspectorOpen) return;
+    wasInspectorOpen = !wasInspectorOpen;
+    hub.tell("inspectorChanged", wasInspectorOpen);
+  };
+  checkInspector();
 
   const crash = (error: Error): void => {
     const text = `a thread has crashed, so the node stops: ${messageOf(error)}`;
@@ -115,12 +124,19 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
   const started = hub.ask("call", "started", []).then(() => {}, failed);
   void Promise.allSettled([started]);
 
-  const calls = Object.keys(frozen.control).map((name) => [
-    name,
-    (...values: unknown[]) => hub.ask("call", name as keyof Control, values),
-  ]);
+  const forwarded = <Name extends keyof Control>(name: Name): Control[Name] =>
+    ((...values: unknown[]) => hub.ask("call", name, values)) as Control[Name];
   const control: Control = {
-    ...(Object.fromEntries(calls) as Control),
+    transferLeadership: forwarded("transferLeadership"),
+    addMember: forwarded("addMember"),
+    promoteMember: forwarded("promoteMember"),
+    removeMember: forwarded("removeMember"),
+    updateMember: forwarded("updateMember"),
+    changeQuorums: forwarded("changeQuorums"),
+    changeLeaderLease: forwarded("changeLeaderLease"),
+    changePriority: forwarded("changePriority"),
+    keepState: forwarded("keepState"),
+    resetTime: forwarded("resetTime"),
     ...read,
     crashed,
     started: () => started,
@@ -155,15 +171,7 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
       }
     },
   };
-  return shardedNode(control, router, frozen.types, { ...setup.replica, folders: assembly.folders });
-}
-
-/** A hub whose time stands still and whose storage never opens. It checks the options, and has the first readings. */
-function frozenHub(assembly: Assembly): ReturnType<typeof startHub> {
-  const never = (): Promise<never> => new Promise(() => {});
-  const clock = { now: () => 0, wallNow: Date.now, at() {}, cancel() {}, soon() {} };
-  const platform: Platform = { ...assembly.own.platform, clock, storage: () => never };
-  return startHub(assembly, { ...timingOf(assembly), platform }, never);
+  return shardedNode(control, router, checked.objects.types, { ...setup.replica, folders: assembly.folders });
 }
 
 async function snapshotOf(hub: PortToHub, id: number): Promise<StateSnapshot> {

@@ -16,11 +16,17 @@ export interface WatchedHost extends HostPort {
   close(): Promise<void>;
 }
 
+export interface Supervision {
+  /** A breakpoint looks like a function that never returns, so no thread is stopped then. */
+  mayBeDebugged(): boolean;
+  onStopped(alarm: string): void;
+}
+
 export function watchedHost(
   hub: HubPort,
   objects: ObjectTypes,
   data: Omit<HostData, "notes">,
-  onHang: (alarm: string) => void,
+  supervision: Supervision,
 ): WatchedHost {
   const watchdog = new Watchdog(objects);
   const worker = startThread("host", { ...data, notes: watchdog.notes });
@@ -54,6 +60,7 @@ export function watchedHost(
   };
   // Routers must hear of a stuck query before they turn to a new leader.
   const lookMs = Math.min(250, timesOf(data.synodSetup.replica).electionMs / 5);
+  const looksToHang = Math.ceil(HANG_MS / lookMs);
   const timer = setInterval(() => {
     if (!port.isOpen) return;
     const slow = watchdog.look();
@@ -61,10 +68,18 @@ export function watchedHost(
       stuck = slow === null ? undefined : { id: slow.id, query: slow.name };
       for (const [shard, copy] of copies) publish(shard, copy);
     }
-    if (slow === null || slow.looks * lookMs < HANG_MS) return;
-    const alarm = `the ${slow.kind} ${slow.name} of ${describeId(slow.id)} has not returned for ${HANG_MS / 1000} s, so its thread was stopped: correct the program, and restart this node`;
+    if (slow === null || slow.looks < looksToHang) return;
+    const hang = `the ${slow.kind} ${slow.name} of ${describeId(slow.id)} has not returned for ${HANG_MS / 1000} s`;
+    if (supervision.mayBeDebugged()) {
+      if (slow.looks === looksToHang)
+        hub.warn({
+          text: `${hang}; the inspector is open, so it may be at a breakpoint, and its thread goes on`,
+        });
+      return;
+    }
+    const alarm = `${hang}, so its thread was stopped: correct the program, and restart this node`;
     giveUp(alarm);
-    onHang(alarm);
+    supervision.onStopped(alarm);
     void worker.terminate();
   }, lookMs);
   const exited = new Promise((resolve) => worker.on("error", crash).on("exit", resolve)).then((code) => {
