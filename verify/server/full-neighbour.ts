@@ -1,7 +1,7 @@
 // An operator restarts the leader again and again, and overlooks that another member's disk is full. While a majority
 // has room, writes must go on.
 import { demand } from "./checks/answers.js";
-import { type Client, ifRefused } from "./clients/client.js";
+import { Client, ifRefused } from "./clients/client.js";
 import type { Ground } from "./clients/ground.js";
 import { put } from "./clients/writes.js";
 import type { Machine } from "./world/machine.js";
@@ -14,8 +14,10 @@ const PATIENCE_MS = 20_000;
 const MOST_PUTS_TO_FILL = 400;
 
 /** Leaves the cluster whole. A put that the quota refuses would look the same, so this is for clusters without one. */
-export async function restartBesideFullDisk(ground: Ground, client: Client): Promise<void> {
+export async function restartBesideFullDisk(ground: Ground): Promise<void> {
   const { site } = ground;
+  // A client that others use too might be waiting for a login at the full member.
+  const client = new Client(site, "root");
   const { log, dice, settings } = site;
   const servers = site.machines.filter(({ name }) => name !== settings.witness);
   const full = dice.pick([...servers, ...site.leaders]);

@@ -109,7 +109,7 @@ class Run {
     const heal = (): Promise<boolean> => this.#heal();
     const hasRoomyMajority = settings.size >= 3 && settings.quotaBytes === 0;
     if (hasRoomyMajority && dice.chance(0.5) && (await heal()))
-      await restartBesideFullDisk(this.#ground, this.#workload.root);
+      await restartBesideFullDisk(this.#ground);
     // A member that stays out for long would be replaced.
     if (settings.replaceAfterMs === undefined && dice.chance(0.3) && (await heal()))
       await restoreOldCopy(this.#site, heal);
