@@ -4,11 +4,13 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { saveStopped } from "../../src/objects/offline/save-stopped.js";
+import { driver } from "../../src/sqlite/machines-for-tests.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { until } from "../support/until.js";
 import { unpackDirectory } from "./packed-directory.js";
 import { type Expected, released } from "./released-members.js";
-import { openWallets, WALLET_CLUSTERS, WALLET_KEYS } from "./released-wallets.js";
+import { NODE_IDS, openWallets, WALLET_CLUSTERS, WALLET_KEYS, walletType } from "./released-wallets.js";
 
 function removeDatabases(folder: string): void {
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true });
@@ -17,19 +19,36 @@ function removeDatabases(folder: string): void {
   for (const { parentPath, name } of databases) rmSync(join(parentPath, name), { recursive: true });
 }
 
+async function savedOffline(recorded: string): Promise<string> {
+  const folder = scratchFolder();
+  unpackDirectory(recorded, folder);
+  const file = join(folder, "backup");
+  const { caveats } = await saveStopped(file, {
+    dataDirs: NODE_IDS.map((id) => join(folder, `${id}`)),
+    driver,
+    objects: { wallet: walletType(() => {}) },
+    allowsMissing: false,
+    warn: assert.fail,
+  });
+  assert.equal(caveats, null);
+  return file;
+}
+
 for (const version of ["0.4.0"]) {
   for (const [name, shards] of Object.entries(WALLET_CLUSTERS)) {
-    for (const source of ["databases", "logs", "backup"]) {
+    for (const source of ["databases", "logs", "backup", "directories, saved offline"]) {
       test(`objects of ${version} in ${shards} shards keep all that they had: from the ${source}`, async (t) => {
         const folder = scratchFolder();
         const recorded = join(released(version), name);
-        if (source !== "backup") unpackDirectory(recorded, folder);
+        let restore = source === "backup" ? `${recorded}.backup` : undefined;
+        if (source === "directories, saved offline") restore = await savedOffline(recorded);
+        if (restore === undefined) unpackDirectory(recorded, folder);
         if (source === "logs") removeDatabases(folder);
         const receipts = new Set<string>();
         const cluster = await openWallets({
           folder,
           shards,
-          restore: source === "backup" ? `${recorded}.backup` : undefined,
+          restore,
           sendReceipt: (receipt) => receipts.add(JSON.stringify(receipt)),
         });
         t.after(() => cluster.close());

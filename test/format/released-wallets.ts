@@ -17,7 +17,7 @@ export interface Receipt {
   readonly cents: number;
 }
 
-function walletType(sendReceipt: (receipt: Receipt) => void) {
+export function walletType(sendReceipt: (receipt: Receipt) => void) {
   return jsonObject({
     initial: { cents: 0, deposits: [] as { at: Date; token: number }[], reminders: 0 },
     onceMs: CENTURY_MS,

@@ -24,7 +24,7 @@ const inSource = (text: string): string[] => words(text).map((name) => `src/${na
 
 export const LAYOUT: Layout = {
   imports: {
-    "src/cli": inSource("server sqlite client library playground transport base"),
+    "src/cli": inSource("server objects sqlite client library playground transport base"),
     "src/server": inSource("library transport paxos base"),
     "src/testing": inSource("objects library playground paxos base"),
     "src/objects": inSource("sqlite library paxos base"),
@@ -50,7 +50,7 @@ export const LAYOUT: Layout = {
     "src/server": words("member etcd inspect backup lmdb kv wording.ts"),
     "src/server/etcd": words("metrics listener services auth calls"),
     "src/server/kv": words("machine.ts watch expiry requests persistence reads state records sizes.ts"),
-    "src/objects": words("shards node machine store"),
+    "src/objects": words("offline shards node machine store"),
     "src/objects/shards": words(
       "threads assembly.ts sharded-node.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups placement routing host mesh wording.ts",
     ),

@@ -1,4 +1,4 @@
-// A node with threads for `objects-threads.test.ts`. Its options are its argument, and it takes orders as lines.
+// A node with shards and, usually, threads. Its options are its argument, and it takes orders as lines.
 import { createInterface } from "node:readline";
 import { createNode } from "../../src/objects/index.js";
 import type * as program from "../../src/objects/shards/threads/module-for-tests.js";
@@ -6,7 +6,7 @@ import type * as program from "../../src/objects/shards/threads/module-for-tests
 const KEYS = [..."abcdefghijkl"];
 
 const objects = new URL("../../src/objects/shards/threads/module-for-tests.js", import.meta.url);
-const node = createNode<typeof program>({ shards: 4, threads: 2, objects, ...JSON.parse(process.argv[2]!) });
+const node = createNode<typeof program>({ objects, ...JSON.parse(process.argv[2]!) });
 node.on("fault", ({ text }) => console.log(`fault: ${text}`));
 await node.ready();
 console.log("ready");
@@ -17,6 +17,7 @@ const orders: Record<string, () => Promise<unknown>> = {
   count: () => Promise.all(counters.map(({ queries }) => queries.count())),
   // To the watchdog, this looks like a breakpoint.
   pause: () => counters[0]!.queries.block(6500),
+  close: () => node.close(),
   exit: () => process.exit(),
 };
 for await (const order of createInterface({ input: process.stdin }))

@@ -4,39 +4,17 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, type TestContext, test } from "node:test";
-import { fileURLToPath } from "node:url";
-import { freePort, freePorts } from "../support/free-port.js";
+import { freePort } from "../support/free-port.js";
 import { startMockBucket } from "../support/mock-bucket.js";
-import { type Running, start, stopAll } from "../support/process.js";
+import { stopAll } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { until } from "../support/until.js";
+import { order, startNodes } from "./objects-threads-nodes.js";
 
-const PROGRAM = fileURLToPath(new URL("objects-threads-node.js", import.meta.url));
 const ALL_ONCE = "1,1,1,1,1,1,1,1,1,1,1,1";
 const TO = "s3://backups/main/";
 
 afterEach(stopAll);
-
-interface Launch {
-  readonly flags?: readonly string[];
-  readonly env?: NodeJS.ProcessEnv;
-}
-
-async function startNodes(ids: number[], options: object, { flags = [], env = {} }: Launch = {}) {
-  const port = await freePorts(ids);
-  const members = Object.fromEntries(ids.map((id) => [id, `127.0.0.1:${port + id}`]));
-  const nodes = ids.map((id) => {
-    const all = JSON.stringify({ id, members, dataDir: scratchFolder(), ...options });
-    return start(process.execPath, [...flags, PROGRAM, all], { env, input: "" });
-  });
-  await Promise.all(nodes.map((node) => node.line("ready")));
-  return nodes as [Running, ...Running[]];
-}
-
-function order(node: Running, text: string): Promise<string> {
-  node.process.stdin!.write(`${text}\n`);
-  return node.line(`${text}: `);
-}
 
 async function bucketFor(t: TestContext) {
   const bucket = await startMockBucket();
@@ -46,7 +24,7 @@ async function bucketFor(t: TestContext) {
 
 test("three nodes with threads back up to a bucket, and another number of shards is restored from it", async (t) => {
   const { env, objects } = await bucketFor(t);
-  const nodes = await startNodes([1, 2, 3], { backups: { to: TO, everyMs: 1000 } }, { env });
+  const { nodes } = await startNodes([1, 2, 3], { backups: { to: TO, everyMs: 1000 } }, { env });
   assert.equal(await order(nodes[0], "add"), `add: ${ALL_ONCE}`);
   // The first of these may have begun before the calls, and the third shows that the second is verified.
   const backups = () => [...objects].filter(([, bytes]) => bytes.length > 0).map(([key]) => key);
@@ -58,7 +36,9 @@ test("three nodes with threads back up to a bucket, and another number of shards
   });
   for (const node of nodes) await node.stop();
 
-  const [restored] = await startNodes([1], { restore: TO, shards: 3, copies: 1 }, { env });
+  const {
+    nodes: [restored],
+  } = await startNodes([1], { restore: TO, shards: 3, copies: 1 }, { env });
   assert.equal(await order(restored, "count"), `count: ${ALL_ONCE}`);
 });
 
@@ -72,11 +52,9 @@ test("an exit during an upload leaves no unencrypted backup", async (t) => {
     isUploading ||= staged().includes(join(String(staged()[0]), "backup"));
     return isUploading ? new Promise(() => {}) : Promise.resolve();
   };
-  const [node] = await startNodes(
-    [1],
-    { backups: { to: TO, everyMs: 1000 } },
-    { env: { ...bucket.env, TMPDIR } },
-  );
+  const {
+    nodes: [node],
+  } = await startNodes([1], { backups: { to: TO, everyMs: 1000 } }, { env: { ...bucket.env, TMPDIR } });
   await until(() => isUploading);
   node.process.stdin!.write("exit\n");
   await node.succeeded();
@@ -84,7 +62,9 @@ test("an exit during an upload leaves no unencrypted backup", async (t) => {
 });
 
 test("threads work under node --watch", async () => {
-  const [node] = await startNodes([1], {}, { flags: ["--watch"] });
+  const {
+    nodes: [node],
+  } = await startNodes([1], {}, { flags: ["--watch"] });
   assert.equal(await order(node, "add"), `add: ${ALL_ONCE}`);
   // Only this signal is passed on to the program.
   await node.stop("SIGTERM");
@@ -92,7 +72,9 @@ test("threads work under node --watch", async () => {
 
 test("while the inspector is open, a thread that stands still is reported but goes on", async () => {
   const flags = [`--inspect=127.0.0.1:${await freePort()}`];
-  const [node] = await startNodes([1], { requestTimeoutMs: 60_000 }, { flags });
+  const {
+    nodes: [node],
+  } = await startNodes([1], { requestTimeoutMs: 60_000 }, { flags });
   assert.equal(await order(node, "pause"), "pause: timed-out");
   await node.line(/^fault: the query block of counter "a" has not returned .* may be at a breakpoint/);
   assert.equal(await order(node, "add"), `add: ${ALL_ONCE}`);

@@ -6,12 +6,21 @@ import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { type Inspection, inspectDirectory } from "../../server/inspect/inspect-directory.js";
 import { messageForOperator } from "../../server/wording.js";
 import { CommandFailed, UsageError } from "../failures.js";
+import { type InspectedCopy, inspectCopies, inspectObjects } from "./objects-directory.js";
+
+export interface InspectedDirectory {
+  /** With the problems of the copies. */
+  readonly found: Inspection;
+  /** Only a node with shards has any. */
+  readonly copies: readonly InspectedCopy[];
+}
 
 /** Throws `UsageError` if `path` is not a directory, `CommandFailed` if it cannot be inspected. */
-export async function inspected(given: string | undefined, isDeep: boolean): Promise<Inspection> {
+export async function inspected(given: string | undefined, isDeep: boolean): Promise<InspectedDirectory> {
   const path = directoryAt(given);
   try {
-    return await inspectDirectory(path, isDeep);
+    const found = await inspectDirectory(path, isDeep, inspectObjects);
+    return { found, copies: await inspectCopies(path, found, isDeep) };
   } catch (error) {
     throw failureIn(path, error);
   }

@@ -6,6 +6,7 @@ import { synodCommand } from "../../base/shell-words.js";
 import type { Inspection } from "../../server/inspect/inspect-directory.js";
 import { UsageError } from "../failures.js";
 import { inspected, onlyArgument } from "./directory-argument.js";
+import type { InspectedCopy } from "./objects-directory.js";
 
 const FORMATS = ["simple", "json"];
 
@@ -19,8 +20,10 @@ export function statusCommand(): Command {
     const { writeOut } = command.optsWithGlobals<{ writeOut: string }>();
     if (!FORMATS.includes(writeOut)) throw new UsageError("status supports only --write-out simple or json");
     const path = onlyArgument(command.args);
-    const found = await inspected(path, false);
-    console.log(writeOut === "json" ? JSON.stringify(asJson(found)) : asText(found));
+    const { found, copies } = await inspected(path, false);
+    console.log(
+      writeOut === "json" ? JSON.stringify(withCopies(asJson(found), copies)) : asText(found, copies),
+    );
     if (found.findings.length > 0) {
       const count = found.findings.length;
       console.error(
@@ -35,13 +38,31 @@ function asJson({ identity, genesis, log, state, snapshots, leftOver, findings, 
   return { identity, genesis, log, state, snapshots, leftOver, notes, findings };
 }
 
-function asText(found: Inspection): string {
+function withCopies(node: object, copies: readonly InspectedCopy[]): object {
+  if (copies.length === 0) return node;
+  return { ...node, copies: copies.map(({ shard, folder, found }) => ({ shard, folder, ...asJson(found) })) };
+}
+
+function asText(found: Inspection, copies: readonly InspectedCopy[]): string {
   const rows: [string, string][] = [...whoRows(found), ...logRows(found), ...stateRows(found)];
   for (const { name, bytes, slot } of found.snapshots)
     rows.push([name, `slot ${slot}, ${formatSize(bytes)}`]);
+  if (copies.length > 0)
+    rows.unshift(["node with shards", "the first rows describe its member of the placement group"]);
+  for (const copy of copies) rows.push([`shard ${copy.shard}`, copyText(copy)]);
   for (const { file, text } of found.leftOver) rows.push([`leftover: ${file}`, text]);
   const width = Math.max(...rows.map(([title]) => title.length));
   return rows.map(([title, text]) => `${title.padEnd(width)}  ${text}`).join("\n");
+}
+
+function copyText({ folder, found: { state, log } }: InspectedCopy): string {
+  const size = state?.kind === "objects" ? `, ${formatSize(state.bytes)}` : "";
+  const ofState = state === null ? "state cannot be read" : `state after slot ${state.slot}${size}`;
+  const ofLog =
+    log === null
+      ? "log cannot be read"
+      : `chosen up to slot ${log.chosenUpTo}, accepted up to ${log.acceptedUpTo}; ${log.closedInOrder ? "" : "not "}stopped cleanly`;
+  return `${folder}: ${ofState}; ${ofLog}`;
 }
 
 function whoRows({ identity, genesis }: Inspection): [string, string][] {
@@ -92,6 +113,8 @@ function ballotText(ballot: number): string {
 function stateRows({ state }: Inspection): [string, string][] {
   if (state === null) return [["state", "cannot be read"]];
   if (state.kind === "witness") return [["state", "none: this member is a witness"]];
+  if (state.kind === "objects")
+    return [["state", `slot ${state.slot}, in the database of the objects, ${formatSize(state.bytes)}`]];
   if (state.kind === "snapshots") {
     const text =
       state.slot === 0 ? "no snapshot yet: everything is in the log" : `slot ${state.slot}, in a snapshot`;

@@ -24,6 +24,7 @@ import { integerFlag } from "../client/request-commands.js";
 import { type ClientFlags, print } from "../client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { renderTable } from "../format/text-table.js";
+import { directoryAt } from "../offline/directory-argument.js";
 import type { Format } from "../print/formats.js";
 import { joinRecipients, recipientsOf } from "../serve/backup-settings.js";
 import { numberedPeers } from "../serve/peer-urls.js";
@@ -32,6 +33,13 @@ import type { Given, SettingName, Settings } from "../serve/settings.js";
 import { checkedPlace, identityOption, SOURCE_HELP, warnOnce, withSource } from "./backup-source.js";
 import { EXTRACT_HELP, extractBackup } from "./extract-backup.js";
 import { saveFromDirectory, saveFromServer } from "./save-backup.js";
+import {
+  areOfObjects,
+  type ObjectFlags,
+  printSavedObjects,
+  refuseToDisplace,
+  saveObjects,
+} from "./save-objects.js";
 
 export function snapshot(): Command {
   return new Command("snapshot")
@@ -57,7 +65,11 @@ An existing backup is replaced only when the new one is verified. There is no ti
 given, which then limits the transfer from the member.
 
 With --data-dir, no member has to run. The backup then also has the writes that the member had accepted without
-knowing whether a majority had. Use this as a last resort, when a majority of the members is lost for good.`;
+knowing whether a majority had. Use this as a last resort, when a majority of the members is lost for good.
+
+For synod/objects, repeat --data-dir for every node that is left, and name a new local file. Each shard is saved from
+its most advanced copy, and a line for each says whether it may lack its last commands. After a crash, the last commands
+are only in the logs: --objects executes them.`;
 
 function save(): Command {
   const command = new Command("save")
@@ -68,7 +80,13 @@ function save(): Command {
     .option(
       "--data-dir <dir>",
       "data directory of a stopped member from which to save, instead of an endpoint",
+      (dir: string, earlier: readonly string[] = []) => [...earlier, dir],
     )
+    .option(
+      "--objects <module>",
+      "for synod/objects: the file that exports the objects, as the nodes ran them",
+    )
+    .option("--allow-missing-shards", "for synod/objects: save the other shards if one has no copy left")
     .option(
       "--recipient <keys>",
       "public keys of age, separated by commas, for which to encrypt the backup",
@@ -77,14 +95,29 @@ function save(): Command {
     .addHelpText("after", SAVE_HELP);
   return command.action(async () => {
     const path = oneFile("snapshot save", command.args);
-    const { dataDir, ...flags } = command.optsWithGlobals<ClientFlags & { dataDir?: string }>();
+    const { dataDir: dataDirs = [], ...flags } = command.optsWithGlobals<
+      ClientFlags & ObjectFlags & { dataDir?: string[] }
+    >();
+    const dataDir = dataDirs.at(-1);
     const { recipient: text } = command.opts<{ recipient?: string }>();
     const recipients = recipientsOf(text === undefined ? undefined : { text, source: "--recipient" });
     const saveWith = <T>(make: (file: string) => Promise<T>) =>
       mended(path, () => saveAt(path, { recipients, make, seriesOf: seriesOfBackup, warn: warnOnce }));
     const isGiven = (name: string) => command.parent?.parent?.getOptionValueSource(name) === "cli";
+    if (dataDir !== undefined && isGiven("endpoints"))
+      throw new UsageError("specify either --data-dir or --endpoints");
+    if (await areOfObjects(dataDirs)) {
+      refuseToDisplace(path);
+      const { place, made } = await saveWith((file) => saveObjects(file, dataDirs.map(directoryAt), flags));
+      return printSavedObjects(made, place);
+    }
+    if (flags.objects !== undefined || flags.allowMissingShards !== undefined)
+      throw new UsageError(
+        "--objects and --allow-missing-shards need --data-dir with the directory of a node of synod/objects",
+      );
     if (dataDir !== undefined) {
-      if (isGiven("endpoints")) throw new UsageError("specify either --data-dir or --endpoints");
+      if (dataDirs.length > 1)
+        console.error(`Warning: a backup is of one member, so only ${dataDir} is used`);
       const { place, made } = await saveWith((file) => saveFromDirectory(file, dataDir));
       console.log(`Snapshot saved at ${place}${acceptedText(made)}`);
       return;

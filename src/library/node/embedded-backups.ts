@@ -4,14 +4,15 @@ import { type BackupPorts, ScheduledBackups } from "./backup/scheduled-backups.j
 import { type BackupFormat, type BackupOwner, type BackupPlan, BackupSeries } from "./backup/series.js";
 import { withBackup } from "./embedded-storage.js";
 
-const SNAPSHOTS: BackupFormat = {
-  piecesOf: ({ lentPieces }) => lentPieces,
-  check: (path, signal) =>
-    withBackup(path, async (backup) => {
-      for await (const _ of backup.state()) signal.throwIfAborted();
-      return { slot: backup.slot };
-    }),
-};
+/** Reads all of it. Rejects with `BadBackup`. */
+export function checkSnapshotFile(path: string, signal?: AbortSignal): Promise<{ readonly slot: number }> {
+  return withBackup(path, async (backup) => {
+    for await (const _ of backup.state()) signal?.throwIfAborted();
+    return { slot: backup.slot };
+  });
+}
+
+const SNAPSHOTS: BackupFormat = { piecesOf: ({ lentPieces }) => lentPieces, check: checkSnapshotFile };
 
 export function embeddedBackups<C, R, Q, A>(
   replica: Replica<C, R, Q, A>,

@@ -13,6 +13,9 @@ import { type Catalog, checkCatalog, EMPTY_CATALOG } from "./catalog.js";
 import { type BackupCaveats, restoredWith } from "./caveats.js";
 import type { Objects } from "./objects.js";
 
+/** The folder of the database, in the data directory of a replica. */
+export const OBJECTS_NAME = "objects";
+
 /** What a commit saves beside the rows. */
 export interface Head {
   readonly slot: number;
@@ -78,7 +81,7 @@ export class SavedObjects implements DurableState {
   }
 
   async openIn(place: StatePlace): Promise<void> {
-    const [files, opened] = await DatabaseFiles.open(place, "objects", (path) =>
+    const [files, opened] = await DatabaseFiles.open(place, OBJECTS_NAME, (path) =>
       this.#open(path, place.mustSync),
     );
     this.#openFiles = files;

@@ -52,7 +52,8 @@ export async function backUpMember(dataDir: string, file: string): Promise<Membe
     await assertWhole(path, disk);
     const { clusterId, isWitness } = (await readIdentity(disk)) ?? {};
     if (isWitness === true) throw unusable(path, "this member is a witness, which has no data");
-    if (clusterId === undefined || !(await hasState(path))) throw unusable(path, "it has no state");
+    if (clusterId === undefined || !(await hasState(path)))
+      throw unusable(path, "it has no state of a key-value store");
     if ((await readFence(disk)) !== null)
       throw unusable(path, "its state differs from that of the other members");
     return await withStoreCopy(path, async (scratch) => {

@@ -139,7 +139,8 @@ async function noBackup(path: string, file: DiskFile): Promise<BadBackup> {
   const isFromDirectory = first.bytes === (await file.size());
   return new BadBackup(
     isFromDirectory
-      ? `${path} is a snapshot file from a data directory, which lacks the id of its cluster: create one with synod snapshot save`
+      ? `${path} is a snapshot file from a data directory, which lacks the id of its cluster, or a backup of a program: ` +
+          "for a server, create one with synod snapshot save; a program takes it in its option restore"
       : `${path} is truncated, or was changed: use another copy, or save it again`,
   );
 }

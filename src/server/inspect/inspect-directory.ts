@@ -41,20 +41,32 @@ import { NotingDisk } from "./noting-disk.js";
 
 export type { Finding, Inspection } from "./inspection.js";
 
+/** Inspects a state that the server does not know, and sets `found.state`. Returns whether the directory has one. */
+export type StateInspector = (path: string, found: Inspection, isDeep: boolean) => Promise<boolean>;
+
 /**
  * With `isDeep`, also reads every frame of the snapshots and every record of the store. Rejects with
  * `DataDirectoryError` if the directory is in use, cannot be read, or contains no data of a replica.
  */
-export async function inspectDirectory(path: string, isDeep: boolean): Promise<Inspection> {
+export async function inspectDirectory(
+  path: string,
+  isDeep: boolean,
+  inspectOther?: StateInspector,
+): Promise<Inspection> {
   const lock = await lockForReading(path);
   try {
-    return await inspect(path, new NotingDisk(NodeDisk.forReading(path)), isDeep);
+    return await inspect(path, new NotingDisk(NodeDisk.forReading(path)), isDeep, inspectOther);
   } finally {
     await lock.release();
   }
 }
 
-async function inspect(path: string, disk: NotingDisk, isDeep: boolean): Promise<Inspection> {
+async function inspect(
+  path: string,
+  disk: NotingDisk,
+  isDeep: boolean,
+  inspectOther?: StateInspector,
+): Promise<Inspection> {
   const files = await disk.list();
   const found = new Inspection();
   if (await isHalfRestored(path, disk)) {
@@ -80,11 +92,12 @@ async function inspect(path: string, disk: NotingDisk, isDeep: boolean): Promise
   const ousting = await readOusting(disk);
   if (ousting !== null) found.find(OUSTED_NAME, null, inWording(new Ousted(ousting), found.wording).message);
   const isStore = await hasStore(path);
-  await inspectSnapshots(disk, found, !isStore, isDeep);
+  const isOther = !isStore && (await inspectOther?.(path, found, isDeep)) === true;
+  await inspectSnapshots(disk, found, !isStore && !isOther, isDeep);
   if (isStore) await inspectStore(path, found, isDeep);
   else if (found.identity?.isWitness === true) {
     found.state = { kind: "witness", slot: (await WitnessState.open(disk)).held().slot };
-  } else {
+  } else if (!isOther) {
     const slot = found.snapshots.filter(({ isWhole }) => isWhole).at(-1)?.slot ?? 0;
     found.state = { kind: "snapshots", slot };
   }

@@ -55,6 +55,8 @@ export type StateFacts =
       readonly keys: number;
       readonly bytes: number;
     }
+  /** In the database of `synod/objects`. */
+  | { readonly kind: "objects"; readonly slot: Slot; readonly bytes: number }
   | { readonly kind: "snapshots"; readonly slot: Slot }
   /** There is none (W1). The log is needed after this slot. */
   | { readonly kind: "witness"; readonly slot: Slot };

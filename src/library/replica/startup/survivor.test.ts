@@ -6,9 +6,10 @@ import { ballotOf } from "../../../paxos/terms/ballot.js";
 import { encodeBatch, NOOP } from "../../../paxos/terms/value.js";
 import { jsonMachine } from "../../machine/json-machine.js";
 import type { DurableState } from "../../machine/machine.js";
+import { NodeClock } from "../../node/node-clock.js";
 import { MemoryDisk } from "../../wal/memory-disk.js";
-import { SurvivingLog } from "../../wal/surviving-log.js";
-import { executeSurviving } from "./survivor.js";
+import { mergeLogs, SurvivingLog } from "../../wal/surviving-log.js";
+import { executeSurviving, ReplayDiffers } from "./survivor.js";
 
 const BALLOT = ballotOf(2, 1);
 
@@ -63,4 +64,53 @@ test("each command is executed once, from any state that was saved", async () =>
     [1, 2, 3, 4, 5],
   );
   for (const saved of saves) await run(saved);
+});
+
+const NOTHING_SAVED = { slot: 0, meta: new Uint8Array(0), done: [] };
+
+/** A log with a vote for each name, from slot 1 on, each in the round that follows it. Round 0 is a gap. */
+async function logOf(votes: readonly (readonly [name: string, round: number])[]): Promise<SurvivingLog> {
+  const { machine } = machineOf(NOTHING_SAVED);
+  const disk = new MemoryDisk();
+  const life = await WalLife.open(disk);
+  const records = votes.flatMap(([name, round], i) => {
+    if (round === 0) return [];
+    const command = { origin: 1, incarnation: 1, number: i + 1, settled: 0, payload: machine.encode(name) };
+    return vote(i + 1, ballotOf(round, 1), encodeBatch([command]));
+  });
+  life.append(records, ballotOf(9, 1));
+  await life.wal.close();
+  return SurvivingLog.open(disk, 0, new ManualClock());
+}
+
+test("of several logs, each slot gets the value with the highest ballot, also after a gap in one", async () => {
+  const logs = [
+    await logOf([
+      ["a", 3],
+      ["outvoted", 1],
+      ["c", 3],
+      ["", 0],
+      ["e", 3],
+    ]),
+    await logOf([
+      ["outvoted", 1],
+      ["b", 2],
+      ["outvoted", 2],
+      ["d", 2],
+    ]),
+  ];
+  for (const ordered of [logs, logs.toReversed()]) {
+    const { machine } = machineOf(NOTHING_SAVED);
+    await executeSurviving(machine, mergeLogs(ordered, 0), new NodeClock());
+    assert.deepEqual(await machine.query(null), ["a", "b", "c", "d", "e"]);
+  }
+});
+
+test("a replay that does not give the digest from before is refused", async () => {
+  const { machine } = machineOf(NOTHING_SAVED);
+  const digests = [{ slot: 1, digest: 1 }];
+  await assert.rejects(
+    executeSurviving(machine, await logOf([["a", 1]]), new NodeClock(), { digests }),
+    ReplayDiffers,
+  );
 });

@@ -32,14 +32,30 @@ export function folderOf(dataDir: string, shard: number, id: number): string {
   return join(dataDir, SHARDS_NAME, `${shard}-${id}`);
 }
 
+export interface CopyFolder {
+  readonly shard: number;
+  readonly id: number;
+  readonly path: string;
+  /** Its removal has been interrupted. */
+  readonly isRemoved: boolean;
+}
+
+export async function copiesIn(folders: Folders, dataDir: string): Promise<CopyFolder[]> {
+  const parent = join(dataDir, SHARDS_NAME);
+  return (await folders.list(parent)).flatMap((name) => {
+    const [, shard, id, suffix] = /^(\d+)-(\d+)(.*)$/.exec(name) ?? [];
+    if (suffix !== "" && suffix !== REMOVED) return [];
+    return { shard: Number(shard), id: Number(id), path: join(parent, name), isRemoved: suffix === REMOVED };
+  });
+}
+
 /** The id of the node's copy of a shard; 0 if it has none. Finishes a removal that a crash has interrupted. */
 export async function findCopy(folders: Folders, dataDir: string, shard: number): Promise<number> {
-  let id = 0;
-  for (const name of await folders.list(join(dataDir, SHARDS_NAME))) {
-    const [, itsShard, itsId, suffix] = /^(\d+)-(\d+)(.*)$/.exec(name) ?? [];
-    if (Number(itsShard) !== shard) continue;
-    if (suffix === REMOVED) await folders.remove(join(dataDir, SHARDS_NAME, name));
-    else if (suffix === "") id = Math.max(id, Number(itsId));
+  let newest = 0;
+  for (const copy of await copiesIn(folders, dataDir)) {
+    if (copy.shard !== shard) continue;
+    if (copy.isRemoved) await folders.remove(copy.path);
+    else newest = Math.max(newest, copy.id);
   }
-  return id;
+  return newest;
 }

@@ -32,15 +32,8 @@ export interface PlacementGroup {
 /** The log is short, and leaves the node's disk to the shards. */
 const LOG = { segmentBytes: 256 << 10, snapshotBytes: 256 << 10 };
 
-export type CheckedPlacementGroup = CheckedReplica<Command, boolean, "plan", Plan | null>;
-
-/** Throws a `TypeError` if an option is invalid. Starts nothing. */
-export function checkPlacementGroup(
-  shards: number,
-  own: OwnOptions,
-  options: Omit<ReplicaOptions<never>, "machine">,
-): CheckedPlacementGroup {
-  const machine = jsonMachine({
+export function placementMachine(): StateMachine<Command, boolean, "plan", Plan | null> {
+  return jsonMachine({
     initial: { plan: null } as PlacementState,
     commands: {
       planShards(state, [revision, changes]: Command["planShards"]) {
@@ -57,13 +50,23 @@ export function checkPlacementGroup(
     // Moving shards away is the way out of a full disk.
     grows: () => false,
   }) as unknown as StateMachine<Command, boolean, "plan", Plan | null>;
+}
+
+export type CheckedPlacementGroup = CheckedReplica<Command, boolean, "plan", Plan | null>;
+
+/** Throws a `TypeError` if an option is invalid. Starts nothing. */
+export function checkPlacementGroup(
+  shards: number,
+  own: OwnOptions,
+  options: Omit<ReplicaOptions<never>, "machine">,
+): CheckedPlacementGroup {
   const restoreAlike = `with the same one and the same number of shards (the refusing node has ${shards})`;
   const wording = { ...SHARD_WORDING, advice: { ...SHARD_WORDING.advice, restoreAlike } };
   // A node without shards must not take this cluster for its own.
   const { token = "synod" } = options;
   return checkReplica(
     { ...LOG, ...own, maxVoters: PLACEMENT_VOTERS, wording },
-    { ...options, machine, token: `${token}, with shards` },
+    { ...options, machine: placementMachine(), token: `${token}, with shards` },
   );
 }
 

@@ -1,0 +1,153 @@
+// Makes a backup of the objects from the data directories of stopped nodes, for when no cluster can be started on
+// them. Rules: nothing in the directories changes, and the backup says what it may lack.
+import { mkdir, realpath } from "node:fs/promises";
+import { join } from "node:path";
+import type { Clock } from "../../base/clock.js";
+import { messageOf } from "../../base/thrown.js";
+import { chunksOf, withTemporaryFile, writeChecked } from "../../library/node/backup/local-files.js";
+import { type DirectoryLock, lockForReading } from "../../library/node/directory/directory-lock.js";
+import { NodeDisk } from "../../library/node/directory/node-disk.js";
+import { checkSnapshotFile } from "../../library/node/embedded-backups.js";
+import { NodeClock } from "../../library/node/node-clock.js";
+import { SnapshotFiles } from "../../library/replica/snapshots/files.js";
+import { snapshotName } from "../../library/replica/snapshots/names.js";
+import { encodeMeta } from "../../library/replica/state/meta.js";
+import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { readIdentity } from "../../library/wal/identity.js";
+import { Sessions } from "../../paxos/cluster/sessions.js";
+import type { BackupCaveats } from "../machine/caveats.js";
+import { Regrouping } from "../shards/backups/regrouping.js";
+import { copyFoldersOf, formOf } from "./copies.js";
+import { readShardCount } from "./shard-count.js";
+import { type SavedShard, type ShardSaving, saveShard } from "./surviving-shard.js";
+
+export interface StoppedSaving extends Pick<ShardSaving, "driver" | "objects" | "warn"> {
+  readonly dataDirs: readonly string[];
+  /** Otherwise a shard without a usable copy is refused, because its directory may only have been forgotten. */
+  readonly allowsMissing: boolean;
+}
+
+export interface StoppedBackup {
+  /** By number; null for a shard of which no copy could be used. */
+  readonly shards: readonly (SavedShard | null)[];
+  /** Null if every shard is complete. Then the backup is also of one instant, that at which the last node stopped. */
+  readonly caveats: BackupCaveats | null;
+}
+
+export class ShardsMissing extends Error {
+  readonly shards: readonly number[];
+  /** Whether any shard has a copy. */
+  readonly hasOthers: boolean;
+
+  constructor(shards: readonly number[], hasOthers: boolean) {
+    super(
+      `no directory has a usable copy of ${shards.length === 1 ? "shard" : "shards"} ${shards.join(", ")}`,
+    );
+    this.shards = shards;
+    this.hasOthers = hasOthers;
+  }
+}
+
+/** Writes the backup to `file`, which must not exist. Rejects with `DataDirectoryError` or `ShardsMissing`. */
+export async function saveStopped(file: string, saving: StoppedSaving): Promise<StoppedBackup> {
+  const clock = new NodeClock();
+  const dataDirs = await withoutRepeats(saving.dataDirs);
+  const locks: DirectoryLock[] = [];
+  try {
+    for (const dataDir of dataDirs) locks.push(await lockForReading(dataDir));
+    await checkOneCluster(dataDirs);
+    const folders = await foldersByShard(dataDirs, clock, saving.warn);
+    return await withTemporaryFile((scratch) => save(file, scratch, folders, saving, clock));
+  } finally {
+    for (const lock of locks) await lock.release();
+  }
+}
+
+async function withoutRepeats(paths: readonly string[]): Promise<string[]> {
+  const byRealPath = new Map<string, string>();
+  for (const path of paths) byRealPath.set(await realpath(path), path);
+  return [...byRealPath.values()];
+}
+
+async function checkOneCluster(dataDirs: readonly string[]): Promise<void> {
+  const byCluster = new Map<string, string>();
+  for (const dataDir of dataDirs) {
+    const identity = await readIdentity(NodeDisk.forReading(dataDir));
+    if (identity === null)
+      throw new DataDirectoryError(`${dataDir} has no data of a node: leave it out, or correct the path`);
+    byCluster.set(identity.clusterId, dataDir);
+  }
+  if (byCluster.size > 1) {
+    const names = [...byCluster.values()].join(" and ");
+    throw new DataDirectoryError(`${names} belong to different clusters: give the directories of only one`);
+  }
+}
+
+/** With one shard, each node's directory is a copy of it. */
+async function foldersByShard(
+  dataDirs: readonly string[],
+  clock: Clock,
+  warn: ShardSaving["warn"],
+): Promise<string[][]> {
+  const forms = await Promise.all(dataDirs.map(formOf));
+  if (!forms.includes("shards")) return [[...dataDirs]];
+  const copies = (await Promise.all(dataDirs.map(copyFoldersOf))).flat();
+  const length = await shardCountIn(dataDirs, clock, warn);
+  return Array.from({ length }, (_, shard) =>
+    copies.filter((copy) => copy.shard === shard).map(({ path }) => path),
+  );
+}
+
+async function shardCountIn(
+  dataDirs: readonly string[],
+  clock: Clock,
+  warn: ShardSaving["warn"],
+): Promise<number> {
+  for (const dataDir of dataDirs) {
+    try {
+      const count = await readShardCount(dataDir, clock);
+      if (count !== null) return count;
+    } catch (error) {
+      warn(`cannot read the number of shards in ${dataDir}: ${messageOf(error)}`);
+    }
+  }
+  throw new DataDirectoryError("no directory says how many shards there are: add that of another node");
+}
+
+async function save(
+  file: string,
+  scratch: string,
+  folders: readonly (readonly string[])[],
+  saving: StoppedSaving,
+  clock: Clock,
+): Promise<StoppedBackup> {
+  await mkdir(scratch);
+  const merged = join(scratch, "merged");
+  const shards: (SavedShard | null)[] = [];
+  const { slot, caveats } = await Regrouping.into(
+    [merged],
+    { driver: saving.driver, clock },
+    async (rows) => {
+      for (const ofShard of folders)
+        shards.push(await saveShard(ofShard, { ...saving, clock, add: (state) => rows.add(state) }));
+      rows.caveats = caveatsOf(shards, saving.allowsMissing);
+    },
+  );
+  const snapshots = await SnapshotFiles.open(NodeDisk.in(scratch));
+  await snapshots.write(slot, encodeMeta({ sessions: new Sessions(), noted: null }), chunksOf(merged));
+  const fill = async (write: (piece: Uint8Array) => Promise<void>): Promise<void> => {
+    for await (const piece of chunksOf(join(scratch, snapshotName(slot)))) await write(piece);
+  };
+  await writeChecked(file, "refuse", fill, checkSnapshotFile);
+  return { shards, caveats };
+}
+
+function caveatsOf(shards: readonly (SavedShard | null)[], allowsMissing: boolean): BackupCaveats | null {
+  const numbersOf = (isSo: (saved: SavedShard | null) => boolean): number[] =>
+    shards.flatMap((saved, shard) => (isSo(saved) ? shard : []));
+  const missing = numbersOf((saved) => saved === null);
+  const hasOthers = missing.length < shards.length;
+  if (missing.length > 0 && !(allowsMissing && hasOthers)) throw new ShardsMissing(missing, hasOthers);
+  const stale = numbersOf((saved) => saved !== null && (!saved.isConfirmed || saved.unexecuted > 0));
+  return missing.length + stale.length === 0 ? null : { stale, missing };
+}
