@@ -23,6 +23,7 @@ import { compactedUpToOf, type RecoveredLog } from "../../wal/open-log.js";
 import { Wal } from "../../wal/wal.js";
 import type { WalOptions } from "../../wal/wal-options.js";
 import { type Fence, readFence } from "../health/fence-file.js";
+import { MemberRemoved } from "../members/member-error.js";
 import { Bootstrap } from "../peers/bootstrap.js";
 import { KnownRuns } from "../peers/known-runs.js";
 import type { Clock, Identity } from "../ports.js";
@@ -309,6 +310,7 @@ function machineSide<C, R, Q, A>(
     memberships: initial === null ? null : membershipsWith(meta.periods, initial),
     roster: meta.roster ?? null,
     knownVersion: options.knownVersion ?? PROTOCOL_VERSION,
+    removed: () => new MemberRemoved(id),
     appliedUpTo: held.slot,
     noted: meta.noted,
     // A witness has no state to compare.

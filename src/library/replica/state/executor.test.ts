@@ -40,6 +40,7 @@ function fixture(log: ChosenEntry[] = [], now = () => 0) {
     memberships: null,
     roster: null,
     knownVersion: 4,
+    removed: () => new Error("it was removed"),
     noted: null,
     digestInterval: 2,
     isCopying: () => false,
@@ -356,4 +357,11 @@ test("nobody waits for the end of a slot once the replica has stopped", () => {
   executor.stop();
   executor.afterSlot(() => seen.push(executor.isInSlot));
   assert.deepEqual(seen, [true, true]);
+});
+
+test("a newer protocol version stops a member as too old, unless it was removed", () => {
+  const { executor } = fixture();
+  const rosterOf = (id: number) => ({ roster: { version: 5, nextId: 3, members: [{ id }] } }) as never;
+  assert.throws(() => executor.checkVersion(rosterOf(1)), /too old/);
+  assert.throws(() => executor.checkVersion(rosterOf(2)), /it was removed/);
 });

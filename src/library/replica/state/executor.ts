@@ -5,7 +5,7 @@
 import { assert } from "../../../base/assert.js";
 import { empty } from "../../../base/empty.js";
 import { messageOf } from "../../../base/thrown.js";
-import { rosterAfter, type SavedRoster, versionInForce } from "../../../paxos/cluster/roster.js";
+import { rosterAfter, type SavedRoster, versionInForce, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { Sessions } from "../../../paxos/cluster/sessions.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
@@ -65,6 +65,8 @@ export interface ExecutorOptions<C, R, Q, A> {
   readonly roster: SavedRoster | null;
   /** The newest protocol version that this program knows. */
   readonly knownVersion: number;
+  /** The error for a replica that was removed. Without it, such a one may be told to upgrade instead. */
+  readonly removed?: () => Error;
   /** The last digest that was saved with the state. */
   readonly noted: NotedDigest | null;
   /** Slots between two digests; 0 for none. */
@@ -180,7 +182,12 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   /** Throws if the cluster uses a newer protocol version than this program knows, so this program must stop. */
   checkVersion(roster: SavedRoster | null): void {
     const version = versionInForce(roster);
-    if (version > this.#options.knownVersion) throw releaseTooOld(releaseOf(version));
+    const { knownVersion, self, removed } = this.#options;
+    if (roster === null || version <= knownVersion) return;
+    // Once the last old member is removed, the others raise their version, perhaps before it has stopped.
+    throw removed !== undefined && wasRemoved(roster.roster, self)
+      ? removed()
+      : releaseTooOld(releaseOf(version));
   }
 
   #follow(saved: SavedRoster | null): void {
