@@ -47,6 +47,8 @@ class Run {
   readonly #ground: Ground;
   readonly #workload: Workload;
   readonly #faults: Faults;
+  /** The operator has begun to remove a member, and the cluster has not been whole since. */
+  #isShrinking = false;
   readonly #operator: Operator;
 
   constructor(log: RunLog, seed: number) {
@@ -108,8 +110,7 @@ class Run {
     const { dice, settings } = this.#site;
     const heal = (): Promise<boolean> => this.#heal();
     const hasRoomyMajority = settings.size >= 3 && settings.quotaBytes === 0;
-    if (hasRoomyMajority && dice.chance(0.5) && (await heal()))
-      await restartBesideFullDisk(this.#ground);
+    if (hasRoomyMajority && dice.chance(0.5) && (await heal())) await restartBesideFullDisk(this.#ground);
     // A member that stays out for long would be replaced.
     if (settings.replaceAfterMs === undefined && dice.chance(0.3) && (await heal()))
       await restoreOldCopy(this.#site, heal);
@@ -121,7 +122,10 @@ class Run {
     const { log } = site;
     for (const end = log.now + ms; log.now < end; ) {
       await log.sleep(STEP_MS);
-      if (site.leaders.some(({ member }) => member!.replica.voters.length < site.settings.size))
+      // The operator may remove a voter just when another has lost its vote for being away.
+      this.#isShrinking = this.#operator.leaving !== null || (this.#isShrinking && !this.#faults.isWhole);
+      const leastVoters = site.settings.size - Number(this.#isShrinking);
+      if (site.leaders.some(({ member }) => member!.replica.voters.length < leastVoters))
         log.violate("keepsSize: the cluster has fewer voters than its size");
       this.#checkSuccessors();
       this.#faults.look();
