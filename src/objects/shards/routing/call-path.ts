@@ -12,8 +12,8 @@
 // gets before it serves. An attempt there either is the first to run, or finds the outcome of the one that was (H5).
 import { assert } from "../../../base/assert.js";
 import type { CancelSignal } from "../../../base/cancel.js";
-import { checkCommandSize } from "../../../library/replica/calls/command-limit.js";
-import { CommandRefused } from "../../../library/replica/calls/errors.js";
+import { MAX_COMMAND_BYTES } from "../../../library/replica/calls/command-limit.js";
+import { CommandRefused, CommandTooLarge } from "../../../library/replica/calls/errors.js";
 import { shardOf } from "../../machine/ids.js";
 import type { Call, Ticket } from "../../machine/operations.js";
 import { pack, packedBytes, unpack } from "../../machine/outcomes.js";
@@ -39,10 +39,11 @@ export class CallPath {
   }
 
   async call(view: FormedView, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
+    // `once` guards the program's own retries, and the ticket those of the route.
     const { id, command, once } = call;
     const argument = pack(call.argument, "the argument of a command");
     const bytes = packedBytes(argument);
-    checkCommandSize(bytes, 2);
+    if (bytes > MAX_COMMAND_BYTES) throw new CommandTooLarge(bytes, MAX_COMMAND_BYTES);
     this.#admission.admit(bytes);
     const { route, tickets } = entryFor(this.#shards, shardOf(id, this.#shards.length));
     const ticket = tickets.open(view);
