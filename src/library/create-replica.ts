@@ -35,7 +35,7 @@ import type { ReplicaStorage } from "./replica/custom/storage.js";
 import { AutoMembership } from "./replica/discovery/auto-membership.js";
 import { DiscoveryClient } from "./replica/discovery/discovery-client.js";
 import { openingStatus } from "./replica/engine/opening.js";
-import type { ServerOptions, TuningOptions } from "./replica/engine/options.js";
+import type { PlacementOptions, ServerOptions, TuningOptions } from "./replica/engine/options.js";
 import { wholeStatus } from "./replica/engine/phase.js";
 import { type LeaderLease, leaderOptionsOf } from "./replica/members/leader-settings.js";
 import { listMembers, type MemberStatus } from "./replica/members/member-status.js";
@@ -237,7 +237,7 @@ interface OwnServerOptions extends ServerOptions {
 }
 
 /** What the directory of a cluster with shards sets. */
-interface OwnDirectoryOptions {
+interface OwnDirectoryOptions extends PlacementOptions {
   /** Carries the messages of the shards over this replica's connections. */
   readonly tunnel?: Tunnel;
   /** Its backups hold the shards, not its own state. */
@@ -245,8 +245,6 @@ interface OwnDirectoryOptions {
     readonly snapshot: () => Promise<StateSnapshot>;
     readonly convert: (backup: RestoreSource) => RestoreSource;
   };
-  /** With discovery: members that join when there are this many voters become learners. */
-  readonly maxVoters?: number;
 }
 
 /** All that is needed to start a replica. */
@@ -318,15 +316,7 @@ export function startReplica<Command, Result, Query, Answer>(
   checked: CheckedReplica<Command, Result, Query, Answer>,
 ): StartedReplica<Command, Result, Query, Answer> {
   const { id, cluster, dataDir, backupPlan, logger, metrics } = checked;
-  const {
-    platform = NODE_PLATFORM,
-    several,
-    waitsForLock,
-    byName,
-    maxVoters,
-    backing,
-    ...ofEngine
-  } = checked.own;
+  const { platform = NODE_PLATFORM, several, waitsForLock, byName, backing, ...ofEngine } = checked.own;
   const { clock, randomHex } = platform;
   const counters = networkCounters();
   const tls = checked.secrets === null ? checked.tls : tlsFromSecrets(checked.secrets);
@@ -349,6 +339,7 @@ export function startReplica<Command, Result, Query, Answer>(
     openStorage: platform.storage({
       ...checked,
       convertBackup: backing?.convert,
+      shards: checked.own.shards,
       lockWait: waitsForLock ? lockWait : undefined,
     }),
     clock,
@@ -403,10 +394,10 @@ function findingOf<C, R, Q, A>(
   replica: () => Replica<C, R, Q, A>,
 ): { mode?: StartMode; policy?: AutoMembership; network: Network } {
   const { id, cluster, members, join, discovery, token, quorum } = checked;
-  const { byName, several, maxVoters } = checked.own;
+  const { byName, several, shards } = checked.own;
   const { clock } = platform;
   if (discovery !== null) {
-    const settings = { ...discovery, token, quorum, maxVoters, peerUrls: checked.about.peerUrls };
+    const settings = { ...discovery, token, quorum, shards, peerUrls: checked.about.peerUrls };
     const ports = platform.discovery({
       ...discovery,
       listen: several?.listen ?? [discovery.listen],
@@ -431,7 +422,7 @@ function findingOf<C, R, Q, A>(
     return { network, mode: joiningAt(byName.join, members[id - 1]!, settings) };
   }
   if (join !== null)
-    return { network, mode: joiningAt(join.members, join, { kind: "join", ...join, token }) };
+    return { network, mode: joiningAt(join.members, join, { kind: "join", ...join, token, shards }) };
   return { network };
 }
 

@@ -52,7 +52,7 @@ export const LAYOUT: Layout = {
     "src/server/kv": words("machine.ts watch expiry requests persistence reads state records sizes.ts"),
     "src/objects": words("offline shards node machine store"),
     "src/objects/shards": words(
-      "threads assembly.ts sharded-node.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups placement routing host mesh wording.ts",
+      "threads assembly.ts sharded-node.ts readiness.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups placement routing host mesh wording.ts",
     ),
     "src/client": words("coordination store calls connection api"),
     "src/library": words("api node replica wal wire faults machine"),

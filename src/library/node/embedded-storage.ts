@@ -39,6 +39,8 @@ export interface EmbeddedStorageOptions<C, R, Q, A> {
   readonly restore: RestoredFile | RestoreSource | null;
   /** What to restore in place of the file. */
   readonly convertBackup?: ((backup: RestoreSource) => RestoreSource) | undefined;
+  /** The option of a node, if it has several. */
+  readonly shards?: number | undefined;
   /** Problems found before the start, for the operator. */
   readonly faults: readonly string[];
   /** Without it, a directory that another process has is refused at once. */
@@ -75,6 +77,7 @@ export function embeddedStorage<C, R, Q, A>(
           restore(disk, options.convertBackup?.(backup) ?? backup, {
             id,
             cluster,
+            given: { sum: backup.sum, shards: options.shards ?? 1 },
             now: Date.now(),
             randomHex,
             openMachine,

@@ -9,6 +9,7 @@ import {
   restoredToken,
 } from "../../paxos/cluster/genesis.js";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import { plainToken } from "./shard-option.js";
 
 /** A cluster as described by the settings. */
 export type KnownCluster = Pick<ClusterConfig, "token" | "members">;
@@ -108,8 +109,8 @@ function differenceOf(claim: Claim, genesis: Uint8Array | null, owner: Owner): s
   if (given === undefined || known === null) {
     return `but the configured members and token are those of cluster ${owner.clusterId}: correct them, ${WAY_OUT}`;
   }
-  // A member that joined may have been started with any token.
-  if (known.token !== given.token && claim.cluster?.token !== given.token) {
+  // A member that joined may have been started with any token. The start has its own check of the option shards.
+  if (plainToken(known.token) !== plainToken(given.token) && claim.cluster?.token !== given.token) {
     const [theirs, ours] = [known.token, given.token].map((token) => JSON.stringify(token));
     return `whose token is ${theirs}, not ${ours}: correct it, ${WAY_OUT}`;
   }

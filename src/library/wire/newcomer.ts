@@ -40,6 +40,8 @@ export interface PeerInfo {
   readonly address: string;
   readonly diskId: string;
   readonly token: string;
+  /** Its option `shards`, if it has that. Release 0.4.0 does not tell it. */
+  readonly shards?: number | undefined;
   /** The addresses of other members. */
   readonly knows: readonly string[];
   /** The addresses that its own settings named last. Release 0.3.0 does not tell them. */
@@ -75,6 +77,8 @@ export interface Assignment {
   readonly members: readonly ClusterMember[];
   /** The new member has no state (W1). */
   readonly isWitness: boolean;
+  /** How many the cluster has, if it has shards. Release 0.4.0 does not tell it. */
+  readonly shards?: number;
 }
 
 /** Says why the new member cannot join, and what to do about it. */
@@ -129,11 +133,12 @@ export function decodeAnswer(payload: Uint8Array): Answer | null {
   const genesis = reader.bytes().slice();
   if (reader.failed || facts === null) return null;
   if (facts.card !== undefined) return cardOf(facts.card, genesis);
-  const { refusal, isFinal = false, replica, clusterId, members, isWitness = false } = facts;
+  const { refusal, isFinal = false, replica, clusterId, members, isWitness = false, shards } = facts;
   if (typeof refusal === "string") return { refusal, isFinal };
   const isPlace = Number.isInteger(replica) && isClusterId(clusterId) && areMembers(members);
   if (!isPlace) return null;
-  return { place: { replica: replica!, clusterId: clusterId!, members: members!, genesis, isWitness } };
+  const place = { replica: replica!, clusterId: clusterId!, members: members!, genesis, isWitness };
+  return { place: typeof shards === "number" ? { ...place, shards } : place };
 }
 
 function cardOf(card: Partial<PeerInfo> | null, genesis: Uint8Array): Answer | null {

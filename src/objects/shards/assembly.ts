@@ -13,7 +13,7 @@ import { closeAll, Host } from "./host/host.js";
 import { Hub } from "./hub.js";
 import type { HubPort } from "./mesh/messages.js";
 import { SharedClock } from "./mesh/shared-clock.js";
-import { addNode, drainNode } from "./placement/node-changes.js";
+import { drainNode } from "./placement/node-changes.js";
 import { type CheckedPlacementGroup, checkPlacementGroup } from "./placement/placement-group.js";
 import { Router } from "./routing/router.js";
 import type { ShardSettings } from "./shard-options.js";
@@ -98,7 +98,7 @@ export function checkNode(
   { platform, times }: Timing,
 ): CheckedNode {
   const { objects } = objectMachine(program);
-  // Discovery must not remove a node that a shard still needs.
+  // The planner removes the nodes that stay away, after it has moved their copies.
   const discover = replica.discover && { ...replica.discover, replaceAfterMs: undefined };
   const options = { ...replica, ...times, discover };
   return { objects, placementGroup: checkPlacementGroup(settings.shards, { ...own, platform }, options) };
@@ -135,8 +135,7 @@ function hubControl(hub: Hub, closeHosts: () => Promise<unknown>): Control {
   return {
     ...controlOf(placementGroup.embedded),
     crashed,
-    addMember: (member) => addNode(placementGroup, member),
-    removeMember: (id) => drainNode(placementGroup, id),
+    removeMember: (id) => drainNode(hub, id),
     snapshot: () => hub.backups.snapshot(),
     close: async () => {
       try {

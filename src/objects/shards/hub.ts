@@ -5,7 +5,6 @@ import { assert } from "../../base/assert.js";
 import { every } from "../../base/wait.js";
 import { pause } from "../../library/api/waiting.js";
 import { fault } from "../../library/faults/sentence.js";
-import { MachineMismatch } from "../../library/machine/machine.js";
 import { isBusy } from "../../library/replica/calls/errors.js";
 import type { Identity } from "../../library/replica/ports.js";
 import type { ReplicaEvents } from "../../library/replica/status.js";
@@ -18,8 +17,10 @@ import { Multiplexer, type MultiplexerEvents } from "./mesh/multiplexer.js";
 import { isFormed, type Plan } from "./mesh/plan.js";
 import type { CopyReport, NodeFacts, NodeId, NodeReport } from "./mesh/reports.js";
 import { type ConnectedNode, NO_VIEW, plannedView, type View } from "./mesh/view.js";
+import { nodeRules } from "./placement/node-changes.js";
 import {
   type CheckedPlacementGroup,
+  checkShards,
   type PlacementGroup,
   startPlacementGroup,
 } from "./placement/placement-group.js";
@@ -90,7 +91,12 @@ export class Hub implements HubPort {
     this.#multiplexer = new Multiplexer(events, options.windowBytes);
     this.backups = new Backups({ ...options.backups, hub: this });
     const backing = this.backups.backing(options.entries);
-    this.placementGroup = startPlacementGroup(options.placementGroup, { tunnel: this.#multiplexer, backing });
+    const ownerRules = nodeRules(this);
+    this.placementGroup = startPlacementGroup(options.placementGroup, {
+      tunnel: this.#multiplexer,
+      backing,
+      ownerRules,
+    });
     this.#planner = new Planner(this.placementGroup, options.entries, options.replaceAfterMs);
     this.crashed = new Promise((resolve) => {
       this.fail = resolve;
@@ -139,11 +145,7 @@ export class Hub implements HubPort {
   #onPlan(plan: Plan | null): void {
     const { facts, entries } = this.#options;
     if (plan === null || plan.revision <= (this.#plan?.revision ?? 0)) return;
-    if (plan.wanted.length !== facts.shards) {
-      throw new MachineMismatch(
-        `the cluster has ${plan.wanted.length} shards, but the option shards is ${facts.shards}: correct it, or restore a backup into a new cluster to change the number`,
-      );
-    }
+    checkShards(plan, facts.shards);
     checkCatalog(plan.catalog, entries);
     assert(this.#plan === null || !isFormed(this.#plan) || isFormed(plan), "shards that are formed stay so");
     this.#plan = plan;

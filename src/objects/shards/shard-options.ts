@@ -1,6 +1,7 @@
 // The options of `createNode` for shards, and their checks.
 import type { ReplicaOptions } from "../../library/create-replica.js";
 import { shown } from "../../library/node/option-values.js";
+import { MOST_SHARDS } from "../../library/wal/shard-option.js";
 
 export interface ShardOptions {
   /** How many Paxos groups share the objects, up to 64. Only a restore changes it. Default: 1. */
@@ -44,7 +45,7 @@ export function shardSettingsOf(
     zone = "",
     replaceAfterMs = discover?.replaceAfterMs ?? 600_000,
   } = options;
-  checkCount("shards", shards, 64);
+  checkCount("shards", shards, MOST_SHARDS);
   if (shards === 1) {
     const unused = SHARD_OPTIONS.find((name) => name !== "shards" && options[name] !== undefined);
     if (unused === undefined) return null;

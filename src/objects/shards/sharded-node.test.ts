@@ -181,6 +181,22 @@ test("a replacement is ready only when it has its copies, and a drain needs room
   for (const key of KEYS) assert.deepEqual(await four.objects.cart.get(key).queries.items(), ["tea"]);
 });
 
+test("the node with the last copy of a shard can be neither replaced nor removed", async (t) => {
+  const { start, members } = await clusterOf(t, [1, 2, 3]);
+  const startNode = (id: number) => start({ cart }, { id, shards: 3, copies: 1 });
+  const one = startNode(1);
+  const others = [startNode(2), startNode(3)];
+  await Promise.all([one, ...others].map((node) => node.ready()));
+  await Promise.all(KEYS.map((key) => one.objects.cart.get(key).commands.add("tea")));
+  await others[1]?.close();
+  await until(() => one.status().placement?.shards[2]?.serving.length === 0);
+  const refusal = { code: "MEMBER_NEEDED", message: /while shard 2 has no majority: start node 3 with/ };
+  await assert.rejects(one.addMember({ address: String(members[3]), replaces: 3 }), refusal);
+  await assert.rejects(one.removeMember(3), refusal);
+  await startNode(3).ready();
+  for (const key of KEYS) assert.deepEqual(await one.objects.cart.get(key).queries.items(), ["tea"]);
+});
+
 test("a new number of copies applies when all nodes have it", async (t) => {
   const { start, folder } = await clusterOf(t, [1, 2, 3]);
   for (const [round, copies] of [1, 3, 2].entries()) {

@@ -3,7 +3,7 @@ import type { MemberStatus } from "../../library/replica/members/member-status.j
 import type { ReplicaStatus } from "../../library/replica/status.js";
 import type { NodeStatus, PlacedShard, Placement } from "../node/node-status.js";
 import { bestInformed } from "./mesh/reports.js";
-import { isMoving, type ShardView, type View } from "./mesh/view.js";
+import { isMoving, type ShardView, servingAmong, type View, votersOf } from "./mesh/view.js";
 
 export function statusOf(group: ReplicaStatus, members: readonly MemberStatus[], view: View): NodeStatus {
   const plan = view.stage === "joining" ? null : view.plan;
@@ -51,12 +51,10 @@ function moveOf({ shard, wanted, copies }: ShardView): Placement["moves"][number
   };
 }
 
-function shardStatus({ copies, wanted }: ShardView): PlacedShard {
-  const source = bestInformed(copies);
-  const nodes = (source?.members.filter(({ isVoter }) => isVoter).map(({ node }) => node) ?? wanted).toSorted(
-    (a, b) => a - b,
-  );
-  const serving = nodes.filter((node) => copies.some((copy) => copy.node === node && copy.isServing));
+function shardStatus(shard: ShardView): PlacedShard {
+  const source = bestInformed(shard.copies);
+  const nodes = votersOf(shard).toSorted((a, b) => a - b);
+  const serving = servingAmong(shard, nodes);
   const leader = source?.members.find(({ id }) => id === source.leader)?.node ?? 0;
   return {
     leader,

@@ -193,7 +193,7 @@ function writeSettings(writer: ByteWriter, settings: Omit<ClusterConfig, "member
   writer.varint(settings.digestInterval);
 }
 
-function toHex(bytes: Uint8Array): string {
+export function toHex(bytes: Uint8Array): string {
   let text = "";
   for (const byte of bytes) text += byte.toString(16).padStart(2, "0");
   return text;

@@ -7,6 +7,7 @@ import type { Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { isBusy } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
+import { Absences } from "../members/absences.js";
 import { MemberError } from "../members/member-error.js";
 import type { LocalReplica, MembershipReconciler } from "../members/member-path.js";
 import { decodeAnswer, type Entrant, encodeRequest } from "../members/requests.js";
@@ -34,15 +35,14 @@ type Owner = LocalReplica & {
 
 export class AutoMembership implements MembershipPolicy {
   readonly size: number;
-  readonly maxVoters: number | undefined;
   /** For the replica, in place of the one that was given. */
   readonly network: DiscoveringNetwork;
   overdue: readonly Member[] = [];
   readonly #replica: () => Owner;
   readonly #settings: DiscoverySettings;
   readonly #ports: DiscoveryPorts;
-  /** For how long each member has had no connection to this one, counting only time with a leader. */
-  #awayMs = new Map<ReplicaId, number>();
+  /** Of the members that have no connection to this one. */
+  readonly #absences = new Absences();
   /** For how long each member that has resigned has been connected since. */
   #resignedMs = new Map<ReplicaId, number>();
   /** Why the last member that asked to be admitted was refused. */
@@ -57,7 +57,6 @@ export class AutoMembership implements MembershipPolicy {
 
   constructor(network: Network, replica: () => Owner, settings: DiscoverySettings, ports: DiscoveryPorts) {
     this.size = settings.size;
-    this.maxVoters = settings.maxVoters;
     this.#replica = replica;
     this.#settings = settings;
     this.#ports = ports;
@@ -112,19 +111,18 @@ export class AutoMembership implements MembershipPolicy {
     for (const { id, name, address } of leader === self ? this.overdue : []) {
       if (roster.members.some((member) => member.id === id)) continue;
       this.#ports.report(
-        `removed ${name} (${address}), which had been away for ${Math.round(this.#awayMs.get(id)! / 1000)} s`,
+        `removed ${name} (${address}), which had been away for ${Math.round(this.#absences.awayMs(id) / 1000)} s`,
       );
     }
     const away = roster.members.filter(({ id }) => id !== self && !linked.includes(id));
-    // Without a leader, it may be this member that is away.
-    const passed = leader === 0 ? 0 : TICK_MS;
-    this.#awayMs = new Map(away.map(({ id }) => [id, (this.#awayMs.get(id) ?? 0) + passed]));
+    this.#absences.setAway(away.map(({ id }) => id));
+    this.#absences.pass(TICK_MS, leader);
     this.overdue = away.filter(({ id, wasVoter }) => {
       const leastMs = voters.includes(id) || wasVoter === true ? 0 : ARRIVAL_MS;
-      return this.#awayMs.get(id)! >= Math.max(leastMs, this.#settings.replaceAfterMs);
+      return this.#absences.awayMs(id) >= Math.max(leastMs, this.#settings.replaceAfterMs);
     });
     if (this.overdue.length > 0) reconciler.reconcile();
-    this.#checkSize(voters.filter((id) => !this.#awayMs.has(id)).length);
+    this.#checkSize(voters.filter((id) => away.every((member) => member.id !== id)).length);
     this.#reinstate(roster.members.filter(({ id, isStopping }) => isStopping && linked.includes(id)));
     void this.#arrive();
   }

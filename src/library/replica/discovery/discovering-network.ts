@@ -128,7 +128,8 @@ export class DiscoveringNetwork implements Network {
   get #info(): PeerInfo {
     const { diskId, clusterId, replica } = this.#identity;
     const { name = "", address } = this.#replica().options.cluster.members.find(({ id }) => id === replica)!;
-    return { name, address, diskId, clusterId, token: this.#settings.token, ...this.#survey.findings };
+    const { token, shards } = this.#settings;
+    return { name, address, diskId, clusterId, token, shards, ...this.#survey.findings };
   }
 
   /** `usual`: what a member without discovery would answer. */

@@ -21,7 +21,7 @@ export class DiscoveryClient implements StartMode {
   readonly #settings: DiscoverySettings;
   readonly #ports: DiscoveryPorts;
   /** Set by `settings`. */
-  #own!: Pick<PeerInfo, "name" | "address" | "token">;
+  #own!: Pick<PeerInfo, "name" | "address" | "token" | "shards">;
   /** Set by `listen`, which is called again if a full disk has ended an attempt to start. */
   #survey!: Survey;
   #card!: PeerInfo;
@@ -35,8 +35,8 @@ export class DiscoveryClient implements StartMode {
   }
 
   async settings({ identity }: Directory): Promise<StartSettings> {
-    const { token, hostName, name = ownNameIn(identity) ?? hostName } = this.#settings;
-    this.#own = { name, address: await this.#ports.ownAddress(), token };
+    const { token, shards, hostName, name = ownNameIn(identity) ?? hostName } = this.#settings;
+    this.#own = { name, address: await this.#ports.ownAddress(), token, shards };
     return { ...this.#settings, ...this.#own, kind: "discover" };
   }
 

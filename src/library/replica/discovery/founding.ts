@@ -8,6 +8,7 @@ import {
   genesisIdOf,
   makeGenesis,
 } from "../../../paxos/cluster/genesis.js";
+import { plainToken, shardsDifference } from "../../wal/shard-option.js";
 import type { Assignment, PeerInfo, Pledge } from "../../wire/newcomer.js";
 import { newestAssignment } from "../startup/asking.js";
 import type { DiscoverySettings } from "./settings.js";
@@ -65,6 +66,8 @@ export function nextStep(view: View): Step {
         "then restart this member",
     );
   }
+  const otherShards = shardsObstacle(own, all);
+  if (otherShards !== null) return wait(otherShards);
   if (running.length > 0) return entering(running);
   const obstacle = clusterSign(view, all);
   if (obstacle !== null) return wait(obstacle);
@@ -73,6 +76,18 @@ export function nextStep(view: View): Step {
   if (silence !== null) return wait(silence);
   if (!view.hasWaited) return wait("looking for the other members");
   return others.some(({ pledge }) => pledge !== undefined) ? following(own, others) : proposing(view, others);
+}
+
+/** A member does not even ask for a place while its option `shards` differs, because it might replace another (H13). */
+function shardsObstacle(own: PeerInfo, all: readonly PeerInfo[]): string | null {
+  const peers = all.filter(({ token }) => plainToken(token) === plainToken(own.token));
+  const running = peers.filter((card) => card.running !== undefined);
+  // Once there is a cluster, another new member with a wrong option must not hold this one up.
+  for (const card of running.length > 0 ? running : peers) {
+    const difference = shardsDifference(card, own);
+    if (difference !== null) return `${named([card])} has ${difference}: give all nodes the same`;
+  }
+  return null;
 }
 
 function entering(running: readonly PeerInfo[]): Step {

@@ -9,8 +9,8 @@ export interface DiscoverySettings {
   readonly token: string;
   /** How many members form a new cluster. */
   readonly size: number;
-  /** As in `SizeRule`. */
-  readonly maxVoters?: number | undefined;
+  /** As in `PlacementOptions`. */
+  readonly shards?: number | undefined;
   /** For a new cluster, like the name of its witness. */
   readonly quorum: QuorumRule;
   readonly witness: string | undefined;

@@ -40,6 +40,7 @@ export class Joining<C, R, Q, A> implements Phase<C> {
       self: options.id,
       members: options.cluster.members,
       clusterId: opened.identity.clusterId,
+      shards: options.shards,
       isRestored: opened.isRestored,
       onOusted: (rivals) => this.#oust(rivals),
       bootstrap: opened.bootstrap,

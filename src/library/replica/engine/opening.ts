@@ -87,6 +87,7 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
     );
     // It holds whole log files, and the storage may keep the function that refers to it.
     found = undefined;
+    options.checkState?.();
     return opened;
   }
 

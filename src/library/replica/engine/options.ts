@@ -5,6 +5,7 @@ import type { CoreOptions } from "../../../paxos/roles/state.js";
 import type { Wording } from "../../faults/wording.js";
 import type { GivenSettings } from "../../wal/identity.js";
 import type { WalOptions } from "../../wal/wal-options.js";
+import type { OwnerRules } from "../members/goals.js";
 import type { About, CheckAddress } from "../members/requests.js";
 import type { MembershipPolicy } from "../members/vote-handover.js";
 import type { Clock, Network, Tunnel } from "../ports.js";
@@ -26,6 +27,15 @@ export interface ServerOptions {
   readonly acknowledged?: (() => string | null) | undefined;
 }
 
+/** What the placement group of a cluster with shards tells its replica. */
+export interface PlacementOptions {
+  /** How many there are. New members are told, so that they can check their own option (H13). */
+  readonly shards?: number | undefined;
+  readonly ownerRules?: OwnerRules | undefined;
+  /** Called after the log is replayed, and before any other member is contacted. Throws to refuse the start. */
+  readonly checkState?: (() => void) | undefined;
+}
+
 /** Sizes and limits that programs cannot set. Shards make their logs smaller; tests and searches change any of them. */
 export interface TuningOptions {
   /** Size of a file of the log; 16 MiB. */
@@ -42,7 +52,11 @@ export interface TuningOptions {
   readonly knownVersion?: number | undefined;
 }
 
-export interface EngineOptions<C, R, Q, A> extends ReplicaConfig, ServerOptions, TuningOptions {
+export interface EngineOptions<C, R, Q, A>
+  extends ReplicaConfig,
+    ServerOptions,
+    PlacementOptions,
+    TuningOptions {
   /** What the other members are to know about this one, besides what `cluster` says. */
   readonly about?: About | undefined;
   readonly leaderOptions?: LeaderOptions | undefined;

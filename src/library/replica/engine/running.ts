@@ -324,6 +324,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       catchUp: () => reads.catchUp(clock.now()),
       settings: options.cluster.members,
       policy: options.policy,
+      ownerRules: options.ownerRules,
       versionLimit: options.versionLimit,
       areSettingsShared: options.isUnlisted !== true,
       roster: () => this.roster,

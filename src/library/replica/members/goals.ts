@@ -2,7 +2,7 @@
 // cannot work, or would harm the cluster, is refused with its reason.
 
 import { unreachable } from "../../../base/assert.js";
-import { type Member, type Roster, witnessAmong } from "../../../paxos/cluster/roster.js";
+import { type Member, type MemberGoal, type Roster, witnessAmong } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import {
   canSettle,
@@ -27,14 +27,21 @@ export interface Outcome {
 export interface SizeRule {
   /** How many voters the cluster is meant to have. */
   readonly size: number;
-  /** Members that enter when there are this many voters become learners. Default: no limit. */
-  readonly maxVoters?: number | undefined;
   /** The members that have been away for longer than the operator allows. */
   readonly overdue: readonly Pick<Member, "id">[];
 }
 
+/** What a cluster adds to these rules if its members have more than its state, as the nodes with shards do. */
+export interface OwnerRules {
+  /** Members that come when there are this many voters become learners. */
+  readonly maxVoters: number;
+  /** Why a member that has started must not be removed or replaced now, as a sentence; null if it may. */
+  whyNeeded(member: ReplicaId): string | null;
+}
+
 /** What the leader knows about its cluster. */
 export interface GoalsView {
+  readonly ownerRules?: OwnerRules | undefined;
   readonly self: ReplicaId;
   /** Only with discovery. */
   readonly policy?: SizeRule | undefined;
@@ -67,7 +74,41 @@ export function afterRequest(given: GoalsView, request: GoalRequest): Outcome {
     (member) => member.goal !== "gone" && isLeaving(given, member),
   );
   const roster = replaced.reduce((all, member) => withMember(all, { ...member, goal: "gone" }), given.roster);
-  const view = { ...given, roster };
+  const outcome = outcomeOf({ ...given, roster }, request);
+  for (const member of givenUp(roster, outcome.roster)) {
+    const reason = whyNeeded(given, member);
+    if (reason !== null) throw refusedChange("MEMBER_NEEDED", reason);
+  }
+  return outcome;
+}
+
+/** The members of `before` that `after` drops, marks as gone, or gives a successor. No kind of request is exempt. */
+function givenUp(before: Roster, after: Roster): Member[] {
+  const newcomers = after.members.filter(({ id }) => id >= before.nextId);
+  return before.members.filter(({ id, goal }) => {
+    const now = after.members.find((member) => member.id === id);
+    const isMarked = now?.goal === "gone" && goal !== "gone";
+    return now === undefined || isMarked || newcomers.some(({ replaces }) => replaces === id);
+  });
+}
+
+/** A member that has never started has nothing that could be needed. */
+export function whyNeeded({ ownerRules }: GoalsView, { id, diskId }: Member): string | null {
+  return diskId === undefined ? null : (ownerRules?.whyNeeded(id) ?? null);
+}
+
+/** What a new member is to become, unless it asks to be a learner. `others` are the members that stay beside it. */
+function goalOfNewcomer(
+  { ownerRules }: GoalsView,
+  others: readonly Member[],
+  replaces: ReplicaId | undefined,
+): MemberGoal {
+  const isFull = others.filter(({ goal }) => goal === "voter").length >= (ownerRules?.maxVoters ?? NEVER);
+  return isFull && replaces === undefined ? "learner" : "voter";
+}
+
+function outcomeOf(view: GoalsView, request: GoalRequest): Outcome {
+  const { roster } = view;
   switch (request.kind) {
     case "add":
       return added(view, request.member, request.again);
@@ -129,14 +170,14 @@ function added(view: GoalsView, asked: NewMember, again: ReplicaId | undefined):
   const member: Member = {
     id,
     address,
-    goal: learner ? "learner" : "voter",
+    goal: learner ? "learner" : goalOfNewcomer(view, roster.members, replaces),
     ...(name === undefined ? {} : { name }),
     ...(replaces === undefined ? {} : { replaces }),
     ...(old?.isWitness === true ? { isWitness: true } : {}),
     ...(peerUrls === undefined ? {} : { peerUrls }),
   };
   const after = { ...roster, nextId: id + 1, members: [...roster.members, member] };
-  if (!learner) checkVote({ ...view, roster: after }, member);
+  if (member.goal === "voter") checkVote({ ...view, roster: after }, member);
   return { roster: after, id };
 }
 
@@ -168,14 +209,12 @@ function entered(view: GoalsView, entrant: Entrant): Outcome {
     old === undefined ? entrant.isWitness && !kept.some((one) => one.isWitness) : old.isWitness;
   if (isWitness && voters.length < 2)
     throw refusedChange("MEMBER_NEEDED", "a witness can join only when two other members have a vote");
-  const isFull = kept.filter(({ goal }) => goal === "voter").length >= (view.policy?.maxVoters ?? NEVER);
-  const usualGoal = isFull && old === undefined ? "learner" : "voter";
   const member: Member = {
     id: roster.nextId,
     diskId,
     name,
     address,
-    goal: dropped.at(-1)?.goal ?? usualGoal,
+    goal: dropped.at(-1)?.goal ?? goalOfNewcomer(view, kept, old?.id),
     ...(old === undefined ? {} : { replaces: old.id }),
     ...(isWitness ? { isWitness } : {}),
     ...(peerUrls === undefined ? {} : { peerUrls }),

@@ -213,6 +213,7 @@ export interface ReconcilerPorts {
   readonly settings: readonly ClusterMember[];
   readonly areSettingsShared: boolean;
   readonly policy: GoalsView["policy"];
+  readonly ownerRules?: GoalsView["ownerRules"];
   readonly versionLimit?: (() => number) | undefined;
   readonly clock: Clock;
   readonly events: Pick<EngineEvents, "onFault" | "onWell">;
@@ -291,7 +292,12 @@ export class MembershipReconciler {
         return { id: await this.#alone(() => this.#saveGoal(request)) };
       } catch (error) {
         if (!(error instanceof MemberError || error instanceof Unavailable)) throw error;
-        const mayPass = error instanceof Unavailable || error.code === "MEMBER_BEHIND";
+        // The owner may be about to hear that a member has stopped. An entrant asks again by itself.
+        const mayBeNews = this.#ports.ownerRules !== undefined && request.kind !== "enter";
+        const mayPass =
+          error instanceof Unavailable ||
+          error.code === "MEMBER_BEHIND" ||
+          (error.code === "MEMBER_NEEDED" && mayBeNews);
         const { message } = inWording(error, this.#ports.wording);
         if (!mayPass || this.#clock.now() >= end) return { refusal: error.code, message };
       }
@@ -378,6 +384,7 @@ export class MembershipReconciler {
       chosenUpTo,
       isSettled: this.isSettled,
       policy: this.#ports.policy,
+      ownerRules: this.#ports.ownerRules,
       versionLimit: this.#ports.versionLimit?.(),
       linked: peers.linked,
       syncedUpTo: (id) => core.syncedUpTo(id),
@@ -431,13 +438,21 @@ export class MembershipReconciler {
   async #take(step: Extract<Step, { kind: "save" | "change" }>): Promise<void> {
     try {
       await this.#alone(() =>
-        step.kind === "save" ? this.saveRoster(step.roster) : this.#changeIfStillDue(),
+        step.kind === "save" ? this.#saveIfStillDue(step.roster) : this.#changeIfStillDue(),
       );
     } catch (error) {
       // Whoever leads then looks again, and sees what has become of it.
       if (isBusy(error)) return;
       this.#ports.events.onFault("cannot change the members", error);
     }
+  }
+
+  /** The owner's rules go by the state, of which a new leader may not have the newest yet. */
+  async #saveIfStillDue(roster: Roster): Promise<void> {
+    if (this.#ports.ownerRules === undefined) return this.saveRoster(roster);
+    await this.#ports.catchUp();
+    const step = this.#next();
+    if (step.kind === "save") await this.saveRoster(step.roster);
   }
 
   /**

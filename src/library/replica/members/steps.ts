@@ -3,7 +3,7 @@
 
 import { type Member, type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import { canWork, type GoalsView, isConnected, isLeaving, isReady } from "./goals.js";
+import { canWork, type GoalsView, isConnected, isLeaving, isReady, whyNeeded } from "./goals.js";
 import { dueForRemoval, isPresent, refilled, surplusOf } from "./vote-handover.js";
 
 export type Step =
@@ -25,7 +25,11 @@ export function nextStep(view: GoalsView): Step {
   );
   const overdue = dueForRemoval(view, staying);
   if (overdue !== undefined) return marking(roster, [overdue], { goal: "gone" });
-  const over = leaving.filter(({ id }) => !voters.includes(id));
+  const voteless = leaving.filter(({ id }) => !voters.includes(id));
+  // One that has become necessary since the request stays in the roster, so that it can still come back and help.
+  const over = voteless.filter((member) => whyNeeded(view, member) === null);
+  const kept = voteless.filter((member) => !over.includes(member) && member.goal !== "gone");
+  if (kept.length > 0) return marking(roster, kept, { goal: "gone" });
   // The former voters are needed until the change is settled. The next change does not wait for that: it may be the
   // one that takes the vote from a dead member.
   if (over.length > 0 && isSettled) {

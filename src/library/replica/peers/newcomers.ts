@@ -11,6 +11,7 @@ import { nameHolder, nameTakenText } from "../members/names.js";
 /** What a replica knows about its cluster. */
 export interface KnownCluster {
   readonly clusterId: string;
+  readonly shards?: number | undefined;
   /** Null until the cluster is formed. */
   readonly genesis: Genesis | null;
   readonly roster: Roster | null;
@@ -24,7 +25,7 @@ export function answerTo(
   wording = LIBRARY_WORDING,
 ): { readonly place: Assignment } | JoinRefusal {
   const { address, diskId } = inquiry;
-  const { clusterId, genesis, roster, settings } = known;
+  const { clusterId, shards, genesis, roster, settings } = known;
   if (genesis === null || roster === null) {
     return { refusal: "this member is waiting for the first start of its cluster to be complete" };
   }
@@ -45,7 +46,8 @@ export function answerTo(
     return [{ id, address: place, ...(name === undefined ? {} : { name }) }];
   });
   const { id: replica, isWitness = false } = reserved;
-  return { place: { replica, clusterId, genesis: encodeGenesis(genesis), members, isWitness } };
+  const place = { replica, clusterId, genesis: encodeGenesis(genesis), members, isWitness };
+  return { place: shards === undefined ? place : { ...place, shards } };
 }
 
 /** Whether the member was added, but has never started. */

@@ -40,6 +40,7 @@ export interface PeersOptions extends Pick<RivalsOptions, "isRestored" | "onOust
   readonly self: ReplicaId;
   readonly members: ClusterConfig["members"];
   readonly clusterId: string;
+  readonly shards?: number | undefined;
   readonly bootstrap: Bootstrap;
   readonly runs: KnownRuns;
   /** Who belongs to the cluster; null if it is not formed yet. */
@@ -323,9 +324,13 @@ export class Peers implements NetworkHandlers {
   }
 
   onInquiry(inquiry: Inquiry): Answer {
-    const { bootstrap, clusterId, members, roster } = this.#options;
+    const { bootstrap, clusterId, shards, members, roster } = this.#options;
     const genesis = bootstrap.isComplete ? bootstrap.genesis : null;
-    return answerTo(inquiry, { clusterId, genesis, roster: roster(), settings: members }, this.wording);
+    return answerTo(
+      inquiry,
+      { clusterId, shards, genesis, roster: roster(), settings: members },
+      this.wording,
+    );
   }
 
   #do(step: BootstrapStep): void {

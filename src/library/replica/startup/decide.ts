@@ -10,6 +10,7 @@ import {
 } from "../../../paxos/cluster/genesis.js";
 import type { QuorumRule } from "../../../paxos/terms/quorum-sizes.js";
 import { advice, errorOf, say, type Words } from "../../faults/sentence.js";
+import { MachineMismatch } from "../../machine/machine.js";
 import { DataDirectoryError, directoryError } from "../../wal/data-directory-error.js";
 import {
   assertOwner,
@@ -19,15 +20,15 @@ import {
   type StoredIdentity,
 } from "../../wal/identity.js";
 import { type KnownCluster, mixUpOf, numbered, type Owner, ownershipRefusal } from "../../wal/ownership.js";
+import { CORRECT_SHARDS, type ShardOption, shardsDifference, tokenIn } from "../../wal/shard-option.js";
 import type { Assignment } from "../../wire/newcomer.js";
 import { Unavailable } from "../calls/errors.js";
 import type { ReplicaConfig } from "../replica-config.js";
 
 /** What a replica that asks for its id says about itself. */
-export interface Applicant {
+export interface Applicant extends ShardOption {
   readonly name?: string | undefined;
   readonly address: string;
-  readonly token: string;
 }
 
 interface Discovering extends Applicant {
@@ -37,7 +38,7 @@ interface Discovering extends Applicant {
 }
 
 export type StartSettings =
-  | ({ readonly kind: "numbered" } & ReplicaConfig)
+  | ({ readonly kind: "numbered"; readonly shards?: number | undefined } & ReplicaConfig)
   /** The server knows members by name, so its ids count only in a new cluster. `joins`: unless it has taken part. */
   | ({ readonly kind: "named"; readonly joins: boolean } & ReplicaConfig)
   | ({ readonly kind: "join" } & Applicant)
@@ -67,6 +68,7 @@ export interface Decision {
 /** `replies` is null until the peers were asked. Throws `DataDirectoryError` or `Unavailable` to refuse the start. */
 export function decide(settings: StartSettings, directory: Directory, replies: Replies | null): Decision {
   const { identity, genesis, hasTakenPart } = directory;
+  assertSameShards(settings, directory);
   switch (settings.kind) {
     case "numbered":
       return listed({ id: settings.id, cluster: settings.cluster, clusterId: settings.clusterId }, directory);
@@ -86,6 +88,19 @@ export function decide(settings: StartSettings, directory: Directory, replies: R
   }
 }
 
+/** A directory that has neither a genesis nor a restored state may have been started with a wrong option (H13). */
+function assertSameShards(settings: StartSettings, { identity, genesis }: Directory): void {
+  const restoredToken = identity?.restored === undefined ? undefined : identity.cluster?.token;
+  const token = genesis === null ? restoredToken : tokenIn(genesis);
+  if (token === undefined) return;
+  const own = "cluster" in settings ? { ...settings, token: settings.cluster.token } : settings;
+  const difference = shardsDifference({ token }, own);
+  if (difference !== null)
+    throw new DataDirectoryError(
+      `this data directory belongs to a cluster with ${difference}: ${CORRECT_SHARDS}`,
+    );
+}
+
 function listed(config: ReplicaConfig, directory: Directory): Decision {
   // Discovery gives a directory an identity with the id 0 while it searches.
   if (!directory.identity?.replica) assertNotNested(directory);
@@ -102,6 +117,8 @@ function joining(own: Applicant, directory: Directory, replies: Replies | null):
     throw errorOf(Unavailable, "cannot join the cluster: ", replies.reason);
   }
   const { assignment } = replies;
+  const difference = shardsDifference({ token: tokenIn(assignment.genesis), shards: assignment.shards }, own);
+  if (difference !== null) throw new MachineMismatch(`the cluster has ${difference}: ${CORRECT_SHARDS}`);
   const config = { ...configOf(own, assignment), genesis: assignment.genesis };
   const newOwner = { ...assignment, cluster: config.cluster };
   if (replies.kind === "pledge") {

@@ -17,6 +17,7 @@ import { assertRestored } from "./restoring.js";
 
 export interface IdentifyOptions extends ReplicaConfig {
   readonly mode?: StartMode | undefined;
+  readonly shards?: number | undefined;
   readonly disk: Disk;
   /** For `Directory.nested`. Missing if the disk is not in a file system. */
   readonly findNested?: (() => Promise<string | null>) | undefined;

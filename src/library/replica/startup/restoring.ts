@@ -10,8 +10,9 @@ import { MachineMismatch, type StateMachine } from "../../machine/machine.js";
 import { isPlain } from "../../machine/plain.js";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
 import type { Disk } from "../../wal/disk.js";
-import { makeRestored, readIdentity } from "../../wal/identity.js";
+import { GENESIS_NAME, makeRestored, readIdentity } from "../../wal/identity.js";
 import { isMemberFile } from "../../wal/member-files.js";
+import { CORRECT_SHARDS, shardsRestored } from "../../wal/shard-option.js";
 import type { Backup } from "../snapshots/backup.js";
 import { BadBackup } from "../snapshots/bad-backup.js";
 import { SnapshotFiles } from "../snapshots/files.js";
@@ -30,6 +31,8 @@ export interface RestoreSource extends Pick<Backup, "path" | "slot" | "sum" | "c
 export interface RestoreOptions<C, R, Q, A> {
   readonly id: ReplicaId;
   readonly cluster: ClusterConfig;
+  /** The checksum of the file, and the option `shards`. With shards, the `sum` of the source follows from both. */
+  readonly given?: { readonly sum: string; readonly shards: number };
   /** The time of day, in milliseconds since 1970. */
   readonly now: number;
   /** Returns two hex digits for each byte. */
@@ -54,7 +57,15 @@ export async function restore<C, R, Q, A>(
     return null;
   }
   const found = names.filter(isMemberFile);
-  if (found.length > 0 && !isUnfinished) throw isUsed(found, backup);
+  const { given } = options;
+  const shardsBefore = given && identity?.restored && shardsRestored(identity.restored.sum, given.sum);
+  if (shardsBefore !== undefined && names.includes(GENESIS_NAME)) {
+    throw new DataDirectoryError(
+      `this data directory was restored with ${shardsBefore === 1 ? "one shard" : `${shardsBefore} shards`}, but the option shards is ${given?.shards}: ${CORRECT_SHARDS}`,
+    );
+  }
+  // The same file with a wrong number of shards has led to no cluster, so nothing is lost by restoring it again (H13).
+  if (found.length > 0 && !isUnfinished && shardsBefore === undefined) throw isUsed(found, backup);
   await backup.check();
   const machine = await options.openMachine();
   try {

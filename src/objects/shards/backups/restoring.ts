@@ -1,6 +1,5 @@
 // Restores a backup into shards, with the library's restore at both levels. That of the placement group splits the file
 // into parts, and its cluster id keeps nodes with different files apart. Each founding copy then restores its part.
-import { createHash } from "node:crypto";
 import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { isNoSpace } from "../../../base/no-space.js";
@@ -11,6 +10,7 @@ import { fileErrorIn } from "../../../library/node/directory/file-errors.js";
 import { NodeDisk } from "../../../library/node/directory/node-disk.js";
 import { BadBackup } from "../../../library/replica/snapshots/bad-backup.js";
 import type { RestoreSource } from "../../../library/replica/startup/restoring.js";
+import { sumWithShards } from "../../../library/wal/shard-option.js";
 import { type Catalog, checkCatalog, type Entries } from "../../machine/catalog.js";
 import { restoredWith } from "../../machine/caveats.js";
 import { PARTS, partOf } from "../host/copy-backups.js";
@@ -30,7 +30,7 @@ export function placementGroupSource(backup: RestoreSource, options: Splitting):
   // The library refuses a plain SQLite file.
   if (backup.database !== undefined) return backup;
   // The parts fit only this number of shards.
-  const sum = createHash("sha256").update(`${backup.sum}/${options.shards}`).digest("hex");
+  const sum = sumWithShards(backup.sum, options.shards);
   let catalog: Catalog;
   return {
     path: backup.path,

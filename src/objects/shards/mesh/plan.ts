@@ -21,6 +21,8 @@ export interface Plan {
   readonly zones: Readonly<Record<NodeId, string>>;
   /** The nodes that give up their copies, and then leave. */
   readonly draining: readonly NodeId[];
+  /** The nodes that are not new any more (H12). Release 0.4.0 neither sets nor changes this. */
+  readonly arrived?: readonly NodeId[];
   /** The placement group's own, which the shards adopt. */
   readonly lease: LeaderLease | null;
   /** That group's protocol version. A shard with a newer one could not move to a node with an older release. */

@@ -95,6 +95,23 @@ export function ownFacts(view: Surroundings): NodeFacts {
   return connectedNode(view, view.self).facts;
 }
 
+/** The nodes on which the shard has a vote. If no copy is there to say, those on which it is wanted. */
+export function votersOf({ wanted, copies }: ShardView): readonly NodeId[] {
+  const members = bestInformed(copies)?.members;
+  return members?.filter(({ isVoter }) => isVoter).map(({ node }) => node) ?? wanted;
+}
+
+/** Those of `nodes` that are connected, and whose copy of the shard serves. */
+export function servingAmong({ copies }: ShardView, nodes: readonly NodeId[]): NodeId[] {
+  return nodes.filter((node) => copies.some((copy) => copy.node === node && copy.isServing));
+}
+
+/** Whether the shard works, or will as soon as it has elected a leader. */
+export function hasMajority(shard: ShardView): boolean {
+  const voters = votersOf(shard);
+  return 2 * servingAmong(shard, voters).length > voters.length;
+}
+
 /** Whether the shard's roster is known, and differs from the plan. */
 export function isMoving({ wanted, copies }: ShardView): boolean {
   const members = bestInformed(copies)?.members;

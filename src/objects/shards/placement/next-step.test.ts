@@ -58,6 +58,7 @@ function stepInDrain(voting: string, learning: string, isLed: boolean) {
     copies: 1,
     zones: { ...zones },
     draining: [0],
+    arrived: [...zones.keys()],
     catalog: { generation: 1 },
     lease: null,
     version: 6,

@@ -19,6 +19,7 @@ import {
   type ShardView,
   type View,
 } from "../mesh/view.js";
+import { hasArrived } from "./arrival.js";
 import { afterMove, firstPlacement, improvement, type Move, spreadLeaders, targetsFor } from "./layout.js";
 
 /** The other nodes are learners of the placement group, unless it needs their votes to survive the loss of a zone. */
@@ -48,7 +49,7 @@ export function nextStep(situation: Situation): Step | null {
   const settings = newSettings({ ...situation, view });
   if (settings !== null || view.stage === "forming") return revision(settings);
   const formed = { ...situation, view };
-  return revision(newPlaces(formed)) ?? memberChange(formed);
+  return revision(newArrivals(formed) ?? newPlaces(formed)) ?? memberChange(formed);
 }
 
 function revision(changes: Partial<Plan> | null): Step | null {
@@ -88,6 +89,7 @@ function firstPlan(situation: Situation): Omit<Plan, "revision"> | null {
     wanted,
     leaders: wanted.flatMap((holders) => holders.slice(0, 1)),
     draining: [],
+    arrived: nodes,
   };
 }
 
@@ -120,6 +122,16 @@ function newSettings(situation: Situation<PlannedView>): Partial<Plan> | null {
     draining: plan.draining.filter((node) => members.some(({ id }) => id === node)),
   };
   return isDeepStrictEqual({ ...plan, ...settings }, plan) ? null : settings;
+}
+
+/** The plan remembers who has arrived, so that a node which restarts knows whether it is still new. */
+function newArrivals({ view, members }: Situation<FormedView>): Partial<Plan> | null {
+  const before = view.plan.arrived;
+  // After release 0.4.0, nothing says which nodes are new.
+  const arrived = members
+    .map(({ id }) => id)
+    .filter((node) => before === undefined || before.includes(node) || hasArrived(view, node, members));
+  return isDeepStrictEqual(arrived, before) ? null : { arrived };
 }
 
 /** Nobody waits for it to come back. */
@@ -235,7 +247,7 @@ export function nextVoter(
   return isEnough || nextVoter([...voters, best], others, zones) !== undefined ? best : undefined;
 }
 
-/** A node is cut off when it leaves the placement group, so it stays as long as any shard may need it. */
+/** The planner asks to remove a node only when all its copies have moved. Even then, H11 has the last word. */
 function memberChange(situation: Situation<FormedView>): Step | null {
   const { view, members } = situation;
   const { draining, zones } = view.plan;

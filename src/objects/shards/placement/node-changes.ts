@@ -1,35 +1,48 @@
-// Adds and removes nodes. Rule: a node leaves the placement group only when its shards have moved, or if it is down.
+// How nodes come and go: the rules that the shards add to those for any member, and a drain.
 import { executing } from "../../../library/api/version.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import { isBusy, Unavailable } from "../../../library/replica/calls/errors.js";
+import type { OwnerRules } from "../../../library/replica/members/goals.js";
 import { MemberError, MemberRemoved } from "../../../library/replica/members/member-error.js";
-import type { MemberStatus } from "../../../library/replica/members/member-status.js";
-import type { NewMember } from "../../../library/replica/members/requests.js";
 import { wasRemoved } from "../../../paxos/cluster/roster.js";
 import { isFormed } from "../mesh/plan.js";
 import type { NodeId } from "../mesh/reports.js";
+import { hasMajority, plannedView, type View, votersOf } from "../mesh/view.js";
+import { whyNeeded, withoutMajority } from "./needed-nodes.js";
 import { PLACEMENT_VOTERS } from "./next-step.js";
-import { type PlacementGroup, revisePlan } from "./placement-group.js";
+import { type PlacementGroup, planIn, revisePlan } from "./placement-group.js";
 
-export async function addNode({ replica }: PlacementGroup, member: NewMember): Promise<MemberStatus> {
-  const { id, connected } = replica.status();
-  const replaces = member?.replaces;
-  if (replaces !== undefined && [id, ...connected].includes(replaces))
-    throw new MemberError(
-      "MEMBER_NEEDED",
-      `node ${replaces} is running, and its shards need it: add the new node without replaces, and then drain this one`,
-    );
-  const isFull = replica.members().filter(({ goal }) => goal === "voter").length >= PLACEMENT_VOTERS;
-  return replica.addMember(isFull && replaces === undefined ? { ...member, learner: true } : member);
+/** The hub. Its view changes all the time. */
+interface Overview {
+  readonly placementGroup: PlacementGroup;
+  readonly view: View;
+}
+
+/** What the placement group's leader goes by in every change of its roster, whoever has asked for it. */
+export function nodeRules(overview: Overview): OwnerRules {
+  return {
+    maxVoters: PLACEMENT_VOTERS,
+    whyNeeded(node) {
+      const { replica } = overview.placementGroup;
+      // The plan in the view may be a moment older.
+      const plan = planIn(replica.machine);
+      if (plan === null) return null;
+      const members = replica.members();
+      const staying = executing(members)
+        .map(({ id }) => id)
+        .filter((id) => !members.some(({ replaces }) => replaces === id));
+      return whyNeeded(plannedView(overview.view, plan, true), node, staying);
+    },
+  };
 }
 
 /** Resolves when the node has left, however long its shards take to move. */
-export async function drainNode(group: PlacementGroup, node: NodeId): Promise<void> {
-  const { replica } = group;
+export async function drainNode(overview: Overview, node: NodeId): Promise<void> {
+  const { replica } = overview.placementGroup;
   const hasLeft = (): boolean =>
     (replica.roster !== null && wasRemoved(replica.roster, node)) ||
     (node === replica.options.id && replica.failure instanceof MemberRemoved);
-  await markAsDraining(group, node).catch((error: unknown) => {
+  await markAsDraining(overview, node).catch((error: unknown) => {
     // A node without copies can be removed before it learns that its command has succeeded.
     if (!isBusy(error) || !hasLeft()) throw error;
   });
@@ -37,7 +50,8 @@ export async function drainNode(group: PlacementGroup, node: NodeId): Promise<vo
   if (!hasLeft()) replica.checkOpen();
 }
 
-async function markAsDraining(group: PlacementGroup, node: NodeId): Promise<void> {
+async function markAsDraining(overview: Overview, node: NodeId): Promise<void> {
+  const group = overview.placementGroup;
   const { replica, embedded } = group;
   for (let isMarked = false; !isMarked; ) {
     const plan = await embedded.read("plan");
@@ -48,6 +62,11 @@ async function markAsDraining(group: PlacementGroup, node: NodeId): Promise<void
     const { revision, draining, copies } = plan;
     if (draining.includes(node)) break;
     const running = [replica.options.id, ...replica.status().connected];
+    // The leader would keep the node anyway, but the caller would wait without being told why.
+    const { shards } = plannedView(overview.view, plan, true);
+    const stranded = shards.find((shard) => votersOf(shard).includes(node) && !hasMajority(shard));
+    if (stranded !== undefined && !running.includes(node))
+      throw new MemberError("MEMBER_NEEDED", withoutMajority(stranded, node));
     if (nodes.filter((id) => id !== node && running.includes(id) && !draining.includes(id)).length < copies)
       throw new MemberError(
         "MEMBER_NEEDED",

@@ -1,5 +1,6 @@
 // The placement group: a Paxos group of which every node is a member, and whose state is the plan. Its roster is the
 // list of nodes and its connections are theirs, so a node joins, is recognized and leaves exactly as a replica does.
+import { assert } from "../../../base/assert.js";
 import { type EmbeddedReplica, embed } from "../../../library/api/embed.js";
 import {
   type CheckedReplica,
@@ -9,11 +10,11 @@ import {
   startReplica,
 } from "../../../library/create-replica.js";
 import { jsonMachine } from "../../../library/machine/json-machine.js";
-import type { StateMachine } from "../../../library/machine/machine.js";
+import { MachineMismatch, type StateMachine } from "../../../library/machine/machine.js";
 import type { Replica } from "../../../library/replica/replica.js";
+import { CORRECT_SHARDS, tokenWithShards } from "../../../library/wal/shard-option.js";
 import type { Plan } from "../mesh/plan.js";
 import { SHARD_WORDING } from "../wording.js";
-import { PLACEMENT_VOTERS } from "./next-step.js";
 
 /** A released format, which only `revisePlan` and the machine know. */
 type Command = { readonly planShards: readonly [revision: number, changes: Partial<Plan>] };
@@ -60,13 +61,30 @@ export function checkPlacementGroup(
   own: OwnOptions,
   options: Omit<ReplicaOptions<never>, "machine">,
 ): CheckedPlacementGroup {
-  const restoreAlike = `with the same one and the same number of shards (the refusing node has ${shards})`;
+  const restoreAlike = `with the same one and the same number of shards (in the option shards, the refusing node has ${shards})`;
   const wording = { ...SHARD_WORDING, advice: { ...SHARD_WORDING.advice, restoreAlike } };
   // A node without shards must not take this cluster for its own.
   const { token = "synod" } = options;
+  const machine = placementMachine();
+  const checkState = (): void => checkShards(planIn(machine), shards);
   return checkReplica(
-    { ...LOG, ...own, maxVoters: PLACEMENT_VOTERS, wording },
-    { ...options, machine: placementMachine(), token: `${token}, with shards` },
+    { ...LOG, ...own, shards, checkState, wording },
+    { ...options, machine, token: tokenWithShards(token) },
+  );
+}
+
+/** The plan after the commands that this node has executed. */
+export function planIn(machine: StateMachine<Command, boolean, "plan", Plan | null>): Plan | null {
+  const plan = machine.query("plan");
+  assert(!(plan instanceof Promise), "the plan is in memory");
+  return plan;
+}
+
+/** Throws if a node with this option `shards` does not fit the plan. */
+export function checkShards(plan: Plan | null, shards: number): void {
+  if (plan === null || plan.wanted.length === shards) return;
+  throw new MachineMismatch(
+    `the cluster has ${plan.wanted.length} shards, but the option shards is ${shards}: ${CORRECT_SHARDS}`,
   );
 }
 

@@ -2,6 +2,7 @@
 // `next-step.ts`.
 import { failsUnlessBusy } from "../../../library/api/busy.js";
 import { executing } from "../../../library/api/version.js";
+import { Absences } from "../../../library/replica/members/absences.js";
 import { MemberError } from "../../../library/replica/members/member-error.js";
 import type { Entries } from "../../machine/catalog.js";
 import { missingMigrations } from "../../node/catalog-keeper.js";
@@ -15,8 +16,8 @@ export class Planner {
   readonly #group: PlacementGroup;
   readonly #entries: Entries;
   readonly #replaceAfterMs: number;
+  readonly #absences = new Absences();
   #view = NO_VIEW;
-  #awayMs = new Map<NodeId, number>();
   #isBusy = false;
   /** The last inputs that needed no action. */
   #atRest: readonly unknown[] = [];
@@ -30,19 +31,19 @@ export class Planner {
 
   onView(view: View): void {
     this.#view = view;
-    for (const node of view.nodes.keys()) this.#awayMs.delete(node);
+    for (const node of view.nodes.keys()) this.#absences.onReturned(node);
     this.#planSoon();
   }
 
-  /** Call this every `ms`. Counting calls keeps a pause of this process from looking like an absence of the others. */
+  /** Call this every `ms`. */
   tick(ms: number): void {
     const { replica } = this.#group;
-    // Without a leader, it may be this node that is away.
-    const passed = replica.leader === 0 ? 0 : ms;
+    // In this order, a node that has only just gone is not charged with the whole interval.
+    this.#absences.pass(ms, replica.leader);
     const away = (replica.roster?.members ?? []).filter(
       ({ id, diskId }) => diskId !== undefined && !this.#view.nodes.has(id),
     );
-    this.#awayMs = new Map(away.map(({ id }) => [id, (this.#awayMs.get(id) ?? -passed) + passed]));
+    this.#absences.setAway(away.map(({ id }) => id));
     this.#planSoon();
   }
 
@@ -65,8 +66,8 @@ export class Planner {
     const { replica } = this.#group;
     const { roster } = replica;
     const view = this.#view;
-    const overdue = [...this.#awayMs].filter(([, ms]) => ms >= this.#replaceAfterMs).map(([node]) => node);
-    const inputs = [view, roster, String(overdue)];
+    const overdue = this.#absences.awayForAtLeast(this.#replaceAfterMs);
+    const inputs = [view, roster, String(replica.voters), String(overdue)];
     if (roster === null || inputs.every((input, i) => input === this.#atRest[i])) return null;
     const step = nextStep({
       view,
@@ -106,7 +107,7 @@ export class Planner {
       if (step.kind === "remove" && !plan?.draining.includes(step.node))
         replica.report(`removed node ${step.node}, which had been away for longer than replaceAfterMs`);
     } catch (error) {
-      // It is behind, or other members are missing, which the placement group reports itself.
+      // It is behind, or a shard needs it, or other members are missing. The status shows each of these.
       if (!(error instanceof MemberError)) throw error;
     }
   }

@@ -1,0 +1,117 @@
+// When a node with shards is ready: when it has done its part, so that the next node may be stopped (H12).
+import { checkSignal, untilCanceled } from "../../base/cancel.js";
+import { checkKnown } from "../../base/known-options.js";
+import { waitUntil } from "../../library/api/waiting.js";
+import type { ReadyOptions } from "../../library/replica/calls/call-options.js";
+import { Unavailable } from "../../library/replica/calls/errors.js";
+import type { Control } from "../node/object-node.js";
+import { hasMajority, ownFacts, servingAmong, type View, votersOf } from "./mesh/view.js";
+import { hasArrived } from "./placement/arrival.js";
+import type { Router } from "./routing/router.js";
+import { disagreements } from "./status.js";
+
+/** How long `ready` waits for the last shards, and for a new program. In a rolling upgrade, that wait times out. */
+const SHARDS_WAIT_MS = 3000;
+const PROGRAM_WAIT_MS = 1000;
+/** Nothing tells the router when this node gets its vote in the placement group. */
+const LOOK_MS = 100;
+const NOT_FORMED =
+  "the shards are not formed: all first nodes must be running; if one has lost its disk, start all with empty data directories";
+const NOT_SERVING = "no shard serves yet: start the nodes that are down, or check the network";
+const NOT_ARRIVED =
+  "a new node waits until all shards have all their copies: start the nodes that are down, or remove those that are gone";
+
+export class Readiness {
+  readonly #control: Control;
+  readonly #router: Router;
+  readonly #listed: Promise<void>;
+  #hasStartedEmpty = false;
+  /** What it has once done counts until it stops. Otherwise a probe would fail on all nodes during a repair. */
+  #hasDoneItsPart = false;
+
+  /** `ownCopies` are the folders that the node has at its start. */
+  constructor(control: Control, router: Router, ownCopies: Promise<readonly string[]>) {
+    this.#control = control;
+    this.#router = router;
+    // If the folder cannot be read, the start reports why.
+    this.#listed = Promise.allSettled([ownCopies]).then(([found]) => {
+      this.#hasStartedEmpty = found.status === "fulfilled" && found.value.length === 0;
+    });
+  }
+
+  async ready(options: ReadyOptions = {}): Promise<void> {
+    checkKnown("ready", options, ["signal"]);
+    const { signal } = options;
+    checkSignal(signal);
+    const router = this.#router;
+    const notReady = (): Error => {
+      const reason = disagreements(router.view)[0] ?? this.#obstacle() ?? NOT_SERVING;
+      return new Unavailable(`this node is not ready yet: ${reason}`, { cause: signal?.reason });
+    };
+    const cancelable = (wait: Promise<void>): Promise<void> =>
+      signal ? untilCanceled(wait, signal, notReady) : wait;
+    const first = this.#untilNoObstacle(options);
+    // The placement group is not needed. But if it is not ready either, its error says more.
+    await Promise.race([first, this.#control.ready(options).then(() => cancelable(first))]);
+    const begun = router.clock.now();
+    await waitUntil(router, () => isOwnInForce(router.view), { at: begun + PROGRAM_WAIT_MS, signal });
+    await waitUntil(router, () => isComplete(router.view), { at: begun + SHARDS_WAIT_MS, signal });
+    // More shards may have got a majority meanwhile.
+    if (this.#obstacle() !== null) await cancelable(this.#untilNoObstacle(options));
+    if (router.failure !== null) throw router.failure;
+    router.checkOpen();
+    this.#hasDoneItsPart = true;
+  }
+
+  /** Also resolves when the node has stopped. After the signal, it never settles. */
+  async #untilNoObstacle({ signal }: ReadyOptions): Promise<void> {
+    const router = this.#router;
+    await this.#listed;
+    while (router.isOpen && this.#obstacle() !== null) {
+      if (signal?.aborted) return new Promise(() => {});
+      const at = router.clock.now() + LOOK_MS;
+      await waitUntil(router, () => this.#obstacle() === null, { at });
+    }
+  }
+
+  /** What this node waits for without a limit, as the end of a sentence; null if there is nothing. */
+  #obstacle(): string | null {
+    const { view, routes } = this.#router;
+    if (view.stage !== "formed") return NOT_FORMED;
+    // Not every shard is needed, because the others serve without it.
+    if (!hasStarted(view) || routes.every(({ problem }) => problem !== null)) return NOT_SERVING;
+    if (this.#hasDoneItsPart) return null;
+    const { self, plan, shards } = view;
+    // A leader of release 0.4.0 keeps no list.
+    const isNew = plan.arrived === undefined ? this.#hasStartedEmpty : !plan.arrived.includes(self);
+    if (isNew && !hasArrived(view, self, this.#control.members())) return NOT_ARRIVED;
+    const lacking = shards.find(
+      (shard) =>
+        hasMajority(shard) && votersOf(shard).includes(self) && servingAmong(shard, [self]).length === 0,
+    );
+    if (lacking === undefined) return null;
+    return `its copy of shard ${lacking.shard} does not serve yet; if that lasts, see the alarms in its status`;
+  }
+}
+
+function hasStarted(view: View): boolean {
+  return view.nodes.get(view.self)?.copies.every(({ phase }) => phase !== "starting") === true;
+}
+
+function isOwnInForce(view: View): boolean {
+  return view.stage === "formed" && view.plan.catalog.sum === ownFacts(view).sum;
+}
+
+/** Whether every shard serves, and does so here if it has a vote here, and the next start will not count as new. */
+function isComplete(view: View): boolean {
+  if (view.stage !== "formed" || view.plan.arrived?.includes(view.self) === false) return false;
+  const { plan, shards, self } = view;
+  return shards.every(({ copies }) => {
+    const serving = copies.filter(
+      ({ isServing, leader, generation }) =>
+        isServing && leader !== 0 && generation >= plan.catalog.generation,
+    );
+    const votesHere = serving[0]?.members.some(({ node, isVoter }) => node === self && isVoter);
+    return serving.some(({ node }) => !votesHere || node === self);
+  });
+}
