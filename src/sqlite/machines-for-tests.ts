@@ -79,17 +79,22 @@ export function faulty(): {
   readonly fault: { at: string | null; code: string };
 } {
   const fault = { at: null as string | null, code: "SQLITE_FULL" };
-  const check = (sql: string) => {
+  const driver = failingDriver((sql) => {
     if (fault.at === null || !sql.includes(fault.at)) return;
     fault.at = null;
     throw Object.assign(new Error("the disk says no"), { code: fault.code });
-  };
+  });
+  return { driver, fault };
+}
+
+/** A driver whose statements fail if `check` throws. That also gets the path of the database. */
+export function failingDriver(check: (sql: string, path: string) => void): SqliteDriver {
   function open(path: string): DriverConnection {
     const db = plainDatabase(path);
     return {
       ...(db.unsafeMode && { unsafeMode: (isOn: boolean) => db.unsafeMode!(isOn) }),
       exec(sql) {
-        check(sql);
+        check(sql, path);
         db.exec(sql);
       },
       prepare: (sql) =>
@@ -98,7 +103,7 @@ export function faulty(): {
             typeof statement[name] !== "function"
               ? statement[name]
               : (...given: unknown[]) => {
-                  check(sql);
+                  check(sql, path);
                   return statement[name](...given);
                 },
         }),
@@ -107,7 +112,7 @@ export function faulty(): {
       close: () => db.close(),
     };
   }
-  return { driver: open as unknown as SqliteDriver, fault };
+  return open as unknown as SqliteDriver;
 }
 
 /** A folder of migrations by name, as Prisma writes it. */

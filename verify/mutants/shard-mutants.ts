@@ -5,6 +5,7 @@ const SESSIONS = "src/objects/machine/call-sessions.ts";
 const ROUTE = "src/objects/shards/routing/route.ts";
 const STEP = "src/objects/shards/placement/next-step.ts";
 const PLACEMENT = "src/objects/shards/placement/layout.ts";
+const READINESS = "src/objects/shards/readiness.ts";
 const KEEPER = "src/objects/shards/host/copy-keeper.ts";
 
 const BUGS: readonly Mutant[] = [
@@ -127,6 +128,62 @@ const BUGS: readonly Mutant[] = [
     file: STEP,
     find: "!isNeeded(id)",
     replace: "true",
+  },
+  {
+    name: "shards needed node replaced",
+    what: "a request may replace a node that a shard needs",
+    file: "src/library/replica/members/goals.ts",
+    find: "of givenUp(roster, outcome.roster)",
+    replace: "of []",
+  },
+  {
+    name: "shards needed node dropped",
+    what: "a replacement completes although a shard has come to need the old node",
+    file: "src/library/replica/members/steps.ts",
+    find: "whyNeeded(view, member) === null",
+    replace: "true",
+  },
+  {
+    name: "shards ready when restarted",
+    what: "a new node that restarts does not wait for the missing copies",
+    file: READINESS,
+    find: "plan.arrived === undefined",
+    replace: "true",
+  },
+  {
+    name: "shards never ready",
+    what: "a node that restarts waits for another that stays away",
+    file: READINESS,
+    find: "isNew && !hasArrived",
+    replace: "!hasArrived",
+  },
+  {
+    name: "shards ready without copy",
+    what: "a node is ready before its own copies serve",
+    file: READINESS,
+    find: "lacking === undefined",
+    replace: "true",
+  },
+  {
+    name: "shards wrong option joins",
+    what: "a node with another number of shards takes the place that was reserved for it",
+    file: "src/library/replica/startup/decide.ts",
+    find: "shards: assignment.shards",
+    replace: "shards: undefined",
+  },
+  {
+    name: "shards wrong option enters",
+    what: "a node with another number of shards asks to be admitted",
+    file: "src/library/replica/discovery/founding.ts",
+    find: "otherShards !== null",
+    replace: "false",
+  },
+  {
+    name: "shards full database forgets",
+    what: "a commit that finds the disk full loses its rows",
+    file: "src/objects/store/database.ts",
+    find: "table.rolledBack()",
+    replace: "table.committed()",
   },
   {
     name: "shards version early",

@@ -37,11 +37,17 @@ export class Database {
     };
     this.#durable = new DurableLife({ time: this.#time, process: life, folder, onSynced });
     Object.assign(machine.durable!, { commitAfter: { bytes: 1 << 20, ms: dice.pick(COMMIT_MS) } });
-    await folder.open(
-      () => machine,
-      (fault) => log.violate(`staysUp: ${fault}`),
-      this.#durable,
-    );
+    try {
+      await folder.open(
+        () => machine,
+        (fault) => log.violate(`staysUp: ${fault}`),
+        this.#durable,
+      );
+    } catch (error) {
+      // On a full disk the replica tries again, and gets a new folder with the same files.
+      folder.remove();
+      throw error;
+    }
     executions.watch(
       machine,
       replica,

@@ -110,7 +110,7 @@ export class NodeMachine extends Machine {
     const { options, ...equipment } = this.equipment(process);
     const node = startNode(
       { ...ownOptions, ...equipment },
-      { ...replica, ...options, dataDir: this.name, objects, cacheSize, driver },
+      { ...replica, driver, ...options, dataDir: this.name, objects, cacheSize },
     );
     this.running = { node, machine: this, process, release };
     node.on("fault", ({ text, error }) => {

@@ -2,7 +2,7 @@
 import { parseArgs } from "node:util";
 import { helpIfAsked } from "../../test/support/help.js";
 
-const PROGRESS_EVERY = 100;
+const PROGRESS_MS = 10_000;
 /** A run takes a second or two. */
 const STUCK_MS = 300_000;
 
@@ -59,8 +59,12 @@ export async function campaign<Situation extends string>(
     process.exit();
   };
   const counts = new Map(situations.map((situation) => [situation, 0]));
+  let shownAt = performance.now();
   for (const [done, seed] of plan.seeds.entries()) {
-    if (done > 0 && done % PROGRESS_EVERY === 0) console.log(`${done} of ${plan.seeds.length} seeds done`);
+    if (performance.now() - shownAt >= PROGRESS_MS) {
+      shownAt = performance.now();
+      console.log(`${done} of ${plan.seeds.length} seeds done`);
+    }
     const stuck = setTimeout(giveUp, STUCK_MS, seed);
     const { failure, reached } = await run(seed).finally(() => clearTimeout(stuck));
     if (failure !== null) return report(plan, seed, failure);

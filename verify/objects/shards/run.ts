@@ -8,6 +8,7 @@ import { Release } from "../program.js";
 import { Readers } from "../readers.js";
 import { checkAtRest, drawReleases, type Outcome, runIn, sendRequests } from "../run.js";
 import { backUp } from "./backups.js";
+import { foundWithWrongOptions, restartWithWrongOptions } from "./operator.js";
 import { ShardCluster } from "./shard-cluster.js";
 import { changeNodes, checkUpgraded, injectShardFault, keepNodes, upgradeSynod } from "./shard-faults.js";
 import { tryAtRest } from "./trials.js";
@@ -39,6 +40,7 @@ async function play(cluster: ShardCluster): Promise<void> {
   );
   if (discovers && zones && leaderLeaseMs) cluster.reach("a cluster has discovery, zones and a leader lease");
   for (let i = 0; i < size; i += 1) cluster.add(Release.first);
+  if (!isCalm && dice.chance(0.1)) foundWithWrongOptions(cluster).catch(log.fail);
   for (const forEver of [cluster.supervise(), cluster.watchPlacement(), keepNodes(cluster)])
     forEver.catch(log.fail);
   if (dice.chance(0.8)) await cluster.whole();
@@ -51,6 +53,7 @@ async function play(cluster: ShardCluster): Promise<void> {
   await Promise.all([
     ...[sendRequests(cluster, readers, callers), rollOut(cluster, releases), changeNodes(cluster)],
     ...[...faults(5, injectFault), ...faults(3, injectShardFault), ...faults(1, upgradeSynod)],
+    !isCalm && dice.chance(0.2) && restartWithWrongOptions(cluster),
     dice.chance(0.4) && backUp(cluster),
     comparesClocks && dice.chance(0.3) && setWrongYear(cluster),
   ]);

@@ -74,6 +74,18 @@ export class ShardCluster extends Cluster {
     for (const machine of machines) machine.setFull(false);
   }
 
+  /** Resolves when `loss` is over, and the shards have all their copies again. They tolerate one loss at a time. */
+  async whileHealing(loss: () => Promise<void>): Promise<void> {
+    this.isHealing = true;
+    await loss();
+    await this.site.log.sleep(100);
+    await this.until(
+      () => this.damage === null,
+      () => `healsEvenly: ${this.damage}`,
+    );
+    this.isHealing = false;
+  }
+
   /** As the placement group's leader sees it. */
   get placement(): Placement | undefined {
     for (const { node } of this.serving) {
@@ -88,7 +100,10 @@ export class ShardCluster extends Cluster {
   }
 
   onDeleted(shard: number): void {
-    const left = this.holdersOf(shard).length;
+    const absent = this.machines.flatMap(({ absentCopies }) =>
+      absentCopies.filter((copy) => copy.shard === shard),
+    );
+    const left = this.holdersOf(shard).length + absent.length;
     if (left < this.copies - Number(this.isHealing))
       this.site.log.violate(`keepsTolerance: only ${left} copies of shard ${shard} are left`);
   }

@@ -3,6 +3,7 @@ import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { MemberError } from "../../../src/library/replica/members/member-error.js";
 import { readIdentity } from "../../../src/library/wal/identity.js";
 import { admit, FAULTS_MS, upgradeFirst } from "../faults.js";
+import { forgetVolumes, joinWithWrongOptions, replaceInTurn } from "./operator.js";
 import { MOST_NODES, type ShardCluster } from "./shard-cluster.js";
 import type { ShardMachine } from "./shard-machine.js";
 
@@ -88,13 +89,24 @@ export async function changeNodes(cluster: ShardCluster): Promise<void> {
     const moving = members.filter(({ id }) => move?.from.includes(id) || move?.to.includes(id));
     const machine =
       members.length === 0 ? undefined : dice.pick(moving.length > 0 && dice.chance(0.7) ? moving : members);
-    const mayLose = !cluster.isCalm && !cluster.isHealing && cluster.copies >= 3;
-    const kind = dice.weighted({ join: 3, drain: 2, lose: mayLose ? 3 : 0 });
+    const mayErr = !cluster.isCalm && !cluster.isHealing;
+    const mayLose = mayErr && cluster.copies >= 3;
+    const kind = dice.weighted({
+      join: 3,
+      drain: 2,
+      lose: mayLose ? 3 : 0,
+      forget: mayErr ? 1 : 0,
+      replace: mayLose ? 1 : 0,
+    });
     if (machine === undefined || kind === "join") changes.push(join(cluster));
+    else if (kind === "forget") changes.push(forgetVolumes(cluster));
+    else if (kind === "replace") changes.push(replaceInTurn(cluster));
     else {
       if (moving.includes(machine))
         cluster.reach(`a node ${kind === "drain" ? "is drained" : "loses data"} during a move`);
-      changes.push(kind === "drain" ? drain(cluster, machine) : loseData(cluster, machine));
+      changes.push(
+        kind === "drain" ? drain(cluster, machine) : cluster.whileHealing(() => loseData(cluster, machine)),
+      );
     }
     await log.sleep(dice.below(dice.pick([1000, 3000])));
   }
@@ -104,7 +116,8 @@ export async function changeNodes(cluster: ShardCluster): Promise<void> {
 async function join(cluster: ShardCluster): Promise<void> {
   if (cluster.machines.length >= MOST_NODES) return;
   if (cluster.machines.length >= 5) cluster.reach("a node joins as a learner of the placement group");
-  await admit(cluster, cluster.add(0));
+  const machine = cluster.add(0) as ShardMachine;
+  await (cluster.site.dice.chance(0.25) ? joinWithWrongOptions(cluster, machine) : admit(cluster, machine));
 }
 
 /** Like an autoscaler, it keeps enough machines for all copies, for ever. */
@@ -145,12 +158,10 @@ export async function drain(cluster: ShardCluster, machine: ShardMachine): Promi
   );
 }
 
-/** Three copies tolerate only one such loss at a time. */
 async function loseData(cluster: ShardCluster, machine: ShardMachine): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { dice } = cluster.site;
   const { id, copies } = machine;
   const kind = dice.weighted({ death: 3, disk: 1, folder: copies.size > 0 ? 2 : 0 });
-  cluster.isHealing = true;
   machine.stop(true);
   machine.tell(`* suffers a loss: ${kind}`);
   if (kind === "death") {
@@ -164,10 +175,4 @@ async function loseData(cluster: ShardCluster, machine: ShardMachine): Promise<v
     cluster.reach("a node loses its disk");
     await admit(cluster, machine, id);
   }
-  await log.sleep(100);
-  await cluster.until(
-    () => cluster.damage === null,
-    () => `healsEvenly: ${cluster.damage}`,
-  );
-  cluster.isHealing = false;
 }

@@ -10,7 +10,9 @@ import type { Simulated } from "../../../src/objects/shards/assembly.js";
 import type { Folders } from "../../../src/objects/shards/host/copy-folders.js";
 import { decodeBundle } from "../../../src/objects/shards/mesh/bundle-format.js";
 import type { NodeReport } from "../../../src/objects/shards/mesh/reports.js";
+import { failingDriver } from "../../../src/sqlite/machines-for-tests.js";
 import type { SomeMachine } from "../../../src/testing/some-machine.js";
+import { demand } from "../../server/checks/answers.js";
 import type { Process } from "../../server/world/process.js";
 import { SimDisk } from "../../sim/world/disk.js";
 import { Database } from "../database.js";
@@ -23,6 +25,7 @@ interface ShardSurroundings
     Omit<Simulated, "hosts">,
     Readonly<Record<"shards" | "copies" | "zones" | "replaceAfterMs" | "placementOutages", number>> {
   readonly isCalm: boolean;
+  readonly machines: readonly ShardMachine[];
   readonly onReport: ((report: NodeReport) => void) | null;
   createdCopies: number;
   reach(situation: Situation): void;
@@ -45,7 +48,15 @@ export class ShardMachine extends NodeMachine {
   readonly copies = new Map<string, CopyFolder>();
   /** Of its node; 0 until that has one. */
   id = 0;
+  /** The value of the option `shards` that it starts with, if that is not the cluster's. */
+  wrongShards: number | undefined;
+  /** Those on its volume, while that is not mounted. */
+  absentCopies: readonly CopyFolder[] = [];
+  slownessOfNewCopies: number | undefined;
   #isFull = false;
+  /** While the disk is full: the statement that finds no room. SQLite may also get by with the space that it has. */
+  #failingStatement: string | null = null;
+  #readyProcess: Process | null = null;
 
   constructor(cluster: ShardSurroundings, name: string, release: number) {
     super(cluster, name, release);
@@ -62,17 +73,78 @@ export class ShardMachine extends NodeMachine {
   /** The placement group and the copies can then use only the space that they free themselves. */
   setFull(isFull: boolean): void {
     this.#isFull = isFull;
+    this.#failingStatement = isFull ? this.#cluster.site.dice.pick(["COMMIT", "wal_checkpoint", null]) : null;
     for (const { memory } of [this.disk, ...Array.from(this.copies.values(), ({ disk }) => disk)])
       memory.quota = isFull ? memory.used : Number.POSITIVE_INFINITY;
   }
 
+  #checkSpace(sql: string, path: string): void {
+    const { workDir } = this.#cluster;
+    if (this.#failingStatement === null || !sql.includes(this.#failingStatement) || path.startsWith(workDir))
+      return;
+    this.#cluster.reach("a database finds its disk full");
+    throw Object.assign(new Error("database or disk is full"), { code: "SQLITE_FULL" });
+  }
+
+  speedUpCopies(): void {
+    for (const { disk } of this.copies.values()) disk.manners.slowness = 1;
+  }
+
+  /** Its next start finds an empty disk. Returns the function that puts the volume back in place of that one. */
+  unmount(): () => void {
+    this.stop(false);
+    const { disk, id, joins } = this;
+    const copies = [...this.copies];
+    this.absentCopies = [...this.copies.values()];
+    this.wipe();
+    return () => {
+      this.stop(false);
+      this.tell("* gets its volume back");
+      Object.assign(this, { disk, id, joins, absentCopies: [] });
+      for (const [path, copy] of copies) this.copies.set(path, copy);
+      this.setFull(this.#isFull);
+    };
+  }
+
+  /** Whether `ready()` of the node that runs now has resolved. */
+  get isReady(): boolean {
+    return this.process !== null && this.process === this.#readyProcess;
+  }
+
+  override start(): void {
+    super.start();
+    if (this.running === null) return;
+    const { node, process } = this.running;
+    const onReady = (): void => {
+      this.tell("is ready");
+      this.#readyProcess = process;
+      const { id, placement } = node.status();
+      for (const [shard, { nodes, serving }] of (placement?.shards ?? []).entries())
+        demand(
+          !nodes.includes(id) || serving.includes(id) || 2 * serving.length <= nodes.length,
+          () => `readyMeansServing: ${this.name} is ready without its copy of shard ${shard}`,
+        );
+    };
+    // A node that fails or is closed is never ready. `NodeMachine` judges the reason.
+    void Promise.allSettled([node.ready()])
+      .then(([{ status }]) => status === "fulfilled" && onReady())
+      .catch(this.#cluster.site.log.fail);
+  }
+
   protected override equipment(process: Process): Equipment {
-    const { shards, copies, replaceAfterMs, windowBytes, workDir, site } = this.#cluster;
+    const { copies, replaceAfterMs, windowBytes, workDir, site } = this.#cluster;
+    const shards = this.wrongShards ?? this.#cluster.shards;
+    if (shards === 1) {
+      const plain = super.equipment(process);
+      const network: Platform["network"] = (options) => this.#network(plain.platform.network(options));
+      return { ...plain, platform: { ...plain.platform, network } };
+    }
+    const driver = failingDriver((sql, path) => this.#checkSpace(sql, path));
     const hosts = Math.min(shards, site.dice.pick([1, 1, 2, 3]));
     if (hosts > 1) this.#cluster.reach("a node has several hosts");
     const { platform } = process.host();
     return {
-      options: { shards, copies, replaceAfterMs, zone: this.zone, priority: undefined },
+      options: { shards, copies, replaceAfterMs, zone: this.zone, priority: undefined, driver },
       simulated: { hosts, windowBytes, workDir },
       folders: this.#folders(process),
       platform: {
@@ -121,6 +193,7 @@ export class ShardMachine extends NodeMachine {
           if (site.machines.every((other) => other === this || other.version > this.version))
             cluster.reach("a copy moves to the last node with the old Synod");
           const disk = new SimDisk(site.dice, () => {}, site.log.queue);
+          disk.manners.slowness = this.slownessOfNewCopies ?? disk.manners.slowness;
           if (this.#isFull) {
             disk.memory.quota = 0;
             cluster.reach("a copy arrives on a full disk");
@@ -163,6 +236,10 @@ export class ShardMachine extends NodeMachine {
 
   /** Faults can keep any node away for longer than `replaceAfterMs`. */
   protected override expects(error: Error): boolean {
+    // A new node cannot know whether it is wrong itself, or the node that it has asked.
+    const hasWrongOptions = this.#cluster.machines.some(({ wrongShards }) => wrongShards !== undefined);
+    const mayBeRefused = this.wrongShards !== undefined || (this.id === 0 && hasWrongOptions);
+    if (mayBeRefused && error.message.includes("option shards")) return true;
     // Once it is removed, the others may raise their version before it stops.
     const isOutdated =
       error instanceof DataDirectoryError && this.running!.node.members().every(({ id }) => id !== this.id);

@@ -6,6 +6,7 @@ import { demand } from "../../server/checks/answers.js";
 import type { Callers } from "../callers.js";
 import { admit } from "../faults.js";
 import { KEYS } from "../program.js";
+import { forgetVolumes, replaceInTurn, replacementCompletesLate } from "./operator.js";
 import type { ShardCluster } from "./shard-cluster.js";
 import { drain } from "./shard-faults.js";
 import type { ShardMachine } from "./shard-machine.js";
@@ -82,6 +83,20 @@ async function placementGroupIsDown(cluster: ShardCluster, callers: Callers): Pr
   await machine.running!.node.ready();
   await allServe(cluster, callers, "without the placement group");
   cluster.reach("calls go on without the placement group");
+}
+
+/** The others must be ready even if no node is left that could take over the missing copies. */
+async function allButOneRestart(cluster: ShardCluster, callers: Callers): Promise<void> {
+  const { dice } = cluster.site;
+  const away = dice.pick(cluster.machines);
+  away.downUntil = Number.POSITIVE_INFINITY;
+  for (const machine of cluster.machines) machine.stop(dice.chance(0.5));
+  await cluster.until(
+    () => cluster.machines.every((machine) => machine === away || machine.isReady),
+    () => `progress: without ${away.name}, the nodes are never ready`,
+  );
+  await allServe(cluster, callers, `after a restart without ${away.name}`);
+  cluster.reach("the cluster restarts while a node stays away");
 }
 
 async function leaderIsFrozen(cluster: ShardCluster, callers: Callers): Promise<void> {
@@ -240,7 +255,12 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     drainWithNodeDown,
     moveIsGivenUp,
     zoneIsLost,
+    allButOneRestart,
+    forgetVolumes,
+    replaceInTurn,
+    replacementCompletesLate,
   };
+  const mayLose = !cluster.isCalm && cluster.copies === 3;
   const name = cluster.site.dice.weighted({
     nothingMoves: 3,
     placementGroupIsDown: 2,
@@ -250,7 +270,11 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     shardIsDown: 1,
     moveIsGivenUp: cluster.machines.length === cluster.copies ? 4 : 0,
     drainWithNodeDown: cluster.copies >= 3 && cluster.machines.length >= cluster.copies + 2 ? 5 : 0,
-    zoneIsLost: !cluster.isCalm && cluster.copies === 3 && cluster.zones === 3 ? 10 : 0,
+    zoneIsLost: mayLose && cluster.zones === 3 ? 10 : 0,
+    allButOneRestart: mayLose ? 2 : 0,
+    forgetVolumes: cluster.isCalm ? 0 : 2,
+    replaceInTurn: mayLose ? 2 : 0,
+    replacementCompletesLate: mayLose && cluster.machines.length >= 5 ? 5 : 0,
   });
   cluster.site.log.tell("-", `trial: ${name}`);
   await trials[name](cluster, callers);
