@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { after, before, describe, type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { clusterOf } from "../../src/objects/objects-for-tests.js";
@@ -66,7 +66,7 @@ describe("three nodes with four shards, which were stopped in order and then kil
     const launch = { dataDirs: killed };
     const first = await startNodes([1, 2, 3], { threads: undefined }, launch);
     await order(first.nodes[0], "add");
-    for (const node of first.nodes) await order(node, "count");
+    for (const node of first.nodes) await order(node, "catchUp");
     await Promise.all(first.nodes.map((node) => order(node, "close")));
     for (const node of first.nodes) await node.stop();
     stopped = killed.map(copyOf);
@@ -104,11 +104,46 @@ describe("three nodes with four shards, which were stopped in order and then kil
     writeFileSync(database, bytes.fill(7, 0, 100));
     rmSync(`${database}-wal`, { force: true });
     const checked = await synod("check", damaged);
-    assert.match(checked.stdout, /^shards\/1-\d\/objects: the database is damaged .*\n1 problem\n$/m);
+    assert.match(checked.stdout, /^shards\/1-\d\/objects: it is damaged .*\n1 problem\n$/m);
     const { file, stdout, stderr } = await save([damaged, killed[1]!], "--objects", MODULE);
     assert.match(stderr, /^Warning: the state in .*1-\d is not used: it is damaged/);
     assert.match(stdout, /^shard 1: .*: complete$/m);
     assert.deepEqual((await countsIn(t, file)).counts, TWICE);
+  });
+
+  test("each damaged file costs only what is in it", async (t) => {
+    const damaged = copyOf(stopped[0]!);
+    const spoil = (path: string, from: number) =>
+      writeFileSync(path, readFileSync(path).fill(7, from, from + 4));
+    const databaseOf = (shard: number) =>
+      filesIn(folderOf(damaged, shard)).find((path) => /\.db$/.test(path))!;
+    for (const path of filesIn(damaged).filter(
+      (one) => dirname(one) === damaged && /identity|snapshot/.test(one),
+    ))
+      spoil(path, 30);
+    for (const path of filesIn(damaged).filter((one) => dirname(one) === damaged && /log-/.test(one)))
+      rmSync(path);
+    spoil(join(folderOf(damaged, 0), "identity"), 30);
+    rmSync(join(folderOf(damaged, 1), "genesis"));
+    // These are `application_id` and `user_version`. The logs still have everything.
+    spoil(databaseOf(2), 68);
+    spoil(databaseOf(3), 60);
+    assert.match(
+      (await synod("check", damaged)).stdout,
+      /^shards\/3-\d\/objects: it is damaged, or of a later release/m,
+    );
+    assert.match(
+      (await save([damaged], "--objects", MODULE)).stderr,
+      /^Error: no directory says how many .* --shards/m,
+    );
+    assert.match((await save([damaged], "--shards", "3")).stderr, /^Error: there are more than 3 shards/m);
+    assert.match((await save([damaged], "--shards", "4")).stderr, /^Error: all objects of .* add --objects/m);
+    const { file, stdout } = await save([damaged], "--objects", MODULE, "--shards", "4");
+    assert.equal(stdout.match(/^shard \d: .* may lack its last commands/gm)?.length, 4);
+    assert.deepEqual(
+      (await countsIn(t, file)).counts,
+      KEYS.map(() => 1),
+    );
   });
 
   test("a shard without a copy is refused, unless the flag allows that", async (t) => {
@@ -171,4 +206,32 @@ test("a node with one shard is saved and checked in the same way", async (t) => 
     KEYS.map(() => 5),
   );
   assert.equal((await synod("check", join(folder, "1"))).status, 0);
+});
+
+test("a cluster that was started anew with the same options is another one", async (t) => {
+  const { start, folder } = await clusterOf(t);
+  const dataDirs = ["old", "new"].map((name) => join(folder, name));
+  for (const dataDir of dataDirs) {
+    await using node = start({ counter }, { dataDir });
+    await node.ready();
+  }
+  assert.match((await save(dataDirs)).stderr, /belong to different clusters/);
+});
+
+test("with flexible quorums, a majority of the directories may not be enough", async (t) => {
+  const ids = [1, 2, 3, 4, 5];
+  const { start, folder } = await clusterOf(t, ids);
+  const nodes = ids.map((id) => start({ counter }, { id, quorums: { accept: 2, prepare: 4 } }));
+  await Promise.all(nodes.map((node) => node.ready()));
+  await Promise.all(nodes.map((node) => node.close()));
+  const saveOf = async (count: number) =>
+    (
+      await save(
+        ids.slice(0, count).map((id) => join(folder, `${id}`)),
+        "--objects",
+        MODULE,
+      )
+    ).stdout;
+  assert.match(await saveOf(3), /may lack its last commands/);
+  assert.match(await saveOf(4), /: complete$/m);
 });

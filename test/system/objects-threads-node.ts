@@ -2,6 +2,7 @@
 import { createInterface } from "node:readline";
 import { createNode } from "../../src/objects/index.js";
 import type * as program from "../../src/objects/shards/threads/module-for-tests.js";
+import { until } from "../support/until.js";
 
 const KEYS = [..."abcdefghijkl"];
 
@@ -15,6 +16,13 @@ const counters = KEYS.map((key) => node.objects.counter.get(key));
 const orders: Record<string, () => Promise<unknown>> = {
   add: () => Promise.all(counters.map(({ commands }) => commands.add(1))),
   count: () => Promise.all(counters.map(({ queries }) => queries.count())),
+  /** Waits until the copies on this node have every `add`. */
+  async catchUp() {
+    for (const { queries } of counters) {
+      const count = await queries.count();
+      await until(async () => (await queries.count(undefined, { local: true })) === count);
+    }
+  },
   // To the watchdog, this looks like a breakpoint.
   pause: () => counters[0]!.queries.block(6500),
   close: () => node.close(),

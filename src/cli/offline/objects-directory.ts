@@ -1,7 +1,9 @@
 // What `synod check` and `synod status` add for the data directory of a node of `synod/objects`: its database, and
 // the copies of shards in it.
 import { join, relative } from "node:path";
-import { MachineMismatch } from "../../library/machine/machine.js";
+import { isNoSpace } from "../../base/no-space.js";
+import { messageOf } from "../../base/thrown.js";
+import { fileErrorIn } from "../../library/node/directory/file-errors.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { LOCK_NAME } from "../../library/wal/identity.js";
 import { OBJECTS_NAME } from "../../objects/machine/saved-objects.js";
@@ -35,18 +37,10 @@ export async function inspectObjects(path: string, found: Inspection, isDeep: bo
     found.note(OBJECTS_NAME, null, `is not checked, because that needs Node.js 22.16 or later`);
     return true;
   }
-  try {
-    const state = await readSavedState(path, driver, isDeep);
-    if (state.kind === "intact")
-      found.state = { kind: "objects", slot: state.head?.slot ?? 0, bytes: state.bytes };
-    else {
-      const next = `when the node notices this, it sets the database aside and rebuilds it: ${found.sourceOfState}`;
-      found.find(OBJECTS_NAME, null, `the database is damaged (${state.reason}); ${next}`);
-    }
-  } catch (error) {
-    if (!(error instanceof MachineMismatch)) throw error;
-    found.find(OBJECTS_NAME, null, "the database is of a later release of Synod: check it with that");
-  }
+  const state = await readSavedState(path, driver, isDeep);
+  if (state.kind === "intact")
+    found.state = { kind: "objects", slot: state.head?.slot ?? 0, bytes: state.bytes };
+  else found.find(OBJECTS_NAME, null, `${state.reason}; if the node sets it aside, ${found.sourceOfState}`);
   return true;
 }
 
@@ -75,9 +69,10 @@ async function inspectCopy(path: string, isDeep: boolean): Promise<Inspection> {
   try {
     return await inspectDirectory(path, isDeep, inspectObjects);
   } catch (error) {
-    if (!(error instanceof DataDirectoryError)) throw error;
+    const isOfFiles = error instanceof DataDirectoryError || fileErrorIn(error) !== null;
+    if (!isOfFiles || isNoSpace(error)) throw error;
     const found = new Inspection();
-    found.find("", null, error.message);
+    found.find("", null, messageOf(error));
     return found;
   }
 }

@@ -9,7 +9,12 @@ import { describeCaveats } from "../../objects/machine/caveats.js";
 import type { ObjectTypes } from "../../objects/machine/json-object.js";
 import { type ObjectOptions, objectMachine } from "../../objects/machine/object-machine.js";
 import { formOf } from "../../objects/offline/copies.js";
-import { ShardsMissing, type StoppedBackup, saveStopped } from "../../objects/offline/save-stopped.js";
+import {
+  ShardCountUnknown,
+  ShardsMissing,
+  type StoppedBackup,
+  saveStopped,
+} from "../../objects/offline/save-stopped.js";
 import { ProgramNeeded, type SavedShard } from "../../objects/offline/surviving-shard.js";
 import { loadProgram } from "../../objects/shards/threads/program-module.js";
 import { CommandFailed } from "../failures.js";
@@ -20,6 +25,7 @@ export interface ObjectFlags {
   /** The path of the module that exports the program's objects. */
   readonly objects?: string;
   readonly allowMissingShards?: true;
+  readonly shards?: number;
 }
 
 const GIVE_PROGRAM = "add --objects with the module that exports the objects";
@@ -54,6 +60,7 @@ export async function saveObjects(
       objects: program?.objects,
       driver: program?.driver ?? sqliteDriver(),
       allowsMissing: flags.allowMissingShards === true,
+      shards: flags.shards,
       warn: (text) => console.error(`Warning: ${text}`),
     });
   } catch (error) {
@@ -76,6 +83,8 @@ function programAt(path: string): ObjectOptions<ObjectTypes> {
 
 function wayOutOf(error: unknown): string | null {
   if (error instanceof ProgramNeeded) return GIVE_PROGRAM;
+  if (error instanceof ShardCountUnknown)
+    return "give --shards the number that the program has in its option shards";
   if (error instanceof ReplayDiffers || error instanceof MachineMismatch)
     return "give --objects the module of the release that the nodes ran last";
   if (!(error instanceof ShardsMissing)) return null;

@@ -88,6 +88,11 @@ function save(): Command {
     )
     .option("--allow-missing-shards", "for synod/objects: save the other shards if one has no copy left")
     .option(
+      "--shards <count>",
+      "for synod/objects: the number of shards, if no directory can tell",
+      integerFlag("--shards"),
+    )
+    .option(
       "--recipient <keys>",
       "public keys of age, separated by commas, for which to encrypt the backup",
       joinRecipients,
@@ -111,9 +116,9 @@ function save(): Command {
       const { place, made } = await saveWith((file) => saveObjects(file, dataDirs.map(directoryAt), flags));
       return printSavedObjects(made, place);
     }
-    if (flags.objects !== undefined || flags.allowMissingShards !== undefined)
+    if ([flags.objects, flags.allowMissingShards, flags.shards].some((flag) => flag !== undefined))
       throw new UsageError(
-        "--objects and --allow-missing-shards need --data-dir with the directory of a node of synod/objects",
+        "--objects, --shards and --allow-missing-shards need --data-dir with the directory of a node of synod/objects",
       );
     if (dataDir !== undefined) {
       if (dataDirs.length > 1)

@@ -22,8 +22,8 @@ export class SurvivingLog implements ReadableLog {
   /** Every slot up to this one is known to be chosen. */
   readonly chosenUpTo: Slot;
   readonly acceptedUpTo: Slot;
-  /** Whether records after a gap are damaged, so that the replica may have cast votes that are not known. */
-  readonly hasLostVotes: boolean;
+  /** The first slot after `chosenUpTo` whose record is damaged; infinite if there is none. */
+  readonly #damagedFrom: Slot;
   readonly #index: SlotIndex;
   readonly #segments: SegmentFiles;
   readonly #reader: LogReader;
@@ -31,7 +31,7 @@ export class SurvivingLog implements ReadableLog {
   private constructor(index: SlotIndex, segments: SegmentFiles, chosenUpTo: Slot) {
     this.chosenUpTo = chosenUpTo;
     this.acceptedUpTo = index.acceptedAfter(chosenUpTo);
-    this.hasLostVotes = index.faultyAfter(chosenUpTo).length > 0;
+    this.#damagedFrom = index.faultyAfter(chosenUpTo)[0]?.from ?? Number.POSITIVE_INFINITY;
     this.#index = index;
     this.#segments = segments;
     this.#reader = new LogReader(index, segments, () => {});
@@ -40,6 +40,14 @@ export class SurvivingLog implements ReadableLog {
 
   /** `heldUpTo`: the machine's state includes everything up to this slot. Rejects if anything after it is damaged. */
   static async open(disk: Disk, heldUpTo: Slot, clock: SpaceClock): Promise<SurvivingLog> {
+    const log = await SurvivingLog.openUpToDamage(disk, heldUpTo, clock);
+    if (log.#damagedFrom > log.acceptedUpTo + 1) return log;
+    await log.close();
+    throw damagedAt(log.#damagedFrom);
+  }
+
+  /** Like `open`, but a damaged record counts as a gap. */
+  static async openUpToDamage(disk: Disk, heldUpTo: Slot, clock: SpaceClock): Promise<SurvivingLog> {
     const { index } = (await lookAtLog(disk)).recovery;
     const { compactedUpTo } = index;
     if (compactedUpTo > heldUpTo) {
@@ -49,10 +57,13 @@ export class SurvivingLog implements ReadableLog {
     }
     index.compact(heldUpTo);
     const chosenUpTo = index.chosenAfter(heldUpTo);
-    const damagedFrom = index.faultyAfter(chosenUpTo)[0]?.from ?? Number.POSITIVE_INFINITY;
-    if (damagedFrom <= index.acceptedAfter(chosenUpTo) + 1) throw damagedAt(damagedFrom);
     const segments = new SegmentFiles(disk, SEGMENT_BYTES, new DiskSpace(clock), () => {});
     return new SurvivingLog(index, segments, chosenUpTo);
+  }
+
+  /** Whether the replica may have cast votes that can no longer be read. */
+  get hasLostVotes(): boolean {
+    return Number.isFinite(this.#damagedFrom);
   }
 
   /** That of the vote in `slot`, even after a gap. Infinite if the value is known to be chosen; 0 if there is none. */

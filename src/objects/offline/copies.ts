@@ -1,15 +1,12 @@
 // Finds the objects in the data directory of a stopped node, and reads a database without changing it.
 import { constants } from "node:fs";
 import { copyFile, mkdir, stat } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { isIoError } from "../../base/io-error.js";
-import { isNoSpace } from "../../base/no-space.js";
+import { noSpace } from "../../base/no-space.js";
 import { messageOf } from "../../base/thrown.js";
 import { stateIn } from "../../library/machine/json-state.js";
-import { StateCorrupt } from "../../library/machine/machine.js";
+import { MachineMismatch, StateCorrupt } from "../../library/machine/machine.js";
 import { withTemporaryFile } from "../../library/node/backup/local-files.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { DatabaseFolder } from "../../sqlite/database-folder.js";
 import { localErrorOf, type SqliteDriver } from "../../sqlite/driver.js";
 import { type Head, OBJECTS_NAME } from "../machine/saved-objects.js";
@@ -36,18 +33,10 @@ export function withDatabaseCopy<T>(folder: string, use: (dataDir: string) => Pr
     for (const name of await NODE_FOLDERS.list(join(folder, OBJECTS_NAME))) {
       if (!name.startsWith("state-")) continue;
       const path = join(OBJECTS_NAME, name);
-      await copyFile(join(folder, path), join(scratch, path), constants.COPYFILE_FICLONE).catch(
-        explainNoSpace,
-      );
+      await copyFile(join(folder, path), join(scratch, path), constants.COPYFILE_FICLONE);
     }
     return use(scratch);
   });
-}
-
-function explainNoSpace(cause: unknown): never {
-  if (!isNoSpace(cause)) throw cause;
-  const text = `no space for a copy of the objects in ${tmpdir()}: set TMPDIR to a directory with more`;
-  throw new DataDirectoryError(text, { cause });
 }
 
 /** The file of the database in a directory of `withDatabaseCopy`. */
@@ -58,25 +47,21 @@ export async function databaseIn(dataDir: string): Promise<string> {
 export type SavedState =
   /** `head` is null if nothing was ever committed. */
   | { readonly kind: "intact"; readonly head: Head | null; readonly bytes: number }
-  | { readonly kind: "damaged"; readonly reason: string };
+  | { readonly kind: "unusable"; readonly reason: string };
 
 /** The last commit of the replica in `folder`. With `isDeep`, every record is checked. */
-export async function readSavedState(
-  folder: string,
-  driver: SqliteDriver,
-  isDeep: boolean,
-): Promise<SavedState> {
-  try {
-    return await withDatabaseCopy(folder, async (scratch) => {
-      const path = await databaseIn(scratch);
-      const head = readHead(driver, path, isDeep);
-      return { kind: "intact", head, bytes: (await stat(path)).size };
-    });
-  } catch (error) {
-    const cause = error instanceof StateCorrupt ? error.cause : error;
-    if (localErrorOf(cause) !== "damaged" && !isIoError(cause)) throw error;
-    return { kind: "damaged", reason: messageOf(cause) };
-  }
+export function readSavedState(folder: string, driver: SqliteDriver, isDeep: boolean): Promise<SavedState> {
+  return withDatabaseCopy(folder, async (scratch) => {
+    const path = await databaseIn(scratch);
+    try {
+      return { kind: "intact", head: readHead(driver, path, isDeep), bytes: (await stat(path)).size };
+    } catch (error) {
+      const cause = error instanceof StateCorrupt ? error.cause : error;
+      if (localErrorOf(cause) === "full") throw noSpace(`no space left for ${path}`, cause);
+      const what = cause instanceof MachineMismatch ? "damaged, or of a later release of Synod" : "damaged";
+      return { kind: "unusable", reason: `it is ${what} (${messageOf(cause).replaceAll(path, "the file")})` };
+    }
+  });
 }
 
 function readHead(driver: SqliteDriver, path: string, isDeep: boolean): Head | null {

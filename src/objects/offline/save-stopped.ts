@@ -1,12 +1,15 @@
 // Makes a backup of the objects from the data directories of stopped nodes, for when no cluster can be started on
 // them. Rules: nothing in the directories changes, and the backup says what it may lack.
 import { mkdir, realpath } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Clock } from "../../base/clock.js";
+import { isNoSpace } from "../../base/no-space.js";
 import { messageOf } from "../../base/thrown.js";
 import { chunksOf, withTemporaryFile, writeChecked } from "../../library/node/backup/local-files.js";
 import { type DirectoryLock, lockForReading } from "../../library/node/directory/directory-lock.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
+import { assertHasReplica } from "../../library/node/directory/whole-directory.js";
 import { checkSnapshotFile } from "../../library/node/embedded-backups.js";
 import { NodeClock } from "../../library/node/node-clock.js";
 import { SnapshotFiles } from "../../library/replica/snapshots/files.js";
@@ -19,12 +22,21 @@ import type { BackupCaveats } from "../machine/caveats.js";
 import { Regrouping } from "../shards/backups/regrouping.js";
 import { copyFoldersOf, formOf } from "./copies.js";
 import { readShardCount } from "./shard-count.js";
-import { type SavedShard, type ShardSaving, saveShard } from "./surviving-shard.js";
+import { passingOver, type Warn } from "./stopped-copy.js";
+import {
+  differentClusters,
+  ProgramNeeded,
+  type SavedShard,
+  type ShardSaving,
+  saveShard,
+} from "./surviving-shard.js";
 
 export interface StoppedSaving extends Pick<ShardSaving, "driver" | "objects" | "warn"> {
   readonly dataDirs: readonly string[];
   /** Otherwise a shard without a usable copy is refused, because its directory may only have been forgotten. */
   readonly allowsMissing: boolean;
+  /** How many there are, in case no directory can tell. */
+  readonly shards?: number | undefined;
 }
 
 export interface StoppedBackup {
@@ -33,6 +45,8 @@ export interface StoppedBackup {
   /** Null if every shard is complete. Then the backup is also of one instant, that at which the last node stopped. */
   readonly caveats: BackupCaveats | null;
 }
+
+export class ShardCountUnknown extends Error {}
 
 export class ShardsMissing extends Error {
   readonly shards: readonly number[];
@@ -55,9 +69,13 @@ export async function saveStopped(file: string, saving: StoppedSaving): Promise<
   const locks: DirectoryLock[] = [];
   try {
     for (const dataDir of dataDirs) locks.push(await lockForReading(dataDir));
-    await checkOneCluster(dataDirs);
-    const folders = await foldersByShard(dataDirs, clock, saving.warn);
+    await checkOneCluster(dataDirs, saving.warn);
+    const folders = await foldersByShard(dataDirs, clock, saving);
     return await withTemporaryFile((scratch) => save(file, scratch, folders, saving, clock));
+  } catch (cause) {
+    if (!isNoSpace(cause)) throw cause;
+    const text = `no space for the backup, or for its parts in ${tmpdir()}: free some, or set TMPDIR to another directory`;
+    throw new DataDirectoryError(text, { cause });
   } finally {
     for (const lock of locks) await lock.release();
   }
@@ -69,40 +87,42 @@ async function withoutRepeats(paths: readonly string[]): Promise<string[]> {
   return [...byRealPath.values()];
 }
 
-async function checkOneCluster(dataDirs: readonly string[]): Promise<void> {
-  const byCluster = new Map<string, string>();
+/** Two clusters that were started with the same options have the same id, but not the same genesis. */
+async function checkOneCluster(dataDirs: readonly string[], warn: Warn): Promise<void> {
+  const byId = new Map<string, string>();
+  const byGenesis = new Map<number, string>();
   for (const dataDir of dataDirs) {
-    const identity = await readIdentity(NodeDisk.forReading(dataDir));
-    if (identity === null)
-      throw new DataDirectoryError(`${dataDir} has no data of a node: leave it out, or correct the path`);
-    byCluster.set(identity.clusterId, dataDir);
+    if ((await formOf(dataDir)) === null) await assertHasReplica(dataDir);
+    const read = () => readIdentity(NodeDisk.forReading(dataDir));
+    const identity = await passingOver(`the identity in ${dataDir}`, warn, read);
+    if (identity === null) continue;
+    byId.set(identity.clusterId, dataDir);
+    if (identity.genesisCrc !== 0) byGenesis.set(identity.genesisCrc, dataDir);
   }
-  if (byCluster.size > 1) {
-    const names = [...byCluster.values()].join(" and ");
-    throw new DataDirectoryError(`${names} belong to different clusters: give the directories of only one`);
-  }
+  for (const clusters of [byId, byGenesis])
+    if (clusters.size > 1) throw differentClusters([...clusters.values()]);
 }
 
 /** With one shard, each node's directory is a copy of it. */
 async function foldersByShard(
   dataDirs: readonly string[],
   clock: Clock,
-  warn: ShardSaving["warn"],
+  saving: StoppedSaving,
 ): Promise<string[][]> {
   const forms = await Promise.all(dataDirs.map(formOf));
   if (!forms.includes("shards")) return [[...dataDirs]];
   const copies = (await Promise.all(dataDirs.map(copyFoldersOf))).flat();
-  const length = await shardCountIn(dataDirs, clock, warn);
+  const length = (await shardCountIn(dataDirs, clock, saving.warn)) ?? saving.shards;
+  if (length === undefined) throw new ShardCountUnknown("no directory says how many shards there are");
+  const stray = copies.find(({ shard }) => shard >= length);
+  if (stray !== undefined)
+    throw new ShardCountUnknown(`there are more than ${length} shards, as ${stray.path} shows`);
   return Array.from({ length }, (_, shard) =>
     copies.filter((copy) => copy.shard === shard).map(({ path }) => path),
   );
 }
 
-async function shardCountIn(
-  dataDirs: readonly string[],
-  clock: Clock,
-  warn: ShardSaving["warn"],
-): Promise<number> {
+async function shardCountIn(dataDirs: readonly string[], clock: Clock, warn: Warn): Promise<number | null> {
   for (const dataDir of dataDirs) {
     try {
       const count = await readShardCount(dataDir, clock);
@@ -111,7 +131,7 @@ async function shardCountIn(
       warn(`cannot read the number of shards in ${dataDir}: ${messageOf(error)}`);
     }
   }
-  throw new DataDirectoryError("no directory says how many shards there are: add that of another node");
+  return null;
 }
 
 async function save(
@@ -124,12 +144,17 @@ async function save(
   await mkdir(scratch);
   const merged = join(scratch, "merged");
   const shards: (SavedShard | null)[] = [];
+  const asMissing = (error: unknown): null => {
+    if (!(error instanceof ProgramNeeded && saving.allowsMissing)) throw error;
+    saving.warn(error.message);
+    return null;
+  };
   const { slot, caveats } = await Regrouping.into(
     [merged],
     { driver: saving.driver, clock },
     async (rows) => {
-      for (const ofShard of folders)
-        shards.push(await saveShard(ofShard, { ...saving, clock, add: (state) => rows.add(state) }));
+      const ofShard: ShardSaving = { ...saving, clock, add: (state) => rows.add(state) };
+      for (const copies of folders) shards.push(await saveShard(copies, ofShard).catch(asMissing));
       rows.caveats = caveatsOf(shards, saving.allowsMissing);
     },
   );

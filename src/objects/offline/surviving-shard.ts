@@ -1,27 +1,24 @@
 // Saves one shard from the folders of its stopped copies: the newest intact state, and then what their logs have.
-// Rule: a shard counts as complete only if the logs of a majority of its voters were read, and executed.
+// Rule: a shard counts as complete only if the voters whose logs were not read could not have chosen a value alone.
+import { mkdir } from "node:fs/promises";
 import { assert } from "../../base/assert.js";
 import type { Clock } from "../../base/clock.js";
-import { chunksOf } from "../../library/node/backup/local-files.js";
-import { NodeDisk } from "../../library/node/directory/node-disk.js";
-import { readFence } from "../../library/replica/health/fence-file.js";
+import { chunksOf, withTemporaryFile } from "../../library/node/backup/local-files.js";
 import { executeSurviving } from "../../library/replica/startup/survivor.js";
 import { readDigests } from "../../library/replica/state/digest-file.js";
 import { decodeMeta } from "../../library/replica/state/meta.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import type { Disk } from "../../library/wal/disk.js";
-import { readGenesis, readIdentity } from "../../library/wal/identity.js";
 import { mergeLogs, type ReadableLog, SurvivingLog } from "../../library/wal/surviving-log.js";
-import { decodeGenesis } from "../../paxos/cluster/genesis.js";
 import type { ReplicaId, Slot } from "../../paxos/terms/ballot.js";
+import { isPhase2Quorum, type Membership } from "../../paxos/terms/membership.js";
 import { changeIn } from "../../paxos/terms/membership-change.js";
 import { commandsOf } from "../../paxos/terms/value.js";
 import type { SqliteDriver } from "../../sqlite/driver.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import { objectMachine } from "../machine/object-machine.js";
-import type { Head } from "../machine/saved-objects.js";
 import { ObjectDatabase } from "../store/database.js";
-import { databaseIn, readSavedState, withDatabaseCopy } from "./copies.js";
+import { databaseIn, withDatabaseCopy } from "./copies.js";
+import { passingOver, readStoppedCopy, type StoppedCopy, type Warn } from "./stopped-copy.js";
 
 const READ_BYTES = 1 << 20;
 
@@ -31,7 +28,7 @@ export interface ShardSaving {
   /** The program that the nodes ran. Without it, the commands that are only in the logs cannot be executed. */
   readonly objects: ObjectTypes | undefined;
   /** For files that are passed over. */
-  warn(text: string): void;
+  readonly warn: Warn;
   /** Takes the file of the shard's database. */
   add(state: AsyncIterable<Uint8Array>): Promise<void>;
 }
@@ -41,55 +38,55 @@ export interface SavedShard {
   readonly folder: string;
   /** The shard was saved as it was after this slot. */
   readonly slot: Slot;
-  /** Whether the logs of a majority of its voters were read. */
+  /** Whether so many logs were read that they have every command that was acknowledged. */
   readonly isConfirmed: boolean;
   /** How many commands in these logs were not executed, for lack of the program. */
   readonly unexecuted: number;
 }
 
-interface StoppedCopy {
-  readonly folder: string;
-  readonly disk: Disk;
-  readonly id: ReplicaId;
-  readonly firstVoters: readonly ReplicaId[];
-  /** Null if its state cannot be used. Its log still may. */
-  readonly head: Pick<Head, "slot" | "meta"> | null;
-}
+/** A shard has no usable state, but its log has all of its commands. */
+export class ProgramNeeded extends Error {}
 
-/** Null if no copy in `folders` has a state that can be used. */
+/** Null if nothing in `folders` gives a state of the shard. */
 export async function saveShard(folders: readonly string[], saving: ShardSaving): Promise<SavedShard | null> {
+  const { driver, warn, clock } = saving;
   const copies: StoppedCopy[] = [];
-  for (const folder of folders) {
-    const copy = await passingOver(folder, saving, () => openCopy(folder, saving));
-    if (copy !== null) copies.push(copy);
-  }
-  const [best] = copies.toSorted((a, b) => (b.head?.slot ?? -1) - (a.head?.slot ?? -1));
-  if (best === undefined || best.head === null) return null;
-  const { slot, meta } = best.head;
+  for (const folder of folders) copies.push(await readStoppedCopy(folder, driver, warn));
+  checkOneShard(copies);
+  const [best] = copies.toSorted((a, b) => (b.state?.slot ?? 0) - (a.state?.slot ?? 0));
+  if (best === undefined) return null;
+  const slot = best.state?.slot ?? 0;
 
   const logs = new Map<StoppedCopy, SurvivingLog>();
   try {
     for (const copy of copies) {
-      const open = (): Promise<SurvivingLog> => SurvivingLog.open(copy.disk, slot, saving.clock);
-      const log = await passingOver(`the log in ${copy.folder}`, saving, open);
+      const open = (): Promise<SurvivingLog> => SurvivingLog.openUpToDamage(copy.disk, slot, clock);
+      const log = await passingOver(`the log in ${copy.folder}`, warn, open);
+      if (log?.hasLostVotes)
+        warn(`the log in ${copy.folder} is damaged, and only its intact records are used`);
       if (log !== null) logs.set(copy, log);
     }
     const log = mergeLogs([...logs.values()], slot);
     const tail = await surveyTail(log, slot);
-    const readIds = new Set([...logs].filter(([, { hasLostVotes }]) => !hasLostVotes).map(([{ id }]) => id));
-    const hasMajority = (voters: readonly ReplicaId[]): boolean =>
-      2 * voters.filter((id) => readIds.has(id)).length > voters.length;
-    const isConfirmed = [...votersAfter(best, slot, meta), ...tail.voters].every(hasMajority);
+    const read = [...logs].flatMap(([{ identity }, { hasLostVotes }]) =>
+      identity === null || hasLostVotes ? [] : identity.replica,
+    );
+    const memberships = membershipsAfter(best, copies);
+    const isConfirmed =
+      memberships !== null && [...memberships, ...tail.memberships].every((one) => sawEveryChoice(read, one));
     const { folder } = best;
-    if (saving.objects !== undefined) {
-      const lastSlot = await addExecuted(best, log, saving.objects, saving);
-      return lastSlot === 0 ? null : { folder, slot: lastSlot, isConfirmed, unexecuted: 0 };
-    }
-    if (slot === 0 && tail.commands > 0)
+    if (slot === 0 && tail.commands === 0) return null;
+    if (saving.objects !== undefined)
+      return {
+        folder,
+        slot: await addExecuted(best, log, saving.objects, saving),
+        isConfirmed,
+        unexecuted: 0,
+      };
+    if (slot === 0)
       throw new ProgramNeeded(
-        `all objects of ${folder} are still in its log, and only the program can execute that`,
+        `all objects of ${folder} are only in its log, which only the program can execute`,
       );
-    if (slot === 0) return null;
     await addAsSaved(folder, saving);
     return { folder, slot, isConfirmed, unexecuted: tail.commands };
   } finally {
@@ -97,72 +94,59 @@ export async function saveShard(folders: readonly string[], saving: ShardSaving)
   }
 }
 
-/** A shard has never saved its state. */
-export class ProgramNeeded extends Error {}
-
-/** Null, with a warning, if the files that `read` needs are damaged. */
-async function passingOver<T>(
-  what: string,
-  { warn }: ShardSaving,
-  read: () => Promise<T>,
-): Promise<T | null> {
-  try {
-    return await read();
-  } catch (error) {
-    if (!(error instanceof DataDirectoryError)) throw error;
-    warn(`${what} is not used: ${error.message}`);
-    return null;
-  }
+/** This notices a mix of clusters even if the identities of their nodes are damaged. */
+function checkOneShard(copies: readonly StoppedCopy[]): void {
+  const folders = new Map(
+    copies.flatMap(({ identity, folder }) => (identity === null ? [] : [[identity.clusterId, folder]])),
+  );
+  if (folders.size > 1) throw differentClusters([...folders.values()]);
 }
 
-/** Null for a folder whose replica has never joined its shard. */
-async function openCopy(folder: string, { driver, warn }: ShardSaving): Promise<StoppedCopy | null> {
-  const disk = NodeDisk.forReading(folder);
-  const identity = await readIdentity(disk);
-  const genesis = identity && (await readGenesis(disk, await disk.list(), identity.genesisCrc));
-  if (identity === null || genesis === null) return null;
-  const firstVoters = decodeGenesis(genesis)?.members.map(({ id }) => id) ?? [];
-  const copy = { folder, disk, id: identity.replica, firstVoters, head: null };
-  if (identity.isWitness === true) return copy;
-  if ((await readFence(disk)) !== null) {
-    warn(`the state in ${folder} is not used: it differs from that of the other copies`);
-    return copy;
-  }
-  const state = await readSavedState(folder, driver, true);
-  if (state.kind === "intact") return { ...copy, head: state.head ?? { slot: 0, meta: new Uint8Array(0) } };
-  warn(`the state in ${folder} is not used: it is damaged (${state.reason})`);
-  return copy;
+export function differentClusters(paths: readonly string[]): DataDirectoryError {
+  return new DataDirectoryError(
+    `${paths.join(" and ")} belong to different clusters: give the directories of only one`,
+  );
 }
 
-/** Each set of voters that may have chosen a value after `slot`, as far as the state of that slot knows. */
-function votersAfter({ firstVoters }: StoppedCopy, slot: Slot, meta: Uint8Array): (readonly ReplicaId[])[] {
-  const periods = slot === 0 ? undefined : decodeMeta(meta)?.periods;
-  if (periods === undefined) return [firstVoters];
+function sawEveryChoice(read: readonly ReplicaId[], membership: Membership): boolean {
+  return !isPhase2Quorum(
+    membership,
+    membership.voters.filter((voter) => !read.includes(voter)),
+  );
+}
+
+/** Those that may have chosen a value after the state of `best`, as far as that knows. Null if they are unknown. */
+function membershipsAfter({ state }: StoppedCopy, copies: readonly StoppedCopy[]): Membership[] | null {
+  const periods = state === null ? undefined : decodeMeta(state.meta)?.periods;
+  if (state === null || periods === undefined) {
+    const first = copies.find(({ firstMembership }) => firstMembership !== null)?.firstMembership;
+    return first ? [first] : null;
+  }
   const { first, next } = periods;
-  return next.from <= slot + 1 ? [next.membership.voters] : [first.membership.voters, next.membership.voters];
+  return next.from <= state.slot + 1 ? [next.membership] : [first.membership, next.membership];
 }
 
 interface Tail {
   readonly commands: number;
-  /** After each change of the voters. */
-  readonly voters: readonly (readonly ReplicaId[])[];
+  /** One for each change of the voters. */
+  readonly memberships: readonly Membership[];
 }
 
 /** What the log has after `slot`. */
 async function surveyTail(log: ReadableLog, slot: Slot): Promise<Tail> {
   let commands = 0;
-  const voters: (readonly ReplicaId[])[] = [];
+  const memberships: Membership[] = [];
   for (let next = slot + 1; next <= log.acceptedUpTo; ) {
     const entries = await log.read(next, READ_BYTES);
     assert(entries.length > 0, "a log has a value for each slot up to its end");
     for (const { value } of entries) {
       commands += commandsOf(value).length;
       const change = changeIn(value);
-      if (change !== null) voters.push(change.membership.voters);
+      if (change !== null) memberships.push(change.membership);
     }
     next += entries.length;
   }
-  return { commands, voters };
+  return { commands, memberships };
 }
 
 function addAsSaved(folder: string, { driver, add }: ShardSaving): Promise<void> {
@@ -174,7 +158,7 @@ function addAsSaved(folder: string, { driver, add }: ShardSaving): Promise<void>
   });
 }
 
-/** Resolves with the slot of the state that it has added; with 0 if the shard has no state to add. */
+/** Resolves with the slot of the state that it has added. */
 function addExecuted(
   copy: StoppedCopy,
   log: ReadableLog,
@@ -182,19 +166,20 @@ function addExecuted(
   saving: ShardSaving,
 ): Promise<Slot> {
   const { driver, clock, warn, add } = saving;
-  return withDatabaseCopy(copy.folder, async (dataDir) => {
+  const execute = async (dataDir: string): Promise<Slot> => {
+    await mkdir(dataDir, { recursive: true });
     const machine = objectMachine({ objects, driver });
     await machine.durable.openIn?.({ dataDir, mustSync: false, tell: warn });
     try {
-      const { slot, meta } = await executeSurviving(machine, log, clock, {
-        digests: await readDigests(copy.disk),
-      });
-      if (slot === 0) return 0;
+      // The digests of a copy whose state is not used may be of a wrong one.
+      const digests = copy.state === null ? [] : await readDigests(copy.disk);
+      const { slot, meta } = await executeSurviving(machine, log, clock, { digests });
       await machine.durable.commit(slot, meta);
       await add(machine.snapshot());
       return slot;
     } finally {
       await machine.durable.close();
     }
-  });
+  };
+  return copy.state === null ? withTemporaryFile(execute) : withDatabaseCopy(copy.folder, execute);
 }
