@@ -43,6 +43,8 @@ export const SINCE = {
   manifest: 7,
   /** `synod/sqlite` plans queries as after a restart, and takes and gives values as better-sqlite3 does. */
   steadySqlite: 7,
+  /** A copy of a shard answers the requests for a backup of one instant, and for one without a majority (H10). */
+  backupInstant: 7,
 } as const;
 
 /** The first release with each version. */

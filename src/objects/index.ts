@@ -15,6 +15,7 @@ export { MemberError, type MemberErrorCode, MemberRemoved } from "../library/rep
 export { BadBackup } from "../library/replica/snapshots/bad-backup.js";
 export { DataDirectoryError } from "../library/wal/data-directory-error.js";
 export { createNode, type ModuleNodeOptions, type NodeOptions, type TypesIn } from "./create-node.js";
+export type { BackupCaveats } from "./machine/caveats.js";
 export {
   type EffectContext,
   type JsonObject,
@@ -28,6 +29,7 @@ export {
 export { ObjectFailed } from "./machine/object-failed.js";
 export type { ObjectOptions } from "./machine/object-machine.js";
 export type { CommandOptions, KeysOptions, ObjectCollection, ObjectHandle } from "./node/handles.js";
+export type { NodeSnapshot, SnapshotOptions } from "./node/node-snapshot.js";
 export type { NodeStatus, PlacedNode, PlacedShard, Placement } from "./node/node-status.js";
 export type { ObjectNode } from "./node/object-node.js";
 export { statusPage } from "./node/status-page.js";

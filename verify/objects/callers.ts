@@ -45,10 +45,7 @@ export class Callers {
 
   /** Resolves with whether the command was answered. */
   call(running: Running, givenType?: TypeName, givenKey?: string): Promise<boolean> {
-    const {
-      model,
-      site: { dice },
-    } = this.#cluster;
+    const { dice } = this.#cluster.site;
     const type = givenType ?? dice.pick(typesIn(running.release));
     const key = givenKey ?? dice.pick(KEYS);
     const command = dice.pick(commandsIn(running.release));
@@ -57,18 +54,23 @@ export class Callers {
       (call) => call.type === type && call.key === key && call.command === command,
     );
     const once = dice.chance(0.5) ? `call ${earlier.length}` : undefined;
-    const call: Call = {
-      type,
-      key,
-      command,
-      once,
-      action: this.#drawAction(command, null),
-      attempts: 0,
-      executions: [],
-    };
-    model.calls.set(call.action.id, call);
+    const call = this.draw(type, key, command, once);
     if (once !== undefined) this.#repeatable.push(call);
-    return this.#send(running, call, givenKey !== undefined);
+    return this.send(running, call, givenKey !== undefined);
+  }
+
+  /** A call with a random action, which has not been sent yet. */
+  draw(type: TypeName, key: string, command: string, once: string | undefined): Call {
+    const action = this.#drawAction(command, null);
+    const call: Call = { type, key, command, once, action, attempts: 0, executions: [] };
+    this.#cluster.model.calls.set(action.id, call);
+    return call;
+  }
+
+  /** Goes on with the calls of an earlier cluster. `inherited` says what has become of each in this one. */
+  continueFrom(earlier: Callers, inherited: (call: Call) => Call): void {
+    this.#actions = earlier.#actions;
+    this.#repeatable.push(...earlier.#repeatable.map(inherited));
   }
 
   async repeat(running: Running): Promise<void> {
@@ -77,7 +79,7 @@ export class Callers {
       ({ type, command }) =>
         typesIn(running.release).includes(type) && commandsIn(running.release).includes(command),
     );
-    if (known.length > 0) await this.#send(running, dice.pick(known.slice(-dice.pick([1, 5, 100]))));
+    if (known.length > 0) await this.send(running, dice.pick(known.slice(-dice.pick([1, 5, 100]))));
   }
 
   /** `alarmAt` is null for a call. An alarm fails only for a while. */
@@ -103,7 +105,8 @@ export class Callers {
     };
   }
 
-  async #send(running: Running, call: Call, isPatient = false): Promise<boolean> {
+  /** Resolves with whether the command was answered. */
+  async send(running: Running, call: Call, isPatient = false): Promise<boolean> {
     const {
       model,
       site: { dice, log },

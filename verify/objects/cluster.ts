@@ -26,6 +26,7 @@ export class Cluster implements Surroundings {
   /** Whether a call may be served by another node, with another release. */
   readonly isRouted: boolean = false;
   readonly #executions: Executions[] = [];
+  inEffect: Surroundings["inEffect"] = null;
   hasCatalog = false;
   /** A disk has been full, so a call may be refused with `NoSpace`. */
   mayLackSpace = false;

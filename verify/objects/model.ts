@@ -3,7 +3,7 @@
 import type { EffectContext } from "../../src/objects/index.js";
 import { demand } from "../server/checks/answers.js";
 import { ObjectHistory } from "./object-history.js";
-import { type Action, type Invocation, ONCE_MS, type Step, type TypeName } from "./program.js";
+import { type Action, type Invocation, ONCE_MS, type State, type Step, type TypeName } from "./program.js";
 import type { Situation } from "./situations.js";
 
 const FIRST_RETRY_MS = 1000;
@@ -21,27 +21,72 @@ export interface Call {
   readonly executions: { readonly text: string; readonly now: number; readonly position: number }[];
 }
 
+export interface ModelAlarm {
+  /** Of its action. */
+  readonly id: number;
+  readonly at: number;
+  readonly failures: number;
+}
+
 interface ModelObject {
   readonly history: ObjectHistory;
   /** The ids of its alarms at each position of the history. */
   readonly pastAlarms: number[][];
+  /** The model's `instant` at which it got to each position of the history. */
+  readonly instants: number[];
   /** By command. */
-  readonly alarms: Map<string, { readonly id: number; readonly at: number; readonly failures: number }>;
+  readonly alarms: Map<string, ModelAlarm>;
+}
+
+interface ModelEffect {
+  readonly key: string;
+  /** Of the change that has asked for it. */
+  readonly instant: number;
+  id?: string;
+  isDone?: true;
 }
 
 export class Model {
   readonly reached = new Set<Situation>();
   /** By the id of their action. */
   readonly calls = new Map<number, Call>();
+  /** Counts the changes of all objects, in the order in which they were first executed. */
+  instant = 0;
   readonly #objects = new Map<string, ModelObject>();
-  readonly #effects = new Map<string, { readonly key: string; id?: string; isDone?: true }>();
+  readonly #effects = new Map<string, ModelEffect>();
   readonly #effectIds = new Set<string>();
 
   object(type: TypeName, key: string): ModelObject {
     const name = `${type} ${key}`;
     if (!this.#objects.has(name))
-      this.#objects.set(name, { history: new ObjectHistory(name), pastAlarms: [[]], alarms: new Map() });
+      this.#objects.set(name, {
+        history: new ObjectHistory(name),
+        pastAlarms: [[]],
+        instants: [0],
+        alarms: new Map(),
+      });
     return this.#objects.get(name)!;
+  }
+
+  /** The cluster starts from a backup that has this object. */
+  inheritObject(type: TypeName, key: string, state: State, alarms: ReadonlyMap<string, ModelAlarm>): void {
+    const object = this.object(type, key);
+    object.history.add(state);
+    object.history.see(object.history.last, Number.NEGATIVE_INFINITY);
+    for (const [command, alarm] of alarms) object.alarms.set(command, alarm);
+    this.#noteChange(object);
+  }
+
+  /** The cluster starts from a backup that has this effect. */
+  inheritEffect(name: string, key: string, id: string): void {
+    this.#effects.set(name, { key, id, instant: this.instant });
+    this.#effectIds.add(id);
+  }
+
+  #noteChange({ alarms, pastAlarms, instants }: ModelObject): void {
+    this.instant += 1;
+    instants.push(this.instant);
+    pastAlarms.push(Array.from(alarms.values(), ({ id }) => id));
   }
 
   /** The alarms and effects that have yet to succeed. */
@@ -73,7 +118,7 @@ export class Model {
       const isRemoved = action.steps.some(({ kind }) => kind === "remove");
       history.add(isRemoved ? null : { ...before, actions: [...before.actions, action.id] });
       for (const step of action.steps) this.#step(object, step, invocation);
-      object.pastAlarms.push(Array.from(object.alarms.values(), ({ id }) => id));
+      this.#noteChange(object);
     } else if (action.isTooLarge) this.reached.add("an object would be too large");
     call?.executions.push({ text, now, position: history.last });
   }
@@ -114,7 +159,8 @@ export class Model {
   }
 
   #step({ alarms }: ModelObject, step: Step, { key, text }: Invocation): void {
-    if (step.kind === "effect") this.#effects.set(`${step.number} of ${text}`, { key });
+    if (step.kind === "effect")
+      this.#effects.set(`${step.number} of ${text}`, { key, instant: this.instant + 1 });
     else if (step.kind === "remove") {
       if (alarms.size > 0) this.reached.add("an object is removed with its alarms");
       alarms.clear();
@@ -123,6 +169,11 @@ export class Model {
       if (step.kind === "schedule")
         alarms.set(step.command, { id: step.action.id, at: step.at, failures: 0 });
     }
+  }
+
+  /** Infinite for an effect that only an earlier cluster had. */
+  instantOfEffect(name: string): number {
+    return this.#effects.get(name)?.instant ?? Number.POSITIVE_INFINITY;
   }
 
   beginEffect(name: string, { key, id }: EffectContext): void {

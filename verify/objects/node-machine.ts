@@ -5,7 +5,7 @@ import type { Platform } from "../../src/library/node/platform.js";
 import { Unavailable } from "../../src/library/replica/calls/errors.js";
 import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
 import { startNode } from "../../src/objects/create-node.js";
-import type { NodeOptions, ObjectNode } from "../../src/objects/index.js";
+import type { EffectContext, NodeOptions, ObjectNode } from "../../src/objects/index.js";
 import type { Simulated } from "../../src/objects/shards/assembly.js";
 import type { Folders } from "../../src/objects/shards/host/copy-folders.js";
 import { driver } from "../../src/sqlite/machines-for-tests.js";
@@ -26,6 +26,8 @@ export interface Surroundings extends Pick<Observer, "onCommand"> {
   readonly site: Site;
   readonly time: PassingTime;
   readonly model: Model;
+  /** What an effect does besides taking time. It resolves with whether that has succeeded. */
+  readonly inEffect: ((name: string, context: EffectContext, running: Running) => Promise<boolean>) | null;
   executionsOf(shard: number): Executions;
 }
 
@@ -145,7 +147,9 @@ export class NodeMachine extends Machine {
         site.log.fail(error);
       }
       await sleep(life, site.dice.pick([1, 30, 600]));
-      if (context.signal.aborted || site.dice.chance(0.05)) throw new Error("the effect fails");
+      const hasWorked = await this.#world.inEffect?.(name, context, this.running!).catch(site.log.fail);
+      if (hasWorked === false || context.signal.aborted || site.dice.chance(0.05))
+        throw new Error("the effect fails");
       model.endEffect(name);
     };
   }

@@ -37,9 +37,7 @@ export class ObjectHistory {
 
   /** The first position from `least` on that fits the answer. `what` begins with the name of the invariant. */
   find(what: string, { state, version }: Answer, least: number): number {
-    const fits = (own: State | null): boolean =>
-      String(own?.actions ?? []) === String(state.actions) && (own ?? state).origin === state.origin;
-    const position = this.#states.findIndex((own, i) => i >= least && fits(own));
+    const position = this.#states.findIndex((_, i) => i >= least && this.has(i, state));
     demand(
       position >= 0,
       () =>
@@ -50,6 +48,12 @@ export class ObjectHistory {
       () => `migratesOnce: ${this.name} has shape ${state.shape} in version ${version}`,
     );
     return position;
+  }
+
+  /** Whether the object had this state at `position`. */
+  has(position: number, state: State): boolean {
+    const own = this.#states[position];
+    return String(own?.actions ?? []) === String(state.actions) && (own ?? state).origin === state.origin;
   }
 
   checkListed(isListed: boolean, least: number): void {

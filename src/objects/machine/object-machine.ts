@@ -15,6 +15,7 @@ import type { ObjectTypes } from "./json-object.js";
 import { type LogArguments, type LogCommand, type LogName, OPERATION_IN, operationIn } from "./log-format.js";
 import { typesOf } from "./object-type.js";
 import { Objects } from "./objects.js";
+import { isMark } from "./operations.js";
 import { answer, migrationOf, type Page } from "./reading.js";
 import { SavedObjects, type Share } from "./saved-objects.js";
 
@@ -110,6 +111,7 @@ export function objectMachine(
 /** Alarms wait for space, but an effect that has run should not run again because of a full disk. */
 function grows({ types }: Objects, command: LogCommand): boolean {
   const operation = operationIn(command);
+  if (isMark(operation)) return false;
   // The calls of a refused batch are proposed one by one.
   if (operation.kind === "alarm" || operation.kind === "batch") return true;
   if (operation.kind !== "call" && operation.kind !== "routed") return false;

@@ -26,14 +26,15 @@ import { checkName, contextFor, type Draft, withAlarm } from "./draft.js";
 import { typeIn } from "./ids.js";
 import { ObjectFailed } from "./object-failed.js";
 import type { Types } from "./object-type.js";
-import type {
-  Call,
-  Definition,
-  DueAlarm,
-  FailedEffect,
-  Migrated,
-  Operation,
-  RoutedCall,
+import {
+  type Call,
+  type Definition,
+  type DueAlarm,
+  type FailedEffect,
+  isMark,
+  type Migrated,
+  type Operation,
+  type RoutedCall,
 } from "./operations.js";
 import { type Packed, pack, refusalRecord, resultRecord, unpack } from "./outcomes.js";
 
@@ -77,6 +78,8 @@ export class Objects {
   catalog: Catalog = EMPTY_CATALOG;
   /** How many effects there have ever been. */
   effectCount = 0;
+  /** Grows whenever the state may have changed in any way. It is not replicated. */
+  changes = 0;
   /** Null unless the database is open. */
   openStore: ObjectStore | null = null;
   /** Null: any object may have changed. */
@@ -99,6 +102,7 @@ export class Objects {
 
   /** Returns what the proposer gets. */
   execute(operation: Operation, context: CommandContext): unknown {
+    if (!isMark(operation)) this.changes += 1;
     switch (operation.kind) {
       case "call":
         return this.#call(operation.call, context, false);

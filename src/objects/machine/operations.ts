@@ -60,6 +60,13 @@ export interface Definition {
   readonly entries: Entries;
 }
 
+/** Takes a place in the log, and changes nothing. As an empty batch, it needs no new format. */
+export const MARK: Operation = { kind: "batch", calls: [] };
+
+export function isMark(operation: Operation): boolean {
+  return operation.kind === "batch" && operation.calls.length === 0;
+}
+
 export type Operation =
   | { readonly kind: "call"; readonly call: Call }
   | { readonly kind: "routed"; readonly routed: RoutedCall }

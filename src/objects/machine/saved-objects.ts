@@ -112,6 +112,7 @@ export class SavedObjects implements DurableState {
     objects.effectCount = head.effectCount;
     this.#options.resume(head.progress);
     this.#head = head;
+    objects.changes += 1;
     objects.onChange(null);
   }
 

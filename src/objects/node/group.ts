@@ -2,6 +2,7 @@
 // come first. A command waits until it is in the catalog, and an outdated object is migrated.
 
 import { type CancelSignal, untilCanceled } from "../../base/cancel.js";
+import { sleep } from "../../base/wait.js";
 import { waitUntil } from "../../library/api/waiting.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import { CommandRefused, OutcomeUnknown, Unavailable } from "../../library/replica/calls/errors.js";
@@ -12,7 +13,7 @@ import { type LogCommand, logCommandOf } from "../machine/log-format.js";
 import { ObjectFailed } from "../machine/object-failed.js";
 import type { LogQuery } from "../machine/object-machine.js";
 import { type Objects, Outdated } from "../machine/objects.js";
-import type { Call, Migrated, Operation } from "../machine/operations.js";
+import { type Call, MARK, type Migrated, type Operation } from "../machine/operations.js";
 
 export type ObjectReplica = Replica<LogCommand, unknown, LogQuery, unknown>;
 
@@ -31,6 +32,8 @@ export class Group {
   readonly objects: Objects;
   /** The migrations in flight, by object. */
   readonly #migrations = new Map<string, Promise<void>>();
+  /** Each resolves when its hold ends. */
+  readonly #holds = new Set<Promise<void>>();
   /** When a failure was last reported, by its code and type. */
   readonly #reportedAt = new Map<string, number>();
 
@@ -76,7 +79,25 @@ export class Group {
   }
 
   propose(operation: Operation, signal?: CancelSignal): Promise<unknown> {
-    return this.replica.propose(logCommandOf(operation), { signal });
+    const command = logCommandOf(operation);
+    if (this.#holds.size === 0) return this.replica.propose(command, { signal });
+    // Holds that begin later do not count, so that no command waits for longer than one of them lasts.
+    return Promise.all(this.#holds).then(() => this.replica.propose(command, { signal }));
+  }
+
+  /** Holds back what this member proposes, for `ms` or until the returned function is called. */
+  hold(ms: number): () => void {
+    const release = new AbortController();
+    const hold: Promise<void> = sleep(this.replica.clock, ms, release.signal).then(() => {
+      this.#holds.delete(hold);
+    });
+    this.#holds.add(hold);
+    return () => release.abort();
+  }
+
+  /** Resolves when a mark has gone through the log, and all before it is executed here. No hold delays it. */
+  async mark(): Promise<void> {
+    await this.replica.propose(logCommandOf(MARK));
   }
 
   /** Proposes an operation that needs object `id` in the current shape. */

@@ -12,6 +12,7 @@ import { leadAlarmsAndEffects } from "./alarms-and-effects.js";
 import { CatalogKeeper, missingCommands } from "./catalog-keeper.js";
 import { Group, type ObjectReplica } from "./group.js";
 import { type Backend, collectionOf, type ObjectCollection, paged } from "./handles.js";
+import { checkSnapshotOptions, type NodeSnapshot, type SnapshotOptions } from "./node-snapshot.js";
 import type { NodeStatus } from "./node-status.js";
 import { Watches } from "./watches.js";
 
@@ -19,13 +20,18 @@ import { Watches } from "./watches.js";
 export interface ObjectNode<Types extends ObjectTypes>
   extends Omit<
     EmbeddedReplica<never, never, never, never>,
-    "propose" | "proposeAll" | "read" | "watch" | "applied" | "lead" | "on" | "once" | "off"
+    "propose" | "proposeAll" | "read" | "watch" | "applied" | "snapshot" | "lead" | "on" | "once" | "off"
   > {
   readonly objects: {
     readonly [Name in keyof Types]: ObjectCollection<Types[Name]["commands"], Types[Name]["queries"]>;
   };
   /** The leader, current problems and the placement of the shards, if any. */
   status(): NodeStatus;
+  /**
+   * All objects as a snapshot file, of one instant across all shards. Write its `pieces` to a file to have a backup for
+   * the option `restore`. Rejects with `Unavailable` if a shard has no majority; `local` then saves what is left.
+   */
+  snapshot(options?: SnapshotOptions): Promise<NodeSnapshot>;
   /**
    * Moves this node's shards to the others, removes it from the cluster for good, and closes it. It serves until then,
    * however long that takes. With shards, `removeMember` does the same for any node, and has the same errors.
@@ -102,6 +108,10 @@ export function withObjects<Types extends ObjectTypes>(
         if (!(isDraining && error instanceof MemberRemoved)) resolve(error);
       });
     }),
+    async snapshot(options = {}) {
+      checkSnapshotOptions(options);
+      return control.snapshot(options);
+    },
     async drain() {
       await control.started();
       isDraining = true;

@@ -136,7 +136,7 @@ function hubControl(hub: Hub, closeHosts: () => Promise<unknown>): Control {
     ...controlOf(placementGroup.embedded),
     crashed,
     removeMember: (id) => drainNode(hub, id),
-    snapshot: () => hub.backups.snapshot(),
+    snapshot: (options) => hub.backups.snapshot(options),
     close: async () => {
       try {
         await closeHosts();

@@ -1,64 +1,111 @@
-// Takes a backup during the faults, and restores it into the machines of any number of shards.
+// Takes a backup during the faults, and checks what a restore with any number of shards gets from it.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { chunksOf } from "../../../src/library/node/backup/local-files.js";
-import { withBackup } from "../../../src/library/node/embedded-storage.js";
-import { NodeClock } from "../../../src/library/node/node-clock.js";
+import { SINCE } from "../../../src/base/protocol-versions.js";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
-import { objectMachine } from "../../../src/objects/machine/object-machine.js";
-import { placementGroupSource } from "../../../src/objects/shards/backups/restoring.js";
-import { partOf } from "../../../src/objects/shards/host/copy-backups.js";
-import { driver } from "../../../src/sqlite/machines-for-tests.js";
-import { withMachine } from "../../../src/testing/machine-folder.js";
+import type { NodeSnapshot, SnapshotOptions } from "../../../src/objects/index.js";
 import type { PassingTime } from "../../../src/testing/passing-time.js";
-import type { SomeMachine } from "../../../src/testing/some-machine.js";
+import { demand } from "../../server/checks/answers.js";
 import { FAULTS_MS } from "../faults.js";
-import { programOf, Release } from "../program.js";
+import type { Running } from "../node-machine.js";
 import { BackupCheck } from "./backup-check.js";
+import type { Causes } from "./causes.js";
+import type { Saved } from "./heritage.js";
 import type { ShardCluster } from "./shard-cluster.js";
+import { split, withPart } from "./split-backup.js";
 
-const BACKUP_MS = 120_000;
-/** Each lost bundle restarts a transfer, and a disk may fail during a snapshot. */
-const FROM_FAULTS = /keeps being interrupted|no snapshot of the state|EIO/;
+const BACKUP_MS = 240_000;
+/** A disk may fail during a snapshot. */
+const FROM_FAULTS = /no snapshot of the state|EIO/;
 
-export async function backUp(cluster: ShardCluster): Promise<void> {
-  const { site, time, model, workDir } = cluster;
-  const { dice, log } = site;
+export type Attempt =
+  | { readonly kind: "saved"; readonly caveats: NodeSnapshot["caveats"] }
+  | { readonly kind: "failed"; readonly error: Error }
+  /** The node has died. */
+  | { readonly kind: "lost" };
+
+/** Resolves with null if faults have prevented it. */
+export async function backUp(cluster: ShardCluster, causes: Causes): Promise<Saved | null> {
+  const { dice, log, settings } = cluster.site;
   const isMoving = (): boolean => Boolean(cluster.placement?.moves.length);
+  causes.isRelaying = true;
   await log.sleep(dice.below(0.7 * FAULTS_MS));
   for (const end = log.now + 0.2 * FAULTS_MS; log.now < end && !isMoving(); ) await log.sleep(50);
-  if (cluster.serving.length === 0) return;
-  const { node, machine, process } = dice.pick(cluster.serving);
+  if (cluster.serving.length === 0) return null;
+  const running = dice.pick(cluster.serving);
   const wasMoving = isMoving();
   const wasDown = cluster.serving.length < cluster.machines.length;
-  const path = join(workDir, "backup");
-  const check = new BackupCheck(model, log.now);
+  const check = new BackupCheck(cluster.model, log.now);
   let isOver = false;
-  let isSaved = false;
-  const save = async (): Promise<void> => {
-    try {
-      await writeFile(path, (await node.snapshot()).pieces);
-      isSaved = true;
-    } catch (error) {
-      machine.tell(`* gets no backup: ${error}`);
-      const { cause = error, message } = error as Error;
-      const isFromFault = !cluster.isCalm && FROM_FAULTS.test(message);
-      const hasExpired = process.life.isAlive && /has expired/.test(message);
-      if (hasExpired || (!isBusy(cause) && !isFromFault)) log.violate(`backsUp: ${error}`);
-    }
-    isOver = true;
-  };
-  machine.tell("* begins a backup");
-  void save();
-  await time.until(() => !waitsForFiles(time) && (isOver || !process.life.isAlive), BACKUP_MS);
-  if (!isSaved) return cluster.reach("a backup is interrupted");
-  const shards = dice.pick([1, 2, 3, 5]);
-  machine.tell(`* has a backup, for ${shards} shards`);
+  causes.chain(() => isOver).catch(log.fail);
+  if (!cluster.isCalm && dice.chance(0.6)) stall(cluster, running).catch(log.fail);
+  const attempt = await save(cluster, running);
+  isOver = true;
+  causes.isRelaying = false;
+  if (attempt.kind !== "saved") {
+    if (attempt.kind === "failed") checkFailure(cluster, attempt.error, running);
+    cluster.reach("a backup is interrupted");
+    return null;
+  }
   if (wasMoving) cluster.reach("a backup is taken during a move");
   if (wasDown) cluster.reach("a backup is taken while a node is down");
-  if (shards !== cluster.shards) cluster.reach("a backup is restored with another number of shards");
-  time.standStill(restore(path, workDir, shards, check).catch(log.fail));
+  const { caveats } = attempt;
+  if (caveats !== undefined) {
+    demand(
+      settings.versions[0] < SINCE.backupInstant && caveats.stale.length + caveats.missing.length === 0,
+      () => `backsUp: an ordinary backup has the caveats ${JSON.stringify(caveats)}`,
+    );
+    cluster.reach("a backup is taken with the old Synod in the cluster");
+  }
+  const saved = await restore(cluster, check, caveats);
+  if (caveats === undefined) check.oneInstant(causes.relays);
+  return saved;
+}
+
+/** A node stands still early in the backup, for longer than the shards hold their calls back. */
+async function stall(cluster: ShardCluster, taker: Running): Promise<void> {
+  const { dice, log } = cluster.site;
+  const { life } = (dice.chance(0.5) ? taker : dice.pick(cluster.serving)).process;
+  await log.sleep(dice.next() * dice.pick([2, 10]));
+  life.isPaused = true;
+  await log.sleep(100 + dice.below(200));
+  life.resume();
+}
+
+function checkFailure({ isCalm }: ShardCluster, error: Error, { process }: Running): void {
+  const { cause = error, message } = error;
+  const isFromFault = !isCalm && FROM_FAULTS.test(message);
+  const hasExpired = process.life.isAlive && /has expired/.test(message);
+  demand(!hasExpired && (isBusy(cause) || isFromFault), () => `backsUp: ${error}`);
+}
+
+function pathOf({ workDir }: ShardCluster): string {
+  return join(workDir, "backup");
+}
+
+/** Writes a node's snapshot to the cluster's one file. */
+export async function save(
+  cluster: ShardCluster,
+  { node, machine, process }: Running,
+  options?: SnapshotOptions,
+): Promise<Attempt> {
+  const { time } = cluster;
+  let attempt: Attempt | undefined;
+  const write = async (): Promise<void> => {
+    try {
+      const { pieces, caveats } = await node.snapshot(options);
+      await writeFile(pathOf(cluster), pieces);
+      attempt = { kind: "saved", caveats };
+    } catch (error) {
+      machine.tell(`* gets no backup: ${error}`);
+      attempt = { kind: "failed", error: error as Error };
+    }
+  };
+  machine.tell("* begins a backup");
+  void write();
+  await time.until(() => !waitsForFiles(time) && (attempt !== undefined || !process.life.isAlive), BACKUP_MS);
+  return attempt ?? { kind: "lost" };
 }
 
 /** A backup uses real files. Time stands still meanwhile, so that a seed always gives the same run. */
@@ -73,25 +120,27 @@ function waitsForFiles(time: PassingTime): boolean {
   return true;
 }
 
-async function restore(path: string, dataDir: string, shards: number, check: BackupCheck): Promise<void> {
-  const objects = programOf(Release.secondMigration, { onCommand() {}, async onEffect() {} });
-  const machines = Array.from({ length: shards }, () => objectMachine({ objects, driver }));
-  const options = {
-    dataDir,
-    shards,
-    driver,
-    clock: new NodeClock(),
-    entries: machines[0]!.objects.ownEntries,
-    hub: { warn() {} },
-  };
-  await withBackup(path, (backup) => placementGroupSource(backup, options).check());
-  for (const [shard, machine] of machines.entries()) {
-    await withMachine(
-      () => machine as SomeMachine,
-      async () => {
-        await machine.restore(chunksOf(partOf(dataDir, shard, shards)));
-        check.shard(machine.objects.store, shard, shards);
-      },
+/** Splits the file that `save` has written, and checks each part. */
+export function restore(
+  cluster: ShardCluster,
+  check: BackupCheck,
+  caveats: NodeSnapshot["caveats"],
+): Promise<Saved> {
+  const { dice, log } = cluster.site;
+  const shards = dice.pick([1, 2, 3, 5]);
+  log.tell("-", `the backup is restored with ${shards} shards; its caveats: ${JSON.stringify(caveats)}`);
+  if (shards !== cluster.shards) cluster.reach("a backup is restored with another number of shards");
+  const work = async (): Promise<Saved> => {
+    const backup = await split(pathOf(cluster), cluster.workDir, shards);
+    demand(
+      backup.faults.length === Number(caveats !== undefined),
+      () => `backsUp: the caveats are ${JSON.stringify(caveats)}, but the restore says [${backup.faults}]`,
     );
-  }
+    for (const [shard, part] of backup.parts.entries())
+      await withPart(part, (store) => check.shard(store, shard, shards));
+    return { backup, contents: check.contents, at: log.now };
+  };
+  const saved = work();
+  cluster.time.standStill(Promise.allSettled([saved]));
+  return saved;
 }

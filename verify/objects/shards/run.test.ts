@@ -11,7 +11,7 @@ import { ShardCluster } from "./shard-cluster.js";
 
 test("a seed gives the same run every time", async () => {
   const traces: string[][] = [[], []];
-  for (const trace of traces) assert.ifError((await runShards(94, (line) => trace.push(line))).failure);
+  for (const trace of traces) assert.ifError((await runShards(10, (line) => trace.push(line))).failure);
   assert.deepEqual(traces[0], traces[1]);
 });
 

@@ -1,5 +1,5 @@
 // One seeded run with shards: as with one group, while nodes come and go. After the faults, every shard must have all
-// its copies again, evenly placed.
+// its copies again, evenly placed. If the run has made a backup, a second cluster may start from that.
 import { rm } from "node:fs/promises";
 import { SINCE } from "../../../src/base/protocol-versions.js";
 import { Callers } from "../callers.js";
@@ -8,21 +8,47 @@ import { Release } from "../program.js";
 import { Readers } from "../readers.js";
 import { checkAtRest, drawReleases, type Outcome, runIn, sendRequests } from "../run.js";
 import { backUp } from "./backups.js";
+import { Causes } from "./causes.js";
+import { loseMajority } from "./disaster.js";
+import { type Heritage, inherit } from "./heritage.js";
 import { foundWithWrongOptions, restartWithWrongOptions } from "./operator.js";
 import { ShardCluster } from "./shard-cluster.js";
 import { changeNodes, checkUpgraded, injectShardFault, keepNodes, upgradeSynod } from "./shard-faults.js";
 import { tryAtRest } from "./trials.js";
 
-export function runShards(seed: number, trace?: (line: string) => void): Promise<Outcome> {
+export async function runShards(seed: number, trace?: (line: string) => void): Promise<Outcome> {
   const cluster = new ShardCluster(seed, trace);
-  return runIn(cluster, play).finally(() => rm(cluster.workDir, { recursive: true }));
+  const { heritage, ...first } = await runCluster(cluster, null);
+  const { dice } = cluster.site;
+  // A node with one shard is not of this search.
+  if (heritage === null || [1, cluster.shards].includes(heritage.backup.parts.length)) return first;
+  if (first.failure !== null || dice.chance(0.3)) return first;
+  trace?.("a new cluster starts from the backup");
+  const second = await runCluster(new ShardCluster(dice.below(2 ** 32), trace, heritage.backup), heritage);
+  return { failure: second.failure, reached: new Set([...first.reached, ...second.reached]) };
 }
 
-async function play(cluster: ShardCluster): Promise<void> {
+async function runCluster(
+  cluster: ShardCluster,
+  inherited: Heritage | null,
+): Promise<Outcome & { readonly heritage: Heritage | null }> {
+  let heritage: Heritage | null = null;
+  const outcome = await runIn(cluster, async () => {
+    heritage = await play(cluster, inherited);
+  }).finally(() => rm(cluster.workDir, { recursive: true }));
+  return { ...outcome, heritage };
+}
+
+/** Resolves with the last backup, if there was one. */
+async function play(cluster: ShardCluster, inherited: Heritage | null): Promise<Heritage | null> {
   const { site, shards, copies, zones, replaceAfterMs, isCalm, windowBytes } = cluster;
   const { dice, log, settings } = site;
   const { size, discovers, leaderLeaseMs } = settings;
-  const releases = !isCalm && dice.chance(0.4) ? drawReleases(dice) : [];
+  const firstRelease = inherited?.release ?? Release.first;
+  const releases = !isCalm && dice.chance(0.4) ? drawReleases(dice).filter((one) => one > firstRelease) : [];
+  const callers = new Callers(cluster);
+  const clients = { callers, causes: new Causes(cluster, callers) };
+  if (inherited !== null) await inherit(cluster, clients, inherited);
   log.tell(
     "-",
     JSON.stringify({
@@ -39,26 +65,29 @@ async function play(cluster: ShardCluster): Promise<void> {
     }),
   );
   if (discovers && zones && leaderLeaseMs) cluster.reach("a cluster has discovery, zones and a leader lease");
-  for (let i = 0; i < size; i += 1) cluster.add(Release.first);
-  if (!isCalm && dice.chance(0.1)) foundWithWrongOptions(cluster).catch(log.fail);
+  for (let i = 0; i < size; i += 1) cluster.add(firstRelease);
+  // The backup has been split for the right number of shards only.
+  if (inherited === null && !isCalm && dice.chance(0.1)) foundWithWrongOptions(cluster).catch(log.fail);
   for (const forEver of [cluster.supervise(), cluster.watchPlacement(), keepNodes(cluster)])
     forEver.catch(log.fail);
   if (dice.chance(0.8)) await cluster.whole();
 
   const comparesClocks = copies > 1 && settings.versions[0] >= SINCE.clusterTime;
   const readers = new Readers(cluster);
-  const callers = new Callers(cluster);
   const faults = (most: number, inject: (cluster: ShardCluster) => Promise<void>): Promise<void>[] =>
     Array.from({ length: isCalm ? 0 : 1 + dice.below(most) }, () => inject(cluster));
-  await Promise.all([
+  const [backup] = await Promise.all([
+    dice.chance(0.4) ? backUp(cluster, clients.causes) : null,
     ...[sendRequests(cluster, readers, callers), rollOut(cluster, releases), changeNodes(cluster)],
     ...[...faults(5, injectFault), ...faults(3, injectShardFault), ...faults(1, upgradeSynod)],
     !isCalm && dice.chance(0.2) && restartWithWrongOptions(cluster),
-    dice.chance(0.4) && backUp(cluster),
     comparesClocks && dice.chance(0.3) && setWrongYear(cluster),
   ]);
   await checkAtRest(cluster, readers);
   await cluster.whole();
   await checkUpgraded(cluster);
+  const release = releases.at(-1) ?? firstRelease;
+  if (!isCalm && dice.chance(0.12)) return { ...(await loseMajority(cluster, clients)), ...clients, release };
   await tryAtRest(cluster, callers);
+  return backup && { ...backup, ...clients, release };
 }

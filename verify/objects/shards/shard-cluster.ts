@@ -11,6 +11,7 @@ import type { Settings } from "../../server/world/settings.js";
 import { Cluster } from "../cluster.js";
 import type { Situation } from "../situations.js";
 import { ShardMachine } from "./shard-machine.js";
+import type { SplitBackup } from "./split-backup.js";
 
 export const MOST_NODES = 9;
 
@@ -19,6 +20,9 @@ function drawSettings(dice: Dice): Partial<Settings> {
   const versions = [oldest, PROTOCOL_VERSION] as const;
   return { size: dice.pick([3, 3, 3, 3, 4, 4, 5, 7]), witness: undefined, hasPriorities: false, versions };
 }
+
+/** The option `restore` rules out discovery, and makes data directories of the newest protocol version. */
+const RESTORED: Partial<Settings> = { discovers: false, versions: [PROTOCOL_VERSION, PROTOCOL_VERSION] };
 
 export class ShardCluster extends Cluster {
   override readonly isRouted = true;
@@ -38,10 +42,14 @@ export class ShardCluster extends Cluster {
   /** Data has been lost for good, and not every shard has all its copies again. */
   isHealing = false;
 
-  constructor(seed: number, trace?: (line: string) => void) {
-    super(seed, trace, drawSettings);
+  /** What its first nodes start from. */
+  readonly backup: SplitBackup | null;
+
+  constructor(seed: number, trace?: (line: string) => void, backup: SplitBackup | null = null) {
+    super(seed, trace, (dice) => ({ ...drawSettings(dice), ...(backup && RESTORED) }));
+    this.backup = backup;
     const { dice, settings } = this.site;
-    this.shards = dice.pick([2, 2, 3, 3, 4, 6]);
+    this.shards = backup?.parts.length ?? dice.pick([2, 2, 3, 3, 4, 6]);
     this.copies = Math.min(settings.size, dice.pick([1, 2, 3, 3, 3, 3, 3, 3, 3, 5]));
     this.zones = dice.pick([0, 0, 2, 3]);
     this.replaceAfterMs = dice.pick([2000, 4000]);

@@ -18,6 +18,7 @@ import { SimDisk } from "../../sim/world/disk.js";
 import { Database } from "../database.js";
 import { type Equipment, NodeMachine, type Surroundings } from "../node-machine.js";
 import type { Situation } from "../situations.js";
+import { partSource, restoreInto, type SplitBackup } from "./split-backup.js";
 
 /** `ShardCluster` describes these. */
 interface ShardSurroundings
@@ -26,6 +27,7 @@ interface ShardSurroundings
     Readonly<Record<"shards" | "copies" | "zones" | "replaceAfterMs" | "placementOutages", number>> {
   readonly isCalm: boolean;
   readonly machines: readonly ShardMachine[];
+  readonly backup: SplitBackup | null;
   readonly onReport: ((report: NodeReport) => void) | null;
   createdCopies: number;
   reach(situation: Situation): void;
@@ -151,7 +153,9 @@ export class ShardMachine extends NodeMachine {
         ...platform,
         network: (options) => this.#network(platform.network(options)),
         storage: (options) =>
-          (options.dataDir === this.name ? platform.storage : this.#storage(process))(options),
+          (options.dataDir === this.name ? this.#placementStorage(platform) : this.#storage(process))(
+            options,
+          ),
       },
     };
   }
@@ -180,32 +184,46 @@ export class ShardMachine extends NodeMachine {
     if (windowBytes && size >= windowBytes) this.#cluster.reach("requests fill the window between two nodes");
   }
 
+  #placementStorage(platform: Platform): Platform["storage"] {
+    const { backup, site } = this.#cluster;
+    const isFirst = !this.joins && site.machines.indexOf(this) < site.settings.size;
+    if (backup === null || !isFirst) return platform.storage;
+    return (options) => (prepare) =>
+      platform.storage(options)(async (disk) => {
+        await restoreInto(disk, backup.placement, { ...options, site, open: async () => options.machine });
+        return prepare(disk);
+      });
+  }
+
   #storage({ life }: Process): Platform["storage"] {
     const cluster = this.#cluster;
     const { site, time } = cluster;
-    return ({ dataDir, machine }) =>
-      async (prepare) => {
-        await sleep(life, 0);
-        const shard = Number.parseInt(basename(dataDir), 10);
-        if (!this.copies.has(dataDir)) {
-          this.tell(`* creates ${dataDir}`);
-          cluster.createdCopies += 1;
-          if (site.machines.every((other) => other === this || other.version > this.version))
-            cluster.reach("a copy moves to the last node with the old Synod");
-          const disk = new SimDisk(site.dice, () => {}, site.log.queue);
-          disk.manners.slowness = this.slownessOfNewCopies ?? disk.manners.slowness;
-          if (this.#isFull) {
-            disk.memory.quota = 0;
-            cluster.reach("a copy arrives on a full disk");
-          }
-          this.copies.set(dataDir, { shard, disk, database: new Database(site, time), mayFail: false });
+    return (options) => async (prepare) => {
+      const { dataDir, machine } = options;
+      await sleep(life, 0);
+      const shard = Number.parseInt(basename(dataDir), 10);
+      if (!this.copies.has(dataDir)) {
+        this.tell(`* creates ${dataDir}`);
+        cluster.createdCopies += 1;
+        if (site.machines.every((other) => other === this || other.version > this.version))
+          cluster.reach("a copy moves to the last node with the old Synod");
+        const disk = new SimDisk(site.dice, () => {}, site.log.queue);
+        disk.manners.slowness = this.slownessOfNewCopies ?? disk.manners.slowness;
+        if (this.#isFull) {
+          disk.memory.quota = 0;
+          cluster.reach("a copy arrives on a full disk");
         }
-        const { database, disk: drive } = this.copies.get(dataDir)!;
-        const disk = drive.view(life);
-        await prepare(disk);
-        await database.open(life, machine as SomeMachine, cluster.executionsOf(shard), this.id);
-        return { disk, machine: machine as never, release: async () => database.end() };
-      };
+        this.copies.set(dataDir, { shard, disk, database: new Database(site, time), mayFail: false });
+      }
+      const { database, disk: drive } = this.copies.get(dataDir)!;
+      const disk = drive.view(life);
+      const open = () => database.open(life, machine as SomeMachine, cluster.executionsOf(shard), this.id);
+      const part = partSource(cluster.backup, shard, options.restore);
+      const isOpen = part !== null && (await restoreInto(disk, part, { ...options, site, open }));
+      await prepare(disk);
+      if (!isOpen) await open();
+      return { disk, machine: machine as never, release: async () => database.end() };
+    };
   }
 
   #folders({ life }: Process): Folders {

@@ -1,7 +1,8 @@
 // Makes a backup of all shards: the snapshot file that a node with one shard and the same objects would have.
-// Rule: it has every command that was acknowledged before it began, but each shard is from a moment of its own.
+// Rule: it is of one instant (H10) and has every command that was acknowledged before it began, or it has caveats.
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { allKnow } from "../../../base/protocol-versions.js";
 import { messageOf } from "../../../base/thrown.js";
 import type { OwnOptions } from "../../../library/create-replica.js";
 import { chunksOf } from "../../../library/node/backup/local-files.js";
@@ -12,64 +13,65 @@ import { Waiters } from "../../../library/replica/calls/waiters.js";
 import { SnapshotFiles } from "../../../library/replica/snapshots/files.js";
 import { snapshotName } from "../../../library/replica/snapshots/names.js";
 import { encodeMeta } from "../../../library/replica/state/meta.js";
-import type { StateSnapshot } from "../../../library/replica/status.js";
 import { Sessions } from "../../../paxos/cluster/sessions.js";
 import type { SqliteDriver } from "../../../sqlite/driver.js";
 import type { Entries } from "../../machine/catalog.js";
+import { type BackupCaveats, describeCaveats } from "../../machine/caveats.js";
+import type { NodeSnapshot, SnapshotOptions } from "../../node/node-snapshot.js";
 import { TEMPORARY } from "../host/copy-backups.js";
 import type { Folders } from "../host/copy-folders.js";
-import type { HubPort, ReplyMessage, RouterPort } from "../mesh/messages.js";
+import type { ReplyMessage, RouterPort } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
-import { NO_VIEW, type View } from "../mesh/view.js";
-import { Route, type RouteOptions } from "../routing/route.js";
+import type { View } from "../mesh/view.js";
+import { CopyStreams, type CopyStreamsOptions, ShardNotSaved } from "./copy-streams.js";
+import { fetchedPath, fetchOneByOne, fetchOneInstant } from "./fetching.js";
 import { Regrouping } from "./regrouping.js";
 import { placementGroupSource } from "./restoring.js";
-import { fetchSnapshot } from "./transfer.js";
+import { salvage } from "./salvaging.js";
 
 /** A reader that has opened the file by then can read it to its end. */
 const KEPT_MS = 60_000;
+const WAY_OUT = "if it does not recover, snapshot({ local: true }) saves what is left";
 
-export interface BackupsOptions extends Omit<RouteOptions, "nextNumber"> {
-  readonly hub: Pick<HubPort, "send" | "warn">;
+export interface BackupsOptions extends CopyStreamsOptions {
   readonly shards: number;
   readonly dataDir: string;
   readonly driver: SqliteDriver;
   readonly folders: Folders;
-  randomHex(bytes: number): string;
 }
 
 export class Backups implements RouterPort {
   readonly #options: BackupsOptions;
   readonly #waiters: Waiters;
   readonly #closing = new AbortController();
-  readonly #routes = new Set<Route>();
+  readonly #streams: CopyStreams;
   /** What has files to delete. None of it rejects. */
   readonly #work = new Set<Promise<unknown>>();
   #tidied: Promise<unknown> | null = null;
-  #view = NO_VIEW;
 
   constructor(options: BackupsOptions) {
     this.#options = options;
     this.#waiters = new Waiters(options.clock);
+    this.#streams = new CopyStreams(options, this.#closing.signal);
   }
 
   /** Makes the placement group's options `backups` and `restore` apply to the objects. */
   backing(entries: Entries): NonNullable<OwnOptions["backing"]> {
     return {
-      snapshot: () => this.snapshot(true),
+      // A scheduled one is due as soon as the placement group runs, so it waits for the shards however long they take.
+      snapshot: () => this.#take({}, Number.POSITIVE_INFINITY),
       convert: (backup) => placementGroupSource(backup, { ...this.#options, entries }),
     };
   }
 
   onView(view: View): void {
-    this.#view = view;
+    this.#streams.onView(view);
     if (view.stage === "formed" && !this.#closing.signal.aborted) this.#tidied ??= this.#track(this.#tidy());
-    for (const route of this.#routes) route.onView(view);
     this.#waiters.wake();
   }
 
   receive(from: NodeId, reply: ReplyMessage): void {
-    for (const route of this.#routes) route.receive(from, reply);
+    this.#streams.receive(from, reply);
   }
 
   /** A shard forms only with all of its founders, so the parts of a restore can go too. */
@@ -90,18 +92,21 @@ export class Backups implements RouterPort {
     return done;
   }
 
-  /** A scheduled one is due as soon as the placement group runs, so it waits for the shards however long they take. */
-  async snapshot(isScheduled = false): Promise<StateSnapshot> {
-    const { clock, requestTimeoutMs, dataDir, randomHex } = this.#options;
+  snapshot(options: SnapshotOptions = {}): Promise<NodeSnapshot> {
+    return this.#take(options, this.#options.requestTimeoutMs);
+  }
+
+  /** `formingMs` is how long it waits for the shards to be formed. */
+  async #take(options: SnapshotOptions, formingMs: number): Promise<NodeSnapshot> {
+    const { clock, dataDir, randomHex } = this.#options;
     const { signal } = this.#closing;
-    const limit = isScheduled ? {} : { at: clock.now() + requestTimeoutMs };
-    await this.#waiters.until(() => this.#tidied !== null, { ...limit, signal });
+    await this.#waiters.until(() => this.#tidied !== null, { at: clock.now() + formingMs, signal });
     const isTidy = (await this.#tidied) !== null;
     signal.throwIfAborted();
     if (!isTidy) throw new Unavailable("cannot take a backup until the shards are formed");
     const folder = join(dataDir, TEMPORARY + randomHex(8));
     let isRead = false;
-    const made = this.#make(folder, () => {
+    const made = this.#make(folder, options, () => {
       isRead = true;
       this.#waiters.wake();
     });
@@ -110,13 +115,15 @@ export class Backups implements RouterPort {
     return made;
   }
 
-  async #make(folder: string, onRead: () => void): Promise<StateSnapshot> {
+  async #make(folder: string, options: SnapshotOptions, onRead: () => void): Promise<NodeSnapshot> {
     const { signal } = this.#closing;
     const files = await SnapshotFiles.open(await NodeDisk.open(folder));
+    const shards = Array.from({ length: this.#options.shards }, (_, shard) => shard);
+    const caveats = await (options.local ? this.#salvage(shards, folder) : this.#fetch(shards, folder));
     const merged = join(folder, "merged");
     const { slot } = await Regrouping.into([merged], { ...this.#options, signal }, async (rows) => {
-      for (let shard = 0; shard < this.#options.shards; shard += 1)
-        await this.#add(shard, join(folder, "shard"), rows);
+      rows.caveats = caveats;
+      for (const shard of shards) if (!caveats?.missing.includes(shard)) await this.#add(shard, folder, rows);
     });
     const meta = encodeMeta({ sessions: new Sessions(), noted: null });
     const { bytes } = await files.write(slot, meta, chunksOf(merged, signal));
@@ -132,26 +139,41 @@ export class Backups implements RouterPort {
         onRead();
       }
     }
-    return { slot, bytes, pieces: read(), lentPieces: read() };
+    return { slot, bytes, pieces: read(), lentPieces: read(), ...(caveats && { caveats }) };
   }
 
-  async #add(shard: number, path: string, rows: Regrouping): Promise<void> {
-    const { clock, randomHex } = this.#options;
-    const { signal } = this.#closing;
-    let number = Number.parseInt(randomHex(6), 16);
-    const route = new Route(shard, { ...this.#options, nextNumber: () => ++number });
-    this.#routes.add(route);
-    route.onView(this.#view);
+  /** Resolves with null if the snapshots are of one instant. */
+  async #fetch(shards: readonly number[], folder: string): Promise<BackupCaveats | null> {
+    const { view } = this.#streams;
+    // The version never goes down, so a scheduled backup with caveats is older than all without, and displaces none.
+    const isOfOneInstant = view.stage === "formed" && allKnow(view.plan, "backupInstant");
     try {
-      await fetchSnapshot(route, path, clock, signal);
+      await (isOfOneInstant ? fetchOneInstant : fetchOneByOne)(this.#streams, shards, folder);
+    } catch (error) {
+      if (!(error instanceof ShardNotSaved)) throw error;
+      throw new Unavailable(`${error.message}; ${WAY_OUT}`, { cause: error.cause });
+    }
+    return isOfOneInstant ? null : { stale: [], missing: [] };
+  }
+
+  async #salvage(shards: readonly number[], folder: string): Promise<BackupCaveats> {
+    const caveats = await salvage(this.#streams, shards, folder);
+    const { length } = caveats.missing;
+    if (length === shards.length)
+      throw new Unavailable("no node that this one reaches has a copy of any shard");
+    // A script may not look at the result.
+    if (length > 0) this.#options.hub.warn({ text: `the backup ${describeCaveats(caveats)}` });
+    return caveats;
+  }
+
+  async #add(shard: number, folder: string, rows: Regrouping): Promise<void> {
+    const path = fetchedPath(folder, shard);
+    try {
       await withBackup(path, (backup) => rows.add(backup.state()));
       await rm(path);
     } catch (cause) {
-      signal.throwIfAborted();
-      throw new Unavailable(`cannot back up shard ${shard}: ${messageOf(cause)}`, { cause });
-    } finally {
-      this.#routes.delete(route);
-      route.close(new Closed("the transfer has ended"));
+      this.#closing.signal.throwIfAborted();
+      throw new ShardNotSaved(shard, cause);
     }
   }
 

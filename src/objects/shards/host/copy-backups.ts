@@ -1,4 +1,4 @@
-// A copy's side of backups: the part from which it is restored, and the stream of its snapshot.
+// A copy's side of a restore: the part of the backup from which it starts.
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "../../../base/thrown.js";
@@ -6,8 +6,6 @@ import { chunksOf } from "../../../library/node/backup/local-files.js";
 import { BadBackup } from "../../../library/replica/snapshots/bad-backup.js";
 import type { RestoreSource } from "../../../library/replica/startup/restoring.js";
 import { type ClusterConfig, restoredConfig } from "../../../paxos/cluster/genesis.js";
-import type { ObjectReplica } from "../../node/group.js";
-import type { SnapshotPiece } from "../mesh/messages.js";
 import type { Plan } from "../mesh/plan.js";
 import { entryFor } from "../mesh/view.js";
 
@@ -39,17 +37,4 @@ export function copyStart(
     await file.close();
   };
   return { cluster, restore: { path, slot: 1, sum, check, state: () => chunksOf(path) } };
-}
-
-export async function* snapshotPieces(replica: ObjectReplica): AsyncGenerator<SnapshotPiece, void, void> {
-  await replica.catchUp();
-  const { bytes, pieces } = await replica.snapshot().catch((cause: unknown) => {
-    // After `Unavailable`, the route would ask a full disk again and again.
-    throw replica.isOpen ? new Error(messageOf(cause), { cause }) : cause;
-  });
-  let offset = 0;
-  for await (const piece of pieces) {
-    yield { offset, total: bytes, bytes: piece };
-    offset += piece.length;
-  }
 }

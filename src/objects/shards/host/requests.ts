@@ -13,7 +13,6 @@ import {
 import { typeIn } from "../../machine/ids.js";
 import { type Packed, pack, packedBytes, refusalRecord, unpack } from "../../machine/outcomes.js";
 import type { Question } from "../../machine/reading.js";
-import { pieceFields } from "../mesh/message-format.js";
 import type {
   CallRequest,
   HubPort,
@@ -25,8 +24,8 @@ import type {
 } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
 import type { View } from "../mesh/view.js";
+import { backupValues } from "./backup-values.js";
 import type { Copy } from "./copy.js";
-import { snapshotPieces } from "./copy-backups.js";
 
 /** The memory for a node's pending calls. */
 const WAITING_BYTES = 64 << 20;
@@ -116,7 +115,12 @@ export class Requests {
         return this.#open(from, number, { values, stop });
       }
       case "snapshot":
-        return this.#open(from, number, { values: snapshotValues(copy), stop: new AbortController() });
+      case "instant":
+      case "salvage":
+        return this.#open(from, number, {
+          values: backupValues(copy.group, request),
+          stop: new AbortController(),
+        });
       case "next":
         return this.#next(from, number);
       case "unsupported":
@@ -152,10 +156,6 @@ export class Requests {
     stream?.stop.abort(new Unavailable("the stream has ended"));
     void stream?.values.return();
   }
-}
-
-async function* snapshotValues({ replica }: Copy): AsyncGenerator<unknown, void, void> {
-  for await (const piece of snapshotPieces(replica)) yield pieceFields(piece);
 }
 
 /** In a rolling upgrade, the caller may have a query that this node does not have yet. */

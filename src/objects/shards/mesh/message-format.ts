@@ -11,7 +11,8 @@ type RequestFields =
   | readonly [kind: "query", id: string, query: string, argument: Packed, freshness: Freshness]
   | readonly [kind: "watch", id: string, query: string, argument: Packed, options: WatchRequest["options"]]
   | readonly [kind: "ids", prefix: string, after: string, limit: number, freshness: Freshness]
-  | readonly [kind: "snapshot" | "next" | "end" | "unsupported"];
+  | readonly [kind: "instant", holdMs: number]
+  | readonly [kind: "snapshot" | "salvage" | "next" | "end" | "unsupported"];
 
 export type MessageFields =
   | readonly [kind: "frame" | "bulk", shard: number, fromRun: number, toRun: number, bytes: Uint8Array]
@@ -87,6 +88,8 @@ function requestFields(request: Request): RequestFields {
       return ["watch", request.id, request.query, request.argument, request.options];
     case "ids":
       return ["ids", request.page.prefix, request.page.after, request.page.limit, request.freshness];
+    case "instant":
+      return ["instant", request.holdMs];
     default:
       return [request.kind];
   }
@@ -110,7 +113,12 @@ function requestIn(fields: RequestFields): Request {
       const [kind, prefix, after, limit, freshness] = fields;
       return { kind, page: { prefix, after, limit }, freshness };
     }
+    case "instant": {
+      const [kind, holdMs] = fields;
+      return { kind, holdMs };
+    }
     case "snapshot":
+    case "salvage":
     case "next":
     case "end":
       return { kind: fields[0] };

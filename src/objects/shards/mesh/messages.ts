@@ -38,13 +38,21 @@ export interface WatchRequest {
   readonly options: Omit<WatchOptions, "signal">;
 }
 
+/** Each opens a stream that ends with the pieces of a fresh snapshot. */
+export type BackupRequest =
+  /** It has only the pieces. */
+  | { readonly kind: "snapshot" }
+  /** Its first value says that the shard has its first mark. Asking for the next one makes the second (H10). */
+  | { readonly kind: "instant"; readonly holdMs: number }
+  /** Its first value is the slot that the copy's state has reached. It needs no majority. */
+  | { readonly kind: "salvage" };
+
 export type Request =
   | CallRequest
   | QueryRequest
   | WatchRequest
   | { readonly kind: "ids"; readonly page: Page; readonly freshness: Freshness }
-  /** Opens a stream of the pieces of a fresh snapshot. */
-  | { readonly kind: "snapshot" }
+  | BackupRequest
   /** The next value of the stream that the request with the same number has opened. */
   | { readonly kind: "next" }
   /** Closes that stream. It gets no reply. */
@@ -99,7 +107,7 @@ export type HostMessage = FrameMessage | RequestMessage;
 export type ShardMessage = HostMessage | ReplyMessage;
 export type Message = ShardMessage | ReportMessage;
 
-/** A value of the stream that `snapshot` opens. */
+/** A value of the stream that a `BackupRequest` opens. */
 export interface SnapshotPiece {
   readonly offset: number;
   /** The size of the whole snapshot. */

@@ -301,13 +301,7 @@ export class Route {
 
   /** Why the shard is unreachable; null if it is not. */
   get problem(): string | null {
-    const view = this.#view;
-    if (view.stage === "joining") return "this node has not joined its cluster yet";
-    if (this.#serving.some(({ leader }) => leader !== 0)) return null;
-    const members =
-      this.#serving[0]?.members.map(({ node }) => node) ?? entryFor(view.shards, this.#shard).wanted;
-    const missing = members.filter((node) => !view.nodes.has(node));
-    return `it has no leader${missing.length === 0 ? "" : `, and this node has no connection to node ${missing.join(" or ")}`}`;
+    return this.#serving.some(({ leader }) => leader !== 0) ? null : whyUnreachable(this.#view, this.#shard);
   }
 
   close(error: Error): void {
@@ -317,8 +311,17 @@ export class Route {
   }
 }
 
+/** Call this for a shard of which no copy that serves knows a leader. */
+export function whyUnreachable(view: View, shard: number): string {
+  if (view.stage === "joining") return "this node has not joined its cluster yet";
+  const { copies, wanted } = entryFor(view.shards, shard);
+  const members = bestFirst(copies, view.self)[0]?.members.map(({ node }) => node) ?? wanted;
+  const missing = members.filter((node) => !view.nodes.has(node));
+  return `it has no leader${missing.length === 0 ? "" : `, and this node has no connection to node ${missing.join(" or ")}`}`;
+}
+
 /** The copies that serve: by the newest ballot, and then the leader and this node's own before the others. */
-function bestFirst(copies: readonly CopyReport[], self: NodeId): CopyReport[] {
+export function bestFirst(copies: readonly CopyReport[], self: NodeId): CopyReport[] {
   const ballotOf = ({ leader, ballot }: CopyReport): number => (leader === 0 ? 0 : ballot);
   const nearness = ({ node, id, leader }: CopyReport): number => (id === leader ? 2 : Number(node === self));
   return copies

@@ -39,10 +39,10 @@ const forProgram: HubForProgram = {
   inspectorChanged(isOpen) {
     isInspectorOpen = isOpen;
   },
-  async snapshot(id) {
-    const { slot, bytes, pieces } = await control.snapshot();
+  async snapshot(id, options) {
+    const { pieces, lentPieces: _, ...facts } = await control.snapshot(options);
     snapshots.set(id, pieces[Symbol.asyncIterator]());
-    return { slot, bytes };
+    return facts;
   },
   async piece(id, step) {
     const pieces = snapshots.get(id);

@@ -6,7 +6,8 @@ import { type MessagePort, parentPort, Worker } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
 import type { OwnOptions, Readings } from "../../../library/create-replica.js";
 import { NODE_PLATFORM } from "../../../library/node/platform.js";
-import type { Logger, ReplicaEvents, StateSnapshot } from "../../../library/replica/status.js";
+import type { Logger, ReplicaEvents } from "../../../library/replica/status.js";
+import type { NodeSnapshot, SnapshotOptions } from "../../node/node-snapshot.js";
 import type { Control } from "../../node/object-node.js";
 import type { Assembly } from "../assembly.js";
 import { refusingOtherForm } from "../data-form.js";
@@ -59,7 +60,10 @@ export interface HubForProgram {
   abort(id: number): void;
   /** Whether a debugger can attach to the process. Only the main thread is told that by Node.js. */
   inspectorChanged(isOpen: boolean): void;
-  snapshot(id: number): Promise<Pick<StateSnapshot, "slot" | "bytes">>;
+  snapshot(
+    id: number,
+    options: SnapshotOptions | undefined,
+  ): Promise<Omit<NodeSnapshot, "pieces" | "lentPieces">>;
   piece(id: number, step: "next" | "return"): Promise<Uint8Array | undefined>;
   exit(): void;
 }

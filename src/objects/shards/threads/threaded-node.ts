@@ -7,8 +7,9 @@ import { waitUntil } from "../../../library/api/waiting.js";
 import { firstReadings } from "../../../library/create-replica.js";
 import { deleteLeftoversOf } from "../../../library/node/backup/leftovers.js";
 import { Closed, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
-import { Listeners, type StateSnapshot } from "../../../library/replica/status.js";
+import { Listeners } from "../../../library/replica/status.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
+import type { NodeSnapshot, SnapshotOptions } from "../../node/node-snapshot.js";
 import type { Control, ObjectNode } from "../../node/object-node.js";
 import { checkNode, startRouter, timingOf } from "../assembly.js";
 import { hostOf } from "../host/host.js";
@@ -154,7 +155,7 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
       await waitUntil(router, () => stall !== "" || serves(), { signal });
       if (stall !== "" && !serves()) throw new Unavailable(`no shard serves: ${stall}`);
     },
-    snapshot: () => snapshotOf(hub, ++ids),
+    snapshot: (options) => snapshotOf(hub, ++ids, options),
     on: (name, listener) => listeners.add(name, listener),
     once: (name, listener) => listeners.add(name, listener, true),
     off: (name, listener) => listeners.remove(name, listener),
@@ -174,7 +175,11 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
   return shardedNode(control, router, checked.objects.types, { ...setup.replica, folders: assembly.folders });
 }
 
-async function snapshotOf(hub: PortToHub, id: number): Promise<StateSnapshot> {
+async function snapshotOf(
+  hub: PortToHub,
+  id: number,
+  options: SnapshotOptions | undefined,
+): Promise<NodeSnapshot> {
   async function* pull(): AsyncGenerator<Uint8Array> {
     const next = (): Promise<Uint8Array | undefined> => hub.ask("piece", id, "next");
     try {
@@ -184,5 +189,5 @@ async function snapshotOf(hub: PortToHub, id: number): Promise<StateSnapshot> {
     }
   }
   const pieces = pull();
-  return { ...(await hub.ask("snapshot", id)), pieces, lentPieces: pieces };
+  return { ...(await hub.ask("snapshot", id, options)), pieces, lentPieces: pieces };
 }

@@ -1,0 +1,50 @@
+// The two marks of a backup of one instant, on a real replica.
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { checkReplica, startReplica } from "../../../library/create-replica.js";
+import { driver } from "../../../sqlite/machines-for-tests.js";
+import { objectMachine } from "../../machine/object-machine.js";
+import { Group } from "../../node/group.js";
+import { cart, clusterOf } from "../../objects-for-tests.js";
+import { backupValues } from "./backup-values.js";
+
+const HOUR = 3_600_000;
+const ANY_CHANGE = { kind: "effectDone", id: "any" } as const;
+
+async function groupOf(t: TestContext): Promise<Group> {
+  const { members, folder } = await clusterOf(t);
+  const machine = objectMachine({ objects: { cart }, driver });
+  const { replica } = startReplica(checkReplica({}, { id: 1, members, dataDir: folder, machine }));
+  t.after(() => replica.close());
+  await replica.ready();
+  return new Group(replica, machine.objects);
+}
+
+test("a command waits for the second mark, and is not in the snapshot", async (t) => {
+  const group = await groupOf(t);
+  const values = backupValues(group, { kind: "instant", holdMs: HOUR });
+  await values.next();
+  const { changes } = group.objects;
+  const held = group.propose(ANY_CHANGE);
+  // Another backup's mark is neither held nor a change.
+  await group.mark();
+  assert.equal(group.objects.changes, changes);
+  assert.equal((await values.next()).done, false);
+  await held;
+  await values.return();
+});
+
+test("a hold ends by itself, and a change then spoils the attempt", async (t) => {
+  const group = await groupOf(t);
+  const values = backupValues(group, { kind: "instant", holdMs: 500 });
+  await values.next();
+  await group.propose(ANY_CHANGE);
+  await assert.rejects(values.next(), { code: "UNAVAILABLE", message: /has changed while/ });
+});
+
+test("a hold ends with its stream", async (t) => {
+  const group = await groupOf(t);
+  const values = backupValues(group, { kind: "instant", holdMs: HOUR });
+  await values.next();
+  await Promise.all([group.propose(ANY_CHANGE), values.return()]);
+});

@@ -1,0 +1,46 @@
+// Makes what happens in one object the cause of what happens in another, which may be in another shard. A backup that
+// has such a result must have its cause.
+import type { EffectContext } from "../../../src/objects/index.js";
+import type { Callers } from "../callers.js";
+import type { Call } from "../model.js";
+import type { Running } from "../node-machine.js";
+import { KEYS } from "../program.js";
+import type { ShardCluster } from "./shard-cluster.js";
+
+const MOST_CALLS_IN_CHAIN = 60;
+
+export class Causes {
+  /** By the name of an effect: the call that it makes, or null if it makes none. */
+  readonly relays = new Map<string, Call | null>();
+  /** While it is set, half of the effects that run for the first time get a call to make. */
+  isRelaying = false;
+  readonly #cluster: ShardCluster;
+  readonly #callers: Callers;
+
+  constructor(cluster: ShardCluster, callers: Callers) {
+    this.#cluster = cluster;
+    this.#callers = callers;
+    cluster.inEffect = (name, context, running) => this.#relay(name, context, running);
+  }
+
+  /** Resolves with whether the effect has done its work. Its id is the `once` of its call, as in a saga. */
+  async #relay(name: string, { id }: EffectContext, running: Running): Promise<boolean> {
+    const { dice } = this.#cluster.site;
+    if (!this.relays.has(name)) {
+      const makesCall = this.isRelaying && dice.chance(0.5);
+      this.relays.set(name, makesCall ? this.#callers.draw("room", dice.pick(KEYS), "one", id) : null);
+    }
+    const call = this.relays.get(name);
+    return !call || this.#callers.send(running, call, true);
+  }
+
+  /** A caller who makes each call as soon as the last one is answered, until `isOver`. */
+  async chain(isOver: () => boolean): Promise<void> {
+    const { dice } = this.#cluster.site;
+    for (let made = 0; made < MOST_CALLS_IN_CHAIN && !isOver(); made += 1) {
+      const { serving } = this.#cluster;
+      if (serving.length === 0) return;
+      await this.#callers.call(dice.pick(serving), "room", dice.pick(KEYS));
+    }
+  }
+}
