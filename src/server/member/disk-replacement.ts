@@ -7,6 +7,7 @@ import { sleep } from "../../base/wait.js";
 import { isOfDirectory } from "../../library/node/directory/whose-directory.js";
 import { OUSTED_NAME, type Ousted, readOusting } from "../../library/replica/health/ousted-file.js";
 import { keepAsking, newestAssignment } from "../../library/replica/startup/asking.js";
+import { JoinInterrupted } from "../../library/replica/startup/decide.js";
 import type { Logger } from "../../library/replica/status.js";
 import { mayHaveTakenPart } from "../../library/wal/open-log.js";
 import type { DataDirectory, ReplacementHost } from "./host.js";
@@ -86,7 +87,12 @@ export class DiskReplacement {
    * Resolves with true when the next start can join the cluster, or with false if the member is stopped first. Rejects
    * with `CannotRejoin`.
    */
-  async rejoin(sign: Ousted | "replaced"): Promise<boolean> {
+  async rejoin(sign: Ousted | JoinInterrupted | "replaced"): Promise<boolean> {
+    if (sign instanceof JoinInterrupted) {
+      this.rejoining = { addresses: sign.addresses, wasOusted: false };
+      this.#logger.info({}, "this member was interrupted while it joined its cluster, and goes on");
+      return true;
+    }
     if (sign !== "replaced") return this.#outlast(sign);
     this.rejoining = { addresses: this.#place.others, wasOusted: false };
     this.#logger.info({}, "this member has lost its data directory: it joins its cluster as a new member");

@@ -6,6 +6,7 @@ import { inTime } from "../../base/wait.js";
 import { StateCorrupt } from "../../library/machine/machine.js";
 import { Ousted } from "../../library/replica/health/ousted-file.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
+import { JoinInterrupted } from "../../library/replica/startup/decide.js";
 import type { Logger } from "../../library/replica/status.js";
 import type { DiskReplacement } from "./disk-replacement.js";
 import type { Member } from "./member.js";
@@ -56,13 +57,14 @@ export async function keepRunning(ports: RestartPorts): Promise<void> {
   }
 }
 
-type End = StateCorrupt | Ousted | "replaced" | "stopped";
+type End = StateCorrupt | Ousted | JoinInterrupted | "replaced" | "stopped";
 
 async function runOnce(ports: RestartPorts): Promise<End> {
   const { clock, logger, stop, lostDisk } = ports;
   const mayBeReplaced = await lostDisk?.isPossible();
   const mendable = (error: unknown, otherwise = error): End => {
     if (error instanceof StateCorrupt || (error instanceof Ousted && lostDisk)) return error;
+    if (error instanceof JoinInterrupted && lostDisk) return error;
     // Without its data, it may have started with the id of an earlier member. Then it never gets as far as a roster.
     if (error instanceof MemberRemoved && mayBeReplaced && !member?.replica.roster) return "replaced";
     throw otherwise;

@@ -24,6 +24,7 @@ const assignment = (replica: number) => ({ replica, clusterId, genesis, members:
 const SETTINGS = {
   "id 1": { kind: "numbered", id: 1, cluster },
   "id 2": { kind: "numbered", id: 2, cluster },
+  named: { kind: "named", id: 1, cluster, joins: false },
   join: { kind: "join", ...own },
   discover: { kind: "discover", ...own, size: 3, quorum: "majority", witness: undefined },
 } satisfies Record<string, StartSettings>;
@@ -35,6 +36,15 @@ const DIRECTORIES = {
   searching,
   nested: { ...searching, nested: "/above" },
   "half pledged": { ...empty, identity: { ...identity, genesisCrc: 0 }, genesis },
+  "half joined": {
+    ...empty,
+    identity: {
+      ...identity,
+      replica: 4,
+      genesisCrc: 0,
+      cluster: { ...cluster, members: [...MEMBERS.slice(1), { ...MEMBERS[0]!, id: 4 }] },
+    },
+  },
   unused: { ...empty, identity, genesis },
   used: { ...empty, identity, genesis, hasTakenPart: true },
   restored: {
@@ -72,6 +82,8 @@ const TABLE: readonly [
   ["id 1", "restored", "none", "start as 1"],
   ["id 2", "unused", "none", /belongs to member a, not to member b/],
   ["id 2", "used", "none", /belongs to member a, not to member b/],
+  ["named", "half joined", "none", /interrupted while it joined/],
+  ["named", "unused", "none", "start as 1"],
   ["join", "empty", "none", "ask"],
   ["join", "empty", "refusal, early", "ask"],
   ["join", "empty", "refusal", /cannot join the cluster: not added$/],

@@ -19,7 +19,14 @@ import {
   type NewOwner,
   type StoredIdentity,
 } from "../../wal/identity.js";
-import { type KnownCluster, mixUpOf, numbered, type Owner, ownershipRefusal } from "../../wal/ownership.js";
+import {
+  type KnownCluster,
+  mixUpOf,
+  numbered,
+  type Owner,
+  ownershipRefusal,
+  ownNameIn,
+} from "../../wal/ownership.js";
 import { CORRECT_SHARDS, type ShardOption, shardsDifference, tokenIn } from "../../wal/shard-option.js";
 import type { Assignment } from "../../wire/newcomer.js";
 import { Unavailable } from "../calls/errors.js";
@@ -73,6 +80,7 @@ export function decide(settings: StartSettings, directory: Directory, replies: R
     case "numbered":
       return listed({ id: settings.id, cluster: settings.cluster, clusterId: settings.clusterId }, directory);
     case "named": {
+      if (!settings.joins) assertNotHalfJoined(settings, directory);
       if (!settings.joins || hasTakenPart) return listed(renumbered(settings, directory), directory);
       const { members, token } = settings.cluster;
       return joining({ ...members.find(({ id }) => id === settings.id)!, token }, directory, replies);
@@ -99,6 +107,35 @@ function assertSameShards(settings: StartSettings, { identity, genesis }: Direct
     throw new DataDirectoryError(
       `this data directory belongs to a cluster with ${difference}: ${CORRECT_SHARDS}`,
     );
+}
+
+/** A member that took the place of its lost disk has saved its new id, but stopped before it had the genesis. */
+export class JoinInterrupted extends DataDirectoryError {
+  /** Of the other members, as the cluster has named them. */
+  readonly addresses: readonly string[];
+
+  constructor(addresses: readonly string[]) {
+    super(
+      "this member was interrupted while it joined its cluster: start it again as a member of an existing cluster",
+    );
+    this.addresses = addresses;
+  }
+}
+
+/** The settings are those of the lost disk, so only the identity knows where the cluster is. */
+function assertNotHalfJoined(
+  { id, cluster }: ReplicaConfig,
+  { identity, genesis, hasTakenPart }: Directory,
+): void {
+  if (genesis !== null || hasTakenPart || identity?.cluster === undefined || identity.replica === id) return;
+  const { members } = identity.cluster;
+  const name = cluster.members.find((member) => member.id === id)?.name;
+  const others = members.filter((member) => member.name !== name);
+  // In a new cluster, the ids count from 1, and no name has two of them.
+  const isOfFounder =
+    others.length === members.length - 1 && members.every((member) => member.id <= members.length);
+  if (name === ownNameIn(identity) && !isOfFounder)
+    throw new JoinInterrupted(others.map(({ address }) => address));
 }
 
 function listed(config: ReplicaConfig, directory: Directory): Decision {
