@@ -305,6 +305,20 @@ const BUGS: readonly Mutant[] = [
     find: "OWNERS[table](row)",
     replace: 'table === "results" ? row.id : OWNERS[table](row)',
   },
+  {
+    name: "shards minority complete",
+    what: "a shard that is saved from too few stopped copies is called complete",
+    file: "src/objects/offline/surviving-shard.ts",
+    find: "!read.includes(voter)",
+    replace: "false",
+  },
+  {
+    name: "shards one log saved",
+    what: "of the logs of stopped copies, only one is executed",
+    file: "src/objects/offline/surviving-shard.ts",
+    find: "[...logs.values()], slot",
+    replace: "[...logs.values()].slice(-1), slot",
+  },
 ];
 
 export const SHARD_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({

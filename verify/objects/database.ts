@@ -21,6 +21,11 @@ export class Database {
     this.#time = time;
   }
 
+  /** What a power failure would leave. */
+  get syncedFiles(): Files {
+    return this.#files;
+  }
+
   /** `replica` names it among the `executions`. */
   async open(
     life: ProcessLife,

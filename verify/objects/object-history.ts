@@ -56,6 +56,11 @@ export class ObjectHistory {
     return String(own?.actions ?? []) === String(state.actions) && (own ?? state).origin === state.origin;
   }
 
+  /** Whether the object had this state at `least` or later. */
+  hasFrom(least: number, state: State): boolean {
+    return this.#states.some((_, position) => position >= least && this.has(position, state));
+  }
+
   checkListed(isListed: boolean, least: number): void {
     demand(
       this.#states.slice(least).some((state) => (state !== null) === isListed),

@@ -14,6 +14,7 @@ import { type Heritage, inherit } from "./heritage.js";
 import { foundWithWrongOptions, restartWithWrongOptions } from "./operator.js";
 import { ShardCluster } from "./shard-cluster.js";
 import { changeNodes, checkUpgraded, injectShardFault, keepNodes, upgradeSynod } from "./shard-faults.js";
+import { checkWreck, takeWreck } from "./stopped-nodes.js";
 import { tryAtRest } from "./trials.js";
 
 export async function runShards(seed: number, trace?: (line: string) => void): Promise<Outcome> {
@@ -76,13 +77,15 @@ async function play(cluster: ShardCluster, inherited: Heritage | null): Promise<
   const readers = new Readers(cluster);
   const faults = (most: number, inject: (cluster: ShardCluster) => Promise<void>): Promise<void>[] =>
     Array.from({ length: isCalm ? 0 : 1 + dice.below(most) }, () => inject(cluster));
-  const [backup] = await Promise.all([
+  const [backup, wreck] = await Promise.all([
     dice.chance(0.4) ? backUp(cluster, clients.causes) : null,
+    dice.chance(0.25) ? takeWreck(cluster) : null,
     ...[sendRequests(cluster, readers, callers), rollOut(cluster, releases), changeNodes(cluster)],
     ...[...faults(5, injectFault), ...faults(3, injectShardFault), ...faults(1, upgradeSynod)],
     !isCalm && dice.chance(0.2) && restartWithWrongOptions(cluster),
     comparesClocks && dice.chance(0.3) && setWrongYear(cluster),
   ]);
+  if (wreck !== null) await checkWreck(cluster, wreck);
   await checkAtRest(cluster, readers);
   await cluster.whole();
   await checkUpgraded(cluster);

@@ -1,0 +1,122 @@
+// All machines lose their power at a random moment of the faults, and the operator saves the directories of some.
+// A shard that is called complete must have every command that was acknowledged. The run itself goes on undisturbed.
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { idOf, shardOf } from "../../../src/objects/machine/ids.js";
+import { ShardsMissing, type StoppedBackup, saveStopped } from "../../../src/objects/offline/save-stopped.js";
+import { driver } from "../../../src/sqlite/machines-for-tests.js";
+import { demand } from "../../server/checks/answers.js";
+import type { SimDisk } from "../../sim/world/disk.js";
+import { FAULTS_MS } from "../faults.js";
+import { type Invocation, initialIn, KEYS, programOf, Release, type State } from "../program.js";
+import type { ShardCluster } from "./shard-cluster.js";
+import type { ShardMachine } from "./shard-machine.js";
+import { split, withPart } from "./split-backup.js";
+
+/** What a power failure leaves of the directories that the operator finds. */
+export interface Wreck {
+  readonly at: number;
+  readonly dataDirs: readonly string[];
+  readonly hasAllNodes: boolean;
+  /** The shard of each copy in them. */
+  readonly copies: readonly number[];
+}
+
+/** Resolves with null if the shards are not formed by then. */
+export async function takeWreck(cluster: ShardCluster): Promise<Wreck | null> {
+  const { dice, log } = cluster.site;
+  await log.sleep(dice.below(FAULTS_MS));
+  const members = cluster.machines.filter(({ disk }) => disk.memory.has("genesis"));
+  const share = dice.pick([0.5, 0.7, 1]);
+  const found = members.filter(() => dice.chance(share));
+  if (!cluster.hasCatalog || found.every(({ copies }) => copies.size === 0)) return null;
+  log.tell("-", `a power failure would leave the directories of ${found.map(({ name }) => name)}`);
+  if (cluster.placement?.moves.length) cluster.reach("stopped nodes are saved in the middle of a move");
+  const dataDirs = found.map((machine) => writeDirectory(cluster, machine));
+  const copies = found.flatMap((machine) => Array.from(machine.copies.values(), ({ shard }) => shard));
+  return { at: log.now, dataDirs, copies, hasAllNodes: found.length === cluster.machines.length };
+}
+
+function writeDirectory({ workDir, site }: ShardCluster, machine: ShardMachine): string {
+  const root = join(workDir, "wreck");
+  const write = (path: string, bytes: Uint8Array): void => {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), bytes);
+  };
+  const writeDisk = (folder: string, { memory }: SimDisk): void => {
+    const { disk } = memory.crashImage(site.dice);
+    for (const name of disk.names()) write(join(folder, name), disk.bytesOf(name));
+  };
+  writeDisk(machine.name, machine.disk);
+  for (const [folder, { disk, database }] of machine.copies) {
+    writeDisk(folder, disk);
+    for (const [name, bytes] of database.syncedFiles) if (bytes !== null) write(join(folder, name), bytes);
+  }
+  return join(root, machine.name);
+}
+
+/** It works with real files, so time stands still. */
+export function checkWreck(cluster: ShardCluster, wreck: Wreck): Promise<void> {
+  const checked = saveAndCheck(cluster, wreck);
+  cluster.time.standStill(Promise.allSettled([checked]));
+  return checked;
+}
+
+async function saveAndCheck(
+  cluster: ShardCluster,
+  { at, dataDirs, hasAllNodes, copies }: Wreck,
+): Promise<void> {
+  const { workDir, model, isCalm } = cluster;
+  const file = join(workDir, "wreck", "backup");
+  const replayed: Invocation[] = [];
+  const objects = programOf(Release.secondMigration, {
+    onCommand: (one) => void replayed.push(one),
+    async onEffect() {},
+  });
+  let saved: StoppedBackup;
+  try {
+    const warn = (text: string): void => demand(!isCalm, () => `savesStopped: ${text}`);
+    saved = await saveStopped(file, { dataDirs, objects, driver, allowsMissing: true, warn });
+  } catch (error) {
+    // The only copies that were found have just been created.
+    if (error instanceof ShardsMissing && !hasAllNodes) return;
+    throw error;
+  }
+  demand(
+    saved.caveats === null || !isCalm || !hasAllNodes,
+    () => `savesStopped: all directories are there, but the caveats are ${JSON.stringify(saved.caveats)}`,
+  );
+  cluster.reach(
+    saved.caveats === null ? "stopped nodes are saved completely" : "stopped nodes are saved with caveats",
+  );
+  // Usually even a single copy has everything, but only by luck.
+  for (const [shard, one] of saved.shards.entries()) {
+    const count = copies.filter((other) => other === shard).length;
+    demand(
+      !one?.isConfirmed || 2 * count >= cluster.copies,
+      () => `savesStopped: shard ${shard} is called complete with ${count} copies`,
+    );
+  }
+  if (replayed.length > 0) cluster.reach("saving stopped nodes executes their logs");
+
+  const { parts } = await split(file, join(workDir, "wreck"), 1);
+  await withPart(parts[0]!, (store) => {
+    for (const key of KEYS) {
+      const id = idOf("room", key);
+      const shard = saved.shards[shardOf(id, cluster.shards)];
+      if (!shard) continue;
+      // The logs may end with commands that the run never chose, so the known state may be one on the way there.
+      const onTheWay = replayed
+        .filter((one) => one.type === "room" && one.key === key)
+        .map(({ before }) => before);
+      const states = [...onTheWay, (store.get(id)?.state as State | undefined) ?? initialIn(Release.first)];
+      const { history } = model.object("room", key);
+      const least = shard.isConfirmed ? history.seenBy(at) : 0;
+      demand(
+        states.some((state) => history.hasFrom(least, state)),
+        () =>
+          `savesStopped: ${history.name} went through ${JSON.stringify(states)}, but none is from position ${least} on`,
+      );
+    }
+  });
+}
