@@ -1,9 +1,11 @@
 // A machine that runs the member that we ship, one process after the other. Its disk and store outlive the process, and
 // its address can change between starts.
+
 import { StateCorrupt } from "../../../src/library/machine/machine.js";
 import { Unavailable } from "../../../src/library/replica/calls/errors.js";
 import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
 import type { Logger } from "../../../src/library/replica/status.js";
+import { DataDirectoryError } from "../../../src/library/wal/data-directory-error.js";
 import { MemoryMedium } from "../../../src/server/kv/records/memory-record-store.js";
 import { DiskReplacement, type Rejoining } from "../../../src/server/member/disk-replacement.js";
 import type { MemberHost } from "../../../src/server/member/host.js";
@@ -239,12 +241,23 @@ export class Machine {
     else process.life.after(50, () => this.#exit(process, leftMs - 50));
   }
 
+  /** It has an old release, and the cluster had raised its version before this one got a vote. */
+  get #cameTooLate(): boolean {
+    return this.#site.leaders.some(({ member }) => {
+      const { replica } = member!;
+      const votes = replica.members().some(({ name, isVoter }) => name === this.name && isVoter);
+      return !votes && (replica.roster?.version ?? 0) > this.version;
+    });
+  }
+
   #onFailed(process: Process, error: Error): void {
     if (this.process !== process) return;
     this.tell(`has stopped: ${error.message}`);
     this.stop(false);
     const cause = (error.cause ?? error) as Error;
     if (cause instanceof MemberRemoved) this.#site.onRemoved(this);
+    else if (cause instanceof DataDirectoryError && this.#cameTooLate)
+      this.version = this.#site.settings.versions[1];
     // Nobody has told it its place in time. It is started again like any other machine.
     else if (!(this.joins && error instanceof Unavailable))
       this.#site.log.violate(`staysUp: ${this.name} has stopped: ${cause.stack}`);
