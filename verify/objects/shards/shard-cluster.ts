@@ -9,6 +9,7 @@ import { demand } from "../../server/checks/answers.js";
 import type { Dice } from "../../server/world/dice.js";
 import type { Settings } from "../../server/world/settings.js";
 import { Cluster } from "../cluster.js";
+import type { Running } from "../node-machine.js";
 import type { Situation } from "../situations.js";
 import { ShardMachine } from "./shard-machine.js";
 import type { SplitBackup } from "./split-backup.js";
@@ -64,6 +65,12 @@ export class ShardCluster extends Cluster {
 
   override get machines(): ShardMachine[] {
     return super.machines as ShardMachine[];
+  }
+
+  /** Nobody calls a node with wrong options, because its calls reject with the reason for its refusal. */
+  override get serving(): Running[] {
+    const wrong: readonly unknown[] = this.machines.filter(({ wrongShards }) => wrongShards !== undefined);
+    return super.serving.filter(({ machine }) => !wrong.includes(machine));
   }
 
   reach(situation: Situation): void {

@@ -135,7 +135,7 @@ export async function drain(cluster: ShardCluster, machine: ShardMachine): Promi
   let asked: unknown;
   const ask = async (): Promise<void> => {
     const { running } = machine;
-    if (running === null || running === asked || running.process.life.isPaused) return;
+    if (running === null || running === asked || !cluster.serving.includes(running)) return;
     asked = running;
     try {
       await running.node.drain();
