@@ -57,6 +57,7 @@ export const SHARD_SITUATIONS = [
   "a new node restarts before it is ready",
   "a node is destroyed as soon as another is ready",
   "the cluster restarts while a node stays away",
+  "a node is ready only when its deleted copies are rebuilt",
   "a first node has wrong options",
   "a new node has wrong options",
   "a node restarts with wrong options",

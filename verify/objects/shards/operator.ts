@@ -143,6 +143,22 @@ export async function replaceInTurn(cluster: ShardCluster): Promise<void> {
   });
 }
 
+/** The new ones take longer than `ready()` waits for a shard that is down. `ShardMachine` checks that it waits on. */
+export async function copiesAreDeleted(cluster: ShardCluster): Promise<void> {
+  const machine = cluster.site.dice.pick(cluster.holdersOf(0));
+  await cluster.whileHealing(async () => {
+    machine.stop(false);
+    machine.copies.clear();
+    machine.slownessOfNewCopies = SLOW_COPIES;
+    await cluster.until(
+      () => machine.isReady,
+      () => `progress: ${machine.name} is never ready`,
+    );
+    machine.speedUpCopies();
+  });
+  cluster.reach("a node is ready only when its deleted copies are rebuilt");
+}
+
 function replaceDisk(cluster: ShardCluster, machine: ShardMachine): Promise<void> {
   const { id } = machine;
   machine.wipe();

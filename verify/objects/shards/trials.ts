@@ -6,7 +6,7 @@ import { demand } from "../../server/checks/answers.js";
 import type { Callers } from "../callers.js";
 import { admit } from "../faults.js";
 import { KEYS } from "../program.js";
-import { forgetVolumes, replaceInTurn, replacementCompletesLate } from "./operator.js";
+import { copiesAreDeleted, forgetVolumes, replaceInTurn, replacementCompletesLate } from "./operator.js";
 import type { ShardCluster } from "./shard-cluster.js";
 import { drain } from "./shard-faults.js";
 import type { ShardMachine } from "./shard-machine.js";
@@ -258,6 +258,7 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     allButOneRestart,
     forgetVolumes,
     replaceInTurn,
+    copiesAreDeleted,
     replacementCompletesLate,
   };
   const mayLose = !cluster.isCalm && cluster.copies === 3;
@@ -274,6 +275,7 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     allButOneRestart: mayLose ? 2 : 0,
     forgetVolumes: cluster.isCalm ? 0 : 2,
     replaceInTurn: mayLose ? 2 : 0,
+    copiesAreDeleted: mayLose ? 2 : 0,
     replacementCompletesLate: mayLose && cluster.machines.length >= 5 ? 5 : 0,
   });
   cluster.site.log.tell("-", `trial: ${name}`);
