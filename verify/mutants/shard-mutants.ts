@@ -254,6 +254,8 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/host/backup-values.ts",
     find: "objects.changes !== changes",
     replace: "false",
+    // In the simulator, a cause and its result seldom fall between the second marks of two shards.
+    tests: "src/objects/shards/host/backup-values.test.ts",
   },
   {
     name: "shards backup hasty",
@@ -323,6 +325,6 @@ const BUGS: readonly Mutant[] = [
 
 export const SHARD_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  program: "verify/objects/shards/main.ts --seeds 1-200",
+  ...(bug.tests === undefined && { program: "verify/objects/shards/main.ts --seeds 1-200" }),
   needsSqlite: true,
 }));

@@ -34,7 +34,7 @@ test("a command waits for the second mark, and is not in the snapshot", async (t
   await values.return();
 });
 
-test("a hold ends by itself, and a change then spoils the attempt", async (t) => {
+test("shards backup unchecked: a hold ends by itself, and a change then spoils the attempt", async (t) => {
   const group = await groupOf(t);
   const values = backupValues(group, { kind: "instant", holdMs: 500 });
   await values.next();
