@@ -243,8 +243,9 @@ export class Machine {
 
   /** It has an old release, and the cluster had raised its version before this one got a vote. */
   get #cameTooLate(): boolean {
-    return this.#site.leaders.some(({ member }) => {
-      const { replica } = member!;
+    return this.#site.machines.some(({ member }) => {
+      const replica = member?.replica;
+      if (!replica?.isOpen) return false;
       const votes = replica.members().some(({ name, isVoter }) => name === this.name && isVoter);
       return !votes && (replica.roster?.version ?? 0) > this.version;
     });
