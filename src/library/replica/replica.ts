@@ -386,6 +386,11 @@ export class Replica<C, R, Q, A> {
     return snapshot;
   }
 
+  /** Frees the space of a result of `snapshot` that will not be read any further. Otherwise it is kept for a minute. */
+  releaseSnapshot({ slot }: StateSnapshot): void {
+    if (this.isOpen) this.#running?.releaseSnapshot(slot);
+  }
+
   status(): ReplicaStatus {
     const { id, counters, wording } = this.options;
     const status = wholeStatus(this.#phase.status(), {

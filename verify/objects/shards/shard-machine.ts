@@ -1,6 +1,7 @@
 // A machine whose node has shards. The placement group is on its own disk, and each copy's folder on another one.
 
 import { basename, dirname } from "node:path";
+import { isNoSpace } from "../../../src/base/no-space.js";
 import { sleep } from "../../../src/base/wait.js";
 import type { Platform } from "../../../src/library/node/platform.js";
 import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
@@ -26,6 +27,7 @@ interface ShardSurroundings
     Omit<Simulated, "hosts">,
     Readonly<Record<"shards" | "copies" | "zones" | "replaceAfterMs" | "placementOutages", number>> {
   readonly isCalm: boolean;
+  readonly mayLackSpace: boolean;
   readonly machines: readonly ShardMachine[];
   readonly backup: SplitBackup | null;
   readonly onReport: ((report: NodeReport) => void) | null;
@@ -245,8 +247,10 @@ export class ShardMachine extends NodeMachine {
   }
 
   protected override onWarning(text: string, error: unknown): void {
-    const { name, stack } = (error ?? {}) as Partial<Error>;
+    const { name, stack, cause } = (error ?? {}) as Partial<Error>;
     if (error === undefined || name === "ObjectFailed") return;
+    // A new copy cannot be created on a full disk, and tries again.
+    if (this.#cluster.mayLackSpace && error instanceof DataDirectoryError && isNoSpace(cause)) return;
     if ([...this.copies.values()].some(({ mayFail }) => mayFail))
       this.#cluster.reach("a copy fails on a live node");
     else this.#cluster.site.log.violate(`staysUp: ${text}: ${stack}`);

@@ -591,6 +591,10 @@ export class Running<C, R, Q, A> implements Phase<C> {
     return this.#transfer.snapshot();
   }
 
+  releaseSnapshot(slot: StateSnapshot["slot"]): void {
+    this.#transfer.releaseSnapshot(slot);
+  }
+
   status(): PhaseStatus {
     const core = this.#core;
     const divergence = this.#divergence;

@@ -209,3 +209,19 @@ test("a snapshot that is requested within a slot has the state after that slot",
   execution.isInSlot = true;
   assert.equal((await snapshot).slot, 4);
 });
+
+test("a snapshot is deleted when its last taker releases it, unless another replica was offered it", async () => {
+  const { files, world, sender } = await make();
+  const slotsAfterRelease = (slot: number) => {
+    sender.release(slot);
+    sender.tidy(world.now);
+    return files.all.map((info) => info.slot);
+  };
+  await Promise.all([sender.fresh(), sender.fresh()]);
+  assert.deepEqual(slotsAfterRelease(3), [3]);
+  assert.deepEqual(slotsAfterRelease(3), []);
+  world.appliedUpTo = 4;
+  await sender.fresh();
+  sender.offer(2);
+  assert.deepEqual(slotsAfterRelease(4), [4]);
+});

@@ -67,6 +67,8 @@ export class SnapshotSender {
    * If `areMachines`: which snapshot each replica has requested last, and when. Keys below 0 are from before the start.
    */
   readonly #fetched: Map<ReplicaId, { readonly slot: Slot; readonly at: number }>;
+  /** By slot: how many callers of `fresh` still want the snapshot. Infinite once another replica may want it. */
+  readonly #holders = new Map<Slot, number>();
   #lookAt = NEVER;
   /** Replicas that get the next snapshot, with the slot that it must reach. */
   #waiting = new Map<ReplicaId, Slot>();
@@ -97,7 +99,7 @@ export class SnapshotSender {
       now: () => ports.now(),
       onFault: (text) => ports.onFault(text),
       onDamaged: ({ slot }) => {
-        this.#usedAt.delete(slot);
+        this.#forget(slot);
         if (ports.areMachines) ports.onLost();
       },
       onChecked: () => this.#offerAll(),
@@ -107,7 +109,7 @@ export class SnapshotSender {
     // They may have been offered before the start. A machine keeps more than two only because they were being fetched.
     const { all } = ports.files;
     for (const { slot } of ports.areMachines ? all.slice(0, -2) : all) {
-      this.#usedAt.set(slot, ports.now());
+      this.#share(slot, ports.now());
       if (ports.areMachines) this.#keep(-slot, slot);
     }
   }
@@ -145,7 +147,7 @@ export class SnapshotSender {
     const { newest } = this.#ports.files;
     // The log must continue where it ends.
     if (newest === null || newest.slot < Math.max(atLeast, this.#ports.compactedUpTo())) return false;
-    this.#usedAt.set(newest.slot, this.#ports.now());
+    this.#share(newest.slot, this.#ports.now());
     if (this.#isDoubtful(newest)) this.#waiting.set(to, atLeast);
     else this.#ports.send([to], { kind: "snapshotOffer", ...newest });
     return true;
@@ -201,7 +203,7 @@ export class SnapshotSender {
       },
       (error: Error) => {
         this.#making = null;
-        this.#usedAt.delete(slot);
+        this.#forget(slot);
         if (isNoSpace(error)) this.#ports.onNoRoom(error);
         else this.#ports.onFailed(error);
       },
@@ -224,6 +226,7 @@ export class SnapshotSender {
       throw new Unavailable("no snapshot of the state can be made now: try again, or ask another member");
     }
     this.#usedAt.set(info.slot, this.#ports.now());
+    this.#holders.set(info.slot, (this.#holders.get(info.slot) ?? 0) + 1);
     // Otherwise it could be removed before the caller has begun to read it.
     if (areMachines) this.#keep(THIS_PROGRAM, info.slot);
     return {
@@ -232,6 +235,24 @@ export class SnapshotSender {
       pieces: this.#piecesOf(info, false),
       lentPieces: this.#piecesOf(info, true),
     };
+  }
+
+  /** A caller of `fresh` is done with the snapshot. Unless somebody else may want it, the next `tidy` deletes it. */
+  release(slot: Slot): void {
+    const holders = this.#holders.get(slot);
+    if (holders === undefined) return;
+    this.#holders.set(slot, holders - 1);
+    if (holders === 1) this.#usedAt.set(slot, this.#ports.now() - KEPT_MS);
+  }
+
+  #share(slot: Slot, now: number): void {
+    this.#usedAt.set(slot, now);
+    this.#holders.set(slot, Number.POSITIVE_INFINITY);
+  }
+
+  #forget(slot: Slot): void {
+    this.#usedAt.delete(slot);
+    this.#holders.delete(slot);
   }
 
   async *#piecesOf(info: SnapshotInfo, areLent: boolean): AsyncGenerator<Uint8Array> {
@@ -254,7 +275,7 @@ export class SnapshotSender {
   /** The installation has ended, successfully or not. Other replicas may fetch the file for a while. */
   received(slot: Slot): void {
     this.#installing = 0;
-    if (!this.#ports.areMachines) this.#usedAt.set(slot, this.#ports.now());
+    if (!this.#ports.areMachines) this.#share(slot, this.#ports.now());
   }
 
   /**
@@ -299,7 +320,7 @@ export class SnapshotSender {
       this.offer(from, bytes === 0 ? slot : 0);
       return;
     }
-    this.#usedAt.set(slot, now());
+    this.#share(slot, now());
     if (offset >= bytes) {
       this.#doubted(info, from);
       return;
@@ -391,7 +412,7 @@ export class SnapshotSender {
         this.#usedAt.set(slot, now);
         continue;
       }
-      this.#usedAt.delete(slot);
+      this.#forget(slot);
       if (areMachines || info === undefined) continue;
       this.#begun(files.remove(info).catch((error: Error) => this.#ports.onFailed(error)));
     }

@@ -208,6 +208,11 @@ export class StateTransfer<C, R, Q, A> {
     return snapshot;
   }
 
+  releaseSnapshot(slot: Slot): void {
+    this.#sender.release(slot);
+    this.#ports.onDeadline();
+  }
+
   /** Makes the machine save the state after `wanted` or later, unless it has. */
   async #save(wanted: Slot): Promise<void> {
     const { committer } = this.#opened;

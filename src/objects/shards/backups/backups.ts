@@ -30,8 +30,12 @@ import { placementGroupSource } from "./restoring.js";
 import { salvage } from "./salvaging.js";
 
 /** A reader that has opened the file by then can read it to its end. */
-const KEPT_MS = 60_000;
+export const SNAPSHOT_KEPT_MS = 60_000;
 const WAY_OUT = "if it does not recover, snapshot({ local: true }) saves what is left";
+
+export function snapshotExpired(): Unavailable {
+  return new Unavailable("the snapshot has expired: take another, and start reading it within a minute");
+}
 
 export interface BackupsOptions extends CopyStreamsOptions {
   readonly shards: number;
@@ -110,7 +114,9 @@ export class Backups implements RouterPort {
       isRead = true;
       this.#waiters.wake();
     });
-    const used = made.then(() => this.#waiters.until(() => isRead, { at: clock.now() + KEPT_MS, signal }));
+    const used = made.then(() =>
+      this.#waiters.until(() => isRead, { at: clock.now() + SNAPSHOT_KEPT_MS, signal }),
+    );
     void this.#track(Promise.allSettled([used]).then(() => rm(folder, { recursive: true, force: true })));
     return made;
   }
@@ -134,7 +140,7 @@ export class Backups implements RouterPort {
       } catch (cause) {
         if ((cause as NodeJS.ErrnoException).code !== "ENOENT") throw cause;
         signal.throwIfAborted();
-        throw new Unavailable("the snapshot has expired: take another, and start reading it within a minute");
+        throw snapshotExpired();
       } finally {
         onRead();
       }

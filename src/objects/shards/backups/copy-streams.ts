@@ -3,7 +3,7 @@
 import { assert } from "../../../base/assert.js";
 import type { Clock } from "../../../base/clock.js";
 import { messageOf } from "../../../base/thrown.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
+import { Overloaded, Unavailable } from "../../../library/replica/calls/errors.js";
 import { Waiters } from "../../../library/replica/calls/waiters.js";
 import { refusalIn, unpack } from "../../machine/outcomes.js";
 import type { BackupRequest, HubPort, ReplyMessage, Request, RouterPort } from "../mesh/messages.js";
@@ -29,7 +29,7 @@ export class ShardNotSaved extends Unavailable {
 
   constructor(shard: number, cause: unknown) {
     super(`cannot back up shard ${shard}: ${messageOf(cause)}`, { cause });
-    this.mayPass = cause instanceof Unavailable;
+    this.mayPass = cause instanceof Unavailable || cause instanceof Overloaded;
   }
 }
 
@@ -129,6 +129,8 @@ export class CopyStreams implements RouterPort {
 
   /** Whether the same run of the copy is still there, and no message to or from it has been lost. */
   #isIntact({ copy, connection, number }: Opened): boolean {
+    // One that takes no messages may be in a thread that was stopped, and would never answer.
+    if (copy.identity === null) return false;
     const node = this.view.nodes.get(copy.node);
     if (!this.#opened.has(number) || node?.connection !== connection) return false;
     return node.copies.some(

@@ -75,7 +75,7 @@ test("one shard accepts the option too, and wrong options are refused", async (t
 });
 
 /** A shard without a leader, whose copy on node n has the state of `slots[n]`. Its snapshot is the node's number. */
-function survivors(slots: readonly number[], failing: readonly number[]): CopyStreams {
+function survivors(slots: readonly number[], failing: readonly number[], told: string[] = []): CopyStreams {
   const open = (copy: CopyReport) => {
     const values = [slots[copy.node], pieceFields({ offset: 0, total: 1, bytes: Uint8Array.of(copy.node) })];
     const next = async (): Promise<unknown> => {
@@ -87,7 +87,13 @@ function survivors(slots: readonly number[], failing: readonly number[]): CopySt
   };
   const copies = slots.map((_, node) => idleReport(0, node, node + 1, "running"));
   const view = { stage: "joining" };
-  return { view, options: {}, until: async () => {}, copiesOf: () => copies, open } as never;
+  return {
+    view,
+    options: { hub: { warn: ({ text }: { text: string }) => told.push(text) } },
+    until: async () => {},
+    copiesOf: () => copies,
+    open,
+  } as never;
 }
 
 test("the most advanced copy that can be transferred is saved, and a failed transfer is no missing shard", async () => {
@@ -95,7 +101,9 @@ test("the most advanced copy that can be transferred is saved, and a failed tran
   const saved = (): number | undefined => readFileSync(fetchedPath(folder, 0))[0];
   assert.deepEqual(await salvage(survivors([5, 9, 7], []), [0], folder), { stale: [0], missing: [] });
   assert.equal(saved(), 1);
-  await salvage(survivors([5, 9, 7], [1]), [0], folder);
+  const told: string[] = [];
+  await salvage(survivors([5, 9, 7], [1], told), [0], folder);
+  assert.match(String(told), /without the copy of shard 0 on node 1, which is at slot 9: it is gone/);
   assert.equal(saved(), 2);
   await assert.rejects(salvage(survivors([5, 0], [0]), [0], folder), /cannot back up shard 0: it is gone/);
   assert.deepEqual(await salvage(survivors([0], []), [0], folder), { stale: [], missing: [0] });

@@ -45,9 +45,12 @@ async function fetchBestSurvivor(streams: CopyStreams, shard: number, folder: st
   const opened = streams.copiesOf(shard).map((copy) => streams.open(copy, { kind: "salvage" }));
   try {
     let failure: ShardNotSaved | null = null;
-    for (const { stream } of await mostAdvancedFirst(streams, opened)) {
+    for (const { stream, slot } of await mostAdvancedFirst(streams, opened)) {
       failure = await failureOf(stream.next().then((first) => download(stream, first, folder)));
       if (failure === null) return true;
+      streams.options.hub.warn({
+        text: `the backup does without the copy of shard ${shard} on node ${stream.copy.node}, which is at slot ${slot}: ${messageOf(failure.cause)}`,
+      });
     }
     if (failure !== null) throw failure;
     return false;

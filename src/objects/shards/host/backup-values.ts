@@ -25,12 +25,12 @@ export function backupValues(group: Group, request: BackupRequest): Values {
 
 async function* current({ replica }: Group): Values {
   await replica.catchUp();
-  yield* piecesOf(await snapshotOf(replica));
+  yield* piecesOf(replica, await snapshotOf(replica));
 }
 
 async function* asItIs({ replica }: Group): Values {
   yield replica.status().appliedUpTo;
-  yield* piecesOf(await snapshotOf(replica));
+  yield* piecesOf(replica, await snapshotOf(replica));
 }
 
 async function* ofInstant(group: Group, holdMs: number): Values {
@@ -49,8 +49,11 @@ async function* ofInstant(group: Group, holdMs: number): Values {
     // Calls go on while the snapshot is written, so the hold does not grow with the size of the shard.
     release();
     const snapshot = await snapshotOf(replica);
-    if (snapshot.slot !== appliedUpTo) throw new Unavailable("it has changed before its snapshot was begun");
-    yield* piecesOf(snapshot);
+    if (snapshot.slot !== appliedUpTo) {
+      replica.releaseSnapshot(snapshot);
+      throw new Unavailable("it has changed before its snapshot was begun");
+    }
+    yield* piecesOf(replica, snapshot);
   } finally {
     release();
   }
@@ -63,10 +66,15 @@ function snapshotOf(replica: ObjectReplica): Promise<StateSnapshot> {
   });
 }
 
-async function* piecesOf({ bytes, pieces }: StateSnapshot): Values {
+/** Every attempt of a backup writes a snapshot, so those of failed ones must not stay and fill the disk. */
+async function* piecesOf(replica: ObjectReplica, snapshot: StateSnapshot): Values {
   let offset = 0;
-  for await (const piece of pieces) {
-    yield pieceFields({ offset, total: bytes, bytes: piece });
-    offset += piece.length;
+  try {
+    for await (const piece of snapshot.pieces) {
+      yield pieceFields({ offset, total: snapshot.bytes, bytes: piece });
+      offset += piece.length;
+    }
+  } finally {
+    replica.releaseSnapshot(snapshot);
   }
 }

@@ -3,6 +3,7 @@ import { workerData } from "node:worker_threads";
 import { announceLeftoversTo } from "../../../library/node/backup/leftovers.js";
 import type { Logger } from "../../../library/replica/status.js";
 import { checkNode, startHub, timingOf } from "../assembly.js";
+import { SNAPSHOT_KEPT_MS, snapshotExpired } from "../backups/backups.js";
 import { closeAll } from "../host/host.js";
 import { sentError, withError } from "./sent-error.js";
 import {
@@ -22,7 +23,10 @@ const { synodSetup, ports, leftovers } = workerData as HubData;
 announceLeftoversTo(leftovers);
 let isInspectorOpen = false;
 const waits = new Map<number, AbortController>();
-const snapshots = new Map<number, AsyncIterator<Uint8Array, undefined>>();
+const snapshots = new Map<
+  number,
+  { readonly pieces: AsyncIterator<Uint8Array, undefined>; isBegun: boolean }
+>();
 
 const forProgram: HubForProgram = {
   call: (method, values) =>
@@ -41,13 +45,18 @@ const forProgram: HubForProgram = {
   },
   async snapshot(id, options) {
     const { pieces, lentPieces: _, ...facts } = await control.snapshot(options);
-    snapshots.set(id, pieces[Symbol.asyncIterator]());
+    const snapshot = { pieces: pieces[Symbol.asyncIterator](), isBegun: false };
+    snapshots.set(id, snapshot);
+    // The program may never read it. Its file is gone by then, too.
+    setTimeout(() => snapshot.isBegun || snapshots.delete(id), SNAPSHOT_KEPT_MS);
     return facts;
   },
   async piece(id, step) {
-    const pieces = snapshots.get(id);
+    const snapshot = snapshots.get(id);
     if (step === "return") snapshots.delete(id);
-    return (await pieces?.[step]?.())?.value;
+    else if (snapshot === undefined) throw snapshotExpired();
+    else snapshot.isBegun = true;
+    return (await snapshot?.pieces[step]?.())?.value;
   },
   exit: () => process.exit(),
 };

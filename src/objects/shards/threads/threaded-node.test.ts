@@ -136,6 +136,7 @@ describe("a command that never returns", { concurrency: true }, () => {
     );
     await node.ready();
     assert.equal(await node.objects.counter.get(KEYS[1]!).commands.add(1), 1);
+    assert.deepEqual((await node.snapshot({ local: true })).caveats, { stale: [], missing: [0] });
     await node.close();
     await call;
   });
