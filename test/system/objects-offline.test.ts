@@ -6,6 +6,8 @@ import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } 
 import { dirname, join } from "node:path";
 import { after, before, describe, type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { NodeDisk } from "../../src/library/node/directory/node-disk.js";
+import { DataDirectory, readIdentity } from "../../src/library/wal/identity.js";
 import { clusterOf } from "../../src/objects/objects-for-tests.js";
 import { counter } from "../../src/objects/shards/threads/module-for-tests.js";
 import { PROGRAM } from "../support/checkout.js";
@@ -90,6 +92,21 @@ describe("three nodes with four shards, which were stopped in order and then kil
     assert.match(stdout, /^shard 3: .*: may lack its last commands/m);
     assert.match(stderr, /^Warning: the backup may lack the last commands of shards 0, 1, 2, 3/);
     assert.match((await countsIn(t, file)).faults, /may lack the last commands of shards 0, 1, 2, 3/);
+  });
+
+  test("a copy that was deleted and has begun anew confirms nothing", async () => {
+    const emptied = copyOf(killed[1]!);
+    const folder = folderOf(emptied, 1);
+    const { clusterId, replica } = (await readIdentity(NodeDisk.forReading(folder)))!;
+    rmSync(folder, { recursive: true });
+    await DataDirectory.open(await NodeDisk.open(folder), {
+      clusterId,
+      replica,
+      randomHex: (bytes) => "ab".repeat(bytes),
+    });
+    const { stdout } = await save([killed[0]!, emptied], "--objects", MODULE);
+    assert.match(stdout, /^shard 0: .*: complete$/m);
+    assert.match(stdout, /^shard 1: .*: may lack its last commands/m);
   });
 
   test("without the program, the saved states are taken", async (t) => {

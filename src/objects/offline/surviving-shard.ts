@@ -68,8 +68,9 @@ export async function saveShard(folders: readonly string[], saving: ShardSaving)
     }
     const log = mergeLogs([...logs.values()], slot);
     const tail = await surveyTail(log, slot);
+    // A folder without a genesis has never taken part. It may stand in for one that had votes, and was deleted.
     const read = [...logs].flatMap(([{ identity }, { hasLostVotes }]) =>
-      identity === null || hasLostVotes ? [] : identity.replica,
+      identity === null || identity.genesisCrc === 0 || hasLostVotes ? [] : identity.replica,
     );
     const memberships = membershipsAfter(best, copies);
     const isConfirmed =
