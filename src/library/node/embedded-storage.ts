@@ -9,7 +9,13 @@ import { diskOf, type ReplicaStorage } from "../replica/custom/storage.js";
 import { Backup } from "../replica/snapshots/backup.js";
 import { BadBackup } from "../replica/snapshots/bad-backup.js";
 import type { OpenStorage } from "../replica/startup/open-directory.js";
-import { type RestoreSource, restore, wasRestored } from "../replica/startup/restoring.js";
+import {
+  mayCorrectShards,
+  type RestoreSource,
+  restore,
+  wasRestored,
+  wasRestoredFrom,
+} from "../replica/startup/restoring.js";
 import { WitnessMachine } from "../replica/state/witness-machine.js";
 import type { Disk, DiskFile } from "../wal/disk.js";
 import { isPrefix, withPlainFile } from "./backup/places.js";
@@ -66,24 +72,36 @@ export function embeddedStorage<C, R, Q, A>(
       return machine;
     };
     let restored: StateMachine<C, R, Q, A> | null = null;
+    const restoreFrom = (disk: Disk, backup: RestoreSource) =>
+      restore(disk, options.convertBackup?.(backup) ?? backup, {
+        id,
+        cluster,
+        given: { sum: backup.sum, shards: options.shards ?? 1 },
+        now: Date.now(),
+        randomHex,
+        openMachine,
+      });
+    const restoreIfNeeded = async (disk: Disk, from: NonNullable<typeof options.restore>) => {
+      const isLaterStart = (await wasRestored(disk)) && (await isPrefix(from.path, tell));
+      if (!isLaterStart) return withSource(from, tell, (backup) => restoreFrom(disk, backup));
+      // The newest backup under a prefix keeps changing, so a later start cannot insist on it. It only looks there to
+      // correct a wrong number of shards (H13), and goes on with what it has if the store cannot be reached.
+      if (!(await mayCorrectShards(disk, options.shards))) return null;
+      let isFetched = false;
+      try {
+        return await withSource(from, tell, async (backup) => {
+          isFetched = true;
+          return (await wasRestoredFrom(disk, backup.sum)) ? restoreFrom(disk, backup) : null;
+        });
+      } catch (error) {
+        if (isFetched || !(error instanceof BadBackup)) throw error;
+        tell(`this node goes on with the backup that it has restored before: ${error.message}`);
+        return null;
+      }
+    };
     const prepareOrRestore = async (disk: Disk) => {
       if (options.storage === null) await assertUsable(resolve(dataDir));
-      // The newest backup under a prefix keeps changing, so a later start cannot compare with it.
-      if (
-        options.restore !== null &&
-        !((await wasRestored(disk)) && (await isPrefix(options.restore.path, tell)))
-      ) {
-        restored = await withSource(options.restore, tell, (backup) =>
-          restore(disk, options.convertBackup?.(backup) ?? backup, {
-            id,
-            cluster,
-            given: { sum: backup.sum, shards: options.shards ?? 1 },
-            now: Date.now(),
-            randomHex,
-            openMachine,
-          }),
-        );
-      }
+      if (options.restore !== null) restored = await restoreIfNeeded(disk, options.restore);
       const findNested = options.storage === null ? () => nestedMember(resolve(dataDir)) : undefined;
       ({ isWitness } = await prepare(disk, findNested));
     };

@@ -1,9 +1,10 @@
 // A node with a wrong option `shards` is refused on every way in, and works once the option is right (H13).
 import assert from "node:assert/strict";
-import { readdirSync } from "node:fs";
+import { readdirSync, rmSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { startMockBucket } from "../../../test/support/mock-bucket.js";
 import { until } from "../../../test/support/until.js";
 import { createReplica, jsonMachine } from "../../index.js";
 import { cart, clusterOf } from "../objects-for-tests.js";
@@ -89,6 +90,55 @@ for (const [shards, wrong] of MISTAKES) {
     });
   }
 }
+
+test("a restored directory that has lost its genesis is not restored again with another number", async (t) => {
+  const { start, folder } = await clusterOf(t);
+  const restore = await backupWithTea(t);
+  const node = start({ cart }, { shards: 3, restore });
+  await node.ready();
+  await node.close();
+  rmSync(join(folder, "1", "genesis"));
+  await assert.rejects(start({ cart }, { shards: 4, restore }).started(), /was restored with 3 shards/);
+});
+
+test("a wrong number can also be corrected after a restore from a bucket's prefix", async (t) => {
+  const bucket = await startMockBucket();
+  const { env } = process;
+  process.env = { ...env, ...bucket.env };
+  t.after(() => {
+    process.env = env;
+    bucket.close();
+  });
+  const restore = "s3://backups/main/";
+  const source = (await clusterOf(t)).start({ cart }, { backups: { to: restore, everyMs: 1000 } });
+  // The second backup begins when the first is verified. Empty objects are only marks.
+  const seen = new Set<string>();
+  const hasVerified = () => {
+    for (const [key, bytes] of bucket.objects) if (bytes.length > 0) seen.add(key);
+    return seen.size >= 2;
+  };
+  await until(hasVerified, () => [...bucket.objects.keys()].join(), { timeoutMs: 30_000 });
+  await source.close();
+
+  const nodes = await clusterOf(t, [1, 2]);
+  const first = nodes.start({ cart }, { shards: 3, restore });
+  const mistaken = nodes.start({ cart }, { id: 2, shards: 4, restore });
+  await untilTold(nodes);
+  await mistaken.close();
+  // A start that cannot reach the store keeps what it has restored.
+  bucket.trouble = () => "denied";
+  const withoutStore = nodes.start({ cart }, { id: 2, shards: 4, restore });
+  await until(
+    () => nodes.faults.some(({ text }) => text.includes("has restored before")),
+    () => JSON.stringify(nodes.faults),
+  );
+  await withoutStore.close();
+  bucket.trouble = () => undefined;
+  const corrected = nodes.start({ cart }, { id: 2, shards: 3, restore });
+  const signal = AbortSignal.timeout(30_000);
+  await Promise.all([first.ready({ signal }), corrected.ready({ signal })]);
+  assert.equal(await corrected.objects.cart.get("ada").commands.add("jam"), 1);
+});
 
 async function backupWithTea(t: TestContext): Promise<string> {
   const { start, folder } = await clusterOf(t);

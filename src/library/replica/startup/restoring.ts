@@ -12,7 +12,7 @@ import { DataDirectoryError } from "../../wal/data-directory-error.js";
 import type { Disk } from "../../wal/disk.js";
 import { GENESIS_NAME, makeRestored, readIdentity } from "../../wal/identity.js";
 import { isMemberFile } from "../../wal/member-files.js";
-import { CORRECT_SHARDS, shardsRestored } from "../../wal/shard-option.js";
+import { CORRECT_SHARDS, plainToken, shardsRestored } from "../../wal/shard-option.js";
 import type { Backup } from "../snapshots/backup.js";
 import { BadBackup } from "../snapshots/bad-backup.js";
 import { SnapshotFiles } from "../snapshots/files.js";
@@ -59,7 +59,8 @@ export async function restore<C, R, Q, A>(
   const found = names.filter(isMemberFile);
   const { given } = options;
   const shardsBefore = given && identity?.restored && shardsRestored(identity.restored.sum, given.sum);
-  if (shardsBefore !== undefined && names.includes(GENESIS_NAME)) {
+  const hasCluster = names.includes(GENESIS_NAME) || (identity?.genesisCrc ?? 0) !== 0;
+  if (shardsBefore !== undefined && hasCluster) {
     throw new DataDirectoryError(
       `this data directory was restored with ${shardsBefore === 1 ? "one shard" : `${shardsBefore} shards`}, but the option shards is ${given?.shards}: ${CORRECT_SHARDS}`,
     );
@@ -187,6 +188,20 @@ export function aboveOldBallots(id: ReplicaId, now: number): Ballot {
 /** Whether a restore into `disk` has finished, from whatever backup. */
 export async function wasRestored(disk: Disk): Promise<boolean> {
   return !(await disk.list()).includes(MARK) && (await readIdentity(disk))?.restored !== undefined;
+}
+
+/** Whether the restored `disk` may have another number of shards than `shards`, and has not formed a cluster yet. */
+export async function mayCorrectShards(disk: Disk, shards: number | undefined): Promise<boolean> {
+  const identity = await readIdentity(disk);
+  if (identity?.genesisCrc !== 0) return false;
+  const token = identity.cluster?.token ?? "";
+  return shards !== undefined || token !== plainToken(token);
+}
+
+/** Whether `disk` was restored from the file with the checksum `sum`, with whatever number of shards. */
+export async function wasRestoredFrom(disk: Disk, sum: string): Promise<boolean> {
+  const restored = (await readIdentity(disk))?.restored;
+  return restored !== undefined && shardsRestored(restored.sum, sum) !== undefined;
 }
 
 /** Throws if a restore into `disk` was interrupted, or has failed. */
