@@ -45,6 +45,8 @@ export const SINCE = {
   steadySqlite: 7,
   /** A copy of a shard answers the requests for a backup of one instant, and for one without a majority (H10). */
   backupInstant: 7,
+  /** The leader of the placement group applies the rules of the shards to every change of its roster (H11). */
+  nodeRules: 7,
 } as const;
 
 /** The first release with each version. */

@@ -13,7 +13,7 @@ import { closeAll, Host } from "./host/host.js";
 import { Hub } from "./hub.js";
 import type { HubPort } from "./mesh/messages.js";
 import { SharedClock } from "./mesh/shared-clock.js";
-import { drainNode } from "./placement/node-changes.js";
+import { addNode, drainNode } from "./placement/node-changes.js";
 import { type CheckedPlacementGroup, checkPlacementGroup } from "./placement/placement-group.js";
 import { Router } from "./routing/router.js";
 import type { ShardSettings } from "./shard-options.js";
@@ -135,6 +135,7 @@ function hubControl(hub: Hub, closeHosts: () => Promise<unknown>): Control {
   return {
     ...controlOf(placementGroup.embedded),
     crashed,
+    addMember: (member) => addNode(hub, member),
     removeMember: (id) => drainNode(hub, id),
     snapshot: (options) => hub.backups.snapshot(options),
     close: async () => {

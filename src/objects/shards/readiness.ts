@@ -26,6 +26,7 @@ export class Readiness {
   readonly #router: Router;
   readonly #listed: Promise<void>;
   #hasStartedEmpty = false;
+  #isNewWithoutList = false;
   /** What it has once done counts until it stops. Otherwise a probe would fail on all nodes during a repair. */
   #hasDoneItsPart = false;
 
@@ -82,8 +83,9 @@ export class Readiness {
     if (!hasStarted(view) || routes.every(({ problem }) => problem !== null)) return NOT_SERVING;
     if (this.#hasDoneItsPart) return null;
     const { self, plan, shards } = view;
-    // A leader of release 0.4.0 keeps no list.
-    const isNew = plan.arrived === undefined ? this.#hasStartedEmpty : !plan.arrived.includes(self);
+    // A leader of release 0.4.0 keeps no list, and its successor begins one with all nodes that it finds.
+    if (plan.arrived === undefined && this.#hasStartedEmpty) this.#isNewWithoutList = true;
+    const isNew = this.#isNewWithoutList || plan.arrived?.includes(self) === false;
     if (isNew && !hasArrived(view, self, this.#control.members())) return NOT_ARRIVED;
     const lacking = shards.find(
       (shard) =>

@@ -1,9 +1,12 @@
 // How nodes come and go: the rules that the shards add to those for any member, and a drain.
+import { allKnow } from "../../../base/protocol-versions.js";
 import { executing } from "../../../library/api/version.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import { isBusy, Unavailable } from "../../../library/replica/calls/errors.js";
 import type { OwnerRules } from "../../../library/replica/members/goals.js";
 import { MemberError, MemberRemoved } from "../../../library/replica/members/member-error.js";
+import type { MemberStatus } from "../../../library/replica/members/member-status.js";
+import type { NewMember } from "../../../library/replica/members/requests.js";
 import { wasRemoved } from "../../../paxos/cluster/roster.js";
 import { isFormed } from "../mesh/plan.js";
 import type { NodeId } from "../mesh/reports.js";
@@ -34,6 +37,23 @@ export function nodeRules(overview: Overview): OwnerRules {
       return whyNeeded(plannedView(overview.view, plan, true), node, staying);
     },
   };
+}
+
+/** A leader of release 0.4.0 leaves the rules to the node that is asked, so during an upgrade this one applies them. */
+export async function addNode(overview: Overview, member: NewMember): Promise<MemberStatus> {
+  const { replica, embedded } = overview.placementGroup;
+  // A node that has just started may know neither the roster nor the plan.
+  if (!allKnow(replica.roster, "nodeRules")) await embedded.read("plan");
+  if (allKnow(replica.roster, "nodeRules")) return replica.addMember(member);
+  // The replica names what is wrong with an argument that is no object.
+  const replaces = member?.replaces;
+  if (replaces === undefined) {
+    const isFull = replica.members().filter(({ goal }) => goal === "voter").length >= PLACEMENT_VOTERS;
+    return replica.addMember(isFull ? { ...member, learner: true } : member);
+  }
+  const reason = nodeRules(overview).whyNeeded(replaces);
+  if (reason !== null) throw new MemberError("MEMBER_NEEDED", reason);
+  return replica.addMember(member);
 }
 
 /** Resolves when the node has left, however long its shards take to move. */
