@@ -1,5 +1,5 @@
 // Creates a replica in two steps: `checkReplica` checks its options, and `startReplica` connects it with the sockets,
-// files and clock of Node.js. Programs, objects, the directory of shards and the server all take this way.
+// files and clock of Node.js. Programs, objects, the placement group and the server all take this way.
 
 import { isIP } from "node:net";
 import type { HostPort } from "../base/host-port.js";
@@ -122,7 +122,8 @@ export interface ReplicaOptions<Machine> {
    * program's it has already, unless Drizzle, Prisma or Synod has noted that in the file.
    *
    * The path can be `s3://bucket/key`, or `s3://bucket/prefix/` for the newest backup there; a prefix has no effect on
-   * any directory that was restored. An encrypted backup needs `identity`, the path of a file from `age-keygen`.
+   * any directory that was restored, except to correct the option `shards` before the cluster is formed. An encrypted
+   * backup needs `identity`, the path of a file from `age-keygen`.
    */
   readonly restore?:
     | string
@@ -215,14 +216,18 @@ export function createReplicaWith<Command, Result, Query, Answer>(
 }
 
 /** The options that Synod's own users of a replica have, and programs do not. */
-export interface OwnOptions extends OwnProgramOptions, OwnServerOptions, OwnDirectoryOptions, TuningOptions {
+export interface OwnOptions
+  extends OwnProgramOptions,
+    OwnServerOptions,
+    OwnPlacementGroupOptions,
+    TuningOptions {
   /** Default: that of Node.js. The searches simulate one, and nodes of objects adapt it. */
   readonly platform?: Platform;
 }
 
 /** What `createReplica` and `createNode` set. */
 interface OwnProgramOptions {
-  /** As `EngineOptions` has it. Not for the directory of shards, whose commands are Synod's. */
+  /** As `EngineOptions` has it. Not for the placement group, whose commands are Synod's. */
   readonly checksReplay?: boolean;
   /** Waits a while for a predecessor to free the data directory. A server would be refused for its ports anyway. */
   readonly waitsForLock?: boolean;
@@ -236,8 +241,8 @@ interface OwnServerOptions extends ServerOptions {
   readonly byName?: { readonly join: readonly string[] } | undefined;
 }
 
-/** What the directory of a cluster with shards sets. */
-interface OwnDirectoryOptions extends PlacementOptions {
+/** What the placement group of a cluster with shards sets. */
+interface OwnPlacementGroupOptions extends PlacementOptions {
   /** Carries the messages of the shards over this replica's connections. */
   readonly tunnel?: Tunnel;
   /** Its backups hold the shards, not its own state. */

@@ -91,7 +91,11 @@ export function embeddedStorage<C, R, Q, A>(
       try {
         return await withSource(from, tell, async (backup) => {
           isFetched = true;
-          return (await wasRestoredFrom(disk, backup.sum)) ? restoreFrom(disk, backup) : null;
+          if (await wasRestoredFrom(disk, backup.sum)) return restoreFrom(disk, backup);
+          tell(
+            `${from.path} has a newer backup than this node has restored, so the node keeps its number of shards: to change that, name the earlier backup in the option restore`,
+          );
+          return null;
         });
       } catch (error) {
         if (isFetched || !(error instanceof BadBackup)) throw error;

@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SINCE } from "../../../base/protocol-versions.js";
+import { Unavailable } from "../../../library/replica/calls/errors.js";
 import type { NewMember } from "../../../library/replica/members/requests.js";
+import { cart, clusterOf } from "../../objects-for-tests.js";
 import { idleReport } from "../mesh/reports.js";
 import { addNode } from "./node-changes.js";
 
@@ -23,6 +25,11 @@ async function requestFor(member: NewMember, version: number, running: number[])
   };
   const replica = {
     roster: { version },
+    hasMachine: true,
+    clock: { now: () => 0 },
+    options: { requestTimeoutMs: 1000 },
+    waiters: { until: async () => {} },
+    checkOpen() {},
     machine: { query: () => (hasCaughtUp ? plan : null) },
     members: () => [1, 2, 3, 4, 5].map((id) => ({ id, goal: "voter", hasStarted: true })),
     addMember: async (asked: NewMember) => asked,
@@ -44,4 +51,11 @@ test("during an upgrade, a node that its shards need is not replaced", async () 
 test("during an upgrade, a sixth node is added as a learner", async () => {
   assert.deepEqual(await requestFor({ address }, OLD, [1]), { address, learner: true });
   assert.deepEqual(await requestFor({ address }, SINCE.nodeRules, [1]), { address });
+});
+
+test("a node that finds no cluster to join rejects after its timeout", async (t) => {
+  const { start, members } = await clusterOf(t, [1, 2]);
+  const joining = { id: undefined, members: undefined, address: members[1]!, join: [members[2]!] };
+  const node = start({ cart }, { ...joining, shards: 2, requestTimeoutMs: 200 });
+  await assert.rejects(node.addMember({ address }), Unavailable);
 });

@@ -41,9 +41,8 @@ export function nodeRules(overview: Overview): OwnerRules {
 
 /** A leader of release 0.4.0 leaves the rules to the node that is asked, so during an upgrade this one applies them. */
 export async function addNode(overview: Overview, member: NewMember): Promise<MemberStatus> {
-  const { replica, embedded } = overview.placementGroup;
-  // A node that has just started may know neither the roster nor the plan.
-  if (!allKnow(replica.roster, "nodeRules")) await embedded.read("plan");
+  const { replica } = overview.placementGroup;
+  if (!allKnow(replica.roster, "nodeRules")) await catchUp(overview.placementGroup);
   if (allKnow(replica.roster, "nodeRules")) return replica.addMember(member);
   // The replica names what is wrong with an argument that is no object.
   const replaces = member?.replaces;
@@ -54,6 +53,16 @@ export async function addNode(overview: Overview, member: NewMember): Promise<Me
   const reason = nodeRules(overview).whyNeeded(replaces);
   if (reason !== null) throw new MemberError("MEMBER_NEEDED", reason);
   return replica.addMember(member);
+}
+
+/** A node that has just started may know neither the roster nor the plan. */
+async function catchUp({ replica, embedded }: PlacementGroup): Promise<void> {
+  // A read would wait without a limit for a node that finds no cluster to join.
+  const at = replica.clock.now() + replica.options.requestTimeoutMs;
+  await waitUntil(replica, () => replica.hasMachine, { at });
+  replica.checkOpen();
+  if (!replica.hasMachine) throw replica.notReady();
+  await embedded.read("plan");
 }
 
 /** Resolves when the node has left, however long its shards take to move. */
