@@ -1,9 +1,11 @@
 // The scheduled backups of one cluster, in a place that other members, clusters and programs may use too. Rules: only
 // verified backups that this cluster owns count towards `keep`, only what it owns is deleted, and with recipients no
 // plain text gets there.
+
 import { readdir, rm, stat, statfs } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import type { PlatformSignal } from "../../../base/cancel.js";
 import { messageOf } from "../../../base/thrown.js";
 import type { StateSnapshot } from "../../replica/status.js";
 import { causeAndWayOut, fileErrorIn } from "../directory/file-errors.js";
@@ -53,7 +55,7 @@ export interface BackupOwner {
 export interface BackupFormat {
   piecesOf(snapshot: StateSnapshot): AsyncIterable<Uint8Array>;
   /** Rejects unless the file is intact. Resolves with facts for the log. */
-  check(path: string, signal: AbortSignal): Promise<object>;
+  check(path: string, signal: PlatformSignal): Promise<object>;
 }
 
 type TakeSnapshot = () => Promise<StateSnapshot>;
@@ -82,7 +84,7 @@ export class BackupSeries {
   }
 
   /** Creates the directory, deletes what this member left unfinished, and returns the cluster's verified backups. */
-  async open(signal: AbortSignal): Promise<{ readonly at: number; readonly isOwn: boolean }[]> {
+  async open(signal: PlatformSignal): Promise<{ readonly at: number; readonly isOwn: boolean }[]> {
     if (this.#staging !== null) await clearTemporary(this.#staging).catch(blameTemporary);
     const to = await this.#open(signal);
     const listed = await to.list();
@@ -97,7 +99,7 @@ export class BackupSeries {
   }
 
   /** Saves and verifies a backup, and only then deletes the oldest. `at` is a whole second. */
-  async save(at: number, snapshot: TakeSnapshot, signal: AbortSignal): Promise<{ readonly path: string }> {
+  async save(at: number, snapshot: TakeSnapshot, signal: PlatformSignal): Promise<{ readonly path: string }> {
     const to = await this.#open(signal);
     const { replica } = this.#owner;
     const isEncrypted = (this.#plan.recipients ?? []).length > 0;
@@ -119,7 +121,7 @@ export class BackupSeries {
   }
 
   /** A warning that comes with every backup is given once. */
-  #open(signal: AbortSignal): Promise<Destination> {
+  #open(signal: PlatformSignal): Promise<Destination> {
     const earlier = this.#warnings;
     const current = new Set<string>();
     this.#warnings = current;
@@ -170,7 +172,7 @@ export class BackupSeries {
   }
 
   /** Resolves with facts for the log. */
-  #store(to: Destination, name: string, snapshot: TakeSnapshot, signal: AbortSignal): Promise<object> {
+  #store(to: Destination, name: string, snapshot: TakeSnapshot, signal: PlatformSignal): Promise<object> {
     if (this.#staging === null) return this.#write(to.placeOf(name), snapshot, signal);
     const { directory, recipients = [] } = this.#plan;
     const stage = async (file: string): Promise<object> => {
@@ -184,7 +186,7 @@ export class BackupSeries {
     );
   }
 
-  async #write(path: string, take: TakeSnapshot, signal: AbortSignal): Promise<object> {
+  async #write(path: string, take: TakeSnapshot, signal: PlatformSignal): Promise<object> {
     const room = await this.#room(dirname(path));
     const fill: Fill = async (write) => {
       const snapshot = await take();

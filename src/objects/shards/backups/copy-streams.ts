@@ -1,6 +1,8 @@
 // The streams through which a backup reads from copies. Unlike those of a route, each stays with the copy at which it
 // was opened, because its values belong to one snapshot. If that copy is gone, the stream fails.
+
 import { assert } from "../../../base/assert.js";
+import type { PlatformSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { messageOf } from "../../../base/thrown.js";
 import { Overloaded, Unavailable } from "../../../library/replica/calls/errors.js";
@@ -51,14 +53,14 @@ interface Opened {
 export class CopyStreams implements RouterPort {
   readonly options: CopyStreamsOptions;
   /** It is aborted when the node closes. */
-  readonly signal: AbortSignal;
+  readonly signal: PlatformSignal;
   view: View = NO_VIEW;
   readonly #waiters: Waiters;
   /** By number. */
   readonly #opened = new Map<number, Opened>();
   #lastNumber: number;
 
-  constructor(options: CopyStreamsOptions, signal: AbortSignal) {
+  constructor(options: CopyStreamsOptions, signal: PlatformSignal) {
     this.options = options;
     this.signal = signal;
     this.#waiters = new Waiters(options.clock);
