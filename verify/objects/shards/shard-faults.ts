@@ -122,9 +122,33 @@ async function join(cluster: ShardCluster): Promise<void> {
 
 /** Like an autoscaler, it keeps enough machines for all copies, for ever. */
 export async function keepNodes(cluster: ShardCluster): Promise<void> {
-  for (const { log } = cluster.site; ; await log.sleep(1000))
+  const leftBehindSince = new Map<ShardMachine, number>();
+  for (const { log } = cluster.site; ; await log.sleep(1000)) {
+    upgradeLeftBehind(cluster, leftBehindSince);
     if (cluster.machines.filter(({ isLeaving }) => !isLeaving).length < cluster.copies)
       await admit(cluster, cluster.add(0));
+  }
+}
+
+/** How long the operator takes to read that a node is refused. */
+const NOTICE_MS = 10_000;
+
+/**
+ * If the cluster has raised its version since it removed an absent node, it refuses that node as too old. The operator
+ * does what that message says, and only then does the node learn that it was removed.
+ */
+function upgradeLeftBehind(cluster: ShardCluster, since: Map<ShardMachine, number>): void {
+  const { log, settings } = cluster.site;
+  for (const machine of cluster.machines) {
+    if (machine.id === 0 || machine.version === settings.versions[1]) continue;
+    const isRemoved = cluster.serving.some(({ node }) => node.members().every(({ id }) => id !== machine.id));
+    if (!isRemoved) continue;
+    const first = since.get(machine) ?? log.now;
+    since.set(machine, first);
+    if (log.now - first < NOTICE_MS) continue;
+    machine.version = settings.versions[1];
+    machine.stop(false);
+  }
 }
 
 export async function drain(cluster: ShardCluster, machine: ShardMachine): Promise<void> {
