@@ -90,7 +90,9 @@ async function play(cluster: ShardCluster, inherited: Heritage | null): Promise<
   await cluster.whole();
   await checkUpgraded(cluster);
   const release = releases.at(-1) ?? firstRelease;
-  if (!isCalm && dice.chance(0.12)) return { ...(await loseMajority(cluster, clients)), ...clients, release };
+  // A backup needs a survivor.
+  if (!isCalm && dice.chance(0.12) && cluster.machines.length > 1)
+    return { ...(await loseMajority(cluster, clients)), ...clients, release };
   await tryAtRest(cluster, callers);
   return backup && { ...backup, ...clients, release };
 }
