@@ -96,3 +96,10 @@ export function bestInformed(copies: readonly CopyReport[]): CopyReport | undefi
     )[0]
   );
 }
+
+/** Those that have lost their vote. A shard needs them until that change is settled, and then drops them (V3). */
+export function formerVoters(members: readonly ShardMember[]): ShardMember[] {
+  const hasSuccessor = (id: number): boolean =>
+    members.some(({ replaces, isVoter }) => replaces === id && isVoter);
+  return members.filter(({ id, isVoter, goal }) => !isVoter && (goal === "gone" || hasSuccessor(id)));
+}

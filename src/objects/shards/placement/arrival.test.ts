@@ -6,8 +6,16 @@ import type { FormedView } from "../mesh/view.js";
 import { hasArrived } from "./arrival.js";
 
 /** Whether the last of `nodes` has arrived, if the only shard should have three copies and has them on `voters`. */
-function hasLastArrived(nodes: number[], voters: number[], draining: number[] = []): boolean {
-  const roster = voters.map((id) => ({ id, node: id, isVoter: true }));
+function hasLastArrived(
+  nodes: number[],
+  voters: number[],
+  draining: number[] = [],
+  former: number[] = [],
+): boolean {
+  const roster = [
+    ...voters.map((id) => ({ id, node: id, isVoter: true })),
+    ...former.map((id) => ({ id, node: id, isVoter: false, goal: "gone" })),
+  ];
   const copies = voters.map((id) => ({
     id,
     node: id,
@@ -28,4 +36,8 @@ test("a node has not arrived while a shard has fewer copies than it could have",
   assert.equal(hasLastArrived([1, 2, 4], [1, 2, 4]), true);
   assert.equal(hasLastArrived([1, 2], [1, 2]), true);
   assert.equal(hasLastArrived([1, 2, 4], [1, 4], [2]), true);
+});
+
+test("a node has not arrived while a shard still needs its former voters", () => {
+  assert.equal(hasLastArrived([1, 2, 4], [1, 2, 4], [], [3]), false);
 });

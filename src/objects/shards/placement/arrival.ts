@@ -2,7 +2,7 @@
 // replaces one machine after the other must not take a second copy away before the first is rebuilt.
 import { executing } from "../../../library/api/version.js";
 import type { MemberStatus } from "../../../library/replica/members/member-status.js";
-import { leaderAmong, type NodeId } from "../mesh/reports.js";
+import { formerVoters, leaderAmong, type NodeId } from "../mesh/reports.js";
 import type { FormedView, ShardView } from "../mesh/view.js";
 
 /** Whether the plan knows `node`, it has any vote that it is to have among the `members`, and no shard lacks a copy. */
@@ -16,7 +16,9 @@ export function hasArrived(view: FormedView, node: NodeId, members: readonly Mem
 }
 
 function hasAllCopies({ copies }: ShardView, expected: number): boolean {
-  const voters = leaderAmong(copies)?.members.filter(({ isVoter }) => isVoter);
-  if (voters === undefined || voters.length < expected) return false;
+  const members = leaderAmong(copies)?.members;
+  if (members === undefined || formerVoters(members).length > 0) return false;
+  const voters = members.filter(({ isVoter }) => isVoter);
+  if (voters.length < expected) return false;
   return voters.every(({ id }) => copies.some((copy) => copy.id === id && copy.isServing));
 }

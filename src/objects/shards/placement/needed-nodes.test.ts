@@ -10,6 +10,8 @@ interface Scene {
   readonly running: readonly number[];
   /** A move that is in the shard's roster. */
   readonly move?: { readonly from: number; readonly to: number };
+  /** The successor has its vote, but the change is not settled. */
+  readonly isHandedOver?: boolean;
   readonly wanted?: readonly number[];
   readonly staying?: readonly number[];
 }
@@ -21,9 +23,11 @@ function memberOn(node: number, replaces?: number): ShardMember {
 
 function reasonFor(
   node: number,
-  { voters, running, move, wanted = voters, staying = running }: Scene,
+  { voters, running, move, isHandedOver, wanted = voters, staying = running }: Scene,
 ): string {
-  const members = [...voters.map((id) => memberOn(id)), ...(move ? [memberOn(move.to, move.from)] : [])];
+  const members = [...voters.map((id) => memberOn(id)), ...(move ? [memberOn(move.to, move.from)] : [])].map(
+    (member) => (isHandedOver ? { ...member, isVoter: member.id !== move?.from } : member),
+  );
   const copies = members
     .filter(({ id }) => running.includes(id))
     .map(({ id, isVoter }) => ({
@@ -66,4 +70,10 @@ test("the voters after a move count too, whether the plan or only the roster has
   assert.match(reasonFor(1, { ...scene, wanted: [1, 2, 4] }), /no majority among nodes 1, 2, 4/);
   assert.match(reasonFor(1, { ...scene, move: { from: 3, to: 4 } }), /no majority among nodes 1, 2, 4/);
   assert.equal(reasonFor(4, { ...scene, wanted: [2, 3, 4], move: { from: 1, to: 4 } }), "");
+});
+
+test("until a change is settled, the voters before it must keep a majority too", () => {
+  const scene = { voters: [1, 2, 3], move: { from: 1, to: 4 }, isHandedOver: true, wanted: [2, 3, 4] };
+  assert.match(reasonFor(2, { ...scene, running: [3, 4] }), /no majority among nodes 1, 2, 3/);
+  assert.equal(reasonFor(1, { ...scene, running: [2, 3, 4] }), "");
 });

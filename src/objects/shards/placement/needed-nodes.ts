@@ -1,7 +1,7 @@
 // Whether the shards can do without a node (H11). The placement group's leader asks this before it accepts any request
 // that removes or replaces a node, and again before the node leaves the roster, which cannot be undone.
 // Rule: only copies that serve now count, so a leader that knows too little refuses.
-import { bestInformed, type NodeId } from "../mesh/reports.js";
+import { bestInformed, formerVoters, type NodeId } from "../mesh/reports.js";
 import { hasMajority, type PlannedView, type ShardView, servingAmong, votersOf } from "../mesh/view.js";
 
 const IF_LOST =
@@ -28,7 +28,9 @@ function whyNeededBy(
   const { shard, wanted } = view;
   // Without a majority, even the roster is in doubt: the shard may have moved to this node.
   if (!hasMajority(view)) return withoutMajority(view, node);
-  const involving = [votersOf(view), votersAfterMoves(view), wanted].filter((nodes) => nodes.includes(node));
+  const involving = [votersBeforeChange(view), votersOf(view), votersAfterMoves(view), wanted].filter(
+    (nodes) => nodes.includes(node),
+  );
   if (involving.length > 0 && isRunning)
     return `node ${node} is running, and shard ${shard} needs it: add the new node without replaces, and then drain this one`;
   const remaining = (nodes: readonly NodeId[]): NodeId[] =>
@@ -39,6 +41,16 @@ function whyNeededBy(
     `without node ${node}, shard ${shard} would have no majority among ${listed(endangered)}, some of which are ` +
     "still getting their copy or being replaced: wait for that, or call it off with removeMember for the new node"
   );
+}
+
+/** Until a change of the voters is settled, the shard also needs a majority of those before it. */
+function votersBeforeChange({ copies }: ShardView): NodeId[] {
+  const members = bestInformed(copies)?.members ?? [];
+  const former = formerVoters(members);
+  const kept = members.filter(
+    ({ isVoter, replaces }) => isVoter && !former.some(({ id }) => id === replaces),
+  );
+  return [...former, ...kept].map(({ node }) => node);
 }
 
 /** A successor that has caught up may get its vote at any moment, even if the plan has changed since. */
