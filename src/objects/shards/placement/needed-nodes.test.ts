@@ -77,3 +77,26 @@ test("until a change is settled, the voters before it must keep a majority too",
   assert.match(reasonFor(2, { ...scene, running: [3, 4] }), /no majority among nodes 1, 2, 3/);
   assert.equal(reasonFor(1, { ...scene, running: [2, 3, 4] }), "");
 });
+
+test("a successor on the same node does not stand in for the former voter", () => {
+  const members = [
+    { ...memberOn(1), isVoter: false },
+    memberOn(2),
+    memberOn(3),
+    { ...memberOn(1, 1), id: 4, isVoter: true },
+  ];
+  const copies = [idleReport(0, 1, 4, "running"), idleReport(0, 3, 3, "running")].map((copy) => ({
+    ...copy,
+    isServing: true,
+    members,
+    nextId: 5,
+  }));
+  const view = {
+    nodes: new Map([
+      [1, {}],
+      [3, {}],
+    ]),
+    shards: [{ shard: 0, wanted: [1, 2, 3], copies }],
+  };
+  assert.match(whyNeeded(view as unknown as PlannedView, 2, [1, 3]) ?? "", /would have no majority/);
+});

@@ -33,8 +33,10 @@ function whyNeededBy(
   );
   if (involving.length > 0 && isRunning)
     return `node ${node} is running, and shard ${shard} needs it: add the new node without replaces, and then drain this one`;
+  // A successor on the node of a former voter does not have that one's votes.
+  const former = formerVoters(bestInformed(view.copies)?.members ?? []).map((member) => member.node);
   const remaining = (nodes: readonly NodeId[]): NodeId[] =>
-    servingAmong(view, nodes).filter((other) => staying.includes(other));
+    servingAmong(view, nodes).filter((other) => staying.includes(other) && !former.includes(other));
   const endangered = involving.find((nodes) => 2 * remaining(nodes).length <= nodes.length);
   if (endangered === undefined) return null;
   return (
