@@ -225,7 +225,7 @@ test("a node with one shard is saved and checked in the same way", async (t) => 
   assert.equal((await synod("check", join(folder, "1"))).status, 0);
 });
 
-test("a cluster that was started anew with the same options is another one", async (t) => {
+test("a cluster recreated with the same options counts as a different cluster", async (t) => {
   const { start, folder } = await clusterOf(t);
   const dataDirs = ["old", "new"].map((name) => join(folder, name));
   for (const dataDir of dataDirs) {

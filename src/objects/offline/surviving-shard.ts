@@ -68,7 +68,7 @@ export async function saveShard(folders: readonly string[], saving: ShardSaving)
     }
     const log = mergeLogs([...logs.values()], slot);
     const tail = await surveyTail(log, slot);
-    // A folder without a genesis has never taken part. It may stand in for one that had votes, and was deleted.
+    // A folder without a genesis has never voted. It may have replaced a deleted folder that did hold votes.
     const read = [...logs].flatMap(([{ identity }, { hasLostVotes }]) =>
       identity === null || identity.genesisCrc === 0 || hasLostVotes ? [] : identity.replica,
     );

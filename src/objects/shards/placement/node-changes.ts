@@ -21,7 +21,7 @@ interface Overview {
   readonly view: View;
 }
 
-/** What the placement group's leader goes by in every change of its roster, whoever has asked for it. */
+/** The rules that the placement group's leader applies to every roster change, no matter who requested it. */
 export function nodeRules(overview: Overview): OwnerRules {
   return {
     maxVoters: PLACEMENT_VOTERS,
@@ -44,7 +44,7 @@ export async function addNode(overview: Overview, member: NewMember): Promise<Me
   const { replica } = overview.placementGroup;
   if (!allKnow(replica.roster, "nodeRules")) await catchUp(overview.placementGroup);
   if (allKnow(replica.roster, "nodeRules")) return replica.addMember(member);
-  // The replica names what is wrong with an argument that is no object.
+  // If the argument is not an object, the replica reports that.
   const replaces = member?.replaces;
   if (replaces === undefined) {
     const isFull = replica.members().filter(({ goal }) => goal === "voter").length >= PLACEMENT_VOTERS;
