@@ -15,6 +15,8 @@ export class Database {
   readonly #time: PassingTime;
   #files = NO_FILES;
   #durable: DurableLife | null = null;
+  /** Gives the machine that was opened last its own methods back. */
+  #unwrap = (): void => {};
 
   constructor(site: Site, time: PassingTime) {
     this.#site = site;
@@ -36,6 +38,12 @@ export class Database {
     const { dice, log } = this.#site;
     // A process that has died gets no further.
     await sleep(life, 0);
+    // After a restore that found the disk full, the replica has closed its machine, and now opens it again.
+    if (this.#durable !== null) {
+      this.#durable.end();
+      this.#unwrap();
+    }
+    this.#unwrap = undoOfChanges([machine, machine.durable!]);
     const folder = new MachineFolder(this.#files);
     const onSynced = (files: Files): void => {
       this.#files = files;
@@ -71,4 +79,15 @@ export class Database {
     this.#durable?.end();
     this.#durable = null;
   }
+}
+
+/** Returns a function that gives the `targets` the properties that they have now. */
+function undoOfChanges(targets: readonly object[]): () => void {
+  const saved = targets.map((target) => ({ target, properties: Object.getOwnPropertyDescriptors(target) }));
+  return () => {
+    for (const { target, properties } of saved) {
+      for (const name of Object.keys(target)) Reflect.deleteProperty(target, name);
+      Object.defineProperties(target, properties);
+    }
+  };
 }

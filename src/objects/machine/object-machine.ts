@@ -1,6 +1,7 @@
 // The state machine of all objects of one replica. Its commands are the operations of `operations.ts`; a program's own
 // commands are what a `call` names.
 
+import { assert } from "../../base/assert.js";
 import { crc32 } from "../../base/crc32.js";
 import { mixNumber } from "../../base/digest.js";
 import type { DurableState, StateMachine } from "../../library/machine/machine.js";
@@ -92,10 +93,11 @@ export function objectMachine(
       read: direct,
     },
   );
+  assert(machine.control !== undefined, "a machine of named commands has a control");
   const durable = new SavedObjects(objects, { driver, cacheSize, share, progress, resume });
   return {
     ...machine,
-    control: { ...machine.control!, first: undefined },
+    control: { ...machine.control, first: undefined },
     snapshot: () => durable.snapshot(),
     restore: (chunks) => durable.restore(chunks),
     digest: () =>

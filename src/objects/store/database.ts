@@ -1,5 +1,6 @@
 // The SQLite file of the objects. One transaction is always open, and a commit saves the changed rows with their slot.
 // Rule: an error of the database is never a command's refusal, because other replicas would not have it.
+import { assert } from "../../base/assert.js";
 import { noSpace } from "../../base/no-space.js";
 import { MachineMismatch, type ScrubStep, type StateCorrupt } from "../../library/machine/machine.js";
 import { Connection, PAGE_BYTES } from "../../sqlite/connection.js";
@@ -63,7 +64,9 @@ export class ObjectDatabase implements Transaction {
   }
 
   #pragma(name: string): number {
-    return this.#connection.rows<Record<string, number>>(`PRAGMA ${name}`)[0]![name]!;
+    const value = this.#connection.rows<Record<string, number>>(`PRAGMA ${name}`)[0]?.[name];
+    assert(value !== undefined, "the pragma has a value");
+    return value;
   }
 
   #checkpoint(): void {
@@ -139,7 +142,7 @@ export class ObjectDatabase implements Transaction {
     let isEnd = false;
     do {
       const { table, position } = this.#scrubbed;
-      const next = this.#tables[table]!.verifyAfter(position);
+      const next = this.#tables[table]?.verifyAfter(position) ?? null;
       if (next !== null) {
         checked += 1;
         bytes += next.id.length + next.record.length;
