@@ -31,6 +31,8 @@ export const SINCE = {
   /** With discovery: the leader says when a member is ready or may stop (G9), and strangers get no link (G10). */
   voteHandover: 6,
   recognition: 6,
+  /** The first release with `synod/objects`, which logs the calls of their commands. */
+  objects: 6,
   /** The roster has a record of the scheduled backups. */
   backupRecord: 7,
   /** Replicas compare their clocks, and the time of a state can be reset (T1, T2). */
@@ -47,6 +49,8 @@ export const SINCE = {
   backupInstant: 7,
   /** The leader of the placement group applies the rules of the shards to every change of its roster (H11). */
   nodeRules: 7,
+  /** A command of an object runs on the leader, and the log has its outcome. Objects send messages (O1 to O7). */
+  outcomes: 7,
 } as const;
 
 /** The first release with each version. */

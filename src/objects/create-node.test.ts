@@ -9,13 +9,7 @@ import { until } from "../../test/support/until.js";
 import { type CommandRefused, createReplica } from "../index.js";
 import { anySql } from "../sqlite/machines-for-tests.js";
 import { jsonObject, ObjectFailed } from "./index.js";
-import { cart, clusterOf } from "./objects-for-tests.js";
-
-async function all<T>(values: AsyncIterable<T>): Promise<T[]> {
-  const list: T[] = [];
-  for await (const value of values) list.push(value);
-  return list;
-}
+import { all, cart, clusterOf } from "./objects-for-tests.js";
 
 test("keys lists the objects of one type that have had a command, in the order of their bytes", async (t) => {
   const { objects } = (await clusterOf(t)).start({ cart, cart2: cart, "cart-": cart });

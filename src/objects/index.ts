@@ -25,12 +25,22 @@ export {
   type ObjectQueries,
   type ObjectQueryContext,
   type ObjectTypes,
+  type Refusal,
+  type SendOptions,
 } from "./machine/json-object.js";
 export { ObjectFailed } from "./machine/object-failed.js";
 export type { ObjectOptions } from "./machine/object-machine.js";
+export type {
+  Backlog,
+  FailingWork,
+  ObjectInspection,
+  PendingWork,
+  WorkBacklog,
+} from "./machine/pending-work.js";
 export type { CommandOptions, KeysOptions, ObjectCollection, ObjectHandle } from "./node/handles.js";
 export type { NodeSnapshot, SnapshotOptions } from "./node/node-snapshot.js";
 export type { NodeStatus, PlacedNode, PlacedShard, Placement } from "./node/node-status.js";
 export type { ObjectNode } from "./node/object-node.js";
+export type { PendingOptions } from "./node/operating.js";
 export { statusPage } from "./node/status-page.js";
 export type { ShardOptions } from "./shards/shard-options.js";

@@ -41,3 +41,9 @@ export async function clusterOf(t: TestContext, ids: readonly number[] = [1]) {
   };
   return { folder, members, faults, start };
 }
+
+export async function all<T>(values: AsyncIterable<T>): Promise<T[]> {
+  const list: T[] = [];
+  for await (const value of values) list.push(value);
+  return list;
+}

@@ -215,6 +215,9 @@ export class Paxos {
       case "mayLearn":
         p.catchUp.startOver(now);
         return;
+      case "announce":
+        p.announceAt = now;
+        return;
       case "room":
         p.isFull = event.isFull;
         forgetHandovers(p, now);

@@ -78,6 +78,8 @@ export function allIds({ types, store }: Objects, names: Iterable<string> = type
 /** An operation in the program's terms. Only before it is executed does the state show an alarm's name. */
 export function describeOperation(objects: Objects, operation: Operation): string {
   switch (operation.kind) {
+    case "outcomes":
+      return "a batch of outcomes";
     case "call":
       return describeCall(operation.call);
     case "routed":

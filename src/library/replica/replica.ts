@@ -16,7 +16,7 @@ import { copyOf } from "../machine/copy.js";
 import { type MachineControl, StateClosed, StateCorrupt, type StateMachine } from "../machine/machine.js";
 import type { AskOptions, ProposeOptions, ReadOptions, ReadyOptions } from "./calls/call-options.js";
 import { checkCommandSize } from "./calls/command-limit.js";
-import { Closed, Unavailable } from "./calls/errors.js";
+import { Closed, type NoSpace, Unavailable } from "./calls/errors.js";
 import { answerOf, bytesOf, checkBallot } from "./calls/handing-out.js";
 import { Proposals } from "./calls/proposals.js";
 import { type AnswerQuestion, Questions, Topic } from "./calls/questions.js";
@@ -30,6 +30,7 @@ import { Opening } from "./engine/opening.js";
 import type { EngineOptions } from "./engine/options.js";
 import { type Phase, wholeStatus } from "./engine/phase.js";
 import { Running } from "./engine/running.js";
+import { lackOfSpace } from "./health/growth.js";
 import { Ousted } from "./health/ousted-file.js";
 import { leave, transferLeadership } from "./leadership/handover.js";
 import { ClusterLog } from "./members/cluster-log.js";
@@ -448,6 +449,26 @@ export class Replica<C, R, Q, A> {
     return this.#opening.space.isQuorumFull;
   }
 
+  /** The error that a command which adds data would get now; null if there is room. */
+  get lackOfSpace(): NoSpace | null {
+    return lackOfSpace(this.#opening.space);
+  }
+
+  /** Counts the starts of this replica; 0 until it takes part. */
+  get incarnation(): number {
+    return this.#running?.incarnation ?? 0;
+  }
+
+  /** Why commands may be waiting, for errors: ": ..."; "" when there is no reason to name. */
+  explain(): string {
+    return this.#phase.explain();
+  }
+
+  /** A leader tells the others at once what is chosen, because one of them waits for it. */
+  announceChosen(): void {
+    this.#running?.announceChosen();
+  }
+
   /** As `EmbeddedReplica` says, like the following ones. */
   async addMember(member: NewMember): Promise<MemberStatus> {
     this.checkOpen();
@@ -633,6 +654,17 @@ export class Replica<C, R, Q, A> {
     try {
       const answer = answerOf(this.machine, query, signal, this.wallNow());
       return answer instanceof Promise ? answer.catch((error) => this.#failRead(error)) : answer;
+    } catch (error) {
+      return this.#failRead(error);
+    }
+  }
+
+  /** Calls `work`, which reads the machine's state directly. Throws like a `local` read. */
+  withState<T>(work: () => T): T {
+    this.checkOpen();
+    this.#checkSound();
+    try {
+      return work();
     } catch (error) {
       return this.#failRead(error);
     }

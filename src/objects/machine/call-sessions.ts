@@ -1,7 +1,6 @@
-// The outcomes of routed calls, until their callers have them. They are part of the state, so a call that is sent again
+// The outcomes of calls, until their callers have them. They are part of the state, so a call that is sent again
 // to another member, even to one that has joined since, is not executed again.
 import { mixNumber } from "../../base/digest.js";
-import type { Ticket } from "./operations.js";
 import type { Packed } from "./outcomes.js";
 
 /** Far longer than any call is retried. */
@@ -9,6 +8,17 @@ const KEPT_MS = 600_000;
 /** Every commit saves all outcomes. So the n-th of a session is kept only up to 1/n of this size. */
 const KEPT_BYTES = 2 << 20;
 const DROPPED = new Uint8Array(0);
+
+/** Names a call that a node sends to a leader, so that it runs once however often it arrives. */
+export interface Ticket {
+  readonly node: number;
+  /** Counts the starts of that node. */
+  readonly incarnation: number;
+  /** Counts that node's calls to this shard since its start. */
+  readonly number: number;
+  /** The node no longer waits for the calls up to this number. */
+  readonly settled: number;
+}
 
 interface Session {
   readonly incarnation: number;
@@ -28,7 +38,7 @@ export class Forgotten extends Error {
 }
 
 export class CallSessions {
-  /** Undefined until the first routed call, so that nothing is stored for a single shard. */
+  /** Undefined until the first call with a ticket, so that the state of a single shard is that of Synod 0.4.0 until then. */
   saved: SavedSessions | undefined;
 
   /** Calls `execute` at most once for a ticket, unless it throws. */
@@ -52,6 +62,35 @@ export class CallSessions {
     return outcome;
   }
 
+  /** For a call that has been executed on a copy of these sessions. */
+  keep(ticket: Ticket, now: number, outcome: Packed): void {
+    try {
+      this.once(ticket, now, () => outcome);
+    } catch (error) {
+      // Nobody waits for it any more.
+      if (!(error instanceof Forgotten)) throw error;
+    }
+  }
+
+  /** Null if it is not kept. */
+  find({ node, incarnation, number }: Ticket): { readonly outcome: Packed } | null {
+    const session = this.saved?.byNode.get(node);
+    if (session?.incarnation !== incarnation || !session.outcomes.has(number)) return null;
+    const outcome = session.outcomes.get(number);
+    return isDropped(outcome) ? null : { outcome };
+  }
+
+  copy(): CallSessions {
+    const copy = new CallSessions();
+    if (this.saved === undefined) return copy;
+    const sessions = Array.from(
+      this.saved.byNode,
+      ([node, session]) => [node, { ...session, outcomes: new Map(session.outcomes) }] as const,
+    );
+    copy.saved = { ...this.saved, byNode: new Map(sessions) };
+    return copy;
+  }
+
   /** Not the outcomes: the message of an error can depend on the version of Node.js. */
   mixInto(digest: number): number {
     let mixed = digest;
@@ -61,8 +100,12 @@ export class CallSessions {
   }
 }
 
+function isDropped(outcome: Packed): boolean {
+  return outcome instanceof Uint8Array && outcome.length === 0;
+}
+
 function kept(outcome: Packed): Packed {
-  if (outcome instanceof Uint8Array && outcome.length === 0) throw new Forgotten();
+  if (isDropped(outcome)) throw new Forgotten();
   return outcome;
 }
 

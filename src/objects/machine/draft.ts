@@ -1,83 +1,116 @@
-// What a command asks for through its context. None of it happens unless the command succeeds.
-import { copyOf } from "../../library/machine/copy.js";
-import { checkData, treeOf } from "../../library/machine/json-value.js";
-import type { CommandContext } from "../../library/machine/named-functions.js";
-import { shown } from "../../library/node/option-values.js";
-import { type Alarm, type Effect, effectRecord, limitedBytes } from "../store/records.js";
-import type { CatalogEntry } from "./catalog.js";
-import { keyIn, typeIn } from "./ids.js";
-import type { ObjectContext } from "./json-object.js";
+// Changes on top of the store that are not part of the state yet. Commands run on a draft, and queries never see one.
+// Rule: a draft changes nothing in the store. It only takes over the decoded values of the objects that it changes.
+import type { TableName } from "../store/database.js";
+import { type ObjectValue, objectIn, objectRecord } from "../store/records.js";
+import type { ObjectStore, Rows } from "../store/store.js";
+import { type Row, rowOf } from "../store/table.js";
+import type { CallSessions } from "./call-sessions.js";
 
-/** The latest time of a `Date`. */
-const LAST_TIME = 8.64e15;
-
-export interface Draft {
-  alarms: readonly Alarm[];
-  /** As records. */
-  readonly effects: Uint8Array[];
-  isRemoved: boolean;
-  /** No alarm is set before this time, so that one which keeps setting itself lets the others run. */
-  readonly earliest: number;
+/** All that has happened to one row between two calls of `seal`. */
+export interface Change {
+  readonly table: TableName;
+  readonly id: string;
+  /** Of an object: its record at the last `seal`, if it had one. Valid until the store changes. */
+  readonly before: Uint8Array | null;
+  /** Null if it is deleted. */
+  row: Row | null;
+  /** Of an object; null until it is decoded. */
+  value: ObjectValue | null;
+  isSealed: boolean;
 }
 
-export function contextFor(
-  draft: Draft,
-  id: string,
-  entry: CatalogEntry,
-  { now, random }: CommandContext,
-): ObjectContext {
-  return {
-    key: keyIn(id),
-    now,
-    random,
-    version: entry.version,
-    schedule(command, at, argument) {
-      checkName(id, "command", command, entry.commands);
-      if (typeof at !== "number" || !(at <= LAST_TIME))
-        throw new TypeError(
-          `schedule needs a time in milliseconds since 1970, such as now + 1000, not ${shown(at)}`,
-        );
-      if (draft.isRemoved) throw new TypeError("schedule cannot follow remove, which deletes all alarms");
-      draft.alarms = withAlarm(draft.alarms, {
-        command,
-        at: Math.ceil(Math.max(at, draft.earliest)),
-        failures: 0,
-        argument: dataOf(command, argument),
-      });
-    },
-    cancel(command) {
-      if (!draft.alarms.some((alarm) => alarm.command === command))
-        checkName(id, "command", command, entry.commands);
-      draft.alarms = draft.alarms.filter((alarm) => alarm.command !== command);
-    },
-    remove() {
-      draft.isRemoved = true;
-    },
-    effect(name, argument) {
-      checkName(id, "effect", name, entry.effects);
-      const effect: Effect = { object: id, name, failures: 0, argument: dataOf(name, argument) };
-      draft.effects.push(effectRecord(effect, limitedBytes));
-    },
-  };
-}
+export class Draft implements Rows {
+  readonly store: ObjectStore;
+  readonly sessions: CallSessions;
+  /** How many effects and messages there have ever been. */
+  effectCount: number;
+  /** The latest change of each row. */
+  readonly #changes = new Map<TableName, Map<string, Change>>();
+  #unsealed: Change[] = [];
+  /** The size of all records that were written since the last `seal`. */
+  writtenBytes = 0;
 
-/** Of two alarms with the same time, the older one runs first. */
-export function withAlarm(alarms: readonly Alarm[], alarm: Alarm): Alarm[] {
-  const others = alarms.filter(({ command }) => command !== alarm.command);
-  return [...others, alarm].sort((a, b) => a.at - b.at);
-}
+  constructor(store: ObjectStore, sessions: CallSessions, effectCount: number) {
+    this.store = store;
+    this.sessions = sessions;
+    this.effectCount = effectCount;
+  }
 
-export function checkName(id: string, kind: string, name: string, names: readonly string[]): void {
-  if (names.includes(name)) return;
-  throw new TypeError(
-    `${typeIn(id)} has no ${kind} ${JSON.stringify(name)} in force: it has ${names.join(", ") || "none"}`,
-  );
-}
+  #latest(table: TableName, id: string): Change | undefined {
+    return this.#changes.get(table)?.get(id);
+  }
 
-/** A copy, because the argument may be a view of the state. */
-function dataOf(name: string, argument: unknown): unknown {
-  if (argument === undefined) return undefined;
-  const copy = copyOf(argument);
-  checkData(copy, `the argument of ${name}`);
-  return treeOf(copy);
+  row(table: TableName, id: string): Row | null {
+    const change = this.#latest(table, id);
+    return change === undefined ? this.store.row(table, id) : change.row;
+  }
+
+  /** If you change its state, call `putObject`, `delete` or `reload` next. */
+  get(id: string): ObjectValue | null {
+    const change = this.#latest("objects", id);
+    if (change === undefined) return this.store.get(id);
+    change.value ??= change.row && objectIn(change.row.record);
+    return change.value;
+  }
+
+  /** Drops the value that `get` has returned, so that the next one is decoded from the record. */
+  reload(id: string): void {
+    const change = this.#latest("objects", id);
+    if (change === undefined) this.store.disown(id);
+    else change.value = null;
+  }
+
+  /** The object's record at the last `seal`. */
+  sealedRecord(id: string): Uint8Array | null {
+    const change = this.#latest("objects", id);
+    return change?.isSealed === false ? change.before : (this.row("objects", id)?.record ?? null);
+  }
+
+  putObject(id: string, value: ObjectValue, record = objectRecord(value)): void {
+    this.#write("objects", id, rowOf(id, value.alarms[0]?.at ?? null, record)).value = value;
+  }
+
+  put(table: Exclude<TableName, "objects">, id: string, due: number | null, record: Uint8Array): void {
+    this.#write(table, id, rowOf(id, due, record));
+  }
+
+  delete(table: TableName, id: string): void {
+    this.#write(table, id, null);
+  }
+
+  #write(table: TableName, id: string, row: Row | null): Change {
+    const isObject = table === "objects";
+    if (isObject) this.reload(id);
+    this.writtenBytes += row?.record.length ?? 0;
+    const latest = this.#latest(table, id);
+    if (latest?.isSealed === false) {
+      latest.row = row;
+      return latest;
+    }
+    const before = isObject ? this.sealedRecord(id) : null;
+    const change: Change = { table, id, before, row, value: null, isSealed: false };
+    const changes = this.#changes.get(table) ?? new Map<string, Change>();
+    this.#changes.set(table, changes.set(id, change));
+    this.#unsealed.push(change);
+    return change;
+  }
+
+  /** Returns the changes since the last call. They stay in the draft until they are released. */
+  seal(): readonly Change[] {
+    const sealed = this.#unsealed;
+    for (const change of sealed) change.isSealed = true;
+    this.#unsealed = [];
+    this.writtenBytes = 0;
+    return sealed;
+  }
+
+  /** Call this when the store has these changes. */
+  release(changes: readonly Change[]): void {
+    for (const change of changes) {
+      const { table, id, row, value } = change;
+      if (this.#latest(table, id) !== change) continue;
+      this.#changes.get(table)?.delete(id);
+      if (row !== null && value !== null) this.store.offer(row, value);
+    }
+  }
 }

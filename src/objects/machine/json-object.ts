@@ -9,6 +9,7 @@ import type {
   QueryContext,
 } from "../../library/machine/named-functions.js";
 import { ObjectType } from "./object-type.js";
+import type { ErrorFields } from "./outcomes.js";
 
 /** What a command may use besides the state and its argument. If it throws, none of these calls has an effect. */
 export interface ObjectContext extends CommandContext {
@@ -24,6 +25,46 @@ export interface ObjectContext extends CommandContext {
   readonly remove: () => void;
   /** Has the leader call this function of `effects` after the command, at least once. */
   readonly effect: (name: string, argument?: unknown) => void;
+  /**
+   * Has the cluster run a command of another object, or of this one: exactly once, and in the order in which this object
+   * has sent its messages to that one.
+   */
+  readonly send: (
+    type: string,
+    key: string,
+    command: string,
+    argument?: unknown,
+    options?: SendOptions,
+  ) => void;
+}
+
+export interface SendOptions {
+  /** A command of the sender, which gets a `Refusal` if that of the receiver throws. Without it, a `fault` reports that. */
+  readonly onRefused?: string | undefined;
+}
+
+/** The argument of an `onRefused` command. */
+export interface Refusal<Argument = unknown> {
+  /** As it was given to `send`. */
+  readonly message: {
+    readonly type: string;
+    readonly key: string;
+    readonly command: string;
+    readonly argument: Argument;
+  };
+  /** What the receiver threw. If an operator has canceled the message, its `code` is `CANCELED`. */
+  readonly error: ErrorFields;
+}
+
+/** The objects of the cluster, as an effect calls them. */
+export type EffectObjects = Readonly<Record<string, { get(key: string): EffectHandle }>>;
+
+export interface EffectHandle {
+  readonly key: string;
+  readonly commands: Readonly<
+    Record<string, (argument?: unknown, options?: { once?: string }) => Promise<unknown>>
+  >;
+  readonly queries: Readonly<Record<string, (argument?: unknown) => Promise<unknown>>>;
 }
 
 export interface ObjectQueryContext extends QueryContext {
@@ -36,6 +77,8 @@ export interface EffectContext {
   readonly id: string;
   /** Aborted after a minute, and when this node no longer leads. */
   readonly signal: PlatformSignal;
+  /** Like `node.objects`, but only with commands and queries. Pass `id` as `once`, because an effect may run again. */
+  readonly objects: EffectObjects;
 }
 
 export type ObjectCommands<State> = Readonly<
@@ -49,15 +92,15 @@ export type ObjectQueries<State> = Readonly<
 export interface JsonObject<State, Commands extends AnyFunctions, Queries extends AnyFunctions> {
   /** The state of an object that has had no command. It is copied. */
   readonly initial: State;
-  /** `(state, argument, context) => result`, with the rules of `jsonMachine`: synchronous and deterministic. */
+  /** `(state, argument, context) => result`, synchronous and without I/O. It may run more than once, of which one run counts. */
   readonly commands: Commands;
   /** `(state, argument, { key, now, version }) => answer` */
   readonly queries: Queries;
-  /** `async (argument, { key, id, signal }) => ...`, for I/O. One that throws is called again, with backoff. */
+  /** `async (argument, { key, id, signal, objects }) => ...`, for I/O. One that throws is called again, with backoff. */
   readonly effects?:
     | Readonly<Record<string, (argument: never, context: EffectContext) => unknown>>
     | undefined;
-  /** Raise it when a command changes its behaviour, as in `jsonMachine`. Default: that of the last migration, or 1. */
+  /** Raising it keeps older programs from starting, once all nodes have it. Default: that of the last migration, or 1. */
   readonly version?: number | undefined;
   /** Bring an older state to the shape of a version, when the object is next used: `{ 2: (state) => ... }`. */
   readonly migrations?:

@@ -7,20 +7,23 @@ const NEXT = {
   MIGRATION_FAILED: "this object cannot be used until the migration is corrected",
   ALARM_FAILED: "it will be retried",
   EFFECT_FAILED: "it will be retried",
+  MESSAGE_FAILED: "it will be retried, and later messages to this object wait for it",
+  MESSAGE_REFUSED: "it is dropped, because it was sent without onRefused",
 };
 
 /**
- * A migration, an alarm or an effect of one object threw `cause`. This is the `error` of a `fault` event. Calls of an
- * object whose migration fails also reject with it, and have no effect.
+ * A migration, an alarm, an effect or a message of one object has failed with `cause`. This is the `error` of a `fault`
+ * event. Calls of an object whose migration fails also reject with it, and have no effect.
  */
 export class ObjectFailed extends Error {
   override readonly name = "ObjectFailed";
-  readonly code: "MIGRATION_FAILED" | "ALARM_FAILED" | "EFFECT_FAILED";
+  readonly code: "MIGRATION_FAILED" | "ALARM_FAILED" | "EFFECT_FAILED" | "MESSAGE_FAILED" | "MESSAGE_REFUSED";
   readonly type: string;
   readonly key: string;
 
   constructor(code: ObjectFailed["code"], id: string, what: string, cause: unknown) {
-    super(`${what} of ${describeId(id)} has failed (${messageOf(cause)}): ${NEXT[code]}`, { cause });
+    const relation = code === "MESSAGE_FAILED" || code === "MESSAGE_REFUSED" ? "to" : "of";
+    super(`${what} ${relation} ${describeId(id)} has failed (${messageOf(cause)}): ${NEXT[code]}`, { cause });
     this.code = code;
     this.type = typeIn(id);
     this.key = keyIn(id);

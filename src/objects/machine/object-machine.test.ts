@@ -117,7 +117,7 @@ for (const [index, finders] of Object.entries<((machine: ObjectMachine) => unkno
     (machine) => machine.query({ ids: { prefix: "cart/", after: "", limit: 9 } }),
   ],
   sqlite_autoindex_results_1: [scrub, (machine) => execute(machine, add("ada", "tea", "1"))],
-  objects_due: [scrub, (machine) => machine.query({ upcoming: { queue: "objects", limit: 9 } })],
+  objects_due: [scrub, (machine) => machine.objects.store.database.objects.nextDue(9)],
   sqlite_autoindex_head_1: [],
 })) {
   test(`a flipped bit in ${index} gives no wrong answer`, async () => {

@@ -1,23 +1,24 @@
-// The state machine of all objects of one replica. Its commands are the operations of `operations.ts`; a program's own
-// commands are what a `call` names.
+// The state machine of all objects of one replica. Its commands are the operations of `operations.ts`, and not those of
+// the program.
 
 import { assert } from "../../base/assert.js";
 import { crc32 } from "../../base/crc32.js";
 import { mixNumber } from "../../base/digest.js";
+import { encodeUtf8 } from "../../base/utf8.js";
 import type { DurableState, StateMachine } from "../../library/machine/machine.js";
 import { namedCommands } from "../../library/machine/named-commands.js";
 import type { CallOf, CommandContext } from "../../library/machine/named-functions.js";
 import { shown } from "../../library/node/option-values.js";
 import { builtInDriver, checkDriver, type SqliteDriver } from "../../sqlite/driver.js";
-import type { Effect } from "../store/records.js";
-import type { DueRow } from "../store/table.js";
 import { typeIn } from "./ids.js";
+import { inspectObject, pendingEffects, workPage } from "./inspection.js";
 import type { ObjectTypes } from "./json-object.js";
 import { type LogArguments, type LogCommand, type LogName, OPERATION_IN, operationIn } from "./log-format.js";
 import { typesOf } from "./object-type.js";
 import { Objects } from "./objects.js";
 import { isMark } from "./operations.js";
 import { answer, migrationOf, type Page } from "./reading.js";
+import type { Place } from "./run/run.js";
 import { SavedObjects, type Share } from "./saved-objects.js";
 
 export interface ObjectOptions<Types extends ObjectTypes> {
@@ -29,9 +30,6 @@ export interface ObjectOptions<Types extends ObjectTypes> {
   readonly driver?: SqliteDriver | undefined;
 }
 
-/** The tables whose rows the leader works off. */
-export type Queue = "objects" | "effects";
-
 function executing<Name extends LogName>(name: Name) {
   const read = OPERATION_IN[name];
   return (objects: Objects, argument: LogArguments[Name], context: CommandContext): unknown =>
@@ -39,6 +37,7 @@ function executing<Name extends LogName>(name: Name) {
 }
 
 const COMMANDS = {
+  outcomes: executing("outcomes"),
   call: executing("call"),
   routed: executing("routed"),
   batch: executing("batch"),
@@ -56,10 +55,9 @@ const QUERIES = {
   migration: migrationOf,
   ids: ({ store }: Objects, { prefix, after, limit }: Page): string[] =>
     store.database.objects.ids(prefix, after, limit),
-  upcoming: ({ store }: Objects, { queue, limit }: { queue: Queue; limit: number }): DueRow[] =>
-    store.database[queue].nextDue(limit),
-  firstAlarm: ({ store }: Objects, id: string): string | undefined => store.get(id)?.alarms[0]?.command,
-  effect: ({ store }: Objects, id: string): Effect | null => store.effect(id),
+  inspectObject,
+  workPage,
+  pendingEffects,
 };
 
 export type LogQuery = CallOf<typeof QUERIES>;
@@ -71,10 +69,10 @@ export interface ObjectMachine extends StateMachine<LogCommand, unknown, LogQuer
 
 /** Throws a `TypeError` that names an invalid option. */
 export function objectMachine(
-  options: ObjectOptions<ObjectTypes> & { readonly share?: Share },
+  options: ObjectOptions<ObjectTypes> & { readonly share?: Share; readonly place?: Place },
   caller = "createNode",
 ): ObjectMachine {
-  const objects = new Objects(typesOf(options.objects));
+  const objects = new Objects(typesOf(options.objects), options.place ?? { shard: 0, shards: 1 });
   const { cacheSize = 20_000, driver = builtInDriver(caller), share = { copies: 1 } } = options;
   checkDriver(driver);
   if (!Number.isInteger(cacheSize) || cacheSize < 0 || cacheSize > 5_000_000)
@@ -99,22 +97,29 @@ export function objectMachine(
     ...machine,
     control: { ...machine.control, first: undefined },
     snapshot: () => durable.snapshot(),
-    restore: (chunks) => durable.restore(chunks),
-    digest: () =>
-      [objects.store.digest >>> 0, objects.catalog.sum ?? 0, objects.effectCount].reduce(
-        mixNumber,
-        objects.sessions.mixInto(crc32(progress())),
-      ),
+    restore: (chunks, meta) => durable.restore(chunks, meta !== undefined),
+    digest: () => digestOf(objects, progress()),
     durable,
     objects,
   };
 }
 
+/** Until the first batch, it is the one of Synod 0.4.0. */
+function digestOf(
+  { store, catalog, effectCount, sessions, lastBatch }: Objects,
+  progress: Uint8Array,
+): number {
+  const numbers = [store.digest >>> 0, catalog.sum ?? 0, effectCount];
+  if (lastBatch !== null) numbers.push(crc32(encodeUtf8(lastBatch.id)));
+  return numbers.reduce(mixNumber, sessions.mixInto(crc32(progress)));
+}
+
 /** Alarms wait for space, but an effect that has run should not run again because of a full disk. */
 function grows({ types }: Objects, command: LogCommand): boolean {
+  // The leader has asked this of each task in it.
+  if ("outcomes" in command) return false;
   const operation = operationIn(command);
   if (isMark(operation)) return false;
-  // The calls of a refused batch are proposed one by one.
   if (operation.kind === "alarm" || operation.kind === "batch") return true;
   if (operation.kind !== "call" && operation.kind !== "routed") return false;
   const { id, command: name, argument } = operation.kind === "call" ? operation.call : operation.routed.call;

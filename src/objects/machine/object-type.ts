@@ -80,7 +80,7 @@ export function typesOf(objects: unknown): Types {
     throw new TypeError(`${form}, not ${shown(objects)}`);
   const types = new Map<string, ObjectType>();
   for (const [name, type] of Object.entries(objects)) {
-    if (!/^[A-Za-z_][\w-]{0,63}$/.test(name) || isReservedName(name)) {
+    if (!isTypeName(name) || isReservedName(name)) {
       throw new TypeError(
         `a type of object cannot have the name ${JSON.stringify(name)}: choose another, of up to 64 letters, digits, _ and -`,
       );
@@ -90,6 +90,10 @@ export function typesOf(objects: unknown): Types {
     types.set(name, new ObjectType(name, type));
   }
   return types;
+}
+
+export function isTypeName(name: unknown): name is string {
+  return typeof name === "string" && /^[A-Za-z_][\w-]{0,63}$/.test(name);
 }
 
 function isRecord(value: unknown): value is Record<string, unknown> {

@@ -1,5 +1,7 @@
 // What can happen to the objects of one Paxos group. Each operation is one command of its log; `log-format.ts` has
 // the stored form.
+import type { Batch } from "./batch.js";
+import type { Ticket } from "./call-sessions.js";
 import type { Catalog, Entries } from "./catalog.js";
 
 /** A program's call of a command of one object. */
@@ -10,17 +12,6 @@ export interface Call {
   /** The caller's idempotency key; empty if there is none. */
   readonly once: string;
   readonly argument: unknown;
-}
-
-/** Names a call that a node sends to a shard, so that it runs once however often it arrives. */
-export interface Ticket {
-  readonly node: number;
-  /** Counts the starts of that node. */
-  readonly incarnation: number;
-  /** Counts that node's calls to this shard since its start. */
-  readonly number: number;
-  /** The node no longer waits for the calls up to this number. */
-  readonly settled: number;
 }
 
 export interface RoutedCall {
@@ -60,20 +51,25 @@ export interface Definition {
   readonly entries: Entries;
 }
 
-/** Takes a place in the log, and changes nothing. As an empty batch, it needs no new format. */
+/** Takes a place in the log, and changes nothing. As an empty list of calls, it needs no new format. */
 export const MARK: Operation = { kind: "batch", calls: [] };
 
 export function isMark(operation: Operation): boolean {
   return operation.kind === "batch" && operation.calls.length === 0;
 }
 
-export type Operation =
+/** What Synod 0.4.0 logs in place of outcomes. Every copy runs the program for these. */
+export type LoggedOperation =
   | { readonly kind: "call"; readonly call: Call }
   | { readonly kind: "routed"; readonly routed: RoutedCall }
   | { readonly kind: "batch"; readonly calls: readonly RoutedCall[] }
   | { readonly kind: "alarm" | "postpone"; readonly due: DueAlarm }
   | { readonly kind: "migrate"; readonly migrated: Migrated }
   | { readonly kind: "effectDone"; readonly id: string }
-  | { readonly kind: "effectFailed"; readonly failed: FailedEffect }
+  | { readonly kind: "effectFailed"; readonly failed: FailedEffect };
+
+export type Operation =
+  | LoggedOperation
+  | { readonly kind: "outcomes"; readonly batch: Batch }
   | { readonly kind: "define"; readonly definition: Definition }
   | { readonly kind: "adopt"; readonly catalog: Catalog };

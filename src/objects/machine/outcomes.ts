@@ -38,8 +38,18 @@ export function packedBytes(packed: Packed): number {
   return CALL_BYTES + (typeof packed === "string" || packed instanceof Uint8Array ? packed.length : 0);
 }
 
-/** Keeps the message, the name, and the fields that are not objects, such as `code`. Never throws. */
 export function refusalRecord(thrown: unknown): Uint8Array {
+  return stateBytes([true, refusalFields(thrown)] satisfies Outcome);
+}
+
+/** An error as data: its message, its name, and the fields that are not objects, such as `code`. */
+export interface ErrorFields {
+  readonly message: string;
+  readonly [field: string]: string | number | boolean | undefined;
+}
+
+/** Never throws. */
+export function refusalFields(thrown: unknown): ErrorFields {
   const error: Record<string, unknown> = {};
   if (thrown instanceof Error) error.name = thrown.name;
   if (typeof thrown === "object" && thrown !== null)
@@ -49,7 +59,7 @@ export function refusalRecord(thrown: unknown): Uint8Array {
     if (typeof value === "string") error[key] = value.slice(0, MOST_TEXT);
     else if (typeof value !== "number" && typeof value !== "boolean") delete error[key];
   }
-  return stateBytes([true, error] satisfies Outcome);
+  return error as ErrorFields;
 }
 
 /** Returns the result, or throws what `wrap` makes of the refusal. */

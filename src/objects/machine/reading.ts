@@ -1,17 +1,14 @@
 // Reads one object. If it is outdated, a copy is migrated, and the state stays as it is.
 import { assert } from "../../base/assert.js";
-import { copyOf } from "../../library/machine/copy.js";
 import { stateBytes, stateIn } from "../../library/machine/json-state.js";
 import type { QueryContext } from "../../library/machine/named-functions.js";
-import { isPromise } from "../../library/machine/synchronous.js";
-import { limitedBytes, objectRecord } from "../store/records.js";
-import type { StoredObject } from "../store/store.js";
+import type { Rows } from "../store/store.js";
 import { type CatalogEntry, shapeOf } from "./catalog.js";
 import { keyIn, typeIn } from "./ids.js";
 import type { ObjectQueryContext } from "./json-object.js";
-import { ObjectFailed } from "./object-failed.js";
 import type { Objects } from "./objects.js";
 import type { Migrated } from "./operations.js";
+import { migratedCopy } from "./run/migrations.js";
 
 /** A program's query of one object. */
 export interface Question {
@@ -37,19 +34,20 @@ export function answer(objects: Objects, { id, query, argument }: Question, { no
 }
 
 /** It may be the cached state itself. Throws `ObjectFailed`. */
-export function stateOf(objects: Objects, id: string): object {
+export function stateOf(objects: Objects, id: string, rows: Rows = objects.store): object {
   const entry = entryOf(objects, id);
-  const object = objects.store.get(id);
+  const object = rows.get(id);
   if (object === null) return stateIn(entry.initial) as object;
-  return object.shape < shapeOf(entry) ? migratedCopy(objects, id, object) : object.state;
+  return object.shape < shapeOf(entry) ? migratedCopy(objects, entry, id, object) : object.state;
 }
 
-/** What to propose for an outdated object; null for any other. Throws `ObjectFailed`. */
+/** What to log for an outdated object while calls are logged; null for any other. Throws `ObjectFailed`. */
 export function migrationOf(objects: Objects, id: string): Migrated | null {
-  const shape = shapeOf(entryOf(objects, id));
+  const entry = entryOf(objects, id);
+  const shape = shapeOf(entry);
   const object = objects.store.get(id);
   if (object === null || object.shape >= shape) return null;
-  return { id, from: object.shape, to: shape, state: stateBytes(migratedCopy(objects, id, object)) };
+  return { id, from: object.shape, to: shape, state: stateBytes(migratedCopy(objects, entry, id, object)) };
 }
 
 /** A type that is not in force yet has no objects, and can be read all the same. */
@@ -57,22 +55,4 @@ function entryOf({ catalog, ownEntries }: Objects, id: string): CatalogEntry {
   const entry = catalog.entries.get(typeIn(id)) ?? ownEntries.get(typeIn(id));
   assert(entry !== undefined, "the type of an object is in the catalog or in the program");
   return entry;
-}
-
-function migratedCopy(objects: Objects, id: string, { shape, alarms, state: old }: StoredObject): object {
-  const state = copyOf(old);
-  for (const number of entryOf(objects, id).migrations) {
-    if (number <= shape) continue;
-    const migration = objects.types.get(typeIn(id))?.migrations[number];
-    try {
-      if (migration === undefined) throw new Error("the program no longer has it");
-      objects.recording.run(state, (view) => {
-        if (isPromise(migration(view, { key: keyIn(id) }))) throw new TypeError("it must not be async");
-      });
-      objectRecord({ shape: number, alarms, state }, limitedBytes);
-    } catch (error) {
-      throw new ObjectFailed("MIGRATION_FAILED", id, `migration ${number}`, error);
-    }
-  }
-  return state;
 }

@@ -8,6 +8,7 @@ import { DatabaseFiles } from "../../sqlite/database-files.js";
 import type { SqliteDriver } from "../../sqlite/driver.js";
 import { ObjectDatabase } from "../store/database.js";
 import { ObjectStore } from "../store/store.js";
+import type { BatchName } from "./batch.js";
 import type { SavedSessions } from "./call-sessions.js";
 import { type Catalog, checkCatalog, EMPTY_CATALOG } from "./catalog.js";
 import { type BackupCaveats, restoredWith } from "./caveats.js";
@@ -26,6 +27,9 @@ export interface Head {
   readonly effectCount: number;
   readonly digest: number;
   readonly sessions?: SavedSessions;
+  /** These two come with the first batch. */
+  readonly lastBatch?: BatchName;
+  readonly slowCommands?: ReadonlyMap<string, number>;
   /** Only in a backup of shards. The first commit after a restore drops it. */
   readonly caveats?: BackupCaveats;
 }
@@ -108,6 +112,8 @@ export class SavedObjects implements DurableState {
     objects.openStore?.database.close();
     objects.openStore = new ObjectStore(database, () => cacheSize / share.copies, head.digest);
     objects.sessions.saved = head.sessions;
+    objects.lastBatch = head.lastBatch ?? null;
+    objects.slowCommands = head.slowCommands ?? new Map();
     objects.catalog = head.catalog;
     objects.effectCount = head.effectCount;
     this.#options.resume(head.progress);
@@ -125,7 +131,7 @@ export class SavedObjects implements DurableState {
   }
 
   async commit(slot: number, meta: Uint8Array): Promise<void> {
-    const { store, catalog, effectCount, sessions } = this.#objects;
+    const { store, catalog, effectCount, sessions, lastBatch, slowCommands } = this.#objects;
     const progress = this.#options.progress();
     const head: Head = {
       slot,
@@ -135,6 +141,7 @@ export class SavedObjects implements DurableState {
       effectCount,
       digest: store.digest,
       ...(sessions.saved && { sessions: sessions.saved }),
+      ...(lastBatch && { lastBatch, slowCommands }),
     };
     this.#files.commit((onLogged) =>
       store.database.commit(stateBytes(head), decodeProgress(progress).now, () => {
@@ -148,12 +155,18 @@ export class SavedObjects implements DurableState {
     return this.#files.snapshot();
   }
 
-  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  /** `isOfThisCluster` is false for a backup. */
+  async restore(chunks: AsyncIterable<Uint8Array>, isOfThisCluster: boolean): Promise<void> {
     const { mustSync } = this.#files;
     await this.#files.replace(chunks, {
       check: (path) => this.#open(path, mustSync).close(),
       switchTo: (path) => this.#use(this.#open(path, mustSync)),
     });
+    if (!isOfThisCluster) {
+      // The nodes of a new cluster count their starts and calls from the beginning.
+      this.#objects.sessions.saved = undefined;
+      this.#objects.lastBatch = null;
+    }
     if (this.#head.caveats !== undefined) this.#tell(restoredWith(this.#head.caveats));
   }
 

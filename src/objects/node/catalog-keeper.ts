@@ -76,7 +76,10 @@ export class CatalogKeeper {
     const { generation, entries } = objects.catalog;
     this.#isProposing = true;
     await failsUnlessBusy(replica, "put the new objects in force", async () => {
-      await this.#group.propose({ kind: "define", definition: { generation, entries: objects.ownEntries } });
+      await this.#group.log.propose({
+        kind: "define",
+        definition: { generation, entries: objects.ownEntries },
+      });
       for (const text of missingMigrations(entries, objects.ownEntries)) replica.report(text);
     });
     this.#isProposing = false;
@@ -102,6 +105,6 @@ export function missingCommands(inForce: Entries, own: Entries): string[] {
   return [...inForce].flatMap(([type, { commands }]) => {
     const missing = commands.filter((name) => own.get(type)?.commands.includes(name) !== true);
     if (missing.length === 0) return [];
-    return `this program lacks ${missing.join(", ")} of ${type}, and stops if another node or an alarm runs that: keep commands until nothing uses them`;
+    return `this program lacks ${missing.join(", ")} of ${type}, so while this node leads, calls of that fail, and its alarms and messages wait`;
   });
 }

@@ -1,21 +1,19 @@
-// One Paxos group of objects, as its member sees it: the way from a call to the log, with the steps that may have to
-// come first. A command waits until it is in the catalog, and an outdated object is migrated.
+// One Paxos group of objects, as its member sees it: the parts that take commands to its log, and its reads.
 
-import { type CancelSignal, untilCanceled } from "../../base/cancel.js";
-import { sleep } from "../../base/wait.js";
 import { waitUntil } from "../../library/api/waiting.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
-import { CommandRefused, OutcomeUnknown, Unavailable } from "../../library/replica/calls/errors.js";
-import type { Replica } from "../../library/replica/replica.js";
+import { isBusy, Unavailable } from "../../library/replica/calls/errors.js";
+import { WitnessMachine } from "../../library/replica/state/witness-machine.js";
 import { isInForce } from "../machine/catalog.js";
-import { describeId } from "../machine/ids.js";
-import { type LogCommand, logCommandOf } from "../machine/log-format.js";
 import { ObjectFailed } from "../machine/object-failed.js";
 import type { LogQuery } from "../machine/object-machine.js";
-import { type Objects, Outdated } from "../machine/objects.js";
-import { type Call, MARK, type Migrated, type Operation } from "../machine/operations.js";
-
-export type ObjectReplica = Replica<LogCommand, unknown, LogQuery, unknown>;
+import type { Objects } from "../machine/objects.js";
+import type { Migrated } from "../machine/operations.js";
+import type { RemoteTask } from "../machine/tasks.js";
+import { Forwarder } from "./calls/forwarder.js";
+import { GroupLog, type ObjectReplica } from "./calls/group-log.js";
+import { LoggedCalls } from "./calls/logged-calls.js";
+import { Runner } from "./calls/runner.js";
 
 /** A mistake in a program can make a million objects fail. */
 const REPORT_PAUSE_MS = 1000;
@@ -30,20 +28,30 @@ export function notInForce(type: string, command: string, cause: unknown): Unava
 export class Group {
   readonly replica: ObjectReplica;
   readonly objects: Objects;
-  /** The migrations in flight, by object. */
-  readonly #migrations = new Map<string, Promise<void>>();
-  /** Each resolves when its hold ends. */
-  readonly #holds = new Set<Promise<void>>();
+  readonly log: GroupLog;
+  readonly runner: Runner;
+  readonly forwarder: Forwarder;
+  readonly logged: LoggedCalls;
   /** When a failure was last reported, by its code and type. */
   readonly #reportedAt = new Map<string, number>();
 
   constructor(replica: ObjectReplica, objects: Objects) {
     this.replica = replica;
     this.objects = objects;
+    this.log = new GroupLog(replica, objects);
+    this.runner = new Runner(this.log, objects, (failure) => this.report(failure));
+    this.forwarder = new Forwarder(replica, this.runner, objects.place.shards === 1);
+    this.logged = new LoggedCalls(this.log, (id) =>
+      this.read<Migrated | null>({ migration: id }, { local: true }),
+    );
   }
 
   get isWitness(): boolean {
-    return this.replica.hasMachine && this.replica.control === undefined;
+    return this.replica.hasMachine && this.replica.machine instanceof WitnessMachine;
+  }
+
+  get witnessRefusal(): Unavailable {
+    return new WitnessMachine().refusal;
   }
 
   /** Waits up to `ms` for this program to come into force, so that it is if all nodes were restarted together. */
@@ -52,75 +60,15 @@ export class Group {
     return waitUntil(replica, () => objects.isOwnInForce || this.isWitness, { at: replica.clock.now() + ms });
   }
 
-  call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
-    const operation: Operation = { kind: "call", call };
-    if (this.isInForce(type, call.command)) return this.proposeMigrating(call.id, operation, signal);
-    return this.#untilInForce(type, call.command, signal).then(() =>
-      this.proposeMigrating(call.id, operation, signal),
-    );
-  }
-
   isInForce(type: string, command: string): boolean {
     return isInForce(this.objects.catalog, type, command);
   }
 
-  async #untilInForce(type: string, command: string, signal: CancelSignal | undefined): Promise<void> {
-    const { replica } = this;
-    // A witness refuses with its own reason.
-    const mayPropose = (): boolean => this.isInForce(type, command) || this.isWitness;
-    await waitUntil(replica, mayPropose, {
-      at: replica.clock.now() + replica.options.requestTimeoutMs,
-      signal,
-    });
-    replica.checkOpen();
-    if (mayPropose()) return;
-    if (replica.leader === 0 || !replica.isReadable) throw replica.notReady(signal?.reason);
-    throw notInForce(type, command, signal?.reason);
-  }
-
-  propose(operation: Operation, signal?: CancelSignal): Promise<unknown> {
-    const command = logCommandOf(operation);
-    if (this.#holds.size === 0) return this.replica.propose(command, { signal });
-    // Holds that begin later do not count, so that no command waits for longer than one of them lasts.
-    return Promise.all(this.#holds).then(() => this.replica.propose(command, { signal }));
-  }
-
-  /** Holds back what this member proposes, for `ms` or until the returned function is called. */
-  hold(ms: number): () => void {
-    const release = new AbortController();
-    const hold: Promise<void> = sleep(this.replica.clock, ms, release.signal).then(() => {
-      this.#holds.delete(hold);
-    });
-    this.#holds.add(hold);
-    return () => release.abort();
-  }
-
-  /** Resolves when a mark has gone through the log, and all before it is executed here. No hold delays it. */
-  async mark(): Promise<void> {
-    await this.replica.propose(logCommandOf(MARK));
-  }
-
-  /** Proposes an operation that needs object `id` in the current shape. */
-  proposeMigrating(id: string, operation: Operation, signal?: CancelSignal): Promise<unknown> {
-    return this.propose(operation, signal).catch(async (error: unknown) => {
-      if (!(error instanceof CommandRefused && error.cause instanceof Outdated)) throw error;
-      const migrated =
-        this.#migrations.get(id) ?? this.#migrate(id).finally(() => this.#migrations.delete(id));
-      this.#migrations.set(id, migrated);
-      await (signal ? untilCanceled(migrated, signal) : migrated).catch((cause: unknown) => {
-        if (!(cause instanceof OutcomeUnknown) && signal?.aborted !== true) throw cause;
-        throw new Unavailable(
-          `${describeId(id)} has not been migrated yet, so the command was not executed`,
-          { cause },
-        );
-      });
-      return this.proposeMigrating(id, operation, signal);
-    });
-  }
-
-  async #migrate(id: string): Promise<void> {
-    const migrated = await this.read<Migrated | null>({ migration: id }, { local: true });
-    if (migrated !== null) await this.propose({ kind: "migrate", migrated });
+  /** One attempt. Rejects with `OutcomeUnknown`, or else it has had no effect. */
+  async attempt(task: RemoteTask): Promise<unknown> {
+    if (this.isWitness) throw this.witnessRefusal;
+    if (this.log.form !== "outcomes") throw new Unavailable("this needs Synod 0.5.0 or later on all nodes");
+    return this.forwarder.attempt(task);
   }
 
   async read<Answer>(query: LogQuery, options?: ReadOptions): Promise<Answer> {
@@ -132,10 +80,25 @@ export class Group {
     }
   }
 
+  /** What `read` finds in the state here, for a status. Null while that cannot be read. */
+  look<Found>(read: (objects: Objects) => Found): Found | null {
+    const { replica, objects } = this;
+    if (!replica.isReadable || objects.openStore === null) return null;
+    try {
+      return replica.withState(() => read(objects));
+    } catch (error) {
+      // The replica has found its state damaged, and has reported that.
+      if (isBusy(error)) return null;
+      throw error;
+    }
+  }
+
   report(failure: ObjectFailed): void {
     const kind = `${failure.code} ${failure.type}`;
     const now = this.replica.clock.now();
-    if (now - (this.#reportedAt.get(kind) ?? Number.NEGATIVE_INFINITY) < REPORT_PAUSE_MS) return;
+    const isRecent = now - (this.#reportedAt.get(kind) ?? Number.NEGATIVE_INFINITY) < REPORT_PAUSE_MS;
+    // This is the only trace that such a message leaves.
+    if (isRecent && failure.code !== "MESSAGE_REFUSED") return;
     this.#reportedAt.set(kind, now);
     this.replica.report(failure.message, failure);
   }

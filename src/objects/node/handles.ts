@@ -5,14 +5,17 @@ import { checkKnown } from "../../base/known-options.js";
 import type { Methods } from "../../library/api/named.js";
 import { checkWatchOptions, type WatchOptions } from "../../library/api/watch.js";
 import { copyOf } from "../../library/machine/copy.js";
-import { checkData } from "../../library/machine/json-value.js";
+import { checkData, treeOf } from "../../library/machine/json-value.js";
 import type { AnyFunctions, CallOf, NameOf, ResultOf } from "../../library/machine/named-functions.js";
 import { shown } from "../../library/node/option-values.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
-import { checkKey, idOf, keyIn } from "../machine/ids.js";
-import type { ObjectType } from "../machine/object-type.js";
+import { checkKey, idOf, keyIn, shardOf } from "../machine/ids.js";
+import type { EffectObjects } from "../machine/json-object.js";
+import type { ObjectType, Types } from "../machine/object-type.js";
 import type { Call } from "../machine/operations.js";
-import type { Page, Question } from "../machine/reading.js";
+import type { ObjectInspection } from "../machine/pending-work.js";
+import type { Page } from "../machine/reading.js";
+import type { Backend, Cluster } from "./backend.js";
 
 export interface CommandOptions {
   /**
@@ -48,6 +51,8 @@ export interface ObjectHandle<Commands extends AnyFunctions, Queries extends Any
     query: Query,
     options?: WatchOptions,
   ): AsyncIterableIterator<ResultOf<Queries, NameOf<Query>>>;
+  /** The object's state and alarms as they are stored, for an operator. Like a query, it is linearizable by default. */
+  inspect(options?: ReadOptions): Promise<ObjectInspection>;
 }
 
 /** All objects of one type. */
@@ -59,14 +64,6 @@ export interface ObjectCollection<Commands extends AnyFunctions, Queries extends
    * is a read of its own, so objects that come or go meanwhile may or may not be listed.
    */
   keys(options?: KeysOptions): AsyncIterableIterator<string>;
-}
-
-/** Where the objects are: in this node's replica, or in shards. */
-export interface Backend {
-  call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown>;
-  read(question: Question, options?: ReadOptions): Promise<unknown>;
-  ids(first: Page, options: ReadOptions): AsyncIterable<string>;
-  answers(question: Question, options: WatchOptions): AsyncIterableIterator<unknown>;
 }
 
 export async function* paged(first: Page, read: (page: Page) => Promise<string[]>): AsyncGenerator<string> {
@@ -81,33 +78,56 @@ export async function* paged(first: Page, read: (page: Page) => Promise<string[]
 
 type Method<Options> = (argument?: unknown, options?: Options) => Promise<unknown>;
 
+/** The commands and queries of one object. */
+function methodsOf(
+  type: ObjectType,
+  key: string,
+  cluster: Cluster,
+): { commands: Record<string, Method<CommandOptions>>; queries: Record<string, Method<ReadOptions>> } {
+  checkKey(key, "a key");
+  const id = idOf(type.name, key);
+  const commands: Record<string, Method<CommandOptions>> = {};
+  for (const command of type.entry.commands)
+    commands[command] = (argument, options) => call(type, cluster, { id, command, argument }, options);
+  const queries: Record<string, Method<ReadOptions>> = {};
+  for (const query of type.queryNames)
+    queries[query] = (argument, options) => cluster.read({ id, query, argument }, options);
+  return { commands, queries };
+}
+
+async function call(
+  type: ObjectType,
+  cluster: Cluster,
+  { id, command, argument }: Omit<Call, "once">,
+  options: CommandOptions | undefined,
+): Promise<unknown> {
+  if (options !== undefined) checkKnown(command, options, ["once", "signal"]);
+  if (options?.once !== undefined) checkKey(options.once, "once");
+  const { once = "", signal } = options ?? {};
+  checkSignal(signal);
+  if (
+    typeof (argument as CommandOptions | null)?.once === "string" &&
+    (type.commands.get(command)?.length ?? 0) < 2 &&
+    options === undefined
+  )
+    throw new TypeError(`once belongs in the options, after the argument: ${command}(undefined, { once })`);
+  if (argument !== undefined) checkData(argument, `the argument of ${command}`);
+  // A copy, because the caller may change it while the call waits.
+  return await cluster.call(type.name, { id, command, once, argument: treeOf(argument) }, signal);
+}
+
+export function effectObjects(types: Types, cluster: Cluster): EffectObjects {
+  const collections = Array.from(types, ([name, type]) => [
+    name,
+    { get: (key: string) => ({ key, ...methodsOf(type, key, cluster) }) },
+  ]);
+  return Object.fromEntries(collections);
+}
+
 export function collectionOf(
   type: ObjectType,
   backend: Backend,
 ): ObjectCollection<AnyFunctions, AnyFunctions> {
-  const call = async (
-    id: string,
-    name: string,
-    argument: unknown,
-    options?: CommandOptions,
-  ): Promise<unknown> => {
-    if (options !== undefined) checkKnown(name, options, ["once", "signal"]);
-    if (options?.once !== undefined) checkKey(options.once, "once");
-    const { once = "", signal } = options ?? {};
-    checkSignal(signal);
-    if (argument === undefined)
-      return await backend.call(type.name, { id, command: name, once, argument }, signal);
-    if (
-      typeof (argument as CommandOptions | null)?.once === "string" &&
-      (type.commands.get(name)?.length ?? 0) < 2 &&
-      options === undefined
-    )
-      throw new TypeError(`once belongs in the options, after the argument: ${name}(undefined, { once })`);
-    checkData(argument, `the argument of ${name}`);
-    // The caller may change it before the command is proposed again.
-    return await backend.call(type.name, { id, command: name, once, argument: copyOf(argument) }, signal);
-  };
-
   async function* keys({
     prefix = "",
     after = "",
@@ -120,20 +140,20 @@ export function collectionOf(
 
   return {
     get(key) {
-      checkKey(key, "a key");
+      const { commands, queries } = methodsOf(type, key, backend);
       const id = idOf(type.name, key);
-      const commands: Record<string, Method<CommandOptions>> = {};
-      for (const name of type.entry.commands)
-        commands[name] = (argument, options) => call(id, name, argument, options);
-      const queries: Record<string, Method<ReadOptions>> = {};
-      for (const name of type.queryNames)
-        queries[name] = (argument, options) => backend.read({ id, query: name, argument }, options);
+      const inspect = (options?: ReadOptions): Promise<ObjectInspection> =>
+        backend.inspect(
+          shardOf(id, backend.shards),
+          { inspectObject: id },
+          options,
+        ) as Promise<ObjectInspection>;
       const watch = (query: unknown, options: WatchOptions = {}): AsyncGenerator<never> => {
         checkWatchOptions(options);
         const [name, argument] = type.queries.parse(copyOf(query));
         return backend.answers({ id, query: name, argument }, options) as AsyncGenerator<never>;
       };
-      return { key, commands, queries, watch };
+      return { key, commands, queries, watch, inspect };
     },
     keys(options = {}) {
       checkKeysOptions(options);

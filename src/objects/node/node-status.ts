@@ -1,10 +1,16 @@
 // What `status()` of a node says.
 import type { ReplicaStatus } from "../../library/replica/status.js";
+import type { Backlog } from "../machine/pending-work.js";
 
 /** With shards, the fields of a replica describe the placement group, and `alarms` include those of the shards. */
 export interface NodeStatus extends ReplicaStatus {
   /** Only with shards: the cluster as this node sees it. */
   readonly placement?: Placement;
+  /**
+   * The alarms, effects and messages that wait. With shards, it is the sum of what their leaders have reported, every two
+   * seconds. It is missing while this node cannot tell.
+   */
+  readonly backlog?: Backlog;
 }
 
 export interface Placement {

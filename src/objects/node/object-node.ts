@@ -5,23 +5,29 @@
 import { type EmbeddedParts, type EmbeddedReplica, embed } from "../../library/api/embed.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import type { ReplicaEvents } from "../../library/replica/status.js";
+import { backlogOf } from "../machine/inspection.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import type { Types as CheckedTypes } from "../machine/object-type.js";
 import type { Objects } from "../machine/objects.js";
-import { leadAlarmsAndEffects } from "./alarms-and-effects.js";
+import type { Backend } from "./backend.js";
+import type { ObjectReplica } from "./calls/group-log.js";
 import { CatalogKeeper, missingCommands } from "./catalog-keeper.js";
-import { Group, type ObjectReplica } from "./group.js";
-import { type Backend, collectionOf, type ObjectCollection, paged } from "./handles.js";
+import { Group } from "./group.js";
+import { collectionOf, type ObjectCollection } from "./handles.js";
+import { takeDuties } from "./leader/duties.js";
 import { checkSnapshotOptions, type NodeSnapshot, type SnapshotOptions } from "./node-snapshot.js";
 import type { NodeStatus } from "./node-status.js";
-import { Watches } from "./watches.js";
+import { OneShard } from "./one-shard.js";
+import { type Operating, operating } from "./operating.js";
+import { strayTypeAlarms } from "./stray-types.js";
 
 /** One process of a cluster of objects. It is started, observed, changed and closed like a replica. */
 export interface ObjectNode<Types extends ObjectTypes>
-  extends Omit<
-    EmbeddedReplica<never, never, never, never>,
-    "propose" | "proposeAll" | "read" | "watch" | "applied" | "snapshot" | "lead" | "on" | "once" | "off"
-  > {
+  extends Operating,
+    Omit<
+      EmbeddedReplica<never, never, never, never>,
+      "propose" | "proposeAll" | "read" | "watch" | "applied" | "snapshot" | "lead" | "on" | "once" | "off"
+    > {
   readonly objects: {
     readonly [Name in keyof Types]: ObjectCollection<Types[Name]["commands"], Types[Name]["queries"]>;
   };
@@ -52,7 +58,10 @@ type Listen = <Name extends keyof ReplicaEvents>(
 ) => unknown;
 
 /** The methods that operate the cluster. */
-export type Control = Omit<ObjectNode<ObjectTypes>, "objects" | "drain" | "on" | "once" | "off" | symbol> &
+export type Control = Omit<
+  ObjectNode<ObjectTypes>,
+  keyof Operating | "objects" | "drain" | "on" | "once" | "off" | symbol
+> &
   Record<"on" | "once" | "off", Listen>;
 
 /** Those that a node has from its replica. */
@@ -96,6 +105,7 @@ export function withObjects<Types extends ObjectTypes>(
   let isDraining = false;
   const node: ObjectNode<Types> = {
     ...control,
+    ...operating(backend, types),
     on: chained(control.on),
     once: chained(control.once),
     off: chained(control.off),
@@ -135,22 +145,24 @@ export function nodeOf<Types extends ObjectTypes>(
   parts: EmbeddedParts,
 ): ObjectNode<Types> {
   const group = new Group(replica, objects);
-  const watches = new Watches(group);
+  const backend = new OneShard(group);
   void new CatalogKeeper(group).run();
   const control = controlOf(embed(replica, parts));
-  leadAlarmsAndEffects(group);
+  takeDuties(group, backend);
   let settled: Promise<void> | undefined;
   const ready: Control["ready"] = async (options) => {
     await control.ready(options);
     settled ??= group.untilOwnInForce(READY_WAIT_MS).then(() => {
-      for (const text of missingCommands(objects.catalog.entries, objects.ownEntries)) replica.report(text);
+      const missing = missingCommands(objects.catalog.entries, objects.ownEntries);
+      for (const text of [...missing, ...strayTypeAlarms(group)]) replica.report(text);
     });
     await settled;
   };
-  return withObjects({ ...control, ready }, objects.types, {
-    call: (type, call, signal) => group.call(type, call, signal),
-    read: (answer, options) => group.read({ answer }, options),
-    ids: (first, options) => paged(first, (ids) => group.read({ ids }, options)),
-    answers: (question, options) => watches.answers(question, options),
-  });
+  const status: Control["status"] = () => {
+    const { alarms, ...rest } = control.status();
+    const backlog = group.look(backlogOf);
+    return { ...rest, alarms: [...alarms, ...strayTypeAlarms(group)], ...(backlog && { backlog }) };
+  };
+  const close = (): Promise<void> => backend.calls.close(control.close);
+  return withObjects({ ...control, ready, status, close }, objects.types, backend);
 }

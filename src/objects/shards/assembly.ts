@@ -47,7 +47,9 @@ export function startShardedNode<Types extends ObjectTypes>(assembly: Assembly<T
   const { hub, control } = startHub(assembly, timing, checked, () => closeAll(hosts));
   const router = startRouter(assembly, timing, hub);
   const length = assembly.simulated?.hosts ?? 1;
-  const hosts: Host[] = Array.from({ length }, (_, index) => startHost(assembly, timing, hub, index));
+  const hosts: Host[] = Array.from({ length }, (_, index) =>
+    startHost(assembly, timing, { hub, cluster: router }, index),
+  );
   hub.attach(router, hosts);
   return shardedNode(control, router, checked.objects.types, {
     ...assembly.replica,
@@ -79,12 +81,12 @@ export function startRouter(
 export function startHost(
   { own, folders, settings, simulated, program, replica: { dataDir } }: Assembly,
   timing: Timing,
-  hub: HubPort,
+  ports: Pick<HostOptions, "hub" | "cluster" | "stopwatch">,
   index: number,
 ): Host {
   const { platform: _platform, waitsForLock: _, ...search } = own;
   const hosts = simulated?.hosts ?? (settings.threads || 1);
-  return new Host(index, hosts, { ...timing, folders, hub, program, dataDir, search });
+  return new Host(index, hosts, { ...timing, ...ports, folders, program, dataDir, search });
 }
 
 interface CheckedNode {

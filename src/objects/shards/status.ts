@@ -1,8 +1,9 @@
 // The status of a node with shards, from that of its member of the placement group and from its view.
 import type { MemberStatus } from "../../library/replica/members/member-status.js";
 import type { ReplicaStatus } from "../../library/replica/status.js";
+import { totalBacklog } from "../machine/pending-work.js";
 import type { NodeStatus, PlacedShard, Placement } from "../node/node-status.js";
-import { bestInformed } from "./mesh/reports.js";
+import { bestInformed, leaderAmong } from "./mesh/reports.js";
 import { isMoving, type ShardView, servingAmong, type View, votersOf } from "./mesh/view.js";
 
 export function statusOf(group: ReplicaStatus, members: readonly MemberStatus[], view: View): NodeStatus {
@@ -31,7 +32,9 @@ export function statusOf(group: ReplicaStatus, members: readonly MemberStatus[],
     ...ofCopies,
   ];
   const toleratedFailures = Math.min(...[group, ...shards].map((one) => one.toleratedFailures));
-  return { ...group, alarms, toleratedFailures, placement };
+  const backlogs = views.flatMap(({ copies }) => leaderAmong(copies)?.backlog ?? []);
+  const backlog = backlogs.length === 0 ? null : totalBacklog(backlogs);
+  return { ...group, alarms, toleratedFailures, placement, ...(backlog && { backlog }) };
 }
 
 function leaderlessAlarms(shards: readonly PlacedShard[]): string[] {

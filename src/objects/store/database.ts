@@ -9,13 +9,17 @@ import { rowOf, schemaOf, Table, type Transaction } from "./table.js";
 
 /** "SynO" */
 const APPLICATION_ID = 0x53796e4f;
-const FORMAT = 1;
-const TABLES = ["objects", "results", "effects", "head"] as const;
+/** Synod 0.4.0 knows only the first four tables. It opens a file with more, as long as that has the first format. */
+const FIRST_FORMAT = 1;
+const FORMAT = 2;
+const TABLES = ["objects", "results", "effects", "head", "inboxes", "channels", "messages", "notes"] as const;
 const CACHE_KIB = 16 << 10;
 /** What a changed row takes in memory, beside its record. */
 const ROW_BYTES = 128;
 /** A commit deletes this many expired results more than it adds. */
 const SWEPT = 500;
+
+export type TableName = Exclude<(typeof TABLES)[number], "head">;
 
 export class ObjectDatabase implements Transaction {
   /** Due at their first alarm. */
@@ -24,6 +28,13 @@ export class ObjectDatabase implements Transaction {
   readonly results: Table;
   /** Due at their next attempt. */
   readonly effects: Table;
+  /** `message-records.ts` describes these four. */
+  readonly inboxes: Table;
+  readonly channels: Table;
+  readonly messages: Table;
+  readonly notes: Table;
+  /** Whether the last four tables may have rows. Once set, it is saved by every commit. */
+  usesAllTables: boolean;
   readonly #head: Table;
   readonly #tables: readonly Table[];
   readonly #path: string;
@@ -39,25 +50,41 @@ export class ObjectDatabase implements Transaction {
     this.#connection = new Connection(driver, path);
     try {
       this.#connection.configure(mustSync, Math.ceil(CACHE_KIB / sharers));
-      if (this.#pragma("schema_version") === 0) {
-        this.#connection.exec(`BEGIN; ${TABLES.map(schemaOf).join("")}
-          PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${FORMAT}; COMMIT`);
-      }
-      this.#checkFormat();
+      const isNew = this.#pragma("schema_version") === 0;
+      if (!isNew) this.#checkFormat();
+      this.#createMissingTables(isNew);
+      this.usesAllTables = this.#pragma("user_version") === FORMAT;
       this.#checkpoint();
-      const tables = TABLES.map((name) => new Table(name, this)) as [Table, Table, Table, Table];
-      [this.objects, this.results, this.effects, this.#head] = this.#tables = tables;
+      this.objects = new Table("objects", this);
+      this.results = new Table("results", this);
+      this.effects = new Table("effects", this);
+      this.#head = new Table("head", this);
+      this.inboxes = new Table("inboxes", this);
+      this.channels = new Table("channels", this);
+      this.messages = new Table("messages", this);
+      this.notes = new Table("notes", this);
+      this.#tables = TABLES.map((name) => (name === "head" ? this.#head : this[name]));
     } catch (error) {
       this.#connection.close();
       throw error;
     }
   }
 
+  #createMissingTables(isNew: boolean): void {
+    const present = this.#connection.rows<{ name: string }>("SELECT name FROM sqlite_schema");
+    // A file that lacks any other table is damaged.
+    const mayLack = isNew ? TABLES : this.#pragma("user_version") === FIRST_FORMAT ? TABLES.slice(4) : [];
+    const missing = mayLack.filter((table) => present.every(({ name }) => name !== table));
+    if (missing.length === 0) return;
+    this.#connection.exec(`BEGIN; ${missing.map(schemaOf).join("")}
+      PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${FIRST_FORMAT}; COMMIT`);
+  }
+
   #checkFormat(): void {
     if (this.#pragma("application_id") !== APPLICATION_ID)
       throw new Error(`${this.#path} is not a database of synod/objects`);
     const format = this.#pragma("user_version");
-    if (format === FORMAT) return;
+    if (format === FIRST_FORMAT || format === FORMAT) return;
     throw new MachineMismatch(
       `${this.#path} has format ${format}, but this version of Synod supports ${FORMAT}: start a version that supports it`,
     );
@@ -120,6 +147,8 @@ export class ObjectDatabase implements Transaction {
         this.#head.put(rowOf("head", null, head));
         for (const table of this.#tables) table.write();
         this.results.sweep(now, this.results.changes + SWEPT);
+        if (this.usesAllTables && this.#pragma("user_version") !== FORMAT)
+          this.#connection.exec(`PRAGMA user_version = ${FORMAT}`);
         this.#connection.exec("COMMIT");
         for (const table of this.#tables) table.committed();
         onLogged();

@@ -14,9 +14,21 @@ export interface Row {
   readonly record: Uint8Array;
 }
 
-export interface DueRow {
-  readonly id: string;
+/** A place in the order of times. Equal times are in the order of `position`, which only this file knows. */
+export interface DuePlace {
   readonly due: number;
+  readonly position: number;
+}
+
+/** The place before all rows of that time. */
+export function beforeTime(due: number): DuePlace {
+  return { due, position: 0 };
+}
+
+export const EARLIEST = beforeTime(Number.MIN_SAFE_INTEGER);
+
+export interface DueRow extends DuePlace {
+  readonly id: string;
   readonly bytes: number;
 }
 
@@ -67,8 +79,8 @@ export class Table {
   #written = new Map<string, Row | null>();
   /** The size of the uncommitted records. */
   changedBytes = 0;
-  /** The earliest time of the rows that were put since the last call of `nextDue`. */
-  newlyDue = 0;
+  /** The earliest time of the rows that were put since the one who works them off has last reset this. */
+  newlyDue = EARLIEST.due;
 
   constructor(name: string, transaction: Transaction) {
     this.#name = name;
@@ -113,19 +125,20 @@ export class Table {
     });
   }
 
-  /** The row belongs to the table afterwards. */
-  put(row: Row): void {
+  /** The row belongs to the table afterwards. Returns what `get` would. */
+  put(row: Row): Row {
     const earlier = this.#unwritten.get(row.id);
+    if (row.due !== null) this.newlyDue = Math.min(this.newlyDue, row.due);
     if (earlier?.record.length === row.record.length) {
       // In place, so that the new row dies young, which costs the garbage collector nothing.
       earlier.record.set(row.record);
       earlier.due = row.due;
       earlier.sum = row.sum;
-    } else {
-      this.changedBytes += row.record.length - (earlier?.record.length ?? 0);
-      this.#unwritten.set(row.id, row);
+      return earlier;
     }
-    if (row.due !== null) this.newlyDue = Math.min(this.newlyDue, row.due);
+    this.changedBytes += row.record.length - (earlier?.record.length ?? 0);
+    this.#unwritten.set(row.id, row);
+    return row;
   }
 
   delete(id: string): void {
@@ -139,11 +152,33 @@ export class Table {
     return rows.map(({ id }) => id).filter((id) => id.startsWith(prefix));
   }
 
-  /** The `limit` rows that are due first. */
-  nextDue(limit: number): DueRow[] {
-    this.newlyDue = NEVER;
-    const sql = `SELECT id, due, length(record) AS bytes, ${this.#entries("due")} WHERE due IS NOT NULL ORDER BY due LIMIT ?`;
-    return this.#all(sql, limit);
+  /** The `limit` rows that are due first, of those that follow `after`. */
+  nextDue(limit: number, { due, position }: DuePlace = EARLIEST): DueRow[] {
+    const select = `SELECT id, due, rowid AS position, length(record) AS bytes, ${this.#entries("due")}`;
+    // One query for both would read all rows of that time.
+    const ties = this.#all<DueRow>(
+      `${select} WHERE due = ? AND rowid > ? ORDER BY rowid LIMIT ?`,
+      due,
+      position,
+      limit,
+    );
+    const later = `${select} WHERE due > ? ORDER BY due, rowid LIMIT ?`;
+    return ties.length === limit ? ties : [...ties, ...this.#all<DueRow>(later, due, limit - ties.length)];
+  }
+
+  /** How many rows have a time. It reads the whole index of times. */
+  countDue(): number {
+    return this.#count("due IS NOT NULL");
+  }
+
+  /** How many ids begin with `prefix`, which must be followed by ASCII in all of them. */
+  countIds(prefix: string): number {
+    return this.#count("id >= ? AND id < ?", prefix, `${prefix}\x80`);
+  }
+
+  #count(condition: string, ...parameters: unknown[]): number {
+    const sql = `SELECT count(*) AS count, 1 AS isIntact FROM ${this.#name} WHERE ${condition}`;
+    return this.#all<{ count: number }>(sql, ...parameters)[0]?.count ?? 0;
   }
 
   #all<Found>(sql: string, ...parameters: unknown[]): Found[] {
@@ -197,5 +232,7 @@ export class Table {
   rolledBack(): void {
     this.#unwritten = new Map([...this.#written, ...this.#unwritten]);
     this.#written = new Map();
+    // The rows will get other positions.
+    this.newlyDue = EARLIEST.due;
   }
 }

@@ -21,6 +21,8 @@ export type Event =
   /** A client of this replica wants a linearizable read; answered by a `readReady` notice. */
   | { readonly kind: "read"; readonly id: number }
   | { readonly kind: "abandonRead"; readonly id: number }
+  /** Another replica waits for a value that this one has proposed, so the watermark is not to wait for an `accept`. */
+  | { readonly kind: "announce" }
   /** The handshake with `peer` is complete. */
   | { readonly kind: "linkUp"; readonly peer: ReplicaId }
   /** The connection closed, and reconnecting was refused or took more than 30 ms; or the first attempt failed. */

@@ -130,7 +130,7 @@ export class BackupCheck {
         executions: [first],
       } = call;
       if (type !== "room" || call.key !== key || once === undefined) continue;
-      const record = store.result(JSON.stringify([idOf(type, key), command, once]), first?.now ?? 0);
+      const record = store.row("results", JSON.stringify([idOf(type, key), command, once]))?.record ?? null;
       const kept = record && JSON.stringify(stateIn(record));
       const mustBeKept = this.#answered.includes(call) && !this.#least.has(idOf(type, key));
       demand(

@@ -533,6 +533,14 @@ export class Running<C, R, Q, A> implements Phase<C> {
     return this.#joined.peers.explain(this.leader);
   }
 
+  get incarnation(): number {
+    return this.#joined.opened.identity.incarnation;
+  }
+
+  announceChosen(): void {
+    this.#path.post({ kind: "announce" });
+  }
+
   /** Call this when there are new requests. */
   wake(): void {
     this.#path.wake();

@@ -13,9 +13,12 @@ type Machine<C> = Pick<StateMachine<C, never, never, never>, "decode" | "grows">
 const RECORDED: readonly MessageKind[] = ["prepare", "accept", "learned", "transfer"];
 
 /** Why a command from a caller is refused; null if it is not. */
-export function refusalOf<C>(command: C, machine: Machine<C>, { refusal }: DiskSpace): NoSpace | null {
-  if (refusal === null || !addsData(command, machine)) return null;
-  return new NoSpace(`the command was not proposed: ${refusal}`);
+export function refusalOf<C>(command: C, machine: Machine<C>, space: DiskSpace): NoSpace | null {
+  return space.refusal !== null && addsData(command, machine) ? lackOfSpace(space) : null;
+}
+
+export function lackOfSpace({ refusal }: DiskSpace): NoSpace | null {
+  return refusal === null ? null : new NoSpace(`the command was not proposed: ${refusal}`);
 }
 
 function addsData<C>(command: C, machine: Machine<C>): boolean {

@@ -8,10 +8,10 @@ import { messageOf } from "../../../base/thrown.js";
 import { Overloaded, Unavailable } from "../../../library/replica/calls/errors.js";
 import { Waiters } from "../../../library/replica/calls/waiters.js";
 import { refusalIn, unpack } from "../../machine/outcomes.js";
+import { revived } from "../../machine/revived.js";
 import type { BackupRequest, HubPort, ReplyMessage, Request, RouterPort } from "../mesh/messages.js";
 import type { CopyReport, NodeId } from "../mesh/reports.js";
 import { connectedNode, entryFor, NO_VIEW, type View } from "../mesh/view.js";
-import { revived } from "../routing/revived.js";
 
 /** The first piece comes only when the copy has written its whole snapshot. */
 const VALUE_MS = 1_800_000;

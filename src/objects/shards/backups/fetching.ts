@@ -11,7 +11,7 @@ import { bestFirst, whyUnreachable } from "../routing/route.js";
 import { type CopyStream, type CopyStreams, ShardNotSaved } from "./copy-streams.js";
 
 const MOST_ATTEMPTS = 12;
-/** With the time that a held call then takes, this is the 100 ms that the documents promise. */
+/** The documents promise this for a healthy cluster. */
 const FIRST_HOLD_MS = 80;
 
 /** Where the snapshot of a shard is put. */

@@ -5,13 +5,27 @@ import type { Clock } from "../../../base/clock.js";
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
 import { decodeProgress, encodeProgress, NO_PROGRESS } from "../../../library/machine/progress.js";
 import type { SqliteDriver } from "../../../sqlite/driver.js";
+import { CallSessions } from "../../machine/call-sessions.js";
 import { type Catalog, EMPTY_CATALOG } from "../../machine/catalog.js";
 import type { BackupCaveats } from "../../machine/caveats.js";
+import { Draft } from "../../machine/draft.js";
 import { shardOf } from "../../machine/ids.js";
+import { append } from "../../machine/run/queues.js";
 import type { Head } from "../../machine/saved-objects.js";
 import { ObjectDatabase } from "../../store/database.js";
+import {
+  type Failure,
+  type Message,
+  type Pin,
+  placeOf,
+  type Queue,
+  queueIn,
+  RECEIPT_PREFIX,
+  type Receipt,
+} from "../../store/message-records.js";
 import { effectIn, objectOfResult } from "../../store/records.js";
-import type { Row } from "../../store/table.js";
+import { ObjectStore } from "../../store/store.js";
+import type { Row, Table } from "../../store/table.js";
 
 /** A commit blocks the thread, so it is small. */
 const COMMIT_BYTES = 1 << 20;
@@ -22,17 +36,15 @@ const OWNERS = {
   objects: ({ id }: Row): string => id,
   results: ({ id }: Row): string => objectOfResult(id),
   effects: ({ record }: Row): string => effectIn(record).object,
+  inboxes: ({ id }: Row): string => id,
+  messages: ({ id }: Row): string => queueIn(id),
+  notes: ({ record }: Row): string => (stateIn(record) as Failure | Pin).object,
 };
 
 export interface Tools {
   readonly driver: SqliteDriver;
   readonly clock: Clock;
   readonly signal?: AbortSignal;
-}
-
-interface Target {
-  readonly database: ObjectDatabase;
-  digest: number;
 }
 
 export class Regrouping {
@@ -48,7 +60,11 @@ export class Regrouping {
   #effectCount = 0;
   readonly #tools: Tools;
   readonly #incoming: string;
-  readonly #targets: Target[] = [];
+  readonly #targets: ObjectStore[] = [];
+  /** The numbers of the messages that were on their way between shards, and up to which they had arrived. By channel. */
+  readonly #channels = new Map<string, Queue>();
+  readonly #receipts = new Map<string, number>();
+  #pausedAt = 0;
 
   private constructor(tools: Tools, incoming: string) {
     this.#tools = tools;
@@ -64,13 +80,13 @@ export class Regrouping {
     const rows = new Regrouping(tools, `${paths[0]}.incoming`);
     try {
       for (const path of paths) {
-        rows.#targets.push({
-          database: new ObjectDatabase(tools.driver, path, false, paths.length),
-          digest: 0,
-        });
+        rows.#targets.push(
+          new ObjectStore(new ObjectDatabase(tools.driver, path, false, paths.length), () => 0, 0),
+        );
         await rows.#pause();
       }
       await fill(rows);
+      await rows.#deliverMessages();
       for (const target of rows.#targets) {
         rows.#commit(target);
         await rows.#pause();
@@ -95,34 +111,64 @@ export class Regrouping {
       this.slot += slot;
       this.#now = Math.max(this.#now, decodeProgress(progress).now);
       this.#effectCount = Math.max(this.#effectCount, effectCount);
-      for (const table of ["objects", "results", "effects"] as const) await this.#copy(source, table);
+      for (const { database } of this.#targets) database.usesAllTables ||= source.usesAllTables;
+      for (const table of Object.keys(OWNERS) as (keyof typeof OWNERS)[])
+        for (const row of rowsOf(source[table])) if (this.#copy(table, row)) await this.#pause();
+      for (const { id, record } of rowsOf(source.channels)) this.#channels.set(id, stateIn(record) as Queue);
     } finally {
       source.close();
     }
     await rm(this.#incoming);
   }
 
-  async #copy(source: ObjectDatabase, table: keyof typeof OWNERS): Promise<void> {
-    const { clock } = this.#tools;
-    let pausedAt = clock.now();
-    for (
-      let row = source[table].verifyAfter(0);
-      row !== null;
-      row = source[table].verifyAfter(row.position)
-    ) {
-      const target = this.#targets[shardOf(OWNERS[table](row), this.#targets.length)];
-      assert(target !== undefined, "every shard has a database");
-      target.database[table].put(row);
-      target.digest = (target.digest + row.sum) | 0;
-      if (target.database.uncommittedBytes >= COMMIT_BYTES) this.#commit(target);
-      if (clock.now() - pausedAt < TURN_MS) continue;
-      await this.#pause();
-      pausedAt = clock.now();
+  /** Returns whether it is time for a pause. */
+  #copy(table: keyof typeof OWNERS, row: Row): boolean {
+    if (table === "notes" && row.id.startsWith(RECEIPT_PREFIX)) {
+      const { channel, upTo } = stateIn(row.record) as Receipt;
+      this.#receipts.set(channel, upTo);
+      return false;
+    }
+    // The messages of a channel wait where its name belongs, until all receipts are known.
+    const target = this.#targetOf(OWNERS[table](row));
+    target.database[table].put(row);
+    target.digest = (target.digest + row.sum) | 0;
+    return this.#afterWrite(target);
+  }
+
+  /** The new shards have no channels, so each message that its receiver lacked goes to the end of that one's inbox (O6). */
+  async #deliverMessages(): Promise<void> {
+    for (const [channel, { first, next }] of this.#channels) {
+      const holder = this.#targetOf(channel);
+      for (let number = first; number < next; number += 1) {
+        const place = placeOf(channel, number);
+        const record = holder.row("messages", place)?.record;
+        assert(record !== undefined, "a channel has no gaps");
+        holder.write("messages", place, null);
+        if (number <= (this.#receipts.get(channel) ?? 0)) continue;
+        const { to } = stateIn(record) as Message;
+        const target = this.#targetOf(to);
+        const draft = new Draft(target, new CallSessions(), 0);
+        append(draft, "inboxes", to, record, 0);
+        for (const { table, id, row } of draft.seal()) target.write(table, id, row);
+        if (this.#afterWrite(target)) await this.#pause();
+      }
     }
   }
 
-  /** Ballots and the sessions of routed calls mean nothing in another cluster, so they are left out. */
-  #commit({ database, digest }: Target): void {
+  #targetOf(id: string): ObjectStore {
+    const target = this.#targets[shardOf(id, this.#targets.length)];
+    assert(target !== undefined, "every shard has a database");
+    return target;
+  }
+
+  /** Returns whether it is time for a pause. */
+  #afterWrite(target: ObjectStore): boolean {
+    if (target.database.uncommittedBytes >= COMMIT_BYTES) this.#commit(target);
+    return this.#tools.clock.now() - this.#pausedAt >= TURN_MS;
+  }
+
+  /** Ballots, batches and the sessions of calls mean nothing in another cluster, so they are left out. */
+  #commit({ database, digest }: ObjectStore): void {
     const { slot, catalog, caveats } = this;
     const progress = encodeProgress({ ...NO_PROGRESS, now: this.#now });
     const head: Head = {
@@ -140,5 +186,10 @@ export class Regrouping {
   async #pause(): Promise<void> {
     await new Promise<void>((resolve) => this.#tools.clock.soon(resolve));
     this.#tools.signal?.throwIfAborted();
+    this.#pausedAt = this.#tools.clock.now();
   }
+}
+
+function* rowsOf(table: Table): Generator<Row> {
+  for (let row = table.verifyAfter(0); row !== null; row = table.verifyAfter(row.position)) yield row;
 }

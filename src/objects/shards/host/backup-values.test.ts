@@ -25,9 +25,9 @@ test("a command waits for the second mark, and is not in the snapshot", async (t
   const values = backupValues(group, { kind: "instant", holdMs: HOUR });
   await values.next();
   const { changes } = group.objects;
-  const held = group.propose(ANY_CHANGE);
+  const held = group.log.propose(ANY_CHANGE);
   // Another backup's mark is neither held nor a change.
-  await group.mark();
+  await group.log.mark();
   assert.equal(group.objects.changes, changes);
   assert.equal((await values.next()).done, false);
   await held;
@@ -38,7 +38,7 @@ test("shards backup unchecked: a hold ends by itself, and a change then spoils t
   const group = await groupOf(t);
   const values = backupValues(group, { kind: "instant", holdMs: 500 });
   await values.next();
-  await group.propose(ANY_CHANGE);
+  await group.log.propose(ANY_CHANGE);
   await assert.rejects(values.next(), { code: "UNAVAILABLE", message: /has changed while/ });
 });
 
@@ -46,5 +46,5 @@ test("a hold ends with its stream", async (t) => {
   const group = await groupOf(t);
   const values = backupValues(group, { kind: "instant", holdMs: HOUR });
   await values.next();
-  await Promise.all([group.propose(ANY_CHANGE), values.return()]);
+  await Promise.all([group.log.propose(ANY_CHANGE), values.return()]);
 });

@@ -4,7 +4,8 @@ import { unreachable } from "../../../base/assert.js";
 import { messageOf } from "../../../base/thrown.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
 import type { StateSnapshot } from "../../../library/replica/status.js";
-import type { Group, ObjectReplica } from "../../node/group.js";
+import type { ObjectReplica } from "../../node/calls/group-log.js";
+import type { Group } from "../../node/group.js";
 import { pieceFields } from "../mesh/message-format.js";
 import type { BackupRequest } from "../mesh/messages.js";
 
@@ -35,14 +36,14 @@ async function* asItIs({ replica }: Group): Values {
 
 async function* ofInstant(group: Group, holdMs: number): Values {
   const { replica, objects } = group;
-  const release = group.hold(holdMs);
+  const release = group.log.hold(holdMs);
   try {
     // The commands that are in flight come before it in the log.
-    await group.mark();
+    await group.log.mark();
     const { changes } = objects;
     yield null;
     // It follows every command that any copy had executed when it was asked for, whoever leads by now.
-    await group.mark();
+    await group.log.mark();
     if (objects.changes !== changes)
       throw new Unavailable("it has changed while all shards were to stand still");
     const { appliedUpTo } = replica.status();

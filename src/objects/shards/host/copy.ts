@@ -13,17 +13,21 @@ import { REPLICA_SIZES } from "../../../library/replica/sizes.js";
 import { SEGMENT_BYTES } from "../../../library/wal/wal.js";
 import { defaultConfig } from "../../../paxos/cluster/genesis.js";
 import { Paxos } from "../../../paxos/paxos.js";
+import { backlogOf } from "../../machine/inspection.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 import { type ObjectOptions, objectMachine } from "../../machine/object-machine.js";
 import type { Share } from "../../machine/saved-objects.js";
-import { leadAlarmsAndEffects } from "../../node/alarms-and-effects.js";
-import { Group, type ObjectReplica } from "../../node/group.js";
+import type { Stopwatch } from "../../machine/time-limit.js";
+import type { Cluster } from "../../node/backend.js";
+import type { ObjectReplica } from "../../node/calls/group-log.js";
+import { Group } from "../../node/group.js";
+import { takeDuties } from "../../node/leader/duties.js";
+import { strayTypeAlarms } from "../../node/stray-types.js";
 import { Watches } from "../../node/watches.js";
 import type { HubPort } from "../mesh/messages.js";
 import { type CopyReport, idleReport, type ShardMember } from "../mesh/reports.js";
 import { entryFor, type PlannedView } from "../mesh/view.js";
 import { SHARD_WORDING } from "../wording.js";
-import { Batcher } from "./batcher.js";
 import { copyStart } from "./copy-backups.js";
 import { type Folders, folderOf } from "./copy-folders.js";
 import { CopyNetwork } from "./copy-network.js";
@@ -38,6 +42,10 @@ export interface HostOptions {
   readonly platform: Pick<Platform, "clock" | "randomHex" | "storage">;
   readonly folders: Folders;
   readonly hub: HubPort;
+  /** This node's router. */
+  readonly cluster: Cluster;
+  /** A thread has its own. */
+  readonly stopwatch?: Stopwatch | undefined;
   readonly program: ObjectOptions<ObjectTypes>;
   readonly dataDir: string;
   readonly times: Readonly<Record<"heartbeatMs" | "electionMs" | "requestTimeoutMs", number>>;
@@ -59,10 +67,12 @@ export class Copy {
   readonly group: Group;
   readonly watches: Watches;
   readonly network: CopyNetwork;
-  readonly batcher: Batcher;
   readonly #shard: number;
   readonly #hub: HubPort;
+  readonly #cluster: Cluster;
   #view: PlannedView;
+  /** What the last periodic look at the state has found. */
+  #findings: Pick<CopyReport, "alarms" | "backlog"> = { alarms: [] };
   /** The last report, as text. */
   #published = "";
   /** The view or the replica has changed since the leader last compared them. */
@@ -76,7 +86,9 @@ export class Copy {
     const config = defaultConfig(`${token}/${shard}`, members);
     const { cluster, restore } = copyStart(view.plan, { shard, id, dataDir: options.dataDir }, config);
     const dataDir = folderOf(options.dataDir, shard, id);
-    const machine = objectMachine({ ...options.program, share });
+    const machine = objectMachine({ ...options.program, share, place: { shard, shards: founders.length } });
+    if (options.stopwatch !== undefined) machine.objects.stopwatch = options.stopwatch;
+    this.#cluster = options.cluster;
     this.#shard = shard;
     this.#hub = hub;
     this.#view = view;
@@ -107,7 +119,6 @@ export class Copy {
       explainFailure: (error) => ofDataDirectory(error, dataDir),
     });
     this.group = new Group(this.replica, machine.objects);
-    this.batcher = new Batcher(this.group);
     this.watches = new Watches(this.group);
   }
 
@@ -119,7 +130,7 @@ export class Copy {
     });
     this.replica.start();
     this.#publishChanges();
-    leadAlarmsAndEffects(this.group);
+    takeDuties(this.group, this.#cluster);
     void this.#followPlan();
   }
 
@@ -145,7 +156,16 @@ export class Copy {
     replica.on("leader", () => this.publish());
   }
 
-  /** Tells the hub if anything has changed. Also call it periodically, to pick up new alarms. */
+  /** Call this periodically, to pick up new alarms and the backlog. */
+  review(): void {
+    const alarms = strayTypeAlarms(this.group);
+    const backlog = this.replica.leadingBallot === 0 ? null : this.group.look(backlogOf);
+    for (const text of alarms) if (!this.#findings.alarms.includes(text)) this.replica.report(text);
+    this.#findings = { alarms, ...(backlog && { backlog }) };
+    this.publish();
+  }
+
+  /** Tells the hub if anything has changed. */
   publish(): void {
     const { replica, objects } = this.group;
     const { id, leader, ballot, alarms } = replica.status();
@@ -160,7 +180,8 @@ export class Copy {
             identity,
             leader,
             ballot,
-            alarms,
+            ...this.#findings,
+            alarms: [...alarms, ...this.#findings.alarms],
             members: this.#members,
             isServing: replica.isReadable && replica.voters.includes(id),
             nextId: replica.roster?.nextId ?? 0,
@@ -213,7 +234,7 @@ export class Copy {
     const { catalog, revision, lease } = plan;
     if (stage !== "formed" || replica.leadingBallot === 0) return null;
     if (objects.catalog.generation < catalog.generation)
-      return () => this.group.propose({ kind: "adopt", catalog });
+      return () => this.group.log.propose({ kind: "adopt", catalog });
     // With an old plan, it would undo a move.
     if ([...nodes.values()].some((node) => node.revision > revision)) return null;
     const change = nextChange(this.#members, entryFor(shards, this.#shard));

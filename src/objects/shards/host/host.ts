@@ -44,7 +44,7 @@ export class Host implements HostPort {
     this.#options = options;
     this.#requests = new Requests(options.hub, 1 / hosts);
     this.#stopTimer = every(options.platform.clock, ALARMS_MS, () => {
-      for (const { copy } of this.#keepers.values()) copy?.publish();
+      for (const { copy } of this.#keepers.values()) copy?.review();
     });
   }
 

@@ -28,15 +28,23 @@ for (const [what, change, ms, verdict] of [
       isQuorumFull: false,
       leadingBallot: 1,
     };
-    const batcher = { propose: () => Promise.reject(new NoSpace("the disk is full")) };
+    const forwarder = { attempt: () => Promise.reject(new NoSpace("the disk is full")) };
     const verdicts: Verdict[] = [];
     const requests = new Requests(
       { send: (_: number, reply: ReplyMessage) => verdicts.push(reply.verdict) } as never,
       1,
     );
-    const copy = { replica, batcher, group: { isInForce: () => true } };
+    const copy = { replica, group: { isInForce: () => true, log: { form: "outcomes" }, forwarder } };
     const ticket = { node: 1, incarnation: 1, number: 1, settled: 0 };
-    const request = { kind: "call", id: "cart/ada", command: "add", argument: 1, once: "", ticket } as const;
+    const request = {
+      kind: "call",
+      id: "cart/ada",
+      command: "add",
+      argument: 1,
+      once: "",
+      ticket,
+      isRetry: false,
+    } as const;
     void requests.answer(1, { kind: "request", shard: 0, number: 1, request }, copy as never);
     await nextTurn();
     assert.equal(verdicts.length, 0);

@@ -11,10 +11,12 @@ import {
   Unavailable,
 } from "../../../library/replica/calls/errors.js";
 import { typeIn } from "../../machine/ids.js";
+import { mayPass } from "../../machine/missing-command.js";
 import { type Packed, pack, packedBytes, refusalRecord, unpack } from "../../machine/outcomes.js";
 import type { Question } from "../../machine/reading.js";
+import type { CallTask, RemoteTask } from "../../machine/tasks.js";
+import type { Inspection } from "../../node/backend.js";
 import type {
-  CallRequest,
   HubPort,
   QueryRequest,
   Request,
@@ -29,8 +31,6 @@ import type { Copy } from "./copy.js";
 
 /** The memory for a node's pending calls. */
 const WAITING_BYTES = 64 << 20;
-/** With more calls than this in flight, a host is busy. */
-const BUSY_CALLS = 4;
 
 interface Stream {
   readonly values: AsyncGenerator<unknown, void, void>;
@@ -47,7 +47,6 @@ export class Requests {
   readonly #hub: HubPort;
   readonly #clients = new Map<NodeId, Client>();
   #freeBytes: number;
-  #calls = 0;
 
   /** `part`: this host's share of the node, from 0 to 1. */
   constructor(hub: HubPort, part: number) {
@@ -72,7 +71,6 @@ export class Requests {
     let verdict: Verdict = "done";
     let value: Packed;
     this.#freeBytes -= bytes;
-    this.#calls += Number(bytes > 0);
     try {
       if (copy === null || !copy.replica.isReadable)
         throw new Unavailable("the node has no running copy of it");
@@ -89,7 +87,6 @@ export class Requests {
       value = verdict === "failed" ? refusalRecord(told) : messageOf(error);
     }
     this.#freeBytes += bytes;
-    this.#calls -= Number(bytes > 0);
     this.#hub.send(from, { kind: "reply", shard, number, verdict, value });
   }
 
@@ -102,6 +99,10 @@ export class Requests {
     switch (request.kind) {
       case "call":
         return this.#call(request, copy);
+      case "task":
+        return copy.group.attempt(unpack(request.task) as RemoteTask);
+      case "inspect":
+        return copy.group.read(unpack(request.query) as Inspection, request.freshness);
       case "query":
         return copy.group.read({ answer: questionIn(request, copy) }, request.freshness);
       case "ids":
@@ -130,11 +131,16 @@ export class Requests {
     }
   }
 
-  #call({ id, command, argument, once, ticket }: CallRequest, { group, batcher }: Copy): Promise<unknown> {
-    const call = { id, command, once, argument: unpack(argument) };
+  #call(task: CallTask, { group }: Copy): Promise<unknown> {
+    const { id, command, once, ticket } = task;
     if (!group.isInForce(typeIn(id), command))
       throw new Unavailable(`the command ${command} is not in force there`);
-    return batcher.propose({ ticket, call }, packedBytes(argument), this.#calls > BUSY_CALLS);
+    const { form } = group.log;
+    if (form === "outcomes") return group.forwarder.attempt(task);
+    if (form === "undecided")
+      throw new Unavailable("not all first copies of the shard have been connected yet");
+    const call = { id, command, once, argument: unpack(task.argument) };
+    return group.logged.proposeMigrating(id, { kind: "routed", routed: { ticket, call } });
   }
 
   /** Resolves with the first value. */
@@ -168,7 +174,7 @@ function questionIn({ id, query, argument }: QueryRequest | WatchRequest, { grou
 function verdictOf(error: unknown, copy: Copy | null): Verdict {
   if (error instanceof OutcomeUnknown) return "unknown";
   const hasStopped = error instanceof Closed || (error instanceof Error && error === copy?.replica.failure);
-  return hasStopped || error instanceof Unavailable ? "retry" : "failed";
+  return hasStopped || mayPass(error) ? "retry" : "failed";
 }
 
 /** A full leader drops forwarded calls, so a retry at another copy is useless until it has handed over. */

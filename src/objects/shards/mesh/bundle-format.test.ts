@@ -12,7 +12,15 @@ const request = (request: Request): Message => ({ kind: "request", shard: 1, num
 
 const SAMPLES: [Message, MessageFields][] = [
   [
-    request({ kind: "call", id: "cart/ada", command: "add", argument: "tea", once: "o", ticket }),
+    request({
+      kind: "call",
+      id: "cart/ada",
+      command: "add",
+      argument: "tea",
+      once: "o",
+      ticket,
+      isRetry: false,
+    }),
     ["ask", 1, 8, ["call", "cart/ada", "add", "tea", "o", [2, 3, 9, 7]]],
   ],
   [

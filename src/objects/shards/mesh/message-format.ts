@@ -7,7 +7,17 @@ import type { Freshness, Message, Request, SnapshotPiece, Verdict, WatchRequest 
 import type { NodeReport } from "./reports.js";
 
 type RequestFields =
-  | readonly [kind: "call", id: string, command: string, argument: Packed, once: string, ticket: TicketFields]
+  | readonly [
+      kind: "call",
+      id: string,
+      command: string,
+      argument: Packed,
+      once: string,
+      ticket: TicketFields,
+      isRetry?: true,
+    ]
+  | readonly [kind: "task", task: Packed]
+  | readonly [kind: "inspect", query: Packed, freshness: Freshness]
   | readonly [kind: "query", id: string, query: string, argument: Packed, freshness: Freshness]
   | readonly [kind: "watch", id: string, query: string, argument: Packed, options: WatchRequest["options"]]
   | readonly [kind: "ids", prefix: string, after: string, limit: number, freshness: Freshness]
@@ -73,15 +83,15 @@ export function messageIn(fields: MessageFields): Message | null {
 
 function requestFields(request: Request): RequestFields {
   switch (request.kind) {
-    case "call":
-      return [
-        "call",
-        request.id,
-        request.command,
-        request.argument,
-        request.once,
-        ticketFields(request.ticket),
-      ];
+    case "call": {
+      const { id, command, argument, once, ticket, isRetry } = request;
+      const fields = ["call", id, command, argument, once, ticketFields(ticket)] as const;
+      return isRetry ? [...fields, true] : fields;
+    }
+    case "task":
+      return ["task", request.task];
+    case "inspect":
+      return ["inspect", request.query, request.freshness];
     case "query":
       return ["query", request.id, request.query, request.argument, request.freshness];
     case "watch":
@@ -98,8 +108,16 @@ function requestFields(request: Request): RequestFields {
 function requestIn(fields: RequestFields): Request {
   switch (fields[0]) {
     case "call": {
-      const [kind, id, command, argument, once, ticket] = fields;
-      return { kind, id, command, argument, once, ticket: ticketIn(ticket) };
+      const [kind, id, command, argument, once, ticket, isRetry = false] = fields;
+      return { kind, id, command, argument, once, ticket: ticketIn(ticket), isRetry };
+    }
+    case "task": {
+      const [kind, task] = fields;
+      return { kind, task };
+    }
+    case "inspect": {
+      const [kind, query, freshness] = fields;
+      return { kind, query, freshness };
     }
     case "query": {
       const [kind, id, query, argument, freshness] = fields;

@@ -3,23 +3,13 @@
 import type { WatchOptions } from "../../../library/api/watch.js";
 import type { ReadOptions } from "../../../library/replica/calls/call-options.js";
 import type { ReplicaEvents } from "../../../library/replica/status.js";
-import type { Ticket } from "../../machine/operations.js";
 import type { Packed } from "../../machine/outcomes.js";
 import type { Page } from "../../machine/reading.js";
+import type { CallTask } from "../../machine/tasks.js";
 import type { CopyReport, NodeId, NodeReport } from "./reports.js";
 import type { View } from "./view.js";
 
 export type Freshness = Omit<ReadOptions, "signal">;
-
-export interface CallRequest {
-  readonly kind: "call";
-  /** Of the object. */
-  readonly id: string;
-  readonly command: string;
-  readonly argument: Packed;
-  readonly once: string;
-  readonly ticket: Ticket;
-}
 
 export interface QueryRequest {
   readonly kind: "query";
@@ -48,7 +38,10 @@ export type BackupRequest =
   | { readonly kind: "salvage" };
 
 export type Request =
-  | CallRequest
+  | CallTask
+  /** A packed `RemoteTask`, and a packed `Inspection`. */
+  | { readonly kind: "task"; readonly task: Packed }
+  | { readonly kind: "inspect"; readonly query: Packed; readonly freshness: Freshness }
   | QueryRequest
   | WatchRequest
   | { readonly kind: "ids"; readonly page: Page; readonly freshness: Freshness }

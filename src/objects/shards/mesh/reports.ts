@@ -1,6 +1,7 @@
 // What each node tells the others about itself and its copies. The names of the fields are a released format.
 import type { MemberStatus } from "../../../library/replica/members/member-status.js";
 import type { Identity } from "../../../library/replica/ports.js";
+import type { Backlog } from "../../machine/pending-work.js";
 
 /** A node's id in the placement group. It is never used again, and belongs to one disk. */
 export type NodeId = number;
@@ -41,6 +42,8 @@ export interface CopyReport {
   /** Of the catalog in its state. */
   readonly generation: number;
   readonly alarms: readonly string[];
+  /** Only from a leader. */
+  readonly backlog?: Backlog;
   /** If the copy has failed, it will never return. */
   readonly stuck?: StuckQuery;
 }

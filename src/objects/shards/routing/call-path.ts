@@ -3,22 +3,24 @@
 //   2. `TicketCounter.open`         it names the call with a ticket, which stays the same in every attempt
 //   3. `Route.request`              the route sends it to the copy that leads, as far as the view shows; the hubs of
 //                                   the two nodes carry it (`hub.ts`, `mesh/multiplexer.ts`)
-//   4. `Requests.answer`            that node's host hands it to its copy, which proposes it with others (`Batcher`)
-//   5. `CallSessions.once`          every copy executes it, unless its state has the ticket, and keeps the outcome
+//   4. `Requests.answer`            that node's host hands it to its copy, which passes it on unless it leads
+//   5. `Runner`                     the leader runs it, unless its state has the ticket, and logs a batch with the
+//                                   changes and the outcome. Every copy applies that, and keeps the outcome
 //   6. `Route.receive`              the reply has the outcome. Without one, or if the view shows another leader, the
 //                                   route goes back to step 3
 //   7. `TicketCounter.close`        the caller has the result, and its next ticket lets the copies forget the outcome
 // So a call survives a crash or a move of its shard: the tickets are part of the shard's state, which every new copy
 // gets before it serves. An attempt there either is the first to run, or finds the outcome of the one that was (H5).
-import { assert } from "../../../base/assert.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import { MAX_COMMAND_BYTES } from "../../../library/replica/calls/command-limit.js";
-import { CommandRefused, CommandTooLarge } from "../../../library/replica/calls/errors.js";
+import { CommandTooLarge } from "../../../library/replica/calls/errors.js";
 import { shardOf } from "../../machine/ids.js";
-import type { Call, Ticket } from "../../machine/operations.js";
+import type { Call } from "../../machine/operations.js";
 import { pack, packedBytes, unpack } from "../../machine/outcomes.js";
+import { refused } from "../../machine/revived.js";
+import type { CallTask } from "../../machine/tasks.js";
+import { TicketCounter } from "../../node/calls/tickets.js";
 import { entryFor, type FormedView } from "../mesh/view.js";
-import { revived } from "./revived.js";
 import type { Route } from "./route.js";
 
 /** Limits the memory for the requests that wait. */
@@ -46,37 +48,14 @@ export class CallPath {
     if (bytes > MAX_COMMAND_BYTES) throw new CommandTooLarge(bytes, MAX_COMMAND_BYTES);
     this.#admission.admit(bytes);
     const { route, tickets } = entryFor(this.#shards, shardOf(id, this.#shards.length));
-    const ticket = tickets.open(view);
+    const ticket = tickets.open(view.self, view.incarnation);
     try {
-      const outcome = await route.request({ kind: "call", id, command, argument, once, ticket }, { signal });
+      const request: CallTask = { kind: "call", id, command, argument, once, ticket, isRetry: false };
+      const outcome = await route.request(request, { signal });
       return unpack(outcome, refused);
     } finally {
       tickets.close(ticket);
       this.#admission.release(bytes);
     }
   }
-}
-
-/** Numbers this node's calls to one shard. */
-class TicketCounter {
-  /** The numbers of the calls that wait for their outcome. */
-  readonly #open = new Set<number>();
-  #last = 0;
-  /** No call up to this number is open. */
-  #settled = 0;
-
-  open({ self, incarnation }: FormedView): Ticket {
-    this.#last += 1;
-    this.#open.add(this.#last);
-    return { node: self, incarnation, number: this.#last, settled: this.#settled };
-  }
-
-  close({ number }: Ticket): void {
-    assert(this.#open.delete(number), "a ticket is closed once");
-    while (this.#settled < this.#last && !this.#open.has(this.#settled + 1)) this.#settled += 1;
-  }
-}
-
-function refused(refusal: Error): CommandRefused {
-  return new CommandRefused(refusal.message, { cause: revived(refusal) });
 }

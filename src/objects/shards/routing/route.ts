@@ -6,10 +6,10 @@ import type { Clock } from "../../../base/clock.js";
 import { NoSpace, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import { describeId } from "../../machine/ids.js";
 import { type Packed, refusalIn } from "../../machine/outcomes.js";
+import { revived } from "../../machine/revived.js";
 import type { HubPort, ReplyMessage, Request } from "../mesh/messages.js";
 import type { CopyReport, NodeId } from "../mesh/reports.js";
 import { connectedNode, entryFor, NO_VIEW, type View } from "../mesh/view.js";
-import { revived } from "./revived.js";
 
 /** How often the waiting requests are checked for timeouts. */
 const CHECK_MS = 50;
@@ -108,8 +108,8 @@ export class Route {
     for (const pending of [...this.#sent.values(), ...this.#streams.values()]) {
       const { attempt } = pending;
       if (attempt === null) continue;
-      if (!this.#canBeAnswered(attempt) || (hasMoved && attempt.node !== best.node))
-        this.#withdraw(pending, true);
+      const better = this.#isForOwnCopy(pending) ? view.self : hasMoved ? best.node : attempt.node;
+      if (!this.#canBeAnswered(attempt) || attempt.node !== better) this.#withdraw(pending, true);
     }
     for (const pending of [...this.#unsent]) this.#send(pending);
   }
@@ -147,8 +147,9 @@ export class Route {
         pending.onAbort = () => this.#giveUp(pending, signal.reason, "aborted after the command was sent");
         signal.addEventListener("abort", pending.onAbort);
       }
-      if (stream?.opened && this.#canBeAnswered(stream.opened))
-        this.#post(pending, stream.opened, { kind: "next" });
+      const opened = stream?.opened && this.#canBeAnswered(stream.opened) ? stream.opened : null;
+      if (opened !== null && (opened.node === this.#view.self || !this.#isForOwnCopy(pending)))
+        this.#post(pending, opened, { kind: "next" });
       else this.#send(pending);
     });
   }
@@ -165,8 +166,9 @@ export class Route {
       pending.attempt === null,
       "an attempt is withdrawn, and its doubt noted, before the next one is sent",
     );
-    const { stream, mayBeStale = false } = pending.options;
-    const node = this.#stuckIn(pending) ? undefined : this.#choose(mayBeStale);
+    const { request, options, isInDoubt } = pending;
+    const { stream } = options;
+    const node = this.#stuckIn(pending) ? undefined : this.#choose(pending);
     if (stream !== undefined) this.endStream(stream);
     this.#checkLater();
     if (node === undefined) {
@@ -178,7 +180,11 @@ export class Route {
     if (this.#unsent.size > 0) this.#unsent.delete(pending);
     if (stream !== undefined) stream.opened = attempt;
     pending.retryAt = this.#options.clock.now() + pending.attemptTimeoutMs;
-    this.#post(pending, attempt, pending.request);
+    this.#post(
+      pending,
+      attempt,
+      request.kind === "call" && isInDoubt ? { ...request, isRetry: true } : request,
+    );
   }
 
   /** The copy whose thread the same query is blocking. */
@@ -187,11 +193,20 @@ export class Route {
     return this.#copies.find(({ stuck }) => stuck?.id === request.id && stuck.query === request.query);
   }
 
-  /** Without a leader, a call stays here, where it can still fail without any doubt. */
-  #choose(mayBeStale: boolean): NodeId | undefined {
+  /** A node that has a copy answers its own reads, with its own program, for as long as that copy can. */
+  #isForOwnCopy({ request, options }: Pending): boolean {
     const { self } = this.#view;
-    if (mayBeStale && !this.#avoided.has(self) && this.#serving.some(({ node }) => node === self))
-      return self;
+    const own = this.#serving.find(({ node }) => node === self);
+    if (own === undefined || this.#avoided.has(self)) return false;
+    if (options.mayBeStale === true) return true;
+    const isRead = request.kind === "query" || request.kind === "watch";
+    return isRead && own.leader !== 0 && own.ballot === this.#serving[0]?.ballot;
+  }
+
+  /** Without a leader, a call stays here, where it can still fail without any doubt. */
+  #choose(pending: Pending): NodeId | undefined {
+    const { mayBeStale = false } = pending.options;
+    if (this.#isForOwnCopy(pending)) return this.#view.self;
     let chosen: NodeId | undefined;
     let earliest = NEVER;
     for (const { node, leader } of this.#serving) {
@@ -255,7 +270,9 @@ export class Route {
 
   /** `doubt` is the message if it is a call that may have been executed. */
   #giveUp(pending: Pending, error: unknown, doubt: string): void {
-    const mayHaveRun = pending.request.kind === "call" && (pending.isInDoubt || pending.attempt !== null);
+    const { kind } = pending.request;
+    const mayHaveRun =
+      (kind === "call" || kind === "task") && (pending.isInDoubt || pending.attempt !== null);
     this.#forget(pending);
     pending.reject(mayHaveRun ? new OutcomeUnknown(doubt) : error);
   }

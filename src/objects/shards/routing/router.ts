@@ -12,8 +12,10 @@ import { shardOf } from "../../machine/ids.js";
 import type { Call } from "../../machine/operations.js";
 import { type Packed, pack, packedBytes, unpack } from "../../machine/outcomes.js";
 import type { Page, Question } from "../../machine/reading.js";
+import type { RemoteTask } from "../../machine/tasks.js";
+import type { Backend, Inspection } from "../../node/backend.js";
 import { notInForce } from "../../node/group.js";
-import { type Backend, paged } from "../../node/handles.js";
+import { paged } from "../../node/handles.js";
 import type { Freshness, ReplyMessage, Request, RouterPort } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
 import { entryFor, type FormedView, NO_VIEW, type View } from "../mesh/view.js";
@@ -129,6 +131,25 @@ export class Router implements RouterPort, Backend, Admission {
     const readPage = (route: Route, page: Page): Promise<string[]> =>
       this.#read(route, (freshness) => ({ kind: "ids", page, freshness }), "", options) as Promise<string[]>;
     return merged(this.routes.map((route) => paged(first, (page) => readPage(route, page))));
+  }
+
+  get shards(): number {
+    return this.routes.length;
+  }
+
+  inspect(shard: number, inspection: Inspection, options?: ReadOptions): Promise<unknown> {
+    const query = pack(inspection, ARGUMENT);
+    const requestWith = (freshness: Freshness): Request => ({ kind: "inspect", query, freshness });
+    return this.#read(entryFor(this.routes, shard), requestWith, query, options);
+  }
+
+  /** It is not subject to the limit on memory, because a leader has few in flight. */
+  async perform(shard: number, task: RemoteTask): Promise<unknown> {
+    await this.#untilFormed(undefined);
+    this.checkOpen();
+    return unpack(
+      await entryFor(this.routes, shard).request({ kind: "task", task: pack(task, "a task") }, {}),
+    );
   }
 
   #routeTo(id: string): Route {

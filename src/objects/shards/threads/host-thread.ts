@@ -4,6 +4,7 @@ import { assert } from "../../../base/assert.js";
 import { startHost, timingOf } from "../assembly.js";
 import type { HubPort, ShardMessage } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
+import { clusterBehind, type RouterForHost } from "./cluster-port.js";
 import { sentError, withError } from "./sent-error.js";
 import {
   assemblyOf,
@@ -18,7 +19,8 @@ import { Watchdog } from "./watchdog.js";
 
 const { synodSetup, port, index, notes } = workerData as HostData;
 const assembly = assemblyOf(synodSetup);
-const program = { ...assembly.program, objects: new Watchdog(assembly.program.objects, notes).objects };
+const watchdog = new Watchdog(assembly.program.objects, notes);
+const program = { ...assembly.program, objects: watchdog.objects };
 /** The numbers of the hub's own requests. All other replies to this node go straight to its router. */
 const askedByHub = new Set<number>();
 let self = 0;
@@ -44,7 +46,7 @@ const forHub: HostForHub = {
   // This ends only the thread, whatever the program's module keeps open. Unlike `terminate`, it loses no output.
   exit: () => process.exit(),
 };
-const router = new ThreadPort<NoFunctions, NoFunctions>(port, {}, receive);
+const router = new ThreadPort<NoFunctions, RouterForHost>(port, {}, receive);
 const hub = new ThreadPort<HostForHub, HubForHost>(portToParent(), forHub, receiveFromHub);
 const hubPort: HubPort = {
   send(to, message) {
@@ -55,4 +57,6 @@ const hubPort: HubPort = {
   warn: (fault) => hub.tell("warn", withError(fault, sentError)),
   fail: (error) => hub.tell("fail", sentError(error)),
 };
-const host = startHost({ ...assembly, program }, timingOf(assembly), hubPort, index);
+const cluster = clusterBehind(router, synodSetup.settings.shards);
+const ports = { hub: hubPort, cluster, stopwatch: watchdog.stopwatch };
+const host = startHost({ ...assembly, program }, timingOf(assembly), ports, index);

@@ -1,6 +1,6 @@
 // Errors between threads. A structured clone would lose their class and `code`, and can fail on what a program throws.
 import { refusalIn, refusalRecord } from "../../machine/outcomes.js";
-import { revived } from "../routing/revived.js";
+import { revived } from "../../machine/revived.js";
 
 /** Causes can form a cycle. */
 const MOST_CAUSES = 4;

@@ -41,7 +41,7 @@ export interface HostData {
   readonly notes: Int32Array;
 }
 
-/** The port between the router and a host carries only messages. */
+/** A host offers the router none. */
 export type NoFunctions = Record<never, never>;
 
 export interface ProgramForHub extends Pick<RouterPort, "onView"> {

@@ -17,6 +17,7 @@ import type { ShardMessage } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
 import type { Router } from "../routing/router.js";
 import { shardedNode } from "../sharded-node.js";
+import { type RouterForHost, routerForHost } from "./cluster-port.js";
 import { isInspectorOpen } from "./inspector.js";
 import { errorIn, withError } from "./sent-error.js";
 import {
@@ -72,7 +73,9 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
     assert(message.kind === "reply", "a router gets only replies");
     router.receive(from, message);
   };
-  const hosts = channels.map(({ port1 }) => new ThreadPort<NoFunctions, NoFunctions>(port1, {}, receive));
+  const hosts = channels.map(
+    ({ port1 }) => new ThreadPort<RouterForHost, NoFunctions>(port1, routerForHost(router), receive),
+  );
   const emit: ProgramForHub["event"] = (name, event) => {
     if ("text" in event && !logger && !listeners.has(name)) process.emitWarning(event.text, "SynodWarning");
     listeners.emit(name, event);

@@ -4,6 +4,7 @@
 import { assert } from "../../../base/assert.js";
 import { idOf } from "../../machine/ids.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
+import { NODE_STOPWATCH, type Stopwatch } from "../../machine/time-limit.js";
 
 const LONGEST_KEY = 1024;
 const KINDS = { commands: "command", queries: "query", migrations: "migration" };
@@ -32,6 +33,17 @@ export class Watchdog {
   readonly #names: Named[] = [];
   #count = 0;
   #looks = 0;
+  #hasTimeLimit = false;
+
+  /** For the host. A function with a time limit is not watched: it will be stopped, without a note that it has ended. */
+  readonly stopwatch: Stopwatch = (ms, work) => {
+    this.#hasTimeLimit = true;
+    try {
+      return NODE_STOPWATCH(ms, work);
+    } finally {
+      this.#hasTimeLimit = false;
+    }
+  };
 
   constructor(
     objects: ObjectTypes,
@@ -51,6 +63,7 @@ export class Watchdog {
     const { notes } = this;
     const index = this.#names.push(name) - 1;
     return (...values) => {
+      if (this.#hasTimeLimit) return method(...values);
       const { key } = values.at(-1) as { key: string };
       notes[FUNCTION] = index;
       notes[KEY_LENGTH] = key.length;

@@ -1,4 +1,5 @@
-// A host in another thread, as the hub sees it. One that hangs is not restarted, because its log may hang it again.
+// A host in another thread, as the hub sees it. One that hangs is not restarted, because the same program would
+// hang it again.
 import { messageOf } from "../../../base/thrown.js";
 import { timesOf } from "../../../library/node/replica-options.js";
 import { describeId } from "../../machine/ids.js";

@@ -1,11 +1,13 @@
 // Gives an error from another node or thread its class again, if it is one that every program has.
 import {
+  CommandRefused,
   CommandTooLarge,
   NoSpace,
   OutcomeUnknown,
   Overloaded,
-} from "../../../library/replica/calls/errors.js";
-import { ObjectFailed } from "../../machine/object-failed.js";
+  Unavailable,
+} from "../../library/replica/calls/errors.js";
+import { ObjectFailed } from "./object-failed.js";
 
 const CLASSES = new Map<string, { readonly prototype: object }>(
   Object.entries({
@@ -13,6 +15,7 @@ const CLASSES = new Map<string, { readonly prototype: object }>(
     NoSpace,
     OutcomeUnknown,
     Overloaded,
+    Unavailable,
     ObjectFailed,
     TypeError,
     RangeError,
@@ -21,4 +24,9 @@ const CLASSES = new Map<string, { readonly prototype: object }>(
 
 export function revived(error: Error): Error {
   return Object.setPrototypeOf(error, (CLASSES.get(error.name) ?? Error).prototype);
+}
+
+/** The error for a caller whose command threw `refusal` elsewhere. */
+export function refused(refusal: Error): CommandRefused {
+  return new CommandRefused(refusal.message, { cause: revived(refusal) });
 }

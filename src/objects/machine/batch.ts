@@ -1,0 +1,97 @@
+// A batch: what the leader's commands have done, as one command of the log. No program is needed to apply it.
+// Rule: a batch names the one that it was computed after, and has no effect anywhere else (O1).
+import type { TableName } from "../store/database.js";
+import { deltaOf, withDelta } from "../store/delta.js";
+import type { ObjectStore } from "../store/store.js";
+import { rowOf } from "../store/table.js";
+import type { Ticket } from "./call-sessions.js";
+import type { Change } from "./draft.js";
+import type { Packed } from "./outcomes.js";
+
+/** A shorter record is logged whole. */
+const LEAST_DELTA_BYTES = 64;
+
+/** What the state remembers of the batch that was applied last. */
+export interface BatchName {
+  /** No two batches have the same, whoever made them. A counter would not do: two leaders can each make an eighth. */
+  readonly id: string;
+  /** Its leader is about to run a slow command, and other leaders are to wait for that (O5). */
+  readonly isReservation: boolean;
+}
+
+export interface Batch extends BatchName {
+  /** The id of the batch before it; null for the first, which is empty. */
+  readonly after: string | null;
+  /** Of the catalog that its commands have seen. */
+  readonly generation: number;
+  readonly effectCount: number;
+  readonly writes: readonly Write[];
+  readonly endings: readonly Ending[];
+  readonly slow: SlowCommand | null;
+}
+
+/** One row. */
+export interface Write {
+  readonly table: TableName;
+  readonly id: string;
+  /** Null if it is deleted. */
+  readonly content: {
+    readonly due: number | null;
+    /** The new record, or a delta. */
+    readonly bytes: Uint8Array;
+    /** With a delta, the checksum of the new row; otherwise null. */
+    readonly sumAfterDelta: number | null;
+  } | null;
+}
+
+/** How a call has ended. */
+export interface Ending {
+  readonly ticket: Ticket;
+  readonly outcome: Packed;
+  readonly rerun: Rerun | null;
+}
+
+/** What the caller's node needs to run the command again, if the outcome has lost the class of an error or a result. */
+export interface Rerun {
+  /** Of the object. */
+  readonly id: string;
+  /** From its record before the batch to that before the command; null if it did not exist then. */
+  readonly delta: Uint8Array | null;
+  readonly now: number;
+  /** Null if the command drew no random number. */
+  readonly seed: readonly number[] | null;
+  /** Of what it threw, if that is an error. */
+  readonly className: string | null;
+}
+
+/** A command that has been slow. Until that time, it only runs with a time limit. */
+export interface SlowCommand {
+  readonly name: string;
+  readonly until: number;
+}
+
+export function writeOf({ table, id, before, row }: Change): Write {
+  if (row === null) return { table, id, content: null };
+  const { due, record, sum } = row;
+  return before === null || record.length < LEAST_DELTA_BYTES
+    ? { table, id, content: { due, bytes: record, sumAfterDelta: null } }
+    : { table, id, content: { due, bytes: deltaOf(before, record), sumAfterDelta: sum } };
+}
+
+export function applyWrite(store: ObjectStore, { table, id, content }: Write): void {
+  if (content === null) {
+    store.write(table, id, null);
+    return;
+  }
+  const { due, bytes, sumAfterDelta } = content;
+  if (sumAfterDelta === null) {
+    store.write(table, id, rowOf(id, due, bytes));
+    return;
+  }
+  const old = store.row(table, id);
+  const record = old && withDelta(old.record, bytes);
+  const row = record && rowOf(id, due, record);
+  // A copy that has differed from the leader's since Synod 0.4.0 keeps its record, where the delta would make nonsense.
+  // Its digest goes on differing, so it is repaired like any such copy.
+  if (row?.sum === sumAfterDelta) store.write(table, id, row);
+}

@@ -1,0 +1,58 @@
+// Runs the call of a program: at most once for its ticket, and at most once for its `once`. A refusal is an outcome like
+// any other.
+import { limitedBytes, resultIdOf } from "../../store/records.js";
+import type { Call, RoutedCall } from "../operations.js";
+import { type Packed, pack, refusalRecord, resultRecord, unpack } from "../outcomes.js";
+import { prepare, runCommand } from "./commands.js";
+import { keepResult, keptResult } from "./pins.js";
+import { isInterruption, NotRun, type Run } from "./run.js";
+
+/** What a caller makes of the ways in which a call can end. */
+export interface Endings<T> {
+  /** An earlier call with the same `once` had this outcome. */
+  repeated(record: Uint8Array): T;
+  /** If it throws, the command is refused. */
+  returned(result: unknown): T;
+  refused(thrown: unknown): T;
+}
+
+/** For a logged call without a ticket, whose caller's node runs the command itself. */
+export const AS_THEY_ARE: Endings<unknown> = {
+  repeated: (record) => unpack(record),
+  returned: (result) => result,
+  refused(thrown) {
+    throw thrown;
+  },
+};
+
+/** With shards, an outcome is only what can be sent to another node. */
+export const PACKED: Endings<Packed> = {
+  repeated: (record) => record.slice(),
+  returned: (result) => pack(result, "the result of a command", limitedBytes),
+  refused: refusalRecord,
+};
+
+/** Throws `NotRun`, and interruptions. */
+export function runCall<T>(run: Run, { id, command, once, argument }: Call, endings: Endings<T>): T {
+  const resultId = once === "" ? null : resultIdOf(id, command, once);
+  const first = resultId === null ? null : keptResult(run, resultId);
+  if (first !== null) return endings.repeated(first);
+  prepare(run, id, command);
+  try {
+    return runCommand(run, { id, command, argument }, (result) => {
+      const ending = endings.returned(result);
+      if (resultId !== null)
+        keepResult(run, id, once, resultId, resultRecord(result, "the result of a call with once"));
+      return ending;
+    });
+  } catch (error) {
+    if (isInterruption(error) || error instanceof NotRun) throw error;
+    if (resultId !== null) keepResult(run, id, once, resultId, refusalRecord(error));
+    return endings.refused(error);
+  }
+}
+
+/** A logged call that may arrive several times, through any member. Also throws `Forgotten`. */
+export function runRouted(run: Run, { ticket, call }: RoutedCall): Packed {
+  return run.draft.sessions.once(ticket, run.now, () => runCall(run, call, PACKED));
+}

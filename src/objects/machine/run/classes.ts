@@ -1,0 +1,100 @@
+// With one shard, a caller gets errors and results with their own classes, which no record can carry. The leader logs a
+// plain form, and what is needed to run the command again. The caller's node does that on a copy, with its own program,
+// and uses what it gets if that agrees with the plain form (O4).
+import { bytesEqual } from "../../../base/bytes.js";
+import { copyOf } from "../../../library/machine/copy.js";
+import { stateIn } from "../../../library/machine/json-state.js";
+import { OBJECT } from "../../../library/machine/state-format.js";
+import { FOREIGN, flawOf, kindOf } from "../../../library/machine/storable.js";
+import { objectIn } from "../../store/records.js";
+import type { Rerun } from "../batch.js";
+import { type Packed, pack, refusalFields, refusalIn, refusalRecord } from "../outcomes.js";
+import { randomFrom } from "../seeds.js";
+import type { Original } from "../tasks.js";
+import { wishesFrom } from "./command-context.js";
+import { type Invocation, invoke, NO_ALARMS } from "./commands.js";
+import { entryOf, type Program } from "./run.js";
+
+/** Whether a record has all of it. */
+export function isPlainData(value: unknown): boolean {
+  if (typeof value !== "object") return typeof value !== "function" && typeof value !== "symbol";
+  const parts = new Set<unknown>([value]);
+  // The set grows meanwhile.
+  for (const part of parts) {
+    if (typeof part !== "object" || part === null) continue;
+    const kind = kindOf(part);
+    if (flawOf(part, kind) !== null) return false;
+    if (kind === OBJECT && Object.getPrototypeOf(part) !== Object.prototype) return false;
+    for (const inner of partsOf(part)) {
+      if (typeof inner === "function" || typeof inner === "symbol") return false;
+      if (typeof inner === "object") parts.add(inner);
+    }
+  }
+  return true;
+}
+
+function partsOf(value: object): Iterable<unknown> {
+  if (value instanceof Map) return [...value.keys(), ...value.values()];
+  if (value instanceof Set) return value;
+  return ArrayBuffer.isView(value) ? [] : Object.values(value);
+}
+
+/** Instances of classes become objects with their fields, and functions are left out. */
+function plainFormOf(value: unknown, copies = new Map<object, unknown>()): unknown {
+  if (typeof value === "function" || typeof value === "symbol") return undefined;
+  if (typeof value !== "object" || value === null) return value;
+  if (copies.has(value)) return copies.get(value);
+  // What contains itself is cut off there.
+  copies.set(value, undefined);
+  const plain = (part: unknown): unknown => plainFormOf(part, copies);
+  const copy = shallowPlainForm(value, plain);
+  copies.set(value, copy);
+  return copy;
+}
+
+function shallowPlainForm(value: object, plain: (part: unknown) => unknown): unknown {
+  if (Array.isArray(value)) return Array.from(value, plain);
+  if (value instanceof Map) return new Map(Array.from(value, ([key, part]) => [plain(key), plain(part)]));
+  if (value instanceof Set) return new Set(Array.from(value, plain));
+  if (value instanceof Date) return new Date(value);
+  if (value instanceof Error) return refusalFields(value);
+  if (value instanceof Uint8Array && kindOf(value) !== FOREIGN) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, plain(part)]));
+}
+
+export function packPlainForm(result: unknown): Packed {
+  return pack(plainFormOf(result), "the result of a command");
+}
+
+export function classNameOf(thrown: unknown): string | null {
+  return thrown instanceof Error ? thrown.constructor.name : null;
+}
+
+/** `record` is the object's before the command. Null if this program does something else than the leader's did. */
+export function originalOf(
+  program: Program,
+  invocation: Invocation,
+  record: Uint8Array | null,
+  { now, seed, className }: Rerun,
+  outcome: Packed,
+): Original | null {
+  const object = record && objectIn(record);
+  const state = object?.state ?? (stateIn(entryOf(program, invocation.id).initial) as object);
+  const run = { program, now, random: randomFrom(seed ?? [0, 0, 0, 0]), isLogged: false };
+  const isOutcome = (packed: Packed): boolean =>
+    packed instanceof Uint8Array && outcome instanceof Uint8Array
+      ? bytesEqual(packed, outcome)
+      : packed === outcome;
+  try {
+    const wishes = wishesFrom(object?.alarms ?? NO_ALARMS, 0);
+    const result = invoke(run, invocation, state, wishes, (work) => work());
+    return isOutcome(packPlainForm(result)) ? { isRefusal: false, value: copyOf(result) } : null;
+  } catch (thrown) {
+    if (isOutcome(refusalRecord(thrown))) return { isRefusal: true, value: thrown };
+    if (className === null || classNameOf(thrown) !== className) return null;
+    // Its message may have the time of day, or a random number.
+    for (const [name, field] of Object.entries(refusalIn(outcome as Uint8Array)))
+      if (Reflect.get(thrown as Error, name) !== field) Reflect.set(thrown as Error, name, field);
+    return { isRefusal: true, value: thrown };
+  }
+}

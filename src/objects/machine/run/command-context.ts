@@ -1,0 +1,112 @@
+// What a command asks for through its context. None of it happens unless the command succeeds.
+import { checkKnown } from "../../../base/known-options.js";
+import { copyOf } from "../../../library/machine/copy.js";
+import { checkData, treeOf } from "../../../library/machine/json-value.js";
+import { shown } from "../../../library/node/option-values.js";
+import type { Message } from "../../store/message-records.js";
+import { type Alarm, type Effect, effectRecord, limitedBytes } from "../../store/records.js";
+import type { CatalogEntry } from "../catalog.js";
+import { checkKey, idOf, keyIn, typeIn } from "../ids.js";
+import type { ObjectContext } from "../json-object.js";
+import { entryOf, type Run } from "./run.js";
+
+/** The latest time of a `Date`. */
+const LAST_TIME = 8.64e15;
+
+export interface Wishes {
+  alarms: readonly Alarm[];
+  /** As records. */
+  readonly effects: Uint8Array[];
+  readonly messages: Omit<Message, "id">[];
+  isRemoved: boolean;
+  /** No alarm is set before this time, so that one which keeps setting itself lets the others run. */
+  readonly earliest: number;
+}
+
+export function wishesFrom(alarms: readonly Alarm[], earliest: number): Wishes {
+  return { alarms, effects: [], messages: [], isRemoved: false, earliest };
+}
+
+export function contextFor(
+  wishes: Wishes,
+  id: string,
+  { program, now, random, isLogged }: Pick<Run, "program" | "now" | "random" | "isLogged">,
+): ObjectContext {
+  const entry = entryOf(program, id);
+  // During a deploy, a command may already name what only its own release has.
+  const names = isLogged ? entry : (program.types.get(typeIn(id))?.entry ?? entry);
+  const check = (kind: "command" | "effect", name: string): void => {
+    if (!entry[`${kind}s`].includes(name)) checkName(typeIn(id), kind, name, names);
+  };
+  return {
+    key: keyIn(id),
+    now,
+    random,
+    version: entry.version,
+    schedule(command, at, argument) {
+      check("command", command);
+      if (typeof at !== "number" || !(at <= LAST_TIME))
+        throw new TypeError(
+          `schedule needs a time in milliseconds since 1970, such as now + 1000, not ${shown(at)}`,
+        );
+      if (wishes.isRemoved) throw new TypeError("schedule cannot follow remove, which deletes all alarms");
+      wishes.alarms = withAlarm(wishes.alarms, {
+        command,
+        at: Math.ceil(Math.max(at, wishes.earliest)),
+        failures: 0,
+        argument: dataOf(command, argument),
+      });
+    },
+    cancel(command) {
+      if (!wishes.alarms.some((alarm) => alarm.command === command)) check("command", command);
+      wishes.alarms = wishes.alarms.filter((alarm) => alarm.command !== command);
+    },
+    remove() {
+      wishes.isRemoved = true;
+    },
+    effect(name, argument) {
+      check("effect", name);
+      const effect: Effect = { object: id, name, failures: 0, argument: dataOf(name, argument) };
+      wishes.effects.push(effectRecord(effect, limitedBytes));
+    },
+    send(type, key, command, given, options = {}) {
+      if (isLogged) throw new TypeError("send needs Synod 0.5.0 or later on all nodes: finish the upgrade");
+      const receiver = program.types.get(type);
+      if (receiver === undefined)
+        throw new TypeError(
+          `send needs a type of object (${[...program.types.keys()].join(", ")}), not ${shown(type)}`,
+        );
+      checkKey(key, "the key for send");
+      checkName(type, "command", command, receiver.entry);
+      checkKnown("send", options, ["onRefused"]);
+      const { onRefused } = options;
+      if (onRefused !== undefined) check("command", onRefused);
+      const argument = dataOf(command, given);
+      limitedBytes(argument, `the argument of ${command}`);
+      const to = idOf(type, key);
+      wishes.messages.push({ from: id, to, command, argument, onRefused, isReturn: false, sentAt: now });
+    },
+  };
+}
+
+/** Of two alarms with the same time, the older one runs first. */
+export function withAlarm(alarms: readonly Alarm[], alarm: Alarm): Alarm[] {
+  const others = alarms.filter(({ command }) => command !== alarm.command);
+  return [...others, alarm].sort((a, b) => a.at - b.at);
+}
+
+export function checkName(type: string, kind: "command" | "effect", name: string, entry: CatalogEntry): void {
+  const names = entry[`${kind}s`];
+  if (names.includes(name)) return;
+  throw new TypeError(
+    `${type} has no ${kind} ${JSON.stringify(name)} in force: it has ${names.join(", ") || "none"}`,
+  );
+}
+
+/** A copy, because the argument may be a view of the state. */
+function dataOf(name: string, argument: unknown): unknown {
+  if (argument === undefined) return undefined;
+  const copy = copyOf(argument);
+  checkData(copy, `the argument of ${name}`);
+  return treeOf(copy);
+}

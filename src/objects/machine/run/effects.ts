@@ -1,0 +1,24 @@
+// Records how an attempt of an effect has ended.
+import { effectIn, effectRecord } from "../../store/records.js";
+import type { FailedEffect } from "../operations.js";
+import { forgetFailure, noteFailure } from "./failures.js";
+import { type Run, retryAt } from "./run.js";
+
+/** Returns whether it was pending. */
+export function deleteEffect(run: Run, id: string): boolean {
+  const row = run.draft.row("effects", id);
+  if (row === null) return false;
+  const { object, failures } = effectIn(row.record);
+  if (failures > 0) forgetFailure(run, { kind: "effect", object, id });
+  run.draft.delete("effects", id);
+  return true;
+}
+
+export function retryEffect(run: Run, { id, time }: FailedEffect, error: string): void {
+  const row = run.draft.row("effects", id);
+  if (row === null) return;
+  const effect = effectIn(row.record);
+  const { object, failures } = effect;
+  run.draft.put("effects", id, retryAt(time, failures), effectRecord({ ...effect, failures: failures + 1 }));
+  noteFailure(run, { kind: "effect", object, id }, error);
+}

@@ -1,0 +1,44 @@
+// Brings the state of an object to the shape that the catalog asks for.
+import { copyOf } from "../../../library/machine/copy.js";
+import { stateIn } from "../../../library/machine/json-state.js";
+import { isPromise } from "../../../library/machine/synchronous.js";
+import { limitedBytes, type ObjectValue, objectRecord } from "../../store/records.js";
+import type { CatalogEntry } from "../catalog.js";
+import { keyIn, typeIn } from "../ids.js";
+import { ObjectFailed } from "../object-failed.js";
+import type { Migrated } from "../operations.js";
+import { NeedsMoreTime, type Program, type Run } from "./run.js";
+
+/** Calls each migration through `guard`. Throws `ObjectFailed`. */
+export function migratedCopy(
+  program: Program,
+  entry: CatalogEntry,
+  id: string,
+  { shape, alarms, state: old }: ObjectValue,
+  guard: (work: () => unknown) => unknown = (work) => work(),
+): object {
+  const state = copyOf(old);
+  for (const number of entry.migrations) {
+    if (number <= shape) continue;
+    const migration = program.types.get(typeIn(id))?.migrations[number];
+    try {
+      if (migration === undefined) throw new Error("the program no longer has it");
+      program.recording.run(state, (view) => {
+        if (isPromise(guard(() => migration(view, { key: keyIn(id) }))))
+          throw new TypeError("it must not be async");
+      });
+      objectRecord({ shape: number, alarms, state }, limitedBytes);
+    } catch (error) {
+      if (error instanceof NeedsMoreTime) throw error;
+      throw new ObjectFailed("MIGRATION_FAILED", id, `migration ${number}`, error);
+    }
+  }
+  return state;
+}
+
+/** No command changes an outdated object, so its shape says whether it still has the state that was migrated. */
+export function takeMigrated({ draft }: Run, { id, from, to: shape, state }: Migrated): void {
+  const object = draft.get(id);
+  if (object?.shape !== from) return;
+  draft.putObject(id, { shape, alarms: object.alarms, state: stateIn(state) as object });
+}

@@ -1,0 +1,112 @@
+// Performs one task of the leader on its draft.
+import { unreachable } from "../../../base/assert.js";
+import { copyOf } from "../../../library/machine/copy.js";
+import { treeOf } from "../../../library/machine/json-value.js";
+import { deltaOf } from "../../store/delta.js";
+import type { Ending, Rerun } from "../batch.js";
+import { type Packed, pack, refusalRecord, unpack } from "../outcomes.js";
+import type { TaskRandom } from "../seeds.js";
+import type { CallTask, Original, Task } from "../tasks.js";
+import { TookTooLong } from "../time-limit.js";
+import { runAlarm } from "./alarms.js";
+import { type Endings, PACKED, runCall } from "./calls.js";
+import { classNameOf, isPlainData, packPlainForm } from "./classes.js";
+import { deleteEffect, retryEffect } from "./effects.js";
+import { accept, dropDelivered, receive } from "./messages.js";
+import { cancel, purge } from "./operator.js";
+import { reviewPin } from "./pins.js";
+import type { Run } from "./run.js";
+
+const NO_RECORD = new Uint8Array(0);
+
+export interface TaskRun extends Run {
+  /** The id of the batch that is being made, and how its calls have ended so far. */
+  readonly batch: string;
+  readonly endings: Ending[];
+  readonly seeds: Pick<TaskRandom, "seed">;
+}
+
+/** Returns its result, which holds only if the batch is applied. If it throws, it had no effect that anyone could see. */
+export function perform(run: TaskRun, task: Task): unknown {
+  switch (task.kind) {
+    case "call":
+      return performCall(run, task);
+    case "alarm":
+      return runAlarm(run, task.due);
+    case "receive":
+      return receive(run, task.id, task.failures);
+    case "effectDone":
+      return deleteEffect(run, task.id);
+    case "effectFailed":
+      return retryEffect(run, task.failed, task.error);
+    case "accept":
+      return accept(run, task.parcel);
+    case "delivered":
+      return dropDelivered(run, task.channel, task.upTo);
+    case "cancel":
+      return cancel(run, task.work);
+    case "purge":
+      return purge(run, task.type);
+    case "reviewPin":
+      return reviewPin(run, task.id, task.isEffectPending);
+    case "redate": {
+      const row = run.draft.row(task.table, task.id);
+      return row && run.draft.put(task.table, task.id, run.time, row.record.slice());
+    }
+    default:
+      return unreachable(task);
+  }
+}
+
+/** Each run gets its own, in which no part occurs twice, as with JSON. */
+export function argumentOf({ argument }: Pick<CallTask, "argument">): unknown {
+  return treeOf(unpack(argument));
+}
+
+function performCall(run: TaskRun, task: CallTask): Packed {
+  const { ticket, id, command, once } = task;
+  return run.draft.sessions.once(ticket, run.now, () => {
+    const keeping = run.program.place.shards === 1 ? new KeepingClasses(run, task) : null;
+    const outcome = runCall(run, { id, command, once, argument: argumentOf(task) }, keeping ?? PACKED);
+    run.endings.push({ ticket, outcome, rerun: keeping?.rerun ?? null });
+    return outcome;
+  });
+}
+
+/** The leader's side of `classes.ts`. The draft still has the object as it was before the command. */
+class KeepingClasses implements Endings<Packed> {
+  rerun: Rerun | null = null;
+  readonly #run: TaskRun;
+  readonly #task: CallTask;
+
+  constructor(run: TaskRun, task: CallTask) {
+    this.#run = run;
+    this.#task = task;
+  }
+
+  repeated(record: Uint8Array): Packed {
+    return record.slice();
+  }
+
+  returned(result: unknown): Packed {
+    if (isPlainData(result)) return pack(result, "the result of a command");
+    this.#keep({ isRefusal: false, value: copyOf(result) });
+    return packPlainForm(result);
+  }
+
+  refused(thrown: unknown): Packed {
+    // It must not run again without a time limit.
+    if (!(thrown instanceof TookTooLong)) this.#keep({ isRefusal: true, value: thrown });
+    return refusalRecord(thrown);
+  }
+
+  #keep(original: Original): void {
+    const { draft, now, seeds, batch } = this.#run;
+    const { id, onOriginal } = this.#task;
+    const record = draft.row("objects", id)?.record;
+    const delta = record === undefined ? null : deltaOf(draft.sealedRecord(id) ?? NO_RECORD, record);
+    const className = original.isRefusal ? classNameOf(original.value) : null;
+    this.rerun = { id, delta, now, seed: seeds.seed, className };
+    onOriginal?.(batch, original);
+  }
+}

@@ -1,0 +1,73 @@
+// What the leader of a Paxos group of objects can be asked to do. A task is not logged: its changes are, in a batch.
+// Those that nodes send each other are a released format, with the names of their fields.
+import type { WorkKind } from "../store/message-records.js";
+import type { Ticket } from "./call-sessions.js";
+import type { DueAlarm, FailedEffect } from "./operations.js";
+import type { Packed } from "./outcomes.js";
+
+/** What a command has returned or thrown, as it is. */
+export interface Original {
+  readonly isRefusal: boolean;
+  readonly value: unknown;
+}
+
+/** A program's call of a command of one object. Its result is the outcome. */
+export interface CallTask {
+  readonly kind: "call";
+  readonly ticket: Ticket;
+  /** Of the object. */
+  readonly id: string;
+  readonly command: string;
+  /** The caller's idempotency key; empty if there is none. */
+  readonly once: string;
+  readonly argument: Packed;
+  /** An earlier attempt got no answer, perhaps because the command never returns. */
+  readonly isRetry: boolean;
+  /** For a caller on the leader's own node. It is told whatever the outcome cannot carry, after each run. */
+  readonly onOriginal?: ((batch: string, original: Original) => void) | undefined;
+}
+
+/** Messages on their way from one shard to another. */
+export interface Parcel {
+  readonly channel: string;
+  /** The number of the first record. */
+  readonly first: number;
+  readonly records: readonly Uint8Array[];
+  /** The objects of which the sender wants to know whether their inboxes are full. */
+  readonly receivers: readonly string[];
+}
+
+/** How full each inbox is that has reached its limit, by object: 1 at the limit. */
+export type FullInboxes = ReadonlyMap<string, number>;
+
+export interface WorkName {
+  readonly kind: WorkKind;
+  /** The id of the object that has the alarm, has asked for the effect, or is to get the message. */
+  readonly object: string;
+  /** The command of an alarm, or else the id of the effect or the message. */
+  readonly id: string;
+}
+
+/** Any node may ask for these, and ask again. */
+export type RemoteTask =
+  /** Its result is `FullInboxes`. */
+  | { readonly kind: "accept"; readonly parcel: Parcel }
+  /** Its result says whether there was such work. */
+  | { readonly kind: "cancel"; readonly work: WorkName }
+  /** Deletes some objects of a type. Its result says whether it has found any. */
+  | { readonly kind: "purge"; readonly type: string };
+
+export type Task =
+  | CallTask
+  | RemoteTask
+  /** The result of these two is the `ObjectFailed` to report, or null. */
+  | { readonly kind: "alarm"; readonly due: DueAlarm }
+  /** Runs the object's first message, unless that has failed more than `failures` times. */
+  | { readonly kind: "receive"; readonly id: string; readonly failures: number }
+  | { readonly kind: "effectDone"; readonly id: string }
+  | { readonly kind: "effectFailed"; readonly failed: FailedEffect; readonly error: string }
+  /** The shard at the other end has the channel's messages up to that number. */
+  | { readonly kind: "delivered"; readonly channel: string; readonly upTo: number }
+  | { readonly kind: "reviewPin"; readonly id: string; readonly isEffectPending: boolean }
+  /** Makes a row due now, which a wrong clock has put off. */
+  | { readonly kind: "redate"; readonly table: "effects" | "inboxes"; readonly id: string };

@@ -1,0 +1,219 @@
+// Messages between objects, and what an operator sees of them, on nodes with real files.
+import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import { until } from "../../test/support/until.js";
+import { jsonObject, type ObjectFailed, type Refusal } from "./index.js";
+import { all, cart, clusterOf } from "./objects-for-tests.js";
+
+const KEYS = ["ada", "bob", "cy", "dee", "eve"];
+
+const wallet = jsonObject({
+  initial: { cents: 0, got: [] as number[], errors: [] as unknown[] },
+  commands: {
+    pay(state, { to, cents }: { to: string; cents: number }, { send }) {
+      state.cents -= cents;
+      send("wallet", to, "credit", cents, { onRefused: "refund" });
+    },
+    give: (_state, to: string, { send }) => send("wallet", to, "credit", 1),
+    flood(_state, to: string, { send }) {
+      for (let i = 0; i < 20; i += 1) send("wallet", to, "note", "x".repeat(1_000_000));
+    },
+    note() {},
+    credit(state, cents: number, { key }) {
+      if (key === "closed") throw Object.assign(new Error("it is closed"), { code: "CLOSED" });
+      state.cents += cents;
+      state.got.push(cents);
+    },
+    refund(state, { message, error }: Refusal<number>) {
+      state.cents += message.argument;
+      state.errors.push(`${message.key} ${error.code}`);
+    },
+  },
+  queries: { all: (state) => state },
+});
+
+/** No message to "stuck" can run, because its migration fails. */
+const blocking = {
+  ...wallet,
+  migrations: {
+    2: (_state: unknown, { key }: { key: string }) => {
+      if (key === "stuck") throw new Error("<b>a bad migration</b>");
+    },
+  },
+};
+const corrected = { ...wallet, migrations: { 2() {} } };
+
+for (const shards of [1, 3]) {
+  describe(`with ${shards} shards`, () => {
+    test("messages arrive once and in order, and a refusal goes back or is reported", async (t) => {
+      const { start, faults } = await clusterOf(t);
+      const node = start({ wallet }, { shards, ...(shards > 1 && { copies: 1 }) });
+      const { get } = node.objects.wallet;
+      const amounts = Array.from({ length: 100 }, (_, i) => i + 1);
+      for (const cents of amounts)
+        await Promise.all(KEYS.map((to) => get("bank").commands.pay({ to, cents })));
+      await get("ada").commands.pay({ to: "closed", cents: 7 });
+      await get("ada").commands.give("closed");
+      await until(
+        async () =>
+          (await all(node.pending())).length === 0 && (await get("ada").queries.all()).errors.length > 0,
+      );
+      for (const key of KEYS) await until(async () => (await get(key).queries.all()).got.length === 100);
+      for (const key of KEYS) assert.deepEqual((await get(key).queries.all()).got, amounts);
+      assert.deepEqual(await get("ada").queries.all(), {
+        cents: 5050,
+        got: amounts,
+        errors: ["closed CLOSED"],
+      });
+      const { text, error } = await until(() => faults[0]);
+      assert.equal((error as ObjectFailed).code, "MESSAGE_REFUSED");
+      assert.match(
+        text,
+        /the message credit from wallet "ada" to wallet "closed" has failed \(it is closed\)/,
+      );
+    });
+
+    test("a blocked receiver delays no other, and its backlog is visible, bounded, and restored", async (t) => {
+      const { start, folder } = await clusterOf(t);
+      const options = { shards, ...(shards > 1 && { copies: 1 }) };
+      const first = start({ wallet }, options);
+      await first.objects.wallet.get("stuck").commands.note();
+      await first.close();
+      const node = start({ wallet: blocking as typeof wallet }, options);
+      const { get } = node.objects.wallet;
+      await until(() =>
+        get("stuck")
+          .queries.all()
+          .then(
+            () => false,
+            (error) => error.code === "MIGRATION_FAILED",
+          ),
+      );
+      for (const cents of [1, 2, 3])
+        for (const to of ["stuck", ...KEYS]) await get("bank").commands.pay({ to, cents });
+      for (const key of KEYS) await until(async () => (await get(key).queries.all()).cents === 6);
+
+      const { messages, failing } = await until(() => {
+        const { backlog } = node.status();
+        return backlog?.messages.pending === 3 && backlog.failing.length > 0 && backlog;
+      });
+      assert.deepEqual([messages.failing, failing[0]!.key], [1, "stuck"]);
+      const waiting = await all(node.pending({ kind: "message" }));
+      assert.deepEqual(
+        waiting.map(({ argument }) => argument),
+        [1, 2, 3],
+      );
+      assert.equal(messages.oldestAt, waiting[0]!.at);
+      assert.match((await all(node.pending({ failing: true })))[0]!.error!, /a bad migration/);
+      assert.deepEqual(await get("stuck").inspect(), {
+        exists: true,
+        state: wallet.initial,
+        alarms: [],
+        messages: 3,
+      });
+      assert.deepEqual([await node.cancel(waiting[1]!), await node.cancel(waiting[1]!)], [true, false]);
+      await until(async () => String((await get("bank").queries.all()).errors) === "stuck CANCELED");
+
+      const restore = join(folder, "backup");
+      await writeFile(restore, (await node.snapshot()).pieces);
+
+      for (const key of KEYS)
+        await until(() =>
+          get(key)
+            .commands.flood("stuck")
+            .then(
+              () => false,
+              (error) => error.code === "OVERLOADED",
+            ),
+        );
+      await get("ada").commands.pay({ to: "bob", cents: 4 });
+      await until(async () => (await get("bob").queries.all()).cents === 10);
+      await node.close();
+
+      const restored = start(
+        { wallet: corrected },
+        { restore, dataDir: join(folder, "new"), shards: 2, copies: 1 },
+      );
+      const stuck = restored.objects.wallet.get("stuck");
+      await until(async () => String((await stuck.queries.all()).got) === "1,3");
+    });
+
+    test("alarms and effects can be listed with their errors, and canceled", async (t) => {
+      const { start } = await clusterOf(t);
+      const failing = jsonObject({
+        ...cart,
+        grows: undefined,
+        commands: { ...cart.commands, later: (_state, _: undefined, { schedule }) => schedule("take", 0) },
+        effects: { ship: () => Promise.reject(new Error("no ship")) },
+      });
+      const node = start({ cart: failing }, { shards, ...(shards > 1 && { copies: 1 }) });
+      const { commands, inspect } = node.objects.cart.get("ada");
+      await Promise.all([commands.later(), commands.order(), commands.addAt(Date.now() + 3_600_000)]);
+      const failures = await until(async () => {
+        const found = await all(node.pending({ failing: true }));
+        return found.length === 2 && found;
+      });
+      assert.deepEqual(
+        failures.map(({ kind, name, error }) => [kind, name, error]),
+        [
+          ["alarm", "take", "the cart is empty"],
+          ["effect", "ship", "no ship"],
+        ],
+      );
+      for (const work of failures) assert.equal(await node.cancel(work), true);
+      assert.deepEqual(await all(node.pending({ failing: true })), []);
+      assert.deepEqual(await all(node.pending()), (await inspect()).alarms);
+      assert.deepEqual(
+        (await inspect()).alarms.map(({ name, argument }) => [name, argument]),
+        [["add", "late"]],
+      );
+    });
+
+    test("a type that the program has lost is reported, and can be deleted", async (t) => {
+      const { start, faults } = await clusterOf(t);
+      const options = { shards, ...(shards > 1 && { copies: 1 }) };
+      const old = start({ cart: { ...cart, effects: { ship: () => new Promise(() => {}) } } }, options);
+      await Promise.all(
+        Array.from({ length: 600 }, (_, i) => old.objects.cart.get(`${i}`).commands.add("tea")),
+      );
+      await old.objects.cart.get("ada").commands.order();
+      await assert.rejects(old.deleteType("cart"), /cart is still in use/);
+      await old.close();
+      const node = start({ basket: cart }, options);
+      await node.ready();
+      await node.objects.basket.get("ada").commands.add("tea");
+      await until(() => faults.some(({ text }) => text.includes('deleteType("cart")')));
+      await until(() => node.status().alarms.length > 0);
+      await node.deleteType("cart");
+      await until(() => node.status().alarms.length === 0);
+      assert.deepEqual([await all(node.pending()), await all(node.objects.basket.keys())], [[], ["ada"]]);
+    });
+  });
+}
+
+test("a service that hangs delays only its own effects, and an effect can call objects", async (t) => {
+  let hanging = 0;
+  const shop = jsonObject({
+    initial: {},
+    commands: {
+      many(_state, _: undefined, { effect }) {
+        for (let i = 0; i < 500; i += 1) effect("hang");
+        effect("call");
+      },
+    },
+    queries: {},
+    effects: {
+      hang: () => new Promise(() => (hanging += 1)),
+      call: (_: undefined, { objects, id }) => objects.cart!.get("ada").commands.add!("tea", { once: id }),
+    },
+  });
+  const node = (await clusterOf(t)).start({ shop, cart });
+  for (const count of [1, 2]) {
+    await node.objects.shop.get("a").commands.many();
+    await until(async () => (await node.objects.cart.get("ada").queries.items()).length === count);
+  }
+  assert.equal(hanging, 64);
+  await until(async () => (await all(node.pending({ kind: "effect" }))).length === 1000);
+});

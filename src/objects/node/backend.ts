@@ -1,0 +1,29 @@
+// Where the objects are: in this node's replica, or in shards.
+import type { CancelSignal } from "../../base/cancel.js";
+import type { WatchOptions } from "../../library/api/watch.js";
+import type { ReadOptions } from "../../library/replica/calls/call-options.js";
+import type { LogQuery } from "../machine/object-machine.js";
+import type { Call } from "../machine/operations.js";
+import type { Page, Question } from "../machine/reading.js";
+import type { RemoteTask } from "../machine/tasks.js";
+
+/** The reads of a Paxos group that need no program. */
+export type Inspection = Extract<
+  LogQuery,
+  Record<"inspectObject", unknown> | Record<"workPage", unknown> | Record<"pendingEffects", unknown>
+>;
+
+/** What a leader needs of the rest of its cluster. All of it can be asked from another thread. */
+export interface Cluster {
+  readonly shards: number;
+  call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown>;
+  read(question: Question, options?: ReadOptions): Promise<unknown>;
+  /** It is repeated until it has an answer, or `requestTimeoutMs` has passed. */
+  perform(shard: number, task: RemoteTask): Promise<unknown>;
+  inspect(shard: number, inspection: Inspection, options?: ReadOptions): Promise<unknown>;
+}
+
+export interface Backend extends Cluster {
+  ids(first: Page, options: ReadOptions): AsyncIterable<string>;
+  answers(question: Question, options: WatchOptions): AsyncIterableIterator<unknown>;
+}

@@ -1,0 +1,47 @@
+// What the leader does on its own: it runs the alarms, effects and messages that are due, takes messages to other shards,
+// and tidies up.
+
+import { setMaxListeners } from "node:events";
+import { untilCanceled } from "../../../base/cancel.js";
+import { lead } from "../../../library/api/lead.js";
+import { waitUntil } from "../../../library/api/waiting.js";
+import type { Cluster } from "../backend.js";
+import type { Group } from "../group.js";
+import { alarmWork } from "./alarms.js";
+import { type DueWork, DueWorker } from "./due-work.js";
+import { effectWork } from "./effects.js";
+import { keepHouse } from "./housekeeping.js";
+import { channelWork, inboxWork, watchFullInboxes } from "./messages.js";
+
+/** How long a new program waits after its start to come into force. In a rolling upgrade, it waits in vain. */
+const PROGRAM_WAIT_MS = 5000;
+
+/** Does them whenever this node leads the group. */
+export function takeDuties(group: Group, cluster: Cluster): void {
+  const { replica, objects, log } = group;
+  const hasJoined = (): boolean =>
+    replica.isReadable &&
+    replica.isTimeReady &&
+    replica.leader !== 0 &&
+    objects.catalog.generation > 0 &&
+    log.form !== "undecided";
+  const mayBegin = waitUntil(replica, hasJoined).then(() => group.untilOwnInForce(PROGRAM_WAIT_MS));
+  lead(replica, async ({ signal }) => {
+    await untilCanceled(mayBegin, signal);
+    setMaxListeners(0, signal);
+    const workOff = (work: DueWork): Promise<void> => new DueWorker(group, work, signal).workOff();
+    const withOutcomes = async (): Promise<unknown> => {
+      await waitUntil(replica, () => log.form === "outcomes", { signal });
+      const betweenShards =
+        cluster.shards === 1
+          ? []
+          : [workOff(channelWork(group, cluster)), watchFullInboxes(group, cluster, signal)];
+      return Promise.all([workOff(inboxWork(group)), keepHouse(group, cluster, signal), ...betweenShards]);
+    };
+    await Promise.all([
+      workOff(alarmWork(group)),
+      workOff(effectWork(group, cluster, signal)),
+      withOutcomes(),
+    ]);
+  });
+}

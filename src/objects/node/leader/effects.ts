@@ -1,0 +1,76 @@
+// Runs the effects that are due, and records how they have ended. Each effect of each type has a lane of its own, so a
+// service that hangs delays no other.
+import { type PlatformSignal, untilCanceled } from "../../../base/cancel.js";
+import { messageOf } from "../../../base/thrown.js";
+import { TimeIsUp } from "../../../base/wait.js";
+import { keyIn, typeIn } from "../../machine/ids.js";
+import type { EffectContext, EffectObjects } from "../../machine/json-object.js";
+import { ObjectFailed } from "../../machine/object-failed.js";
+import type { Effect } from "../../store/records.js";
+import type { Cluster } from "../backend.js";
+import type { Group } from "../group.js";
+import { effectObjects } from "../handles.js";
+import type { DueWork } from "./due-work.js";
+
+const EFFECT_TIMEOUT_MS = 60_000;
+
+export function effectWork(group: Group, cluster: Cluster, term: PlatformSignal): DueWork {
+  const { replica, objects, log, runner, logged } = group;
+  const callable = effectObjects(objects.types, cluster);
+  return {
+    table: "effects",
+    laneOf(store, id) {
+      const effect = store.effect(id);
+      return effect === null ? "" : `${typeIn(effect.object)} ${effect.name}`;
+    },
+    async run(id) {
+      // The program does not run within the scan of the table.
+      await Promise.resolve();
+      const effect = replica.withState(() => objects.store.effect(id));
+      if (effect === null || term.aborted) return;
+      const failure = await attempt(group, id, effect, callable, term);
+      // The next leader tries again at once.
+      if (failure !== null && term.aborted) return;
+      if (failure !== null) group.report(failure);
+      const ending =
+        failure === null
+          ? ({ kind: "effectDone", id } as const)
+          : ({
+              kind: "effectFailed",
+              failed: { id, time: replica.wallNow() },
+              error: messageOf(failure.cause),
+            } as const);
+      await (log.form === "calls" ? logged.propose(ending) : runner.perform(ending));
+    },
+  };
+}
+
+/** Resolves with null if it has succeeded. */
+async function attempt(
+  { replica: { clock }, objects: { types } }: Group,
+  id: string,
+  { object, name, argument }: Effect,
+  objects: EffectObjects,
+  term: PlatformSignal,
+): Promise<ObjectFailed | null> {
+  const abortion = new AbortController();
+  const { signal } = abortion;
+  const onEndOfTerm = (): void => abortion.abort(term.reason);
+  const timer = clock.at(clock.now() + EFFECT_TIMEOUT_MS, () =>
+    abortion.abort(new TimeIsUp("it took longer than a minute")),
+  );
+  term.addEventListener("abort", onEndOfTerm);
+  try {
+    const run = types.get(typeIn(object))?.effects[name];
+    if (run === undefined)
+      throw new Error("the leader's program does not have it: put it back, or cancel the effect");
+    const context: EffectContext = { key: keyIn(object), id, signal, objects };
+    await untilCanceled(Promise.resolve(run(argument, context)), signal);
+    return null;
+  } catch (error) {
+    return new ObjectFailed("EFFECT_FAILED", object, `the effect ${name}`, error);
+  } finally {
+    clock.cancel(timer);
+    term.removeEventListener("abort", onEndOfTerm);
+  }
+}

@@ -1,0 +1,63 @@
+// What the leader looks after once a minute: the results that are kept for the sake of an effect, and work that a wrong
+// clock has put off.
+import type { PlatformSignal } from "../../../base/cancel.js";
+import { pause } from "../../../library/api/waiting.js";
+import { LONGEST_RETRY_MS } from "../../machine/run/run.js";
+import { noteOf, type Pin } from "../../store/message-records.js";
+import { beforeTime } from "../../store/table.js";
+import type { Cluster } from "../backend.js";
+import type { Group } from "../group.js";
+import { backOff } from "./due-work.js";
+
+const PAUSE_MS = 60_000;
+const PAGE_ROWS = 256;
+
+/** Resolves when `term` ends. */
+export async function keepHouse(group: Group, cluster: Cluster, term: PlatformSignal): Promise<void> {
+  const { replica } = group;
+  while (!term.aborted && replica.isOpen) {
+    try {
+      const counts = [
+        await redate(group, "effects"),
+        await redate(group, "inboxes"),
+        await reviewPins(group, cluster),
+      ];
+      if (!counts.includes(PAGE_ROWS)) await pause(replica, PAUSE_MS, term);
+    } catch (error) {
+      await backOff(group, error, term);
+    }
+  }
+}
+
+/** After `resetTime` or a restore, a row may be due later than any retry. Resolves with how many were found. */
+async function redate({ replica, objects, runner }: Group, table: "effects" | "inboxes"): Promise<number> {
+  const latest = beforeTime(Math.ceil(replica.wallNow() + 2 * LONGEST_RETRY_MS));
+  const rows = replica.withState(() => objects.store.database[table].nextDue(PAGE_ROWS, latest));
+  await Promise.all(rows.map(({ id }) => runner.perform({ kind: "redate", table, id })));
+  return rows.length;
+}
+
+/** The id of an effect does not say which shard has it, so all are asked. Resolves with how many pins were due. */
+async function reviewPins({ replica, objects, runner }: Group, cluster: Cluster): Promise<number> {
+  const pins = replica.withState(() => {
+    const { store } = objects;
+    const rows = store.database.notes.nextDue(PAGE_ROWS).filter(({ due }) => due <= replica.wallNow());
+    return rows.map(({ id }) => ({ id, effects: noteOf<Pin>(store, id)?.effects ?? [] }));
+  });
+  if (pins.length === 0) return 0;
+  const pendingEffects = [...new Set(pins.flatMap(({ effects }) => effects))];
+  const answers = Array.from({ length: cluster.shards }, (_, shard) =>
+    cluster.inspect(shard, { pendingEffects }),
+  );
+  const pending = new Set((await Promise.all(answers)).flat());
+  await Promise.all(
+    pins.map(({ id, effects }) =>
+      runner.perform({
+        kind: "reviewPin",
+        id,
+        isEffectPending: effects.some((effect) => pending.has(effect)),
+      }),
+    ),
+  );
+  return pins.length;
+}

@@ -1,0 +1,72 @@
+// The backend of a node with one shard: its own replica.
+import type { CancelSignal } from "../../base/cancel.js";
+import { pause } from "../../library/api/waiting.js";
+import type { WatchOptions } from "../../library/api/watch.js";
+import type { ReadOptions } from "../../library/replica/calls/call-options.js";
+import { OutcomeUnknown, Unavailable } from "../../library/replica/calls/errors.js";
+import { ObjectFailed } from "../machine/object-failed.js";
+import type { Call } from "../machine/operations.js";
+import type { Page, Question } from "../machine/reading.js";
+import type { RemoteTask } from "../machine/tasks.js";
+import type { Backend, Inspection } from "./backend.js";
+import { OwnCalls } from "./calls/own-calls.js";
+import type { Group } from "./group.js";
+import { paged } from "./handles.js";
+import { Watches } from "./watches.js";
+
+const RETRY_MS = 50;
+
+export class OneShard implements Backend {
+  readonly shards = 1;
+  readonly calls: OwnCalls;
+  readonly #group: Group;
+  readonly #watches: Watches;
+
+  constructor(group: Group) {
+    this.#group = group;
+    this.calls = new OwnCalls(group);
+    this.#watches = new Watches(group);
+  }
+
+  call(_type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
+    return this.calls.call(call, signal).catch(async (error: unknown) => {
+      // An error from the leader has lost its cause. This node's migration probably throws the same.
+      if (error instanceof ObjectFailed && error.cause === undefined)
+        await this.#group.read({ migration: call.id }, { local: true });
+      throw error;
+    });
+  }
+
+  read(answer: Question, options?: ReadOptions): Promise<unknown> {
+    return this.#group.read({ answer }, options);
+  }
+
+  ids(first: Page, options: ReadOptions): AsyncIterable<string> {
+    return paged(first, (ids) => this.#group.read({ ids }, options));
+  }
+
+  answers(question: Question, options: WatchOptions): AsyncIterableIterator<unknown> {
+    return this.#watches.answers(question, options);
+  }
+
+  inspect(_shard: number, inspection: Inspection, options?: ReadOptions): Promise<unknown> {
+    return this.#group.read(inspection, options);
+  }
+
+  async perform(_shard: number, task: RemoteTask): Promise<unknown> {
+    const { replica } = this.#group;
+    const deadline = replica.clock.now() + replica.options.requestTimeoutMs;
+    let doubt: OutcomeUnknown | null = null;
+    for (;;) {
+      try {
+        replica.checkOpen();
+        return await this.#group.attempt(task);
+      } catch (error) {
+        if (error instanceof OutcomeUnknown) doubt = error;
+        const mayPass = error instanceof OutcomeUnknown || error instanceof Unavailable;
+        if (!mayPass || this.#group.isWitness || replica.clock.now() >= deadline) throw doubt ?? error;
+      }
+      await pause(replica, RETRY_MS);
+    }
+  }
+}

@@ -1,0 +1,54 @@
+// Lets a host in its own thread call objects and reach other shards, through the router in the program's thread. A node
+// has one router, because that numbers its calls.
+import { untilCanceled } from "../../../base/cancel.js";
+import type { ReadOptions } from "../../../library/replica/calls/call-options.js";
+import { OutcomeUnknown } from "../../../library/replica/calls/errors.js";
+import { type Packed, pack, unpack } from "../../machine/outcomes.js";
+import type { Cluster } from "../../node/backend.js";
+import type { ThreadPort } from "./thread-port.js";
+
+type Method = Exclude<keyof Cluster, "shards">;
+
+export interface RouterForHost {
+  /** Both ways the values are packed, because a structured clone would turn a `Buffer` into other bytes. */
+  use(method: Method, values: Packed): Promise<Packed>;
+}
+
+export function routerForHost(cluster: Cluster): RouterForHost {
+  return {
+    async use(method, values) {
+      const result: unknown = await Reflect.apply(cluster[method], cluster, unpack(values) as unknown[]);
+      return pack(result, "a result");
+    },
+  };
+}
+
+export function clusterBehind(
+  router: Pick<ThreadPort<unknown, RouterForHost>, "ask">,
+  shards: number,
+): Cluster {
+  const use = async (method: Method, ...values: unknown[]): Promise<unknown> =>
+    unpack(await router.ask("use", method, pack(values, "an argument")));
+  // A signal cannot cross threads, so it only ends the wait.
+  const read = (
+    method: Method,
+    values: unknown[],
+    { signal, ...freshness }: ReadOptions = {},
+  ): Promise<unknown> => {
+    const answer = use(method, ...values, freshness);
+    return signal ? untilCanceled(answer, signal) : answer;
+  };
+  return {
+    shards,
+    async call(type, call, signal) {
+      if (signal?.aborted) throw signal.reason;
+      const result = use("call", type, call);
+      return signal
+        ? untilCanceled(result, signal, () => new OutcomeUnknown("aborted after the command was sent"))
+        : result;
+    },
+    read: (question, options) => read("read", [question], options),
+    inspect: (shard, inspection, options) => read("inspect", [shard, inspection], options),
+    perform: (shard, task) => use("perform", shard, task),
+  };
+}
