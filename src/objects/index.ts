@@ -15,6 +15,12 @@ export { MemberError, type MemberErrorCode, MemberRemoved } from "../library/rep
 export { BadBackup } from "../library/replica/snapshots/bad-backup.js";
 export { DataDirectoryError } from "../library/wal/data-directory-error.js";
 export { createNode, type ModuleNodeOptions, type NodeOptions, type TypesIn } from "./create-node.js";
+export {
+  type DeclaredContext,
+  type DeclaredEffectContext,
+  type DeclaredObject,
+  declaredObject,
+} from "./declared-object.js";
 export type { BackupCaveats } from "./machine/caveats.js";
 export {
   type EffectContext,

@@ -26,21 +26,21 @@ export interface ObjectContext extends CommandContext {
   /** Has the leader call this function of `effects` after the command, at least once. */
   readonly effect: (name: string, argument?: unknown) => void;
   /**
-   * Has the cluster run a command of another object, or of this one: exactly once, and in the order in which this object
-   * has sent its messages to that one.
+   * `send(type, key, command, argument, { onRefused })` has the cluster run a command of another object, or of this one:
+   * exactly once, and in the order in which this object has sent its messages to that one. `declaredObject` gives it types.
    */
-  readonly send: (
-    type: string,
-    key: string,
-    command: string,
-    argument?: unknown,
-    options?: SendOptions,
-  ) => void;
+  readonly send?: Undeclared;
 }
 
-export interface SendOptions {
+/**
+ * The compiler knows the other objects only from a declaration. A member of this type is always there. It is optional so
+ * that a test can make a context without it, and only `any` can then be used without a check.
+ */
+type Undeclared = any;
+
+export interface SendOptions<Command extends string = string> {
   /** A command of the sender, which gets a `Refusal` if that of the receiver throws. Without it, a `fault` reports that. */
-  readonly onRefused?: string | undefined;
+  readonly onRefused?: Command | undefined;
 }
 
 /** The argument of an `onRefused` command. */
@@ -56,17 +56,6 @@ export interface Refusal<Argument = unknown> {
   readonly error: ErrorFields;
 }
 
-/** The objects of the cluster, as an effect calls them. */
-export type EffectObjects = Readonly<Record<string, { get(key: string): EffectHandle }>>;
-
-export interface EffectHandle {
-  readonly key: string;
-  readonly commands: Readonly<
-    Record<string, (argument?: unknown, options?: { once?: string }) => Promise<unknown>>
-  >;
-  readonly queries: Readonly<Record<string, (argument?: unknown) => Promise<unknown>>>;
-}
-
 export interface ObjectQueryContext extends QueryContext {
   readonly key: string;
 }
@@ -77,8 +66,11 @@ export interface EffectContext {
   readonly id: string;
   /** Aborted after a minute, and when this node no longer leads. */
   readonly signal: PlatformSignal;
-  /** Like `node.objects`, but only with commands and queries. Pass `id` as `once`, because an effect may run again. */
-  readonly objects: EffectObjects;
+  /**
+   * Like `node.objects`, but only with commands and queries. Pass `id` as `once`, because an effect may run again.
+   * `declaredObject` gives it types.
+   */
+  readonly objects?: Undeclared;
 }
 
 export type ObjectCommands<State> = Readonly<

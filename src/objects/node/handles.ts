@@ -10,7 +10,6 @@ import type { AnyFunctions, CallOf, NameOf, ResultOf } from "../../library/machi
 import { shown } from "../../library/node/option-values.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import { checkKey, idOf, keyIn, shardOf } from "../machine/ids.js";
-import type { EffectObjects } from "../machine/json-object.js";
 import type { ObjectType, Types } from "../machine/object-type.js";
 import type { Call } from "../machine/operations.js";
 import type { ObjectInspection } from "../machine/pending-work.js";
@@ -54,6 +53,16 @@ export interface ObjectHandle<Commands extends AnyFunctions, Queries extends Any
   /** The object's state and alarms as they are stored, for an operator. Like a query, it is linearizable by default. */
   inspect(options?: ReadOptions): Promise<ObjectInspection>;
 }
+
+/** One object, as an effect calls it. */
+export type EffectHandle<Commands extends AnyFunctions, Queries extends AnyFunctions> = Pick<
+  ObjectHandle<Commands, Queries>,
+  "key" | "commands" | "queries"
+>;
+
+export type EffectObjects = Readonly<
+  Record<string, { get(key: string): EffectHandle<AnyFunctions, AnyFunctions> }>
+>;
 
 /** All objects of one type. */
 export interface ObjectCollection<Commands extends AnyFunctions, Queries extends AnyFunctions> {

@@ -7,7 +7,7 @@ import type { Message } from "../../store/message-records.js";
 import { type Alarm, type Effect, effectRecord, limitedBytes } from "../../store/records.js";
 import type { CatalogEntry } from "../catalog.js";
 import { checkKey, idOf, keyIn, typeIn } from "../ids.js";
-import type { ObjectContext } from "../json-object.js";
+import type { ObjectContext, SendOptions } from "../json-object.js";
 import { entryOf, type Run } from "./run.js";
 
 /** The latest time of a `Date`. */
@@ -69,7 +69,7 @@ export function contextFor(
       const effect: Effect = { object: id, name, failures: 0, argument: dataOf(name, argument) };
       wishes.effects.push(effectRecord(effect, limitedBytes));
     },
-    send(type, key, command, given, options = {}) {
+    send(type: string, key: string, command: string, given?: unknown, options: SendOptions = {}) {
       if (isLogged) throw new TypeError("send needs Synod 0.5.0 or later on all nodes: finish the upgrade");
       const receiver = program.types.get(type);
       if (receiver === undefined)

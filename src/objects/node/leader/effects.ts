@@ -4,12 +4,12 @@ import { type PlatformSignal, untilCanceled } from "../../../base/cancel.js";
 import { messageOf } from "../../../base/thrown.js";
 import { TimeIsUp } from "../../../base/wait.js";
 import { keyIn, typeIn } from "../../machine/ids.js";
-import type { EffectContext, EffectObjects } from "../../machine/json-object.js";
+import type { EffectContext } from "../../machine/json-object.js";
 import { ObjectFailed } from "../../machine/object-failed.js";
 import type { Effect } from "../../store/records.js";
 import type { Cluster } from "../backend.js";
 import type { Group } from "../group.js";
-import { effectObjects } from "../handles.js";
+import { type EffectObjects, effectObjects } from "../handles.js";
 import type { DueWork } from "./due-work.js";
 
 const EFFECT_TIMEOUT_MS = 60_000;
