@@ -45,3 +45,37 @@ export function untilCanceled<T>(
     work.then(resolve, reject).finally(() => signal.removeEventListener("abort", onAbort));
   });
 }
+
+/** Why the signal of `interruptible` is aborted when its reader leaves. */
+const RETURNED = new Error("the iterator was closed");
+
+/**
+ * The values of `generate`, whose signal is aborted with `signal`, and also by `return()`. A generator by itself lets
+ * `return()` wait for a pending `next()`, which may be for ever. Here that `next()` ends as done.
+ */
+export function interruptible<T>(
+  signal: CancelSignal | undefined,
+  generate: (signal: CancelSignal) => AsyncIterable<T>,
+): AsyncGenerator<T, void, void> {
+  const abortion = newAbortion();
+  const source = generate(abortion.signal);
+  const onAbort = (): void => abortion.abort(signal?.reason);
+  async function* values(): AsyncGenerator<T, void, void> {
+    if (signal?.aborted) onAbort();
+    signal?.addEventListener("abort", onAbort);
+    try {
+      yield* source;
+    } catch (error) {
+      if (error !== RETURNED) throw error;
+    } finally {
+      signal?.removeEventListener("abort", onAbort);
+    }
+  }
+  const generator = values();
+  const end = generator.return.bind(generator);
+  generator.return = (value) => {
+    abortion.abort(RETURNED);
+    return end(value);
+  };
+  return generator;
+}

@@ -77,6 +77,15 @@ test("a watch runs its query only for commands of its object, and ends with the 
   assert.deepEqual(await answers, [1, 2]);
 });
 
+for (const options of [{}, { shards: 2, copies: 1 }]) {
+  test(`return ends a watch that waits for its next answer, with ${JSON.stringify(options)}`, async (t) => {
+    const watch = (await clusterOf(t)).start({ cart }, options).objects.cart.get("ada").watch("items");
+    assert.deepEqual((await watch.next()).value, []);
+    const ended = { done: true, value: undefined };
+    assert.deepEqual(await Promise.all([watch.next(), watch.return!()]), [ended, ended]);
+  });
+}
+
 test("an alarm that throws is reported, and runs when it can", async (t) => {
   const { start, faults } = await clusterOf(t);
   const later = jsonObject({

@@ -11,6 +11,7 @@ import { NODE_PLATFORM } from "../library/node/platform.js";
 import { REPLICA_OPTIONS } from "../library/node/replica-options.js";
 import type { ObjectTypes } from "./machine/json-object.js";
 import { type ObjectOptions, objectMachine } from "./machine/object-machine.js";
+import { addBacklogMetrics } from "./node/metrics.js";
 import { nodeOf, type ObjectNode } from "./node/object-node.js";
 import { type Assembly, startShardedNode } from "./shards/assembly.js";
 import { refusingOtherForm } from "./shards/data-form.js";
@@ -102,5 +103,8 @@ export function startNode<Types extends ObjectTypes>(
     return startShardedNode({ own, folders, simulated, settings, program, replica: rest });
   const machine = objectMachine(program);
   const started = startReplica(checkReplica({ ...own, checksReplay: true }, { ...rest, machine }));
-  return nodeOf(started.replica, machine.objects, started);
+  const node = nodeOf<Types>(started.replica, machine.objects, started);
+  if (options.metrics)
+    addBacklogMetrics(options.metrics, { status: node.status, isOpen: () => started.replica.isOpen });
+  return node;
 }

@@ -1,6 +1,8 @@
 // Nodes with real files and sockets whose programs differ, or are not deterministic.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
 import { until } from "../../test/support/until.js";
 import { CommandRefused, jsonObject, type ObjectTypes } from "./index.js";
@@ -134,6 +136,29 @@ describe("with one shard, on every node", () => {
       assert.deepEqual(await results, counts);
       assert.equal(await commands.add(1), await queries.cents(undefined, { local: true }));
     }
+  });
+
+  test("a small change to an object of 100 KB adds less than 1 KB to the log", async (t) => {
+    const board = jsonObject({
+      initial: { votes: 0, cards: Array.from({ length: 2000 }, () => ({ title: randomUUID(), votes: 0 })) },
+      commands: { vote: (state, card: number) => (state.votes += ++state.cards[card]!.votes) },
+      queries: {},
+    });
+    const { nodes, folder } = await threeOf(t, { board });
+    const { vote } = nodes[0]!.objects.board.get("a").commands;
+    // The files of a log are filled with zeros in advance.
+    const logged = () =>
+      readdirSync(join(folder, "1"))
+        .filter((name) => name.startsWith("log-"))
+        .reduce(
+          (sum, name) => sum + readFileSync(join(folder, "1", name)).filter((byte) => byte !== 0).length,
+          0,
+        );
+    await vote(0);
+    const before = logged();
+    for (let card = 0; card < 2000; card += 20) await vote(card);
+    const bytes = (logged() - before) / 100;
+    assert.ok(before > 100_000 && bytes > 50 && bytes < 1000, `${before} and then ${bytes} bytes`);
   });
 
   test("a call that was made before close is finished", async (t) => {

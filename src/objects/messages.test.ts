@@ -3,8 +3,9 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test } from "node:test";
+import { Registry } from "prom-client";
 import { until } from "../../test/support/until.js";
-import { jsonObject, type ObjectFailed, type Refusal } from "./index.js";
+import { jsonObject, type ObjectFailed, type ObjectNode, type Refusal, statusPage } from "./index.js";
 import { all, cart, clusterOf } from "./objects-for-tests.js";
 
 const KEYS = ["ada", "bob", "cy", "dee", "eve"];
@@ -78,10 +79,11 @@ for (const shards of [1, 3]) {
     test("a blocked receiver delays no other, and its backlog is visible, bounded, and restored", async (t) => {
       const { start, folder } = await clusterOf(t);
       const options = { shards, ...(shards > 1 && { copies: 1 }) };
+      const metrics = new Registry();
       const first = start({ wallet }, options);
       await first.objects.wallet.get("stuck").commands.note();
       await first.close();
-      const node = start({ wallet: blocking as typeof wallet }, options);
+      const node = start({ wallet: blocking as typeof wallet }, { ...options, metrics });
       const { get } = node.objects.wallet;
       await until(() =>
         get("stuck")
@@ -100,6 +102,12 @@ for (const shards of [1, 3]) {
         return backlog?.messages.pending === 3 && backlog.failing.length > 0 && backlog;
       });
       assert.deepEqual([messages.failing, failing[0]!.key], [1, "stuck"]);
+      assert.match(await metrics.metrics(), /synod_objects_pending\{.*kind="message"\} 3\n/);
+      assert.match(await metrics.metrics(), /synod_objects_failing\{.*kind="message"\} 1\n/);
+      assert.match(
+        statusPage(node.status()),
+        /<td>wallet stuck<td>message credit from wallet bank.*&#60;b&#62;a bad/,
+      );
       const waiting = await all(node.pending({ kind: "message" }));
       assert.deepEqual(
         waiting.map(({ argument }) => argument),
@@ -216,4 +224,50 @@ test("a service that hangs delays only its own effects, and an effect can call o
   }
   assert.equal(hanging, 64);
   await until(async () => (await all(node.pending({ kind: "effect" }))).length === 1000);
+});
+
+test("a call with the id of an effect as once is not repeated, however long that effect is pending", async (t) => {
+  const { start } = await clusterOf(t);
+  const ids: string[] = [];
+  let isEnding = false;
+  const shop = jsonObject({
+    initial: {},
+    commands: { order: (_state, _: undefined, { effect }) => effect("deliver") },
+    queries: {},
+    effects: {
+      async deliver(_: undefined, { objects, id }) {
+        await objects.cart!.get("ada").commands.add!("tea", { once: `order-${id}-tea` });
+        ids.push(id);
+        if (!isEnding) await new Promise(() => {});
+      },
+    },
+  });
+  const { now } = Date;
+  let days = 0;
+  t.mock.method(Date, "now", () => now() + days * 86_400_000);
+  const afterTwoDays = async <T>(
+    use: (node: ObjectNode<{ shop: typeof shop; cart: typeof cart }>) => Promise<T>,
+  ) => {
+    days += 2;
+    await using node = start({ shop, cart }, { shards: 3, copies: 1 });
+    await node.ready();
+    return await use(node);
+  };
+  await afterTwoDays(async (node) => {
+    await node.objects.shop.get("a").commands.order();
+    await until(() => ids.length === 1);
+  });
+  await afterTwoDays(() => until(() => ids.length === 2));
+  isEnding = true;
+  await afterTwoDays(async (node) => {
+    await until(async () => ids.length === 3 && (await all(node.pending())).length === 0);
+    assert.deepEqual(await node.objects.cart.get("ada").queries.items(), ["tea"]);
+  });
+  // Once the effect has ended, the result expires like any other.
+  await until(() =>
+    afterTwoDays(
+      async (node) =>
+        (await node.objects.cart.get("ada").commands.add("tea", { once: `order-${ids[0]}-tea` })) === 2,
+    ),
+  );
 });

@@ -5,6 +5,7 @@ import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { saveStopped } from "../../src/objects/offline/save-stopped.js";
+import { ProgramNeeded } from "../../src/objects/offline/surviving-shard.js";
 import { driver } from "../../src/sqlite/machines-for-tests.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { until } from "../support/until.js";
@@ -33,6 +34,15 @@ async function savedOffline(recorded: string): Promise<string> {
   assert.equal(caveats, null);
   return file;
 }
+
+test("the calls that 0.4.0 has logged are not saved offline without the program", async () => {
+  const folder = scratchFolder();
+  unpackDirectory(join(released("0.4.0"), Object.keys(WALLET_CLUSTERS)[0]!), folder);
+  removeDatabases(folder);
+  const dataDirs = NODE_IDS.map((id) => join(folder, `${id}`));
+  const saving = { dataDirs, driver, objects: undefined, allowsMissing: false, warn() {} };
+  await assert.rejects(saveStopped(join(folder, "backup"), saving), ProgramNeeded);
+});
 
 for (const version of ["0.4.0"]) {
   for (const [name, shards] of Object.entries(WALLET_CLUSTERS)) {

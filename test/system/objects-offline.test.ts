@@ -78,9 +78,9 @@ describe("three nodes with four shards, which were stopped in order and then kil
     await Promise.all(second.nodes.map((node) => node.stop()));
   });
 
-  test("two directories and the program give every command, and nothing in them changes", async (t) => {
+  test("two directories give every command, and nothing in them changes", async (t) => {
     const sums = sumsOf(killed);
-    const { file, status, stdout, stderr } = await save(killed.slice(1), "--objects", MODULE);
+    const { file, status, stdout, stderr } = await save(killed.slice(1));
     assert.deepEqual([status, stderr], [0, ""]);
     assert.equal(stdout.match(/^shard \d: slot \d+, from .*: complete$/gm)?.length, 4);
     assert.deepEqual(await countsIn(t, file), { counts: TWICE, faults: "" });
@@ -107,11 +107,6 @@ describe("three nodes with four shards, which were stopped in order and then kil
     const { stdout } = await save([killed[0]!, emptied], "--objects", MODULE);
     assert.match(stdout, /^shard 0: .*: complete$/m);
     assert.match(stdout, /^shard 1: .*: may lack its last commands/m);
-  });
-
-  test("without the program, the saved states are taken", async (t) => {
-    const { file, stderr } = await save(stopped);
-    assert.deepEqual([stderr, (await countsIn(t, file)).counts], ["", KEYS.map(() => 1)]);
   });
 
   test("a damaged database is reported by check, and passed over by save", async (t) => {
@@ -154,8 +149,7 @@ describe("three nodes with four shards, which were stopped in order and then kil
       /^Error: no directory says how many .* --shards/m,
     );
     assert.match((await save([damaged], "--shards", "3")).stderr, /^Error: there are more than 3 shards/m);
-    assert.match((await save([damaged], "--shards", "4")).stderr, /^Error: all objects of .* add --objects/m);
-    const { file, stdout } = await save([damaged], "--objects", MODULE, "--shards", "4");
+    const { file, stdout } = await save([damaged], "--shards", "4");
     assert.equal(stdout.match(/^shard \d: .* may lack its last commands/gm)?.length, 4);
     assert.deepEqual(
       (await countsIn(t, file)).counts,

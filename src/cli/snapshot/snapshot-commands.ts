@@ -68,8 +68,8 @@ With --data-dir, no member has to run. The backup then also has the writes that 
 knowing whether a majority had. Use this as a last resort, when a majority of the members is lost for good.
 
 For synod/objects, repeat --data-dir for every node that is left, and name a new local file. Each shard is saved from
-its most advanced copy, and a line for each says whether it may lack its last commands. After a crash, the last commands
-are only in the logs: --objects executes them.`;
+its most advanced copy, and a line for each says whether it may lack its last commands. If nodes of Synod 0.4.0
+have crashed, their last commands are only in the logs: --objects executes them.`;
 
 function save(): Command {
   const command = new Command("save")
@@ -84,7 +84,7 @@ function save(): Command {
     )
     .option(
       "--objects <module>",
-      "for synod/objects: the file that exports the objects, as the nodes ran them",
+      "for logs of synod/objects 0.4.0: the file that exports the objects, as the nodes ran them",
     )
     .option("--allow-missing-shards", "for synod/objects: save the other shards if one has no copy left")
     .option(

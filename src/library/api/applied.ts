@@ -1,7 +1,7 @@
 // `applied`: every command that is executed here, in order and without a gap. The last ones are kept in memory, from
 // the first call on, so that a reader may be slow, or come back. Before that call, nothing is kept and nothing copied.
 
-import { type CancelSignal, checkSignal } from "../../base/cancel.js";
+import { type CancelSignal, checkSignal, interruptible } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import { shareErrors } from "../../base/shared-errors.js";
 import { copyOf } from "../machine/copy.js";
@@ -135,7 +135,7 @@ export function applied<C, R, Q, A>(
   if (from !== undefined && !(Number.isSafeInteger(from) && from >= 0)) {
     throw new TypeError(`from is ${String(from)}, but must be the number of a slot`);
   }
-  return commands(replica, history, history.next, options);
+  return interruptible(signal, (own) => commands(replica, history, history.next, { from, signal: own }));
 }
 
 async function* commands<C, R, Q, A>(

@@ -1,6 +1,6 @@
 // `watch`: the answers to one query, again and again as the state here changes. The query runs only while the reader
 // waits for an answer, so a slow reader skips states, but never the last one.
-import { type CancelSignal, checkSignal } from "../../base/cancel.js";
+import { type CancelSignal, checkSignal, interruptible } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import { copyOf } from "../machine/copy.js";
 import { differingPaths } from "../machine/differing-paths.js";
@@ -31,7 +31,8 @@ export function watch<Q, A>(
 ): AsyncGenerator<A, void, void> {
   checkWatchOptions(options);
   // The caller may change it.
-  return answers(replica, copyOf(query), options);
+  const asked = copyOf(query);
+  return interruptible(options.signal, (signal) => answers(replica, asked, { ...options, signal }));
 }
 
 export function checkWatchOptions(options: WatchOptions): void {
@@ -45,7 +46,8 @@ export function checkWatchOptions(options: WatchOptions): void {
     throw new TypeError("distinct must be true or false");
 }
 
-async function* answers<Q, A>(
+/** Without the checks of `watch`, and without its own way to end. */
+export async function* answers<Q, A>(
   replica: Watched<Q, A>,
   query: Q,
   { everyMs = Number.POSITIVE_INFINITY, distinct = false, signal }: WatchOptions,

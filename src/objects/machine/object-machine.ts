@@ -14,7 +14,7 @@ import { typeIn } from "./ids.js";
 import { inspectObject, pendingEffects, workPage } from "./inspection.js";
 import type { ObjectTypes } from "./json-object.js";
 import { type LogArguments, type LogCommand, type LogName, OPERATION_IN, operationIn } from "./log-format.js";
-import { typesOf } from "./object-type.js";
+import { type Types, typesOf } from "./object-type.js";
 import { Objects } from "./objects.js";
 import { isMark } from "./operations.js";
 import { answer, migrationOf, type Page } from "./reading.js";
@@ -67,12 +67,26 @@ export interface ObjectMachine extends StateMachine<LogCommand, unknown, LogQuer
   readonly durable: DurableState;
 }
 
+interface MachineOptions extends Omit<ObjectOptions<ObjectTypes>, "objects"> {
+  readonly share?: Share;
+  readonly place?: Place;
+}
+
 /** Throws a `TypeError` that names an invalid option. */
 export function objectMachine(
-  options: ObjectOptions<ObjectTypes> & { readonly share?: Share; readonly place?: Place },
+  options: ObjectOptions<ObjectTypes> & MachineOptions,
   caller = "createNode",
 ): ObjectMachine {
-  const objects = new Objects(typesOf(options.objects), options.place ?? { shard: 0, shards: 1 });
+  return machineWith(typesOf(options.objects), options, caller);
+}
+
+/** It applies outcomes. A logged call stops it, with `MachineMismatch`. */
+export function machineWithoutProgram(driver: SqliteDriver): ObjectMachine {
+  return machineWith(new Map(), { driver }, "createNode");
+}
+
+function machineWith(types: Types, options: MachineOptions, caller: string): ObjectMachine {
+  const objects = new Objects(types, options.place ?? { shard: 0, shards: 1 });
   const { cacheSize = 20_000, driver = builtInDriver(caller), share = { copies: 1 } } = options;
   checkDriver(driver);
   if (!Number.isInteger(cacheSize) || cacheSize < 0 || cacheSize > 5_000_000)

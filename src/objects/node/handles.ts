@@ -1,6 +1,6 @@
 // What a program calls: `node.objects.cart.get(key)`, and the commands, queries and watches of that object.
 
-import { type CancelSignal, checkSignal } from "../../base/cancel.js";
+import { type CancelSignal, checkSignal, interruptible } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import type { Methods } from "../../library/api/named.js";
 import { checkWatchOptions, type WatchOptions } from "../../library/api/watch.js";
@@ -160,7 +160,10 @@ export function collectionOf(
       const watch = (query: unknown, options: WatchOptions = {}): AsyncGenerator<never> => {
         checkWatchOptions(options);
         const [name, argument] = type.queries.parse(copyOf(query));
-        return backend.answers({ id, query: name, argument }, options) as AsyncGenerator<never>;
+        const question = { id, query: name, argument };
+        return interruptible(options.signal, (signal) =>
+          backend.answers(question, { ...options, signal }),
+        ) as AsyncGenerator<never>;
       };
       return { key, commands, queries, watch, inspect };
     },

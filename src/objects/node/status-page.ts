@@ -1,21 +1,48 @@
-// A node's status as a web page: a row for each node, and a column for each shard.
+// A node's status as a web page: a row for each node and a column for each shard, and the work that waits.
+import type { Backlog, FailingWork } from "../machine/pending-work.js";
+import { ageOf } from "./metrics.js";
 import type { NodeStatus, PlacedNode, PlacedShard, Placement } from "./node-status.js";
 
 const MARKS = { leader: "●", copy: "○", arriving: "↓", leaving: "↑", down: "✕" };
 
 const STYLE = `:root { color-scheme: light dark; font: 1rem/1.5 system-ui; margin: 1rem }
-table { border-collapse: collapse } th, td { padding: .3rem .6rem; border-bottom: 1px solid #8884; text-align: left }
+table { border-collapse: collapse } th, td { padding: .3rem .6rem; border-bottom: 1px solid #8884; text-align: left; overflow-wrap: break-word; max-width: 30rem }
 .leader { color: #16a34a } .arriving, .leaving { color: #d97706 } .down { color: #dc2626 }`;
 
-/** HTML for `node.status()`, without scripts, that reloads itself. It shows addresses, so do not make it public. */
-export function statusPage({ id, leader, alarms, toleratedFailures, placement }: NodeStatus): string {
+/** HTML for `node.status()`, without scripts, that reloads itself. It shows addresses, keys and errors: keep it private. */
+export function statusPage({
+  id,
+  leader,
+  alarms,
+  toleratedFailures,
+  placement,
+  backlog,
+}: NodeStatus): string {
   return `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <meta http-equiv="refresh" content="2"><title>Synod: node ${id}</title><style>${STYLE}</style>
 <h1>The cluster as node ${id} sees it</h1>
 <p>${placement ? "Leader of the placement group" : "Leader"}: ${leader === 0 ? "none" : `node ${leader}`}.
 Further failures that the cluster can survive: ${toleratedFailures}.</p>
 ${alarms.map((alarm) => `<p class="down">${escaped(alarm)}</p>`).join("")}
-${placement ? tableOf(placement) : "<p>It has one shard.</p>"}</html>`;
+${placement ? tableOf(placement) : "<p>It has one shard.</p>"}
+${backlog ? backlogTables(backlog) : ""}</html>`;
+}
+
+function backlogTables(backlog: Backlog): string {
+  const rows = (["alarms", "effects", "messages"] as const).map((kind) => {
+    const { pending, failing } = backlog[kind];
+    const age = pending === 0 ? "" : `${Math.round(ageOf(backlog[kind]))} s`;
+    return `<tr><th>${kind}<td>${pending}<td${failing > 0 ? ' class="down"' : ""}>${failing}<td>${age}`;
+  });
+  const counts = `<h2>Waiting</h2><table><tr><td><th>Pending<th>Failing<th>Longest wait${rows.join("\n")}</table>`;
+  if (backlog.failing.length === 0) return counts;
+  return `${counts}<h2>Failing</h2><table><tr><th>Object<th>What<th>Attempts<th>Last error
+${backlog.failing.map(failureRow).join("\n")}</table><p>For all of them, call <code>node.pending({ failing: true })</code>.</p>`;
+}
+
+function failureRow({ kind, type, key, name, from, failures, error }: FailingWork): string {
+  const what = `${kind} ${name}${from === null ? "" : ` from ${from.type} ${from.key}`}`;
+  return `<tr><td>${escaped(`${type} ${key}`)}<td>${escaped(what)}<td>${failures}<td class="down">${escaped(error ?? "")}`;
 }
 
 function tableOf(placement: Placement): string {

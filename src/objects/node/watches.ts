@@ -1,7 +1,7 @@
 // Watches by object. Each watched object has its own waiters, so a command wakes only the watches of its object.
 import type { CancelSignal } from "../../base/cancel.js";
 import { pause } from "../../library/api/waiting.js";
-import { type Watched, type WatchOptions, watch } from "../../library/api/watch.js";
+import { answers, type Watched, type WatchOptions } from "../../library/api/watch.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import { isBusy } from "../../library/replica/calls/errors.js";
 import { Waiters } from "../../library/replica/calls/waiters.js";
@@ -73,7 +73,7 @@ export class Watches {
     this.#watched.set(id, watched);
     watched.watches += 1;
     try {
-      yield* watch(watched, question, options);
+      yield* answers(watched, question, options);
     } finally {
       watched.watches -= 1;
       if (watched.watches === 0) this.#watched.delete(id);

@@ -3,6 +3,7 @@
 import { mkdir } from "node:fs/promises";
 import { assert } from "../../base/assert.js";
 import type { Clock } from "../../base/clock.js";
+import { MachineMismatch } from "../../library/machine/machine.js";
 import { chunksOf, withTemporaryFile } from "../../library/node/backup/local-files.js";
 import { executeSurviving } from "../../library/replica/startup/survivor.js";
 import { readDigests } from "../../library/replica/state/digest-file.js";
@@ -15,7 +16,7 @@ import { changeIn } from "../../paxos/terms/membership-change.js";
 import { commandsOf } from "../../paxos/terms/value.js";
 import type { SqliteDriver } from "../../sqlite/driver.js";
 import type { ObjectTypes } from "../machine/json-object.js";
-import { objectMachine } from "../machine/object-machine.js";
+import { machineWithoutProgram, objectMachine } from "../machine/object-machine.js";
 import { ObjectDatabase } from "../store/database.js";
 import { databaseIn, withDatabaseCopy } from "./copies.js";
 import { passingOver, readStoppedCopy, type StoppedCopy, type Warn } from "./stopped-copy.js";
@@ -25,7 +26,7 @@ const READ_BYTES = 1 << 20;
 export interface ShardSaving {
   readonly driver: SqliteDriver;
   readonly clock: Clock;
-  /** The program that the nodes ran. Without it, the commands that are only in the logs cannot be executed. */
+  /** The program that the nodes ran. Only the calls that Synod 0.4.0 has logged need it. */
   readonly objects: ObjectTypes | undefined;
   /** For files that are passed over. */
   readonly warn: Warn;
@@ -44,7 +45,7 @@ export interface SavedShard {
   readonly unexecuted: number;
 }
 
-/** A shard has no usable state, but its log has all of its commands. */
+/** A shard has no usable state, but its log has all of its commands, as calls. */
 export class ProgramNeeded extends Error {}
 
 /** Null if nothing in `folders` gives a state of the shard. */
@@ -77,13 +78,11 @@ export async function saveShard(folders: readonly string[], saving: ShardSaving)
       memberships !== null && [...memberships, ...tail.memberships].every((one) => sawEveryChoice(read, one));
     const { folder } = best;
     if (slot === 0 && tail.commands === 0) return null;
-    if (saving.objects !== undefined)
-      return {
-        folder,
-        slot: await addExecuted(best, log, saving.objects, saving),
-        isConfirmed,
-        unexecuted: 0,
-      };
+    try {
+      return { folder, slot: await addExecuted(best, log, saving), isConfirmed, unexecuted: 0 };
+    } catch (error) {
+      if (saving.objects !== undefined || !(error instanceof MachineMismatch)) throw error;
+    }
     if (slot === 0)
       throw new ProgramNeeded(
         `all objects of ${folder} are only in its log, which only the program can execute`,
@@ -160,16 +159,12 @@ function addAsSaved(folder: string, { driver, add }: ShardSaving): Promise<void>
 }
 
 /** Resolves with the slot of the state that it has added. */
-function addExecuted(
-  copy: StoppedCopy,
-  log: ReadableLog,
-  objects: ObjectTypes,
-  saving: ShardSaving,
-): Promise<Slot> {
-  const { driver, clock, warn, add } = saving;
+function addExecuted(copy: StoppedCopy, log: ReadableLog, saving: ShardSaving): Promise<Slot> {
+  const { objects, driver, clock, warn, add } = saving;
   const execute = async (dataDir: string): Promise<Slot> => {
     await mkdir(dataDir, { recursive: true });
-    const machine = objectMachine({ objects, driver });
+    const machine =
+      objects === undefined ? machineWithoutProgram(driver) : objectMachine({ objects, driver });
     await machine.durable.openIn?.({ dataDir, mustSync: false, tell: warn });
     try {
       // The digests of a copy whose state is not used may be of a wrong one.

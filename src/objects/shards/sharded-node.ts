@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { MetricsRegistry } from "../../library/api/fill-registry.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import type { Types } from "../machine/object-type.js";
+import { addBacklogMetrics } from "../node/metrics.js";
 import { type Control, type ObjectNode, withObjects } from "../node/object-node.js";
 import { type Folders, SHARDS_NAME } from "./host/copy-folders.js";
 import { addShardMetrics } from "./metrics.js";
@@ -28,7 +29,9 @@ export function shardedNode<Given extends ObjectTypes>(
   // The first failure is the one to report, and a later `close` still rejects with this one.
   void control.crashed.then((failure) => Promise.allSettled([close(failure)]));
   const status: Control["status"] = () => statusOf(control.status(), control.members(), router.view);
-  if (metrics) addShardMetrics(metrics, { status, isOpen: () => router.isOpen });
+  if (metrics)
+    for (const add of [addShardMetrics, addBacklogMetrics])
+      add(metrics, { status, isOpen: () => router.isOpen });
   const readiness = new Readiness(control, router, folders.list(join(dataDir, SHARDS_NAME)));
   return withObjects(
     {
