@@ -1,17 +1,15 @@
-// The machines of one run. Each command's result and digest are compared between them, and the model follows the first.
-import { type LogCommand, operationIn } from "../../src/objects/machine/log-format.js";
-import type { ObjectMachine } from "../../src/objects/machine/object-machine.js";
-import type { Operation, RoutedCall } from "../../src/objects/machine/operations.js";
-import { Executions } from "../../src/testing/executions.js";
+// The machines of one run, and the model that follows their logs.
+import { PROTOCOL_VERSION, SINCE } from "../../src/base/protocol-versions.js";
 import { PassingTime } from "../../src/testing/passing-time.js";
 import { demand } from "../server/checks/answers.js";
 import { Dice } from "../server/world/dice.js";
 import { RunLog } from "../server/world/run-log.js";
 import { drawSettings, nameOf, type Settings } from "../server/world/settings.js";
 import { Site } from "../server/world/site.js";
+import { CountedRuns } from "./counted-runs.js";
 import { Model } from "./model.js";
 import { NodeMachine, type Running, type Surroundings } from "./node-machine.js";
-import type { Invocation } from "./program.js";
+import { type Address, addressesIn, type Invocation, Release } from "./program.js";
 
 const LOOK_MS = 50;
 /** A node that goes by the others' clocks reads them only every ten seconds, and its own drifts in between. */
@@ -25,58 +23,55 @@ export class Cluster implements Surroundings {
   readonly site: Site;
   /** Whether a call may be served by another node, with another release. */
   readonly isRouted: boolean = false;
-  readonly #executions: Executions[] = [];
+  readonly runs: CountedRuns;
   inEffect: Surroundings["inEffect"] = null;
-  hasCatalog = false;
+  /** Whether somebody notices a frozen process. */
+  restartsFrozen = true;
   /** A disk has been full, so a call may be refused with `NoSpace`. */
   mayLackSpace = false;
   /** With those that have been removed. */
   readonly #all: NodeMachine[] = [];
-  /** Those of the command that is being executed. */
-  readonly #invocations: Invocation[] = [];
-  readonly onCommand = (invocation: Invocation): void => void this.#invocations.push(invocation);
+  /** The ids of the actions that have frozen a process. */
+  readonly #endless = new Set<number>();
 
   constructor(seed: number, trace?: (line: string) => void, drawOwn?: (dice: Dice) => Partial<Settings>) {
     const dice = new Dice(seed);
     const log = new RunLog(trace, this.time.queue);
-    const settings = { ...drawSettings(dice), replaceAfterMs: undefined, ...drawOwn?.(dice) };
+    const versions = [dice.chance(0.3) ? SINCE.objects : PROTOCOL_VERSION, PROTOCOL_VERSION] as const;
+    const settings = { ...drawSettings(dice), replaceAfterMs: undefined, versions, ...drawOwn?.(dice) };
     const noStore = (): never => {
       throw new Error("a node has no key-value store");
     };
     this.site = new Site(log, dice, settings, { follow: noStore, backupDirectory: noStore });
+    this.runs = new CountedRuns(this.site, this.model, () => this.#latestTime);
   }
 
-  executionsOf(shard: number): Executions {
-    const { log } = this.site;
-    const tickets = new Set<string>();
-    let executed: Invocation[] = [];
-    this.#executions[shard] ??= new Executions({
-      onOutcome: () => {
-        executed = this.#invocations.splice(0);
-      },
-      onExecuted: ({ slot, outcome, machine, payload }) => {
-        const command = machine.proposed!(payload) as LogCommand | null;
-        const calls = command === null ? [] : routedCallsIn(operationIn(command));
-        for (const { ticket } of calls) {
-          const name = `${ticket.node} ${ticket.incarnation} ${ticket.number}`;
-          if (tickets.has(name)) this.model.reached.add("a routed call arrives twice");
-          tickets.add(name);
-        }
-        if (executed.length > 0 && executed.length < calls.length)
-          this.model.reached.add("only some calls of a batch run");
-        this.hasCatalog ||= (machine as ObjectMachine).objects.catalog.generation > 0;
-        for (const one of executed) {
-          log.tell(
-            `shard ${shard} slot ${slot}`,
-            `${one.type} ${one.key} ${one.command} ${JSON.stringify(one.action)}: ${outcome}`,
-          );
-          this.model.execute(one, this.#latestTime);
-        }
-      },
-      onDifference: ({ name, message }) =>
-        log.violate(name === "InvariantBroken" ? message : `sameResults: ${message}`),
-    });
-    return this.#executions[shard];
+  get hasCatalog(): boolean {
+    return this.runs.hasCatalog;
+  }
+
+  shardOf(_address: Address): number {
+    return 0;
+  }
+
+  hasCopy(_machine: NodeMachine, _address: Address): boolean {
+    return true;
+  }
+
+  /** Whether the object's commands are sure to run on a leader, and so may send messages or be slow. */
+  hasOutcomes(address: Address): boolean {
+    return this.runs.hasOutcomes(this.shardOf(address));
+  }
+
+  get hasOnlyOutcomes(): boolean {
+    return addressesIn(Release.first).every((address) => this.hasOutcomes(address));
+  }
+
+  onFrozen(machine: NodeMachine, { action: { id } }: Invocation): void {
+    machine.tell(`* is frozen by action ${id}`);
+    if (this.#endless.has(id)) this.site.log.violate(`costsOneNode: action ${id} freezes a second process`);
+    this.#endless.add(id);
+    this.model.reached.add("an endless command freezes a node");
   }
 
   get #latestTime(): number {
@@ -103,7 +98,9 @@ export class Cluster implements Surroundings {
 
   /** The nodes that a client can call now. */
   get serving(): Running[] {
-    return this.withState.flatMap(({ running }) => (running?.process.life.isPaused === false ? running : []));
+    return this.withState.flatMap(({ running, isFrozen }) =>
+      running?.process.life.isPaused === false && !isFrozen ? running : [],
+    );
   }
 
   /** Whether all machines run, and know each other as the only voters. */
@@ -116,11 +113,19 @@ export class Cluster implements Surroundings {
     });
   }
 
-  /** Starts the machines that are down, for ever. */
+  /** Starts the machines that are down, and after a while those that are frozen, for ever. */
   async supervise(): Promise<void> {
-    for (const { log } = this.site; ; await log.sleep(LOOK_MS))
-      for (const machine of this.machines)
+    for (const { log, dice } = this.site; ; await log.sleep(LOOK_MS)) {
+      for (const machine of this.machines) {
+        if (machine.isFrozen && this.restartsFrozen && dice.chance(0.03)) machine.stop(false);
         if (machine.running === null && machine.downUntil <= log.now) machine.start();
+      }
+    }
+  }
+
+  /** No process is frozen, or busy with a slow command. */
+  get isAwake(): boolean {
+    return this.machines.every(({ process, isFrozen }) => !isFrozen && process?.life.isBusy !== true);
   }
 
   async until(isSo: () => boolean | Promise<boolean>, violation: () => string): Promise<void> {
@@ -131,13 +136,8 @@ export class Cluster implements Surroundings {
 
   whole(): Promise<void> {
     return this.until(
-      () => this.isWhole,
+      () => this.isAwake && this.isWhole,
       () => "progress: the cluster is not whole",
     );
   }
-}
-
-function routedCallsIn(operation: Operation): readonly RoutedCall[] {
-  if (operation.kind === "batch") return operation.calls;
-  return operation.kind === "routed" ? [operation.routed] : [];
 }

@@ -1,7 +1,6 @@
 // The database of one replica of objects: a real file, which a crash takes back to the last commit.
 import { sleep } from "../../src/base/wait.js";
 import { DurableLife } from "../../src/testing/durable-life.js";
-import type { Executions } from "../../src/testing/executions.js";
 import { type Files, MachineFolder, NO_FILES } from "../../src/testing/machine-folder.js";
 import type { PassingTime } from "../../src/testing/passing-time.js";
 import type { SomeMachine } from "../../src/testing/some-machine.js";
@@ -28,13 +27,8 @@ export class Database {
     return this.#files;
   }
 
-  /** `replica` names it among the `executions`. */
-  async open(
-    life: ProcessLife,
-    machine: SomeMachine,
-    executions: Executions,
-    replica: number,
-  ): Promise<SomeMachine> {
+  /** `follow` is called when the machine is open, and may replace its methods. */
+  async open(life: ProcessLife, machine: SomeMachine, follow: () => void): Promise<SomeMachine> {
     const { dice, log } = this.#site;
     // A process that has died gets no further.
     await sleep(life, 0);
@@ -61,12 +55,7 @@ export class Database {
       folder.remove();
       throw error;
     }
-    executions.watch(
-      machine,
-      replica,
-      (run) => run(),
-      () => {},
-    );
+    follow();
     // A replay needs no timer, so it goes on after a crash, when the database is closed.
     const { apply } = machine;
     machine.apply = (command, slot) => (life.isAlive ? apply(command, slot) : undefined);

@@ -1,4 +1,4 @@
-// What happens to a cluster while it serves: faults, rolling upgrades and a change of members, all at the same time.
+// What happens to a cluster while it serves: faults, an upgrade of Synod and a change of members, all at the same time.
 import { isBusy } from "../../src/library/replica/calls/errors.js";
 import { MemberError } from "../../src/library/replica/members/member-error.js";
 import type { Cluster } from "./cluster.js";
@@ -47,26 +47,19 @@ export async function setWrongYear({ site, model, machines }: Cluster): Promise<
   });
 }
 
-/** A release need not be in force when the next one comes. */
-export async function rollOut(cluster: Cluster, releases: readonly number[]): Promise<void> {
-  const { dice, log } = cluster.site;
-  // A new cluster takes its first leader's program, which would stop the nodes with an older one.
-  await cluster.until(
-    () => cluster.hasCatalog,
-    () => "progress: no program comes into force",
-  );
-  for (const release of releases) {
-    await log.sleep(((0.3 + dice.next() / 2) * FAULTS_MS) / releases.length);
-    const old = (): NodeMachine[] => cluster.machines.filter((machine) => machine.release < release);
-    while (old().length > 0) {
-      const machine = old().find(({ isUpgradedFirst }) => isUpgradedFirst) ?? dice.pick(old());
-      machine.release = release;
-      if (dice.chance(0.7) && !machine.isUpgradedFirst) machine.close();
-      else machine.stop(false);
-      // The release may come into force without any of those that are left.
-      if (old().length > 0 && old().every(({ isUpgradedFirst }) => isUpgradedFirst)) continue;
-      await log.sleep(dice.below(600));
-    }
+/** The next release of Synod rolls through the nodes. `beforeLast` is awaited before the last one has its turn. */
+export async function upgradeSynod(
+  cluster: Cluster,
+  beforeLast?: (machine: NodeMachine) => Promise<void>,
+): Promise<void> {
+  const { dice, log, settings } = cluster.site;
+  const old = cluster.machines.filter(({ version }) => version < settings.versions[1]);
+  for (const machine of old) {
+    await log.sleep(dice.below(FAULTS_MS / Math.max(3, old.length)));
+    if (machine === old.at(-1)) await beforeLast?.(machine);
+    machine.version = settings.versions[1];
+    machine.close();
+    cluster.model.reached.add("Synod is upgraded");
   }
 }
 

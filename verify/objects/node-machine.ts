@@ -5,30 +5,40 @@ import type { Platform } from "../../src/library/node/platform.js";
 import { Unavailable } from "../../src/library/replica/calls/errors.js";
 import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
 import { startNode } from "../../src/objects/create-node.js";
-import type { EffectContext, NodeOptions, ObjectNode } from "../../src/objects/index.js";
+import {
+  type EffectContext,
+  type NodeOptions,
+  ObjectFailed,
+  type ObjectNode,
+} from "../../src/objects/index.js";
+import type { ObjectMachine } from "../../src/objects/machine/object-machine.js";
 import type { Simulated } from "../../src/objects/shards/assembly.js";
 import type { Folders } from "../../src/objects/shards/host/copy-folders.js";
 import { driver } from "../../src/sqlite/machines-for-tests.js";
-import type { Executions } from "../../src/testing/executions.js";
 import type { PassingTime } from "../../src/testing/passing-time.js";
 import type { SomeMachine } from "../../src/testing/some-machine.js";
+import { Dice } from "../server/world/dice.js";
 import { Machine } from "../server/world/machine.js";
 import { Process } from "../server/world/process.js";
 import type { Site } from "../server/world/site.js";
+import type { CountedRuns } from "./counted-runs.js";
 import { Database } from "./database.js";
 import type { Model } from "./model.js";
-import { type Observer, type Program, programOf } from "./program.js";
+import { type Edition, type Invocation, type Observer, type Program, programOf } from "./program.js";
+import { Thread } from "./thread.js";
 
 const YEAR_MS = 365 * 86_400_000;
 const CACHE_SIZES = [0, 1, 2, 4, 1000];
 
-export interface Surroundings extends Pick<Observer, "onCommand"> {
+export interface Surroundings {
   readonly site: Site;
   readonly time: PassingTime;
   readonly model: Model;
   /** What an effect does besides taking time. It resolves with whether that has succeeded. */
   readonly inEffect: ((name: string, context: EffectContext, running: Running) => Promise<boolean>) | null;
-  executionsOf(shard: number): Executions;
+  readonly runs: CountedRuns;
+  /** An endless command has frozen the process of a machine. */
+  onFrozen(machine: NodeMachine, invocation: Invocation): void;
 }
 
 /** What a node gets from its machine. */
@@ -45,6 +55,8 @@ export interface Running {
   readonly machine: NodeMachine;
   readonly process: Process;
   readonly release: number;
+  /** The name of its program's edition. */
+  readonly edition: string;
 }
 
 export class NodeMachine extends Machine {
@@ -62,6 +74,8 @@ export class NodeMachine extends Machine {
   /** Its clock has been so far from the others that it may have gone by theirs. */
   wasFarOff = false;
   #latestTime = 0;
+  #starts = 0;
+  #thread: Thread | null = null;
   #withWrongYear: Process | null = null;
 
   constructor(world: Surroundings, name: string, release: number) {
@@ -69,6 +83,11 @@ export class NodeMachine extends Machine {
     this.#world = world;
     this.#database = new Database(world.site, world.time);
     this.release = release;
+    if (world.site.machines.length < world.site.settings.size) this.version = world.site.settings.versions[0];
+  }
+
+  get isFrozen(): boolean {
+    return this.process?.life.isAlive === false;
   }
 
   /** Returns the latest time that its clock has ever shown, apart from a year that it was ahead. */
@@ -100,13 +119,16 @@ export class NodeMachine extends Machine {
   }
 
   override start(): void {
-    const { site, onCommand } = this.#world;
+    const { site, model } = this.#world;
     const { release } = this;
     const process = new Process(site, this);
     const { replica, ownOptions } = this.replicaPlan();
     const cacheSize = site.dice.pick(CACHE_SIZES);
-    const objects = programOf(release, { onCommand, onEffect: this.#effectIn(process) });
-    this.tell(`* starts release ${release} with a cache of ${cacheSize}`);
+    const edition = this.#drawEdition();
+    const objects = this.#programIn(process, edition);
+    this.tell(
+      `* starts release ${release} with a cache of ${cacheSize} and protocol version ${this.version}`,
+    );
     this.process = process;
     process.life.awaited = 1;
     const { options, ...equipment } = this.equipment(process);
@@ -114,9 +136,11 @@ export class NodeMachine extends Machine {
       { ...ownOptions, ...equipment },
       { ...replica, driver, ...options, dataDir: this.name, objects, cacheSize },
     );
-    this.running = { node, machine: this, process, release };
+    this.running = { node, machine: this, process, release, edition: edition.name };
     node.on("fault", ({ text, error }) => {
       this.tell(`warns: ${text}`);
+      if (error instanceof ObjectFailed && error.code === "MESSAGE_REFUSED")
+        model.reached.add("a refusal without onRefused is reported");
       this.onWarning(text, error);
     });
     node.on("leader", ({ leader }) => this.tell(`follows ${leader}`));
@@ -129,6 +153,33 @@ export class NodeMachine extends Machine {
       .started()
       .then(() => node.crashed)
       .then(onFailed, onFailed);
+  }
+
+  #drawEdition(): Edition {
+    const dice = new Dice(this.#world.site.dice.below(2 ** 32));
+    this.#starts += 1;
+    const name = `${this.name}${this.#starts}`;
+    return { release: this.release, name, fee: dice.below(10), random: () => dice.below(2 ** 32) };
+  }
+
+  #programIn(process: Process, edition: Edition): Program {
+    const world = this.#world;
+    const thread = new Thread(process.life, world.site.log, (invocation) => world.onFrozen(this, invocation));
+    this.#thread = thread;
+    return programOf(edition, {
+      isLogged: () => world.runs.isApplying,
+      onCommand(invocation) {
+        world.runs.onCommand(invocation);
+        thread.run(invocation);
+      },
+      onEffect: this.#effectIn(process),
+    });
+  }
+
+  /** Connects a copy that the running process has opened to the model, and to virtual time. */
+  protected follow(machine: SomeMachine, shard: number, replica: number): void {
+    (machine as ObjectMachine).objects.stopwatch = this.#thread!.stopwatch;
+    this.#world.runs.follow(machine as ObjectMachine, shard, replica);
   }
 
   protected onWarning(_text: string, _error: unknown): void {}
@@ -158,13 +209,8 @@ export class NodeMachine extends Machine {
     const { platform } = process.host();
     const replica = this.#world.site.machines.indexOf(this) + 1;
     const storage: Platform["storage"] = (options) => {
-      const open = () =>
-        this.#database.open(
-          process.life,
-          options.machine as SomeMachine,
-          this.#world.executionsOf(0),
-          replica,
-        );
+      const machine = options.machine as SomeMachine;
+      const open = () => this.#database.open(process.life, machine, () => this.follow(machine, 0, replica));
       return platform.storage({ ...options, machine: open as typeof options.machine });
     };
     return { platform: { ...platform, storage }, folders: { list: async () => [], remove: async () => {} } };

@@ -3,6 +3,12 @@
 import { demand } from "../server/checks/answers.js";
 import type { Answer, State } from "./program.js";
 
+/** Apart from the shape, because a migration is no change for a client. Null is an object that does not exist. */
+export function isSameState(own: State | null, { actions, cents, origin }: State): boolean {
+  if (own === null) return actions.length === 0 && cents === 0;
+  return String(own.actions) === String(actions) && own.cents === cents && own.origin === origin;
+}
+
 export class ObjectHistory {
   readonly name: string;
   /** Null while the object does not exist. */
@@ -41,7 +47,7 @@ export class ObjectHistory {
     demand(
       position >= 0,
       () =>
-        `${what} of ${this.name} finds [${state.actions}] from release ${state.origin}, not one of ${JSON.stringify(this.#states.slice(least))}`,
+        `${what} of ${this.name} finds [${state.actions}] with ${state.cents} cents from release ${state.origin}, not one of ${JSON.stringify(this.#states.slice(least))}`,
     );
     demand(
       state.shape === version,
@@ -52,8 +58,7 @@ export class ObjectHistory {
 
   /** Whether the object had this state at `position`. */
   has(position: number, state: State): boolean {
-    const own = this.#states[position];
-    return String(own?.actions ?? []) === String(state.actions) && (own ?? state).origin === state.origin;
+    return isSameState(this.#states[position] ?? null, state);
   }
 
   /** Whether the object had this state at `least` or later. */

@@ -6,7 +6,17 @@ import { DRIFT } from "../server/world/process.js";
 import { tolerate } from "./callers.js";
 import type { Cluster } from "./cluster.js";
 import type { Running } from "./node-machine.js";
-import { type Answer, initialIn, KEYS, type TypeName, typesIn, versionIn } from "./program.js";
+import {
+  type Address,
+  type Answer,
+  addressesIn,
+  initialIn,
+  KEYS,
+  Release,
+  type TypeName,
+  typesIn,
+  versionIn,
+} from "./program.js";
 
 interface Watch {
   readonly running: Running;
@@ -36,6 +46,10 @@ export class Readers {
       const answer = await running.node.objects[type]!.get(key).queries.state(undefined, options);
       const position = history.find(`linearizable: a query with ${JSON.stringify(options)}`, answer, least);
       if (ageMs === 0) history.see(position, log.now);
+      demand(
+        this.#cluster.isRouted || answer.edition === running.edition,
+        () => `ownProgram: ${answer.edition} answers a query on ${running.edition}`,
+      );
     } catch (error) {
       tolerate(this.#cluster, running, key, error);
     }
@@ -84,7 +98,7 @@ export class Readers {
     try {
       for await (const answer of node.objects[type]!.get(key).watch("state", { signal: stop.signal })) {
         least = history.find(`watchOrdered: ${watch.latest ? "a later" : "the first"} answer`, answer, least);
-        watch.latest = answer;
+        watch.latest = { state: answer.state, version: answer.version };
         if (dice.chance(0.1)) await log.sleep(dice.below(500));
       }
       demand(
@@ -118,5 +132,35 @@ export class Readers {
       () => behind().length === 0,
       () => `watchComplete: ${behind()[0]}`,
     );
+  }
+
+  /** Once a node has forgotten that its copy has failed a request, its own program must answer queries and watches. */
+  async checkOwnPrograms(): Promise<void> {
+    const cluster = this.#cluster;
+    const { dice } = cluster.site;
+    const address = dice.pick(addressesIn(Release.first));
+    let flaw = "no node with a copy answers";
+    const isOwn = async (): Promise<boolean> => {
+      const holders = cluster.serving.filter(({ machine }) => cluster.hasCopy(machine, address));
+      if (holders.length === 0) return false;
+      for (const running of holders) {
+        const editions = await this.#editionsAt(running, address);
+        flaw = `[${editions}] answer a query and a watch on ${running.edition}`;
+        if (!isDeepStrictEqual(editions, [running.edition, running.edition])) return false;
+      }
+      return true;
+    };
+    await cluster.until(isOwn, () => `ownProgram: ${flaw}`);
+  }
+
+  async #editionsAt(running: Running, { type, key }: Address): Promise<string[]> {
+    const handle = running.node.objects[type]!.get(key);
+    try {
+      const { edition } = await handle.queries.state();
+      for await (const answer of handle.watch("state")) return [edition, answer.edition];
+    } catch (error) {
+      tolerate(this.#cluster, running, key, error);
+    }
+    return [];
   }
 }

@@ -1,12 +1,17 @@
-// One seeded run: a cluster with drawn features serves clients under faults. After those, every alarm and effect must
-// run, and every node must show the states of the model.
-import type { Dice } from "../server/world/dice.js";
+// One seeded run: a cluster with drawn features serves clients under faults. After those, every alarm, effect and
+// message must run, and every node must show the states of the model.
+import { SINCE } from "../../src/base/protocol-versions.js";
 import { Callers } from "./callers.js";
+import { Causes } from "./causes.js";
 import { Cluster } from "./cluster.js";
-import { FAULTS_MS, injectFault, replaceNode, rollOut, setWrongYear } from "./faults.js";
-import { KEYS, Release, typesIn } from "./program.js";
+import { FAULTS_MS, injectFault, replaceNode, setWrongYear, upgradeSynod } from "./faults.js";
+import { describeWork } from "./model.js";
+import { cancelSome, checkPendingWork } from "./pending-work.js";
+import { KEYS, typesIn } from "./program.js";
 import { Readers } from "./readers.js";
+import { drawFirstRelease, drawReleases, finishReleases, rollOut } from "./releases.js";
 import type { Situation } from "./situations.js";
+import { endlessCallCostsOneNode, injectSlowCommand, slowCallIsAnswered } from "./slow-commands.js";
 
 const RUN_MS = 600_000;
 
@@ -43,49 +48,52 @@ export async function runIn<Kind extends Cluster>(
 async function play(cluster: Cluster): Promise<void> {
   const { site, model } = cluster;
   const { dice, log, settings } = site;
-  const { size, discovers, witness, leaderLeaseMs } = settings;
-  const releases = drawReleases(dice);
-  log.tell("-", JSON.stringify({ size, discovers, witness, leaderLeaseMs, releases }));
+  const { size, discovers, witness, leaderLeaseMs, versions } = settings;
+  const releases = drawReleases(site, drawFirstRelease(site));
+  log.tell("-", JSON.stringify({ size, discovers, witness, leaderLeaseMs, versions, releases }));
   if (discovers && witness && leaderLeaseMs)
     model.reached.add("a cluster has discovery, a witness and a leader lease");
-  for (let i = 0; i < size; i += 1) cluster.add(Release.first);
+  for (let i = 0; i < size; i += 1) cluster.add(releases.first);
   cluster.supervise().catch(log.fail);
   if (dice.chance(0.8)) await cluster.whole();
 
+  const comparesClocks = size > 1 && versions[0] >= SINCE.clusterTime;
   const readers = new Readers(cluster);
+  const callers = new Callers(cluster);
+  const causes = new Causes(cluster, callers);
   await Promise.all([
-    sendRequests(cluster, readers),
+    sendRequests(cluster, readers, callers),
     rollOut(cluster, releases),
+    upgradeSynod(cluster),
     dice.chance(0.4) && replaceNode(cluster),
-    size > 1 && dice.chance(0.3) && setWrongYear(cluster),
+    dice.chance(0.4) && cancelSome(cluster),
+    dice.chance(0.3) && injectSlowCommand(cluster, callers),
+    comparesClocks && dice.chance(0.3) && setWrongYear(cluster),
     ...Array.from({ length: 1 + dice.below(7) }, () => injectFault(cluster)),
   ]);
+  log.tell("-", "the faults end");
+  await finishReleases(cluster, releases, { callers, causes });
   await checkAtRest(cluster, readers);
-}
-
-export function drawReleases(dice: Dice): number[] {
-  const releases = Object.values(Release).filter((release) => release !== Release.first && dice.chance(0.35));
-  if (releases.at(-1) === Release.badMigration) releases.push(Release.corrected);
-  return releases;
+  const trial = dice.weighted({ none: 8, slow: 1, endless: size >= 3 ? 1 : 0 });
+  if (trial === "none" || !cluster.hasOnlyOutcomes) return;
+  log.tell("-", `trial: ${trial}`);
+  await (trial === "slow" ? slowCallIsAnswered : endlessCallCostsOneNode)(cluster, callers);
 }
 
 export async function checkAtRest(cluster: Cluster, readers: Readers): Promise<void> {
-  const { model, site } = cluster;
-  site.log.tell("-", "the faults end");
+  const { model } = cluster;
   await cluster.whole();
   await cluster.until(
     () => model.pending.length === 0,
-    () => `runsAtLast: never run: ${model.pending.join(", ")}`,
+    () => `runsAtLast: never run: ${model.pending.map(describeWork).join(", ")}`,
   );
   await readers.checkAtRest();
+  await readers.checkOwnPrograms();
+  await checkPendingWork(cluster);
 }
 
 /** Nobody waits for an answer before the next request, and requests come in bursts, so that they overlap. */
-export async function sendRequests(
-  cluster: Cluster,
-  readers: Readers,
-  callers = new Callers(cluster),
-): Promise<void> {
+export async function sendRequests(cluster: Cluster, readers: Readers, callers: Callers): Promise<void> {
   const { dice, log } = cluster.site;
   for (
     const end = log.now + FAULTS_MS;

@@ -1,18 +1,30 @@
 // What a restored backup must have: each object in a state that it has had, no older than any that a client knew when
-// the backup began, with the alarms, results and unfinished effects of that state. Unless it has caveats, all objects
-// have had these states at once.
+// the backup began, with the alarms, results and unfinished effects of that state, and its messages in order. Unless it
+// has caveats, all objects have had these states at once, and exactly these messages were on their way then.
+import { isDeepStrictEqual } from "node:util";
 import { stateIn } from "../../../src/library/machine/json-state.js";
-import { idOf, keyIn, shardOf } from "../../../src/objects/machine/ids.js";
+import { idOf, keyIn, shardOf, typeIn } from "../../../src/objects/machine/ids.js";
+import { messagesIn } from "../../../src/objects/store/message-records.js";
 import type { ObjectStore } from "../../../src/objects/store/store.js";
 import { demand } from "../../server/checks/answers.js";
-import type { Call, Model, ModelAlarm } from "../model.js";
-import { type Action, initialIn, KEYS, Release, type State, type TypeName, typesIn } from "../program.js";
+import { isBetweenSame, type ModelMessage } from "../mail.js";
+import type { Call, Execution, Model, ModelAlarm } from "../model.js";
+import {
+  type Action,
+  type Address,
+  actionIn,
+  addressesIn,
+  initialIn,
+  nameOf,
+  Release,
+  type State,
+  type TypeName,
+} from "../program.js";
 
 const ALL = 10_000;
+const ADDRESSES = addressesIn(Release.withCarts);
 
-interface SavedObject {
-  readonly type: TypeName;
-  readonly key: string;
+interface SavedObject extends Address {
   readonly state: State;
   /** By command. */
   readonly alarms: ReadonlyMap<string, ModelAlarm>;
@@ -21,20 +33,24 @@ interface SavedObject {
 /** What a backup has, in the terms of the model. */
 export interface Contents {
   readonly objects: SavedObject[];
-  readonly effects: { readonly name: string; readonly key: string; readonly id: string }[];
-  /** The calls of rooms whose results it has. */
-  readonly answered: Set<Call>;
+  readonly effects: (Address & { readonly name: string; readonly id: string })[];
+  /** Those for one object are in the order of its inbox. */
+  readonly messages: ModelMessage[];
+  /** The calls whose results it has, unless these soon expire. */
+  readonly answered: Map<Call, Execution>;
 }
 
 export class BackupCheck {
   /** It is complete when every shard has been checked. */
-  readonly contents: Contents = { objects: [], effects: [], answered: new Set() };
+  readonly contents: Contents = { objects: [], effects: [], messages: [], answered: new Map() };
   readonly #model: Model;
   readonly #begun: number;
   readonly #firstInstant: number;
   readonly #answered: readonly Call[];
   /** By the id of an object that may be older than clients knew it: the earliest position that it may have. */
   readonly #least = new Map<string, number>();
+  /** By the name of an object: the positions of its history that it may have been saved at. */
+  readonly #positions = new Map<string, readonly number[]>();
 
   /** Call this when the backup begins. */
   constructor(model: Model, now: number) {
@@ -50,66 +66,106 @@ export class BackupCheck {
   }
 
   shard(store: ObjectStore, shard: number, shards: number): void {
-    const strays = new Set(store.database.objects.ids("", "", ALL));
-    for (const type of typesIn(Release.withCarts)) {
-      for (const key of KEYS.filter((one) => shardOf(idOf(type, one), shards) === shard)) {
-        strays.delete(idOf(type, key));
-        const { actions } = this.#object(store, type, key);
-        // The results of carts expire, and their calls may then run again.
-        if (type === "room") this.#results(store, key, actions);
-        if (type === "room") this.#effects(store, actions);
-      }
+    const { objects, inboxes, channels, effects } = store.database;
+    const strays = new Set([objects, inboxes, channels].flatMap((table) => table.ids("", "", ALL)));
+    for (const { id } of effects.nextDue(ALL)) {
+      const { object, argument } = store.effect(id)!;
+      const address = { type: typeIn(object) as TypeName, key: keyIn(object) };
+      this.contents.effects.push({ ...address, id, name: argument as string });
+    }
+    for (const address of ADDRESSES) {
+      const id = idOf(address.type, address.key);
+      if (shardOf(id, shards) !== shard) continue;
+      strays.delete(id);
+      const { actions } = this.#object(store, address);
+      this.#results(store, address, actions);
+      this.#effects(address);
+      this.#messages(store, address);
     }
     demand(strays.size === 0, () => `backsUp: shard ${shard} of ${shards} has ${[...strays]}`);
-    for (const { id } of store.database.effects.nextDue(ALL)) {
-      const { object, argument } = store.effect(id)!;
-      this.contents.effects.push({ id, name: argument as string, key: keyIn(object) });
-    }
   }
 
   /** Call this after the last shard. `relays` has the calls that effects make, by the names of the effects. */
   oneInstant(relays: ReadonlyMap<string, Call | null>): void {
     const model = this.#model;
-    const { objects, effects, answered } = this.contents;
-    const isAsAt = (instant: number, type: TypeName, key: string): boolean => {
-      const { history, instants } = model.object(type, key);
-      const saved = objects.find((one) => one.type === type && one.key === key);
-      const position = instants.findLastIndex((at) => at <= instant);
-      return history.has(position, saved?.state ?? initialIn(Release.first));
-    };
-    const fits = (instant: number): boolean =>
-      typesIn(Release.withCarts).every((type) => KEYS.every((key) => isAsAt(instant, type, key)));
-    let instant = this.#firstInstant;
-    while (instant <= model.instant && !fits(instant)) instant += 1;
+    const { objects, effects, messages, answered } = this.contents;
+    const instant = this.#instant();
+    const cents = [...objects.map(({ state }) => state), ...messages.map(({ action }) => action)].reduce(
+      (sum, holder) => sum + (holder.cents ?? 0),
+      0,
+    );
     demand(
-      instant <= model.instant,
-      () => `oneInstant: the objects never had these states at once: ${JSON.stringify(objects)}`,
+      cents === model.centsAt(instant),
+      () => `conservesMoney: the backup has ${cents} cents, not ${model.centsAt(instant)}`,
     );
     for (const [name, call] of relays) {
-      if (call === null) continue;
-      const isPending = effects.some((effect) => effect.name === name);
-      demand(
-        isPending || answered.has(call) || model.instantOfEffect(name) > instant,
-        () => `oneInstant: the effect ${name} is done, but its call, action ${call.action.id}, is lost`,
-      );
+      const effect = model.effects.get(name);
+      if (call === null || effect === undefined || effect.instant > instant || effect.isCanceled) continue;
+      const isPending = effects.some((one) => one.name === name);
+      const { id } = call.action;
       if (isPending && answered.has(call))
         model.reached.add("a backup has an effect that has called another object");
+      else if (isPending) {
+        const hasRun = objects.some(({ state }) => state.actions.includes(id));
+        demand(
+          !hasRun || call.executions.some(({ isLogged }) => isLogged),
+          () => `oneInstant: the effect ${name} is pending, but the result of its action ${id} is not kept`,
+        );
+      } else
+        demand(
+          answered.has(call) || call.type === "cart",
+          () => `oneInstant: the effect ${name} is done, but its call, action ${id}, is lost`,
+        );
     }
   }
 
-  #object(store: ObjectStore, type: TypeName, key: string): State {
+  /** The first at which the model was as the backup is. */
+  #instant(): number {
+    const model = this.#model;
+    const { objects, messages } = this.contents;
+    const hasStatesOf = (instant: number): boolean =>
+      ADDRESSES.every(({ type, key }) => {
+        const position = model.object(type, key).instants.findLastIndex((at) => at <= instant);
+        return this.#positions.get(nameOf({ type, key }))!.includes(position);
+      });
+    const namesOf = (some: readonly ModelMessage[]): string[] => some.map(({ name }) => name).sort();
+    const messagesAt = (instant: number): string[] =>
+      namesOf([...model.mail.all.values()].filter((one) => one.sentAt <= instant && instant < one.endedAt));
+    const length = model.instant - this.#firstInstant + 1;
+    const instants = Array.from({ length }, (_, i) => this.#firstInstant + i).filter(hasStatesOf);
+    demand(
+      instants.length > 0,
+      () => `oneInstant: the objects never had these states at once: ${JSON.stringify(objects)}`,
+    );
+    const instant = instants.find((one) => isDeepStrictEqual(messagesAt(one), namesOf(messages)));
+    demand(
+      instant !== undefined,
+      () =>
+        `oneInstant: the backup has the messages [${namesOf(messages)}], not [${messagesAt(instants[0]!)}]`,
+    );
+    return instant!;
+  }
+
+  #object(store: ObjectStore, { type, key }: Address): State {
     const { history, pastAlarms } = this.#model.object(type, key);
     const stored = store.get(idOf(type, key));
     const { state = initialIn(Release.first), shape = 1, alarms = [] } = stored ?? {};
     const answer = { state: state as State, version: shape };
     const least = this.#least.get(idOf(type, key)) ?? history.seenBy(this.#begun);
-    const expected = pastAlarms[history.find("backsUp: the restore", answer, least)]!;
-    const found = alarms.map(({ argument }) => (argument as Action).id);
+    const first = history.find("backsUp: the restore", answer, least);
+    const found = new Set(alarms.map(({ argument }) => (argument as Action).id));
     const isDue = store.database.objects.nextDue(ALL).some(({ id }) => id === idOf(type, key));
-    demand(
-      found.length === expected.length && expected.every((id) => isDue && found.includes(id)),
-      () => `backsUp: ${history.name} has the alarms [${found}], but [${expected}] should be due`,
+    // An operator can cancel an alarm, which leaves the state as it is.
+    const positions = [...pastAlarms.keys()].filter(
+      (at) =>
+        at >= first && history.has(at, answer.state) && isDeepStrictEqual(new Set(pastAlarms[at]), found),
     );
+    demand(
+      positions.length > 0 && isDue === found.size > 0,
+      () =>
+        `backsUp: ${history.name} has the alarms [${[...found]}], but [${pastAlarms[first]}] should be due`,
+    );
+    this.#positions.set(history.name, positions);
     if (isDue) this.#model.reached.add("a restored object has an alarm");
     if (stored !== null) {
       const byCommand = new Map<string, ModelAlarm>();
@@ -120,37 +176,57 @@ export class BackupCheck {
     return answer.state;
   }
 
-  #results(store: ObjectStore, key: string, actions: readonly number[]): void {
+  #results(store: ObjectStore, { type, key }: Address, actions: readonly number[]): void {
     for (const call of this.#model.calls.values()) {
-      const {
-        type,
-        command,
-        once,
-        action,
-        executions: [first],
-      } = call;
-      if (type !== "room" || call.key !== key || once === undefined) continue;
-      const record = store.row("results", JSON.stringify([idOf(type, key), command, once]))?.record ?? null;
-      const kept = record && JSON.stringify(stateIn(record));
+      const { command, once, action, executions } = call;
+      if (call.type !== type || call.key !== key || once === undefined) continue;
+      const row = store.row("results", JSON.stringify([idOf(type, key), command, once]));
+      // The results of carts expire, and their calls may then run again, unless they are kept for an effect.
+      if (type === "cart" && row?.due !== null) continue;
+      const kept = row && JSON.stringify(stateIn(row.record));
+      const execution = executions.findLast(({ text }) => action.isTooLarge || kept?.includes(text));
       const mustBeKept = this.#answered.includes(call) && !this.#least.has(idOf(type, key));
       demand(
-        kept === null
-          ? !mustBeKept && !actions.includes(action.id)
-          : first !== undefined && (action.isTooLarge || kept.includes(first.text)),
-        () => `backsUp: action ${action.id} has the result ${kept}, not ${first?.text}`,
+        kept === null ? !mustBeKept && !actions.includes(action.id) : execution !== undefined,
+        () => `backsUp: action ${action.id} has the result ${kept}, not ${executions[0]?.text}`,
       );
       if (kept === null) continue;
-      this.contents.answered.add(call);
+      this.contents.answered.set(call, execution!);
       this.#model.reached.add("a restored object has the result of a call");
     }
   }
 
-  #effects(store: ObjectStore, actions: readonly number[]): void {
-    const kept = store.database.effects.nextDue(ALL).map(({ id }) => `effect ${store.effect(id)!.argument}`);
-    for (const name of this.#model.pending) {
-      if (!actions.some((id) => name.includes(` of ${id} with `))) continue;
-      demand(kept.includes(name), () => `backsUp: ${name} is lost`);
+  #effects(address: Address): void {
+    const { history, instants } = this.#model.object(address.type, address.key);
+    const savedAt = instants[this.#positions.get(history.name)![0]!]!;
+    for (const [name, effect] of this.#model.effects) {
+      if (effect.isDone || nameOf(effect) !== history.name || effect.instant > savedAt) continue;
+      demand(
+        this.contents.effects.some((saved) => saved.name === name),
+        () => `backsUp: the effect ${name} is lost`,
+      );
       this.#model.reached.add("a restored object has a pending effect");
+    }
+  }
+
+  #messages(store: ObjectStore, address: Address): void {
+    const { all } = this.#model.mail;
+    const { messages } = this.contents;
+    const order = [...all.values()];
+    for (const { message: saved } of messagesIn(store, "inboxes", idOf(address.type, address.key))) {
+      const name = actionIn(saved.command, saved.argument).message!;
+      const message = all.get(name)!;
+      demand(
+        message !== undefined && nameOf(message.to) === nameOf(address),
+        () => `backsUp: ${nameOf(address)} has the message ${name}, which was not sent to it`,
+      );
+      const previous = messages.findLast((other) => isBetweenSame(other, message));
+      demand(
+        previous === undefined || order.indexOf(previous) < order.indexOf(message),
+        () => `backsUp: the message ${name} follows ${previous!.name}`,
+      );
+      messages.push(message);
+      this.#model.reached.add("a restored object has a message");
     }
   }
 }

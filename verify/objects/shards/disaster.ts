@@ -3,9 +3,10 @@ import { isDeepStrictEqual } from "node:util";
 import { idOf, shardOf } from "../../../src/objects/machine/ids.js";
 import { demand } from "../../server/checks/answers.js";
 import { KEYS, type TypeName } from "../program.js";
+import type { Clients } from "../releases.js";
 import { BackupCheck } from "./backup-check.js";
 import { restore, save } from "./backups.js";
-import type { Clients, Saved } from "./heritage.js";
+import type { Saved } from "./heritage.js";
 import type { ShardCluster } from "./shard-cluster.js";
 import type { ShardMachine } from "./shard-machine.js";
 

@@ -1,9 +1,9 @@
 // What a cluster that starts from a backup inherits. Its model begins with the contents of the backup, which
 // `BackupCheck` has compared with the model of the old cluster, so it is then checked like any other.
-import type { Callers } from "../callers.js";
+
 import type { Call } from "../model.js";
+import type { Clients } from "../releases.js";
 import type { Contents } from "./backup-check.js";
-import type { Causes } from "./causes.js";
 import type { ShardCluster } from "./shard-cluster.js";
 import type { SplitBackup } from "./split-backup.js";
 
@@ -17,12 +17,6 @@ export interface Saved {
   readonly at: number;
 }
 
-/** The clients of a cluster, who outlive it. */
-export interface Clients {
-  readonly callers: Callers;
-  readonly causes: Causes;
-}
-
 export interface Heritage extends Saved, Clients {
   /** The old cluster's last. */
   readonly release: number;
@@ -31,16 +25,19 @@ export interface Heritage extends Saved, Clients {
 /** Call this before the first node is added. */
 export async function inherit(cluster: ShardCluster, own: Clients, heritage: Heritage): Promise<void> {
   const { model, site } = cluster;
-  const { objects, effects, answered } = heritage.contents;
+  const { objects, effects, messages, answered } = heritage.contents;
   await site.log.sleep(heritage.at + LATER_MS);
   for (const { type, key, state, alarms } of objects) model.inheritObject(type, key, state, alarms);
-  for (const { name, key, id } of effects) model.inheritEffect(name, key, id);
+  for (const { name, id, ...address } of effects) model.inheritEffect(name, address, id);
+  for (const message of messages) model.inheritMessage(message);
+  if (messages.length > 0) cluster.reach("a cluster starts from a backup with messages");
   // A call whose result is in the backup must not run again. Any other is as if it had never been sent.
   const inherited = (call: Call): Call => {
-    const { type, key, command, action, once } = call;
-    const executions = answered.has(call) ? [{ ...call.executions[0]!, position: 0 }] : [];
-    const copy = { type, key, command, action, once, executions, attempts: executions.length };
-    model.calls.set(action.id, copy);
+    const { isAnswered: _, ...given } = call;
+    const kept = answered.get(call);
+    const executions = kept === undefined ? [] : [{ ...kept, position: 0 }];
+    const copy = { ...given, executions, attempts: executions.length };
+    model.calls.set(call.action.id, copy);
     return copy;
   };
   own.callers.continueFrom(heritage.callers, inherited);

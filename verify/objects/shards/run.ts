@@ -3,17 +3,19 @@
 import { rm } from "node:fs/promises";
 import { SINCE } from "../../../src/base/protocol-versions.js";
 import { Callers } from "../callers.js";
-import { injectFault, rollOut, setWrongYear } from "../faults.js";
-import { Release } from "../program.js";
+import { Causes } from "../causes.js";
+import { injectFault, setWrongYear } from "../faults.js";
+import { cancelSome } from "../pending-work.js";
 import { Readers } from "../readers.js";
-import { checkAtRest, drawReleases, type Outcome, runIn, sendRequests } from "../run.js";
+import { drawFirstRelease, drawReleases, finishReleases, rollOut } from "../releases.js";
+import { checkAtRest, type Outcome, runIn, sendRequests } from "../run.js";
+import { injectSlowCommand } from "../slow-commands.js";
 import { backUp } from "./backups.js";
-import { Causes } from "./causes.js";
 import { loseMajority } from "./disaster.js";
 import { type Heritage, inherit } from "./heritage.js";
 import { foundWithWrongOptions, restartWithWrongOptions } from "./operator.js";
 import { ShardCluster } from "./shard-cluster.js";
-import { changeNodes, checkUpgraded, injectShardFault, keepNodes, upgradeSynod } from "./shard-faults.js";
+import { changeNodes, checkUpgraded, injectShardFault, keepNodes, upgradeWithMoves } from "./shard-faults.js";
 import { checkWreck, takeWreck } from "./stopped-nodes.js";
 import { tryAtRest } from "./trials.js";
 
@@ -44,9 +46,10 @@ async function runCluster(
 async function play(cluster: ShardCluster, inherited: Heritage | null): Promise<Heritage | null> {
   const { site, shards, copies, zones, replaceAfterMs, isCalm, windowBytes } = cluster;
   const { dice, log, settings } = site;
-  const { size, discovers, leaderLeaseMs } = settings;
-  const firstRelease = inherited?.release ?? Release.first;
-  const releases = !isCalm && dice.chance(0.4) ? drawReleases(dice).filter((one) => one > firstRelease) : [];
+  const { size, discovers, leaderLeaseMs, versions } = settings;
+  const first = inherited?.release ?? drawFirstRelease(site);
+  const releases =
+    !isCalm && dice.chance(0.4) ? drawReleases(site, first) : { first, during: [], last: first };
   const callers = new Callers(cluster);
   const clients = { callers, causes: new Causes(cluster, callers) };
   if (inherited !== null) await inherit(cluster, clients, inherited);
@@ -62,18 +65,19 @@ async function play(cluster: ShardCluster, inherited: Heritage | null): Promise<
       windowBytes,
       discovers,
       leaderLeaseMs,
+      versions,
       releases,
     }),
   );
   if (discovers && zones && leaderLeaseMs) cluster.reach("a cluster has discovery, zones and a leader lease");
-  for (let i = 0; i < size; i += 1) cluster.add(firstRelease);
+  for (let i = 0; i < size; i += 1) cluster.add(first);
   // The backup has been split for the right number of shards only.
   if (inherited === null && !isCalm && dice.chance(0.1)) foundWithWrongOptions(cluster).catch(log.fail);
   for (const forEver of [cluster.supervise(), cluster.watchPlacement(), keepNodes(cluster)])
     forEver.catch(log.fail);
   if (dice.chance(0.8)) await cluster.whole();
 
-  const comparesClocks = copies > 1 && settings.versions[0] >= SINCE.clusterTime;
+  const comparesClocks = copies > 1 && versions[0] >= SINCE.clusterTime;
   const readers = new Readers(cluster);
   const faults = (most: number, inject: (cluster: ShardCluster) => Promise<void>): Promise<void>[] =>
     Array.from({ length: isCalm ? 0 : 1 + dice.below(most) }, () => inject(cluster));
@@ -81,15 +85,19 @@ async function play(cluster: ShardCluster, inherited: Heritage | null): Promise<
     dice.chance(0.4) ? backUp(cluster, clients.causes) : null,
     dice.chance(0.25) ? takeWreck(cluster) : null,
     ...[sendRequests(cluster, readers, callers), rollOut(cluster, releases), changeNodes(cluster)],
-    ...[...faults(5, injectFault), ...faults(3, injectShardFault), ...faults(1, upgradeSynod)],
+    ...[...faults(5, injectFault), ...faults(3, injectShardFault), ...faults(1, upgradeWithMoves)],
     !isCalm && dice.chance(0.2) && restartWithWrongOptions(cluster),
+    dice.chance(0.4) && cancelSome(cluster),
+    !isCalm && dice.chance(0.2) && injectSlowCommand(cluster, callers),
     comparesClocks && dice.chance(0.3) && setWrongYear(cluster),
   ]);
   if (wreck !== null) await checkWreck(cluster, wreck);
+  log.tell("-", "the faults end");
+  await finishReleases(cluster, releases, clients);
   await checkAtRest(cluster, readers);
   await cluster.whole();
   await checkUpgraded(cluster);
-  const release = releases.at(-1) ?? firstRelease;
+  const release = releases.last;
   // A backup needs a survivor.
   if (!isCalm && dice.chance(0.12) && cluster.machines.length > 1)
     return { ...(await loseMajority(cluster, clients)), ...clients, release };

@@ -2,14 +2,16 @@
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { PROTOCOL_VERSION, SINCE } from "../../../src/base/protocol-versions.js";
+import { PROTOCOL_VERSION } from "../../../src/base/protocol-versions.js";
 import type { Placement } from "../../../src/objects/index.js";
+import { idOf, shardOf } from "../../../src/objects/machine/ids.js";
 import type { NodeReport } from "../../../src/objects/shards/mesh/reports.js";
 import { demand } from "../../server/checks/answers.js";
 import type { Dice } from "../../server/world/dice.js";
 import type { Settings } from "../../server/world/settings.js";
 import { Cluster } from "../cluster.js";
-import type { Running } from "../node-machine.js";
+import type { NodeMachine, Running } from "../node-machine.js";
+import type { Address } from "../program.js";
 import type { Situation } from "../situations.js";
 import { ShardMachine } from "./shard-machine.js";
 import type { SplitBackup } from "./split-backup.js";
@@ -17,9 +19,7 @@ import type { SplitBackup } from "./split-backup.js";
 export const MOST_NODES = 9;
 
 function drawSettings(dice: Dice): Partial<Settings> {
-  const oldest = dice.chance(0.3) ? dice.pick([SINCE.firstState, SINCE.plainSqlite]) : PROTOCOL_VERSION;
-  const versions = [oldest, PROTOCOL_VERSION] as const;
-  return { size: dice.pick([3, 3, 3, 3, 4, 4, 5, 7]), witness: undefined, hasPriorities: false, versions };
+  return { size: dice.pick([3, 3, 3, 3, 4, 4, 5, 7]), witness: undefined, hasPriorities: false };
 }
 
 /** The option `restore` rules out discovery, and makes data directories of the newest protocol version. */
@@ -71,6 +71,14 @@ export class ShardCluster extends Cluster {
   override get serving(): Running[] {
     const wrong: readonly unknown[] = this.machines.filter(({ wrongShards }) => wrongShards !== undefined);
     return super.serving.filter(({ machine }) => !wrong.includes(machine));
+  }
+
+  override shardOf({ type, key }: Address): number {
+    return shardOf(idOf(type, key), this.shards);
+  }
+
+  override hasCopy(machine: NodeMachine, address: Address): boolean {
+    return this.holdersOf(this.shardOf(address)).some((holder) => holder === machine);
   }
 
   reach(situation: Situation): void {
@@ -178,7 +186,8 @@ export class ShardCluster extends Cluster {
   }
 
   override async whole(): Promise<void> {
-    const flaw = (): string | null => this.damage ?? this.imbalance;
+    const flaw = (): string | null =>
+      this.isAwake ? (this.damage ?? this.imbalance) : "a command does not end";
     await this.until(
       () => flaw() === null,
       () => `healsEvenly: ${flaw()}`,

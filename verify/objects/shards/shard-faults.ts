@@ -2,7 +2,7 @@
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { MemberError } from "../../../src/library/replica/members/member-error.js";
 import { readIdentity } from "../../../src/library/wal/identity.js";
-import { admit, FAULTS_MS, upgradeFirst } from "../faults.js";
+import { admit, FAULTS_MS, upgradeFirst, upgradeSynod } from "../faults.js";
 import { forgetVolumes, joinWithWrongOptions, replaceInTurn } from "./operator.js";
 import { MOST_NODES, type ShardCluster } from "./shard-cluster.js";
 import type { ShardMachine } from "./shard-machine.js";
@@ -42,19 +42,14 @@ export async function injectShardFault(cluster: ShardCluster): Promise<void> {
   }
 }
 
-/** The next release of Synod rolls through the nodes. The last one may have to take over copies before its turn. */
-export async function upgradeSynod(cluster: ShardCluster): Promise<void> {
-  const { dice, log, settings } = cluster.site;
-  const old = cluster.machines.filter(({ version }) => version < settings.versions[1]);
-  for (const machine of old) {
-    await log.sleep(dice.below(FAULTS_MS / 4));
-    const others = startedMembers(cluster).filter((one) => one !== machine);
-    if (machine === old.at(-1) && cluster.hasCatalog && others.length >= cluster.copies && dice.chance(0.7))
+/** The last node with the old Synod may have to take over copies before its turn. */
+export function upgradeWithMoves(cluster: ShardCluster): Promise<void> {
+  const { dice } = cluster.site;
+  return upgradeSynod(cluster, async (last) => {
+    const others = startedMembers(cluster).filter((one) => one !== last);
+    if (cluster.hasCatalog && others.length >= cluster.copies && dice.chance(0.7))
       await drain(cluster, dice.pick(others));
-    machine.version = settings.versions[1];
-    machine.close();
-    cluster.reach("Synod is upgraded");
-  }
+  });
 }
 
 /** In the end, every copy uses the newest protocol version that all nodes know. */

@@ -67,7 +67,6 @@ export class ShardMachine extends NodeMachine {
     const { site, zones } = cluster;
     this.#cluster = cluster;
     this.zone = zones === 0 ? undefined : `zone ${site.dice.below(zones)}`;
-    if (site.machines.length < site.settings.size) this.version = site.settings.versions[0];
   }
 
   copyOf(shard: number): CopyFolder | undefined {
@@ -219,7 +218,8 @@ export class ShardMachine extends NodeMachine {
       }
       const { database, disk: drive } = this.copies.get(dataDir)!;
       const disk = drive.view(life);
-      const open = () => database.open(life, machine as SomeMachine, cluster.executionsOf(shard), this.id);
+      const follow = (): void => this.follow(machine as SomeMachine, shard, this.id);
+      const open = () => database.open(life, machine as SomeMachine, follow);
       const part = partSource(cluster.backup, shard, options.restore);
       const isOpen = part !== null && (await restoreInto(disk, part, { ...options, site, open }));
       await prepare(disk);

@@ -14,7 +14,7 @@ import { driver } from "../../../src/sqlite/machines-for-tests.js";
 import { withMachine } from "../../../src/testing/machine-folder.js";
 import type { SomeMachine } from "../../../src/testing/some-machine.js";
 import type { Site } from "../../server/world/site.js";
-import { programOf, Release } from "../program.js";
+import { offlineProgram } from "../program.js";
 
 export interface SplitBackup {
   /** What the placement group restores. */
@@ -26,8 +26,7 @@ export interface SplitBackup {
 }
 
 function newMachine(): ReturnType<typeof objectMachine> {
-  const objects = programOf(Release.secondMigration, { onCommand() {}, async onEffect() {} });
-  return objectMachine({ objects, driver });
+  return objectMachine({ objects: offlineProgram(), driver });
 }
 
 async function* only(bytes: Uint8Array): AsyncGenerator<Uint8Array> {

@@ -8,7 +8,9 @@ import { driver } from "../../../src/sqlite/machines-for-tests.js";
 import { demand } from "../../server/checks/answers.js";
 import type { SimDisk } from "../../sim/world/disk.js";
 import { FAULTS_MS } from "../faults.js";
-import { type Invocation, initialIn, KEYS, programOf, Release, type State } from "../program.js";
+import { stateAfter } from "../model.js";
+import { isSameState } from "../object-history.js";
+import { type Invocation, initialIn, KEYS, offlineProgram, Release, type State } from "../program.js";
 import type { ShardCluster } from "./shard-cluster.js";
 import type { ShardMachine } from "./shard-machine.js";
 import { split, withPart } from "./split-backup.js";
@@ -69,10 +71,7 @@ async function saveAndCheck(
   const { workDir, model, isCalm } = cluster;
   const file = join(workDir, "wreck", "backup");
   const replayed: Invocation[] = [];
-  const objects = programOf(Release.secondMigration, {
-    onCommand: (one) => void replayed.push(one),
-    async onEffect() {},
-  });
+  const objects = offlineProgram((one) => void replayed.push(one));
   let saved: StoppedBackup;
   try {
     const warn = (text: string): void => demand(!isCalm, () => `savesStopped: ${text}`);
@@ -97,7 +96,7 @@ async function saveAndCheck(
       () => `savesStopped: shard ${shard} is called complete with ${count} copies`,
     );
   }
-  if (replayed.length > 0) cluster.reach("saving stopped nodes executes their logs");
+  if (replayed.length > 0) cluster.reach("saving stopped nodes executes logged calls");
 
   const { parts } = await split(file, join(workDir, "wreck"), 1);
   await withPart(parts[0]!, (store) => {
@@ -106,10 +105,10 @@ async function saveAndCheck(
       const shard = saved.shards[shardOf(id, cluster.shards)];
       if (!shard) continue;
       // The logs may end with commands that the run never chose, so the known state may be one on the way there.
-      const onTheWay = replayed
-        .filter((one) => one.type === "room" && one.key === key)
-        .map(({ before }) => before);
-      const states = [...onTheWay, (store.get(id)?.state as State | undefined) ?? initialIn(Release.first)];
+      const isOwn = (one: Invocation): boolean => one.type === "room" && one.key === key;
+      const last = (store.get(id)?.state as State | undefined) ?? initialIn(Release.first);
+      const replayedStates = replayed.filter(isOwn).map(({ before }) => before);
+      const states = [...replayedStates, ...statesLeadingTo(last, cluster.runs.uncounted.filter(isOwn))];
       const { history } = model.object("room", key);
       const least = shard.isConfirmed ? history.seenBy(at) : 0;
       demand(
@@ -119,4 +118,13 @@ async function saveAndCheck(
       );
     }
   });
+}
+
+/** `last`, and the states from which some of `runs` lead to it. */
+function statesLeadingTo(last: State, runs: readonly Invocation[]): Set<State> {
+  const states = new Set([last]);
+  // The set grows meanwhile.
+  for (const state of states)
+    for (const run of runs) if (isSameState(stateAfter(run), state)) states.add(run.before);
+  return states;
 }

@@ -6,6 +6,7 @@ import { demand } from "../../server/checks/answers.js";
 import type { Callers } from "../callers.js";
 import { admit } from "../faults.js";
 import { KEYS } from "../program.js";
+import { endlessCallCostsOneNode, slowCallIsAnswered } from "../slow-commands.js";
 import { copiesAreDeleted, forgetVolumes, replaceInTurn, replacementCompletesLate } from "./operator.js";
 import type { ShardCluster } from "./shard-cluster.js";
 import { drain } from "./shard-faults.js";
@@ -260,6 +261,8 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     replaceInTurn,
     copiesAreDeleted,
     replacementCompletesLate,
+    slowCallIsAnswered,
+    endlessCallCostsOneNode,
   };
   const mayLose = !cluster.isCalm && cluster.copies === 3;
   const name = cluster.site.dice.weighted({
@@ -277,6 +280,8 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     replaceInTurn: mayLose ? 2 : 0,
     copiesAreDeleted: mayLose ? 2 : 0,
     replacementCompletesLate: mayLose && cluster.machines.length >= 5 ? 5 : 0,
+    slowCallIsAnswered: cluster.hasOnlyOutcomes && !cluster.isCalm ? 2 : 0,
+    endlessCallCostsOneNode: cluster.hasOnlyOutcomes && mayLose ? 2 : 0,
   });
   cluster.site.log.tell("-", `trial: ${name}`);
   await trials[name](cluster, callers);

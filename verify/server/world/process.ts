@@ -62,12 +62,36 @@ export interface HostSite {
 /** Knows its timers, because any of them would keep a real process from ending. */
 export class CountingLife extends ProcessLife {
   readonly timers = new Map<unknown, () => void>();
+  /** What the clock shows until true time has caught up. */
+  #busyUntil = Number.NEGATIVE_INFINITY;
+
+  /** The code that runs now takes `ms`. No task runs until `resume` is called after that time. */
+  keepBusy(ms: number): void {
+    this.#busyUntil = this.now() + ms;
+    this.isPaused = true;
+  }
+
+  get isBusy(): boolean {
+    return super.now() < this.#busyUntil;
+  }
+
+  override now(): number {
+    return Math.max(super.now(), this.#busyUntil);
+  }
+
+  override resume(): void {
+    if (!this.isBusy) super.resume();
+  }
 
   override at(at: number, task: () => void): Task {
+    // The delay counts from the true time.
+    const busyUntil = this.#busyUntil;
+    this.#busyUntil = Number.NEGATIVE_INFINITY;
     const timer = super.at(at, () => {
       this.timers.delete(timer);
       task();
     });
+    this.#busyUntil = busyUntil;
     this.timers.set(timer, task);
     return timer;
   }

@@ -1,0 +1,105 @@
+// An operator who looks at the work that waits and cancels some, and the checks of that work in a cluster at rest.
+import { isDeepStrictEqual } from "node:util";
+import type { PendingOptions, PendingWork } from "../../src/objects/index.js";
+import { demand } from "../server/checks/answers.js";
+import { tolerate } from "./callers.js";
+import type { Cluster } from "./cluster.js";
+import { FAULTS_MS } from "./faults.js";
+import { describeWork, type Work } from "./model.js";
+import type { Running } from "./node-machine.js";
+import { actionIn, addressesIn, nameOf, type State, type TypeName } from "./program.js";
+
+function workOf({ kind, type, key, name: command, argument }: PendingWork): Work {
+  const address = { type: type as TypeName, key };
+  if (kind === "effect") return { ...address, kind, command: "", name: argument as string };
+  const { id, message } = actionIn(command, argument);
+  return { ...address, kind, command, name: kind === "alarm" ? String(id) : message! };
+}
+
+async function listed({ node }: Running, options: PendingOptions): Promise<PendingWork[]> {
+  const items: PendingWork[] = [];
+  for await (const item of node.pending(options)) items.push(item);
+  return items;
+}
+
+/** Cancels one of those that a node lists, if there are any. */
+export async function cancelOne(cluster: Cluster, running: Running): Promise<void> {
+  const { model, site } = cluster;
+  try {
+    const items = await listed(running, { kind: site.dice.pick(["alarm", "effect", "message", "message"]) });
+    if (items.length === 0) return;
+    const item = site.dice.pick(items);
+    const { kind, id } = item;
+    const before = model.canceled.length;
+    if (kind !== "alarm") model.names.set(id, workOf(item).name);
+    running.machine.tell(`* cancels ${describeWork(workOf(item))}`);
+    const wasFound = await running.node.cancel(item);
+    demand(
+      !wasFound || model.canceled.includes(`${kind} ${nameOf(item)} ${id}`, before),
+      () => `toldTheTruth: ${describeWork(workOf(item))} is not canceled`,
+    );
+  } catch (error) {
+    tolerate(cluster, running, "", error);
+  }
+}
+
+/** Goes on until the faults end. */
+export async function cancelSome(cluster: Cluster): Promise<void> {
+  const { dice, log } = cluster.site;
+  for (const end = log.now + FAULTS_MS - 1000; log.now < end; await log.sleep(dice.below(1000)))
+    if (cluster.serving.length > 0) cancelOne(cluster, dice.pick(cluster.serving)).catch(log.fail);
+}
+
+/** Once nothing changes any more, `pending()` and `inspect()` must show what the model has. */
+export async function checkPendingWork(cluster: Cluster): Promise<void> {
+  const { dice } = cluster.site;
+  let flaw: string | null = "no node answers";
+  const isFlawless = async (): Promise<boolean> => {
+    if (cluster.serving.length === 0) return false;
+    const running = dice.pick(cluster.serving);
+    try {
+      flaw = (await flawOfLists(cluster, running)) ?? (await flawOfObjects(cluster, running));
+    } catch (error) {
+      tolerate(cluster, running, "", error);
+    }
+    return flaw === null;
+  };
+  await cluster.until(isFlawless, () => flaw!);
+}
+
+async function flawOfLists({ model }: Cluster, running: Running): Promise<string | null> {
+  const names = (work: readonly Work[]): string[] => work.map(describeWork).sort();
+  const all = await listed(running, {});
+  const found = names(all.map(workOf));
+  if (!isDeepStrictEqual(found, names(model.pending)))
+    return `showsWork: pending() has [${found}], not [${names(model.pending)}]`;
+  const failing = names((await listed(running, { failing: true })).map(workOf));
+  const withError = names(all.filter(({ error }) => error !== null).map(workOf));
+  if (!isDeepStrictEqual(failing, withError))
+    return `showsWork: [${failing}] are listed as failing, but [${withError}] have an error`;
+  if (failing.length > 0) model.reached.add("work that fails is listed");
+  return null;
+}
+
+async function flawOfObjects({ model }: Cluster, { node, release }: Running): Promise<string | null> {
+  let cents = 0;
+  for (const { type, key } of addressesIn(release)) {
+    const found = await node.objects[type]!.get(key).inspect();
+    const { history, alarms } = model.object(type, key);
+    const inbox = [...model.mail.pending].filter(({ to }) => nameOf(to) === history.name);
+    const isRight =
+      found.exists === (history.state !== null) &&
+      history.has(history.last, found.state as State) &&
+      found.messages === inbox.length &&
+      isDeepStrictEqual(
+        new Map(found.alarms.map(({ name, argument }) => [name, actionIn(name, argument).id])),
+        new Map(Array.from(alarms, ([command, { id }]) => [command, id])),
+      );
+    if (!isRight) return `showsWork: inspect() of ${history.name} gives ${JSON.stringify(found)}`;
+    cents += (found.state as State).cents;
+  }
+  const expected = model.centsAt(model.instant);
+  // While work is blocked, some of the money is in messages, or in objects that this release does not know.
+  const hasAll = model.mail.pending.size === 0 && model.existing.every(({ type }) => type in node.objects);
+  return !hasAll || cents === expected ? null : `conservesMoney: there are ${cents} cents, not ${expected}`;
+}

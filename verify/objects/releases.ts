@@ -1,0 +1,112 @@
+// The releases of a run go forwards and backwards, node by node. The last one may wait until the cluster has shown that
+// the work which the one before blocks delays no other.
+import { SINCE } from "../../src/base/protocol-versions.js";
+import type { Site } from "../server/world/site.js";
+import type { Callers } from "./callers.js";
+import type { Causes } from "./causes.js";
+import type { Cluster } from "./cluster.js";
+import { FAULTS_MS } from "./faults.js";
+import { describeWork, type Work } from "./model.js";
+import type { NodeMachine } from "./node-machine.js";
+import { cancelOne, checkPendingWork } from "./pending-work.js";
+import { type Address, hasCommand, nameOf, Release, UNLUCKY_KEY } from "./program.js";
+
+export interface Releases {
+  readonly first: number;
+  /** Those that are rolled out during the faults. */
+  readonly during: readonly number[];
+  /** If it is not the last of those, it comes after the faults. */
+  readonly last: number;
+}
+
+/** The clients of a cluster, who outlive it. */
+export interface Clients {
+  readonly callers: Callers;
+  readonly causes: Causes;
+}
+
+/** To which release each can be rolled back. No migration is in between. */
+const EARLIER = new Map<number, number>([
+  [Release.withCarts, Release.first],
+  [Release.corrected, Release.badMigration],
+]);
+
+export function drawFirstRelease({ dice }: Site): number {
+  return dice.pick([Release.first, Release.withCarts]);
+}
+
+export function drawReleases({ dice, settings }: Site, first: number): Releases {
+  const forwards = Object.values<number>(Release).filter((release) => release > first && dice.chance(0.35));
+  if (forwards.at(-1) === Release.badMigration) forwards.push(Release.corrected);
+  // A node that replays a logged call needs its command.
+  const mayGoBack = settings.versions[0] >= SINCE.outcomes;
+  const all = [first, ...forwards].flatMap((release) => {
+    const earlier = EARLIER.get(release);
+    return earlier !== undefined && mayGoBack && dice.chance(0.4) ? [release, earlier, release] : release;
+  });
+  const [last, before = last] = all.toReversed() as [number, number?];
+  const blocks = before === Release.badMigration || (before === Release.first && all.length > 2);
+  return { first, during: all.slice(1, blocks && dice.chance(0.6) ? -1 : undefined), last };
+}
+
+/** A release need not be in force when the next one comes. */
+export async function rollOut(cluster: Cluster, { during }: Releases): Promise<void> {
+  const { dice, log } = cluster.site;
+  // A new cluster takes its first leader's program, which would stop the nodes with an older one.
+  await cluster.until(
+    () => cluster.hasCatalog,
+    () => "progress: no program comes into force",
+  );
+  for (const release of during) {
+    await log.sleep(((0.3 + dice.next() / 2) * FAULTS_MS) / during.length);
+    await deploy(cluster, release);
+  }
+}
+
+async function deploy(cluster: Cluster, release: number): Promise<void> {
+  const { dice, log } = cluster.site;
+  const others = (): NodeMachine[] => cluster.machines.filter((machine) => machine.release !== release);
+  while (others().length > 0) {
+    const machine = others().find(({ isUpgradedFirst }) => isUpgradedFirst) ?? dice.pick(others());
+    if (release < machine.release) cluster.model.reached.add("a release is rolled back");
+    machine.release = release;
+    if (dice.chance(0.7) && !machine.isUpgradedFirst) machine.close();
+    else machine.stop(false);
+    // The release may come into force without any of those that are left.
+    if (others().length > 0 && others().every(({ isUpgradedFirst }) => isUpgradedFirst)) continue;
+    await log.sleep(dice.below(600));
+  }
+}
+
+/** Call this after the faults. */
+export async function finishReleases(cluster: Cluster, releases: Releases, clients: Clients): Promise<void> {
+  const { model, site } = cluster;
+  const release = releases.during.at(-1) ?? releases.first;
+  if (release === releases.last) return;
+  await cluster.whole();
+  site.log.tell("-", `release ${release} may block some work`);
+  await clients.callers.sendToAllRooms(site.dice.pick(cluster.serving));
+  const late = (): Work[] => unblocked(model.pending, release, clients.causes);
+  await cluster.until(
+    () => late().length === 0,
+    () => `delaysNoOther: never run: ${late().map(describeWork).join(", ")}`,
+  );
+  await checkPendingWork(cluster);
+  if (model.mail.pending.size > 0)
+    model.reached.add(`messages wait for ${release === Release.first ? "a command" : "a migration"}`);
+  await cancelOne(cluster, site.dice.pick(cluster.serving));
+  await deploy(cluster, releases.last);
+}
+
+/** What `release` must get done. */
+function unblocked(pending: readonly Work[], release: number, { relays }: Causes): Work[] {
+  const mayFail = (work: Address & { readonly command: string }): boolean =>
+    !hasCommand(release, work) || (release === Release.badMigration && work.key === UNLUCKY_KEY);
+  const blockedInboxes = pending.filter((work) => work.kind === "message" && mayFail(work)).map(nameOf);
+  return pending.filter((work) => {
+    if (work.kind === "alarm") return !mayFail(work);
+    if (work.kind === "message") return !blockedInboxes.includes(nameOf(work));
+    const call = relays.get(work.name);
+    return hasCommand(release, { type: work.type, command: "one" }) && !(call && mayFail(call));
+  });
+}
