@@ -2,13 +2,16 @@
 // `simulate` uses it at random.
 import { Random } from "../base/random.js";
 import { Closed, OutcomeUnknown } from "../library/replica/calls/errors.js";
+import type { ReplicaStatus } from "../library/replica/status.js";
 import type { Entries } from "../objects/machine/catalog.js";
 import type { Objects } from "../objects/machine/objects.js";
 import { migrationOf } from "../objects/machine/reading.js";
 import { missingMigrations } from "../objects/node/catalog-keeper.js";
 import { defaultConfig } from "../paxos/cluster/genesis.js";
+import { Deliveries } from "./deliveries.js";
 import { commandOf, digestOf, type Execution, Executions } from "./executions.js";
 import { Host, type Running } from "./host.js";
+import { type LeaderRun, LeaderRuns, lineOf } from "./leader-runs.js";
 import { allIds, objectsIn, type Program, resumeTime } from "./object-program.js";
 import { type Call, PassingTime } from "./passing-time.js";
 import type { Recorder } from "./recorder.js";
@@ -22,15 +25,15 @@ export interface ClusterOptions {
   /** Otherwise a first state that does not fit is a `fault`, and an error only in `settle`. */
   readonly failsOnComplaints?: boolean;
   readonly recorder?: Recorder | undefined;
-  /** Called once for each command. */
-  onExecuted?(execution: Execution): void;
+  /** Called once for each command of the log. `runs`: those of objects that count because of it, with their states. */
+  onExecuted?(execution: Execution, runs: readonly LeaderRun[]): void;
 }
 
 /** How often, and for how long, to look whether all replicas have executed the same. */
 const LOOK_MS = 20;
 const SETTLING_MS = 60_000;
-/** Alarms that keep setting themselves never let a cluster come to rest. */
-const RESTLESS_MS = 2000;
+/** Alarms and messages may never let a cluster of objects come to rest, so this many looks at a growing log are enough. */
+const RESTLESS_LOOKS = 100;
 
 /** How much of the history an error shows. */
 const HISTORY_LINES = 100;
@@ -44,6 +47,7 @@ export class Cluster {
   readonly #recorder: Recorder | null;
   /** What happened when: lines of text, or commands that are written only if somebody asks. */
   readonly #history: { readonly at: number; readonly what: string | Execution }[] = [];
+  readonly #deliveries = new Deliveries();
   #jumpedMs = 0;
   /** The last catalog of objects, and what its program lacks. */
   #catalog = { entries: new Map() as Entries, generation: 0, missing: [] as string[] };
@@ -56,14 +60,18 @@ export class Cluster {
     const { queue } = this.time;
     this.#network = new SimNetwork(queue, new Random(seed), this.ids, recorder ?? UNWATCHED, false);
     this.#recorder = recorder ?? null;
+    const leaderRuns = new LeaderRuns(onExecuted !== undefined);
     const executions = new Executions({
       onExecuted: (execution) => {
-        this.#history.push({ at: queue.now, what: execution });
+        const runs = leaderRuns.take(execution);
+        for (const what of runs?.map(lineOf) ?? [execution]) this.#history.push({ at: queue.now, what });
+        this.#deliveries.note(runs ?? []);
         this.#noteCatalog(objectsIn(execution.machine));
-        onExecuted?.(execution);
+        onExecuted?.(execution, runs ?? []);
       },
       onDifference: (error) => this.fail(error),
-      onOutcome: (execution, at) => recorder?.executed(execution, at),
+      onOutcome: (execution, at) =>
+        recorder?.executed({ ...execution, outcome: leaderRuns.outcomeText(execution) }, at),
     });
     const members = this.ids.map((id) => ({ id, address: `replica-${id}:1` }));
     const cluster = defaultConfig("test", members);
@@ -74,6 +82,8 @@ export class Cluster {
       network: this.#network,
       executions,
       recorder: recorder ?? null,
+      runs: leaderRuns,
+      until: this.until.bind(this),
     };
     this.#hosts = this.ids.map((id) => new Host({ ...shared, id, random: new Random(seed + id * 2 ** 33) }));
     recorder?.begin({
@@ -81,6 +91,7 @@ export class Cluster {
       now: () => queue.now,
       isDown: (id) => this.host(id).running === null,
       isCut: (a, b) => this.#network.wire(a, b).blocked,
+      commandText: (command) => leaderRuns.commandText(command),
     });
   }
 
@@ -112,6 +123,7 @@ export class Cluster {
     if (objects === null || objects.catalog.generation === this.#catalog.generation) return;
     const missing = missingMigrations(this.#catalog.entries, objects.catalog.entries);
     this.#catalog = { ...objects.catalog, missing };
+    this.#deliveries.programChanged();
     if (this.#failsOnComplaints && missing.length > 0) this.fail(new Error(missing.join("; ")));
   }
 
@@ -126,7 +138,7 @@ export class Cluster {
 
   /** Fails if a migration is missing or throws, even for objects that have not been used since the upgrade. */
   #checkObjects(): void {
-    const objects = this.objects.find((each) => each.isOwnInForce);
+    const objects = this.objects.find((each) => each.isOwnInForce && each.openStore !== null);
     if (objects === undefined) return;
     try {
       if (this.#catalog.missing.length > 0) throw new Error(this.#catalog.missing.join("; "));
@@ -194,6 +206,7 @@ export class Cluster {
   install(replica: number, program: Program): void {
     this.#note(`install another program on replica ${replica}`);
     this.host(replica).program = program;
+    this.#deliveries.programChanged();
   }
 
   /** The version that all running replicas have, but that is not in force on all of them; otherwise null. */
@@ -273,39 +286,46 @@ export class Cluster {
   }
 
   /**
-   * Waits until all running replicas have executed the same commands, and a version that all have is in force. Compares
-   * their states.
+   * Waits until all running replicas have executed the same commands, a version that all have is in force, and the
+   * messages of objects are delivered. Compares their states.
    */
   async settle(): Promise<void> {
+    const isDelivering = this.#deliveries.waitFrom(this.now);
+    const hasMessages = (objects: Objects): boolean =>
+      objects.openStore !== null && isDelivering(objects, this.now);
+    do await this.#agree();
+    while (this.objects.some(hasMessages));
+    this.#checkObjects();
+    if (commonSlot(this.#statuses) !== null) this.#compareStates();
+    this.check();
+  }
+
+  async #agree(): Promise<void> {
     const { queue } = this.time;
     const until = queue.now + SETTLING_MS;
-    const restlessAt = this.objects.length > 0 ? queue.now + RESTLESS_MS : Number.POSITIVE_INFINITY;
-    for (let before = -1; ; ) {
-      const slot = this.#commonSlot();
+    let busyLooks = 0;
+    for (let before = -1, chosenBefore = 0; ; ) {
+      const statuses = this.#statuses;
+      const slot = commonSlot(statuses);
+      const chosen = Math.max(0, ...statuses.map(({ chosenUpTo }) => chosenUpTo));
+      // Under a steady load, the followers are always a little behind.
+      const keepUp = statuses.every(({ leader, appliedUpTo }) => leader !== 0 && appliedUpTo >= chosenBefore);
+      if (keepUp && chosen > chosenBefore && this.objects.length > 0) busyLooks += 1;
       // What is on its way may still add to it.
-      if (slot !== null && (slot === before || queue.now >= restlessAt)) {
+      if (slot === before || (keepUp && busyLooks >= RESTLESS_LOOKS)) {
         this.#checkVersions();
-        if (this.#awaitedVersion === null && !this.#awaitsCatalog) break;
+        if (this.#awaitedVersion === null && !this.#awaitsCatalog) return;
       }
       before = slot ?? -1;
+      chosenBefore = chosen;
       if (queue.now >= until) throw this.#withHistory(new Error(this.#unsettled()));
       await this.time.pass(LOOK_MS);
       this.check();
     }
-    this.#checkObjects();
-    this.#compareStates();
-    this.check();
   }
 
-  /** The slot that all running replicas have executed, if none of them knows of a later one. */
-  #commonSlot(): number | null {
-    let common: number | null = null;
-    for (const { running } of this.running) {
-      const { appliedUpTo, chosenUpTo, leader } = running!.replica.status();
-      if (leader === 0 || chosenUpTo !== appliedUpTo || appliedUpTo !== (common ?? appliedUpTo)) return null;
-      common = appliedUpTo;
-    }
-    return common;
+  get #statuses(): ReplicaStatus[] {
+    return this.running.flatMap(({ running }) => running?.replica.status() ?? []);
   }
 
   #compareStates(): void {
@@ -339,6 +359,16 @@ export class Cluster {
     const left = this.#history.length - lines.length;
     return [...(left > 0 ? [`  (${left} earlier lines)`] : []), ...lines].join("\n");
   }
+}
+
+/** The slot that all these replicas have executed, if none of them knows of a later one. */
+function commonSlot(statuses: readonly ReplicaStatus[]): number | null {
+  let common: number | null = null;
+  for (const { appliedUpTo, chosenUpTo, leader } of statuses) {
+    if (leader === 0 || chosenUpTo !== appliedUpTo || appliedUpTo !== (common ?? appliedUpTo)) return null;
+    common = appliedUpTo;
+  }
+  return common;
 }
 
 function usedAfterCrash({ replica, name }: Call): Error {

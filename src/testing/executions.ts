@@ -3,10 +3,9 @@ import { PROTOCOL_VERSION } from "../base/protocol-versions.js";
 import type { Elsewhere } from "../library/machine/another-time.js";
 import { MachineMismatch } from "../library/machine/machine.js";
 import { resultText } from "../library/machine/result-text.js";
-import { typeIn } from "../objects/machine/ids.js";
 import { type LogCommand, operationIn } from "../objects/machine/log-format.js";
 import { literalOf } from "./literal.js";
-import { describeOperation, objectsIn } from "./object-program.js";
+import { objectsIn } from "./object-program.js";
 import type { SomeMachine } from "./some-machine.js";
 
 /** A command that a replica has executed. */
@@ -15,8 +14,7 @@ export interface Execution {
   readonly slot: number;
   readonly machine: SomeMachine;
   readonly payload: Uint8Array;
-  /** The command as text, if the payload does not say it all. */
-  readonly text?: string | undefined;
+  readonly result?: unknown;
   readonly thrown?: unknown;
   /** The result or the error as text. */
   readonly outcome: string;
@@ -37,6 +35,8 @@ export interface ExecutionsOptions {
 
 /** What a machine must have done wrong if two replicas differ. */
 function ruleFor(machine: SomeMachine): string {
+  if (objectsIn(machine) !== null)
+    return "copies of objects apply the same outcomes, so this is a bug in Synod";
   return "commands" in machine
     ? "a command may use only the state, its argument, and the `now` and `random` in its third parameter, not Date, Math.random, the time zone, the locale or other variables"
     : "apply may use only the state and the command, not the clock, random numbers, the time zone, the locale or other variables";
@@ -60,11 +60,9 @@ export class Executions {
     let slot = 0;
     let at = 0;
     let isRestored = false;
-    let text: string | undefined;
-    const objects = objectsIn(machine);
-    const note = (outcome: string, thrown?: unknown) => {
+    const note = (outcome: string, ending: Pick<Execution, "result" | "thrown">) => {
       onUse();
-      this.#note({ replica, slot, machine, payload, text, thrown, outcome, digest: null, isRestored }, at);
+      this.#note({ replica, slot, machine, payload, ...ending, outcome, digest: null, isRestored }, at);
     };
     const watched: Partial<SomeMachine> = {
       decode: (bytes) => {
@@ -74,15 +72,14 @@ export class Executions {
       apply: (command, inSlot) => {
         at = inSlot === slot ? at + 1 : 0;
         slot = inSlot;
-        if (objects !== null) text = commandOf({ machine, payload });
         let result: unknown;
         try {
           result = elsewhere(() => apply.call(machine, command, inSlot));
         } catch (thrown) {
-          note(`the error ${String(thrown)}`, thrown);
+          note(`the error ${String(thrown)}`, { thrown });
           throw thrown;
         }
-        note(textOf(result));
+        note(textOf(result), { result });
         return result;
       },
       // States are compared after every command, so each is executed at once.
@@ -149,30 +146,16 @@ export function digestOf(machine: SomeMachine): { readonly digest: number | null
 }
 
 /** The command as it was proposed, as text. */
-export function commandOf({
-  machine,
-  payload,
-  text,
-}: Pick<Execution, "machine" | "payload" | "text">): string {
-  if (text !== undefined) return text;
+export function commandOf({ machine, payload }: Pick<Execution, "machine" | "payload">): string {
   try {
     const command = machine.proposed === undefined ? machine.decode(payload) : machine.proposed(payload);
     if (command === null) return "a command of the library itself";
-    const objects = objectsIn(machine);
-    return objects === null
-      ? literalOf(command)
-      : describeOperation(objects, operationIn(command as LogCommand));
+    const kind = objectsIn(machine) && operationIn(command as LogCommand).kind;
+    if (kind === "outcomes") return "a batch of outcomes";
+    return kind === "define" || kind === "adopt" ? "putting the program in force" : literalOf(command);
   } catch {
     return `the bytes ${payload.join(" ")}`;
   }
-}
-
-/** Of the program; with objects, of the command's type. */
-function versionOf({ machine, payload }: Execution): number | undefined {
-  const objects = objectsIn(machine);
-  if (objects === null) return machine.control?.version;
-  const { call, alarm } = machine.decode(payload) as Partial<Record<string, [id: string]>>;
-  return objects.ownEntries.get(typeIn((call ?? alarm)?.[0] ?? ""))?.version;
 }
 
 function differenceOf(one: Execution, other: Execution): Error {
@@ -180,7 +163,7 @@ function differenceOf(one: Execution, other: Execution): Error {
   if (lacking !== undefined && objectsIn(one.machine) !== null) return lacking.thrown as Error;
   const command = commandOf(one);
   const rule =
-    versionOf(one) === versionOf(other)
+    one.machine.control?.version === other.machine.control?.version
       ? ruleFor(one.machine)
       : "their programs have different versions, and a command must do what it did until `version` in its third parameter is the new one";
   const isReplay = one.replica === other.replica;
@@ -201,6 +184,6 @@ function differenceOf(one: Execution, other: Execution): Error {
   return new Error(`after the command ${command}, ${who}: ${why}`);
 }
 
-function textOf(result: unknown): string {
+export function textOf(result: unknown): string {
   return typeof result !== "object" || result === null ? String(result) : resultText(result);
 }

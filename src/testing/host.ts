@@ -4,15 +4,18 @@ import { Histogram } from "../base/histogram.js";
 import { Random } from "../base/random.js";
 import { embed } from "../library/api/embed.js";
 import type { ReplicaOf } from "../library/api/named.js";
-import { elsewhere } from "../library/machine/another-time.js";
+import { type Elsewhere, elsewhere, withClock } from "../library/machine/another-time.js";
+import type { ObjectMachine } from "../objects/machine/object-machine.js";
 import { nodeOf } from "../objects/node/object-node.js";
 import type { ClusterConfig } from "../paxos/cluster/genesis.js";
 import { Paxos } from "../paxos/paxos.js";
 import { DurableLife } from "./durable-life.js";
 import type { Executions } from "./executions.js";
+import { handleOf } from "./handle.js";
+import type { LeaderRuns } from "./leader-runs.js";
 import { type Files, MachineFolder, NO_FILES } from "./machine-folder.js";
-import type { Program } from "./object-program.js";
-import type { PassingTime } from "./passing-time.js";
+import { type ObjectProgram, objectsIn, type Program } from "./object-program.js";
+import type { Call, PassingTime } from "./passing-time.js";
 import type { Recorder } from "./recorder.js";
 import type { MakeMachine, SomeMachine } from "./some-machine.js";
 import { VirtualDisk } from "./virtual/disk.js";
@@ -30,6 +33,9 @@ export interface HostOptions {
   readonly executions: Executions;
   /** Null, unless the run is recorded. */
   readonly recorder: Recorder | null;
+  readonly runs: LeaderRuns;
+  /** Lets time pass until the replica has answered. */
+  until(running: Running, answer: Promise<unknown>, call: Call): Promise<unknown>;
 }
 
 /** Files are small, so that short tests have snapshots, too. */
@@ -85,7 +91,7 @@ export class Host {
     process.wallAhead = this.#jumpedMs;
     const { program } = this;
     // A node needs its objects before they are opened.
-    const made = "make" in program ? program.make(this.id + this.#starts, time) : null;
+    const made = "make" in program ? this.#makeObjects(program, process, () => running) : null;
     const make = made === null ? (program as MakeMachine) : () => made;
     const engine = this.#host.boot(process, {
       cluster,
@@ -112,6 +118,21 @@ export class Host {
     return running;
   }
 
+  #makeObjects(program: ObjectProgram, process: ProcessLife, running: () => Running): ObjectMachine {
+    const { id, time, random, runs, until } = this.#options;
+    const chance = new Random(random.below(2 ** 32));
+    const machine = program.make(id + this.#starts, {
+      time,
+      onNode: withClock(
+        () => process.wallNow(),
+        () => chance.next(),
+      ),
+      handleOf: (part) => handleOf(part, id, (answer, call) => until(running(), answer, call)),
+    });
+    runs.watch(machine.objects);
+    return machine;
+  }
+
   /** Sets the time of day ahead. */
   jump(ms: number): void {
     this.#jumpedMs += ms;
@@ -126,7 +147,7 @@ export class Host {
     process: ProcessLife,
     tell: (fault: string) => void,
   ): Promise<SomeMachine> {
-    const { id, time, random, executions } = this.#options;
+    const { id, time, executions } = this.#options;
     const { queue } = time;
     const folder = new MachineFolder(this.#files);
     const onSynced = (files: Files) => {
@@ -142,18 +163,23 @@ export class Host {
       );
     }
     used.add(machine);
-    const apart = (this.#starts % 2 === 0 ? -1 : 1) * (id + 3 * this.#starts) * APART_MS;
-    const chance = new Random(random.below(2 ** 32));
-    const other = elsewhere(
-      () => EPOCH + apart + Math.floor(queue.now),
-      () => chance.next(),
-      id,
-    );
     const onUse = () => {
       queue.isStirred = true;
     };
-    executions.watch(machine, id, other, onUse);
+    // With objects, `apply` runs nothing of the program.
+    executions.watch(machine, id, objectsIn(machine) === null ? this.#elsewhere() : (run) => run(), onUse);
     return machine;
+  }
+
+  #elsewhere(): Elsewhere {
+    const { id, time, random } = this.#options;
+    const apart = (this.#starts % 2 === 0 ? -1 : 1) * (id + 3 * this.#starts) * APART_MS;
+    const chance = new Random(random.below(2 ** 32));
+    return elsewhere(
+      () => EPOCH + apart + Math.floor(time.queue.now),
+      () => chance.next(),
+      id,
+    );
   }
 
   /** The power fails. */

@@ -33,20 +33,26 @@ export async function checkInvariant(
   }
 }
 
-export function judge(invariant: (state: never) => boolean, state: unknown, when: () => string): void {
+export function judge(
+  invariant: (state: never) => boolean,
+  state: unknown,
+  when: () => string,
+  option: "invariant" | "overall" = "invariant",
+): void {
+  const subject = option === "invariant" ? "the invariant" : option;
   let holds: unknown;
   try {
     holds = invariant(state as never);
   } catch (cause) {
-    throw new Error(`the invariant threw "${String(cause)}" ${when()}: it got ${shown(state)}`, { cause });
+    throw new Error(`${subject} threw "${String(cause)}" ${when()}: it got ${shown(state)}`, { cause });
   }
   if (isPromise(holds)) {
-    throw new TypeError("invariant must not be async: it must return true or false, not a promise");
+    throw new TypeError(`${option} must not be async: it must return true or false, not a promise`);
   }
   if (typeof holds !== "boolean") {
-    throw new TypeError(`invariant must return true or false, not ${literalOf(holds)}`);
+    throw new TypeError(`${option} must return true or false, not ${literalOf(holds)}`);
   }
-  if (!holds) throw new Error(`the invariant does not hold ${when()}: it got ${shown(state)}`);
+  if (!holds) throw new Error(`${subject} does not hold ${when()}: it got ${shown(state)}`);
 }
 
 function shown(state: unknown): string {

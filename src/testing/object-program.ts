@@ -1,15 +1,11 @@
 // A program with objects, as the simulated cluster runs it: each replica is a node.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { clearTimeout, setTimeout } from "node:timers";
-import { unreachable } from "../base/assert.js";
-import { describeId } from "../objects/machine/ids.js";
-import type { ObjectTypes } from "../objects/machine/json-object.js";
+import type { Elsewhere } from "../library/machine/another-time.js";
+import type { EffectContext, ObjectTypes } from "../objects/machine/json-object.js";
 import { type ObjectMachine, type ObjectOptions, objectMachine } from "../objects/machine/object-machine.js";
 import type { Types } from "../objects/machine/object-type.js";
 import { Objects } from "../objects/machine/objects.js";
-import type { Call, DueAlarm, Operation } from "../objects/machine/operations.js";
-import type { Alarm } from "../objects/store/records.js";
-import { literalOf } from "./literal.js";
 import type { PassingTime } from "./passing-time.js";
 import type { MakeMachine, SomeMachine } from "./some-machine.js";
 
@@ -17,11 +13,22 @@ const CACHE_SIZES = [undefined, 0, 1];
 /** For how much real time the virtual time waits for an effect, which may in turn wait for the test. */
 const EFFECT_MS = 2000;
 
+/** What a program gets from the simulated node that it runs on. */
+export interface Surroundings {
+  readonly time: PassingTime;
+  /** Gives a function the node's time of day, and random numbers that follow from the seed. */
+  readonly onNode: Elsewhere;
+  /** Returns the same part of the node, but virtual time passes while a call of it is awaited. */
+  handleOf<Part extends object>(part: Part): Part;
+}
+
 export interface ObjectProgram {
   readonly types: Types;
-  /** `turn` chooses the size of the cache. */
-  make(turn: number, time?: PassingTime): ObjectMachine;
+  /** `turn` chooses the size of the cache. A machine without `surroundings` is only good for decoding commands. */
+  make(turn: number, surroundings?: Surroundings): ObjectMachine;
 }
+
+type AnyFunction = (...given: never[]) => unknown;
 
 export type Program = MakeMachine | ObjectProgram;
 
@@ -39,18 +46,53 @@ export function objectProgram(
 ): ObjectProgram {
   return {
     types: objectMachine({ objects, driver }, caller).objects.types,
-    make(turn, time) {
-      const machine = objectMachine({ objects, driver, cacheSize: CACHE_SIZES[turn % CACHE_SIZES.length] });
-      // Each machine has its own copy of these.
-      for (const { effects } of machine.objects.types.values()) {
-        for (const [name, effect] of Object.entries(effects)) {
-          const real = (...given: unknown[]) => inRealTime(time!, async () => effect(...given));
-          Object.assign(effects, { [name]: caller === "testCluster" ? real : () => {} });
-        }
-      }
+    make(turn, surroundings) {
+      const machine = objectMachine({
+        objects: surroundings ? mapValues(objects, (type) => simulated(type, caller, surroundings)) : objects,
+        driver,
+        cacheSize: CACHE_SIZES[turn % CACHE_SIZES.length],
+      });
+      // No virtual time passes in a command, however slow the computer is.
+      machine.objects.stopwatch = (_ms, work) => {
+        work();
+        return true;
+      };
       return machine;
     },
   };
+}
+
+/** The functions are wrapped, and not the places that call them, because every node may call some. */
+function simulated(
+  type: ObjectTypes[string] &
+    Partial<Record<"effects" | "migrations", Readonly<Record<string, AnyFunction>>>>,
+  caller: "testCluster" | "simulate",
+  { time, onNode, handleOf }: Surroundings,
+): ObjectTypes[string] {
+  // A proxy keeps the function's `length`, which says whether a command takes an argument.
+  const onThisNode = (method: AnyFunction): AnyFunction =>
+    new Proxy(method, { apply: (_, self, given) => onNode(() => Reflect.apply(method, self, given)) });
+  const real =
+    (effect: AnyFunction): AnyFunction =>
+    (argument: never, context: EffectContext) =>
+      inRealTime(time, async () =>
+        effect(argument, { ...context, objects: handleOf(context.objects) } as never),
+      );
+  const { commands, queries, migrations, effects = {} } = type;
+  const wrapped = {
+    commands: mapValues(commands, onThisNode),
+    queries: mapValues(queries, onThisNode),
+    migrations: migrations && mapValues(migrations, onThisNode),
+    effects: mapValues(effects, caller === "testCluster" ? real : () => () => {}),
+  };
+  return { ...type, ...wrapped };
+}
+
+function mapValues<From, To>(
+  record: Readonly<Record<string, From>>,
+  change: (value: From) => To,
+): Record<string, To> {
+  return Object.fromEntries(Object.entries(record).map(([name, value]) => [name, change(value)]));
 }
 
 /** Otherwise an effect's minute could be over before its first packet has arrived. */
@@ -73,47 +115,4 @@ export function objectsIn(machine: SomeMachine | null): Objects | null {
 
 export function allIds({ types, store }: Objects, names: Iterable<string> = types.keys()): string[] {
   return [...names].flatMap((type) => store.database.objects.ids(`${type}/`, `${type}/`, 2 ** 30));
-}
-
-/** An operation in the program's terms. Only before it is executed does the state show an alarm's name. */
-export function describeOperation(objects: Objects, operation: Operation): string {
-  switch (operation.kind) {
-    case "outcomes":
-      return "a batch of outcomes";
-    case "call":
-      return describeCall(operation.call);
-    case "routed":
-      return describeCall(operation.routed.call);
-    case "batch":
-      return operation.calls.map(({ call }) => describeCall(call)).join(", ");
-    case "alarm": {
-      const { id } = operation.due;
-      const alarm = dueAlarm(objects, operation.due);
-      return alarm === null
-        ? `an alarm of ${describeId(id)}`
-        : `${describeCall({ ...alarm, id })} (an alarm)`;
-    }
-    case "migrate":
-      return `the migration of ${describeId(operation.migrated.id)}`;
-    case "postpone":
-      return `postponing an alarm of ${describeId(operation.due.id)}`;
-    case "define":
-    case "adopt":
-      return "putting the program in force";
-    case "effectDone":
-      return "an effect has run";
-    case "effectFailed":
-      return "an effect has failed";
-    default:
-      return unreachable(operation);
-  }
-}
-
-function describeCall({ id, command, argument }: Omit<Call, "once">): string {
-  return `${literalOf(argument === undefined ? command : { [command]: argument })} of ${describeId(id)}`;
-}
-
-function dueAlarm({ openStore }: Objects, { id, time }: DueAlarm): Alarm | null {
-  const alarm = openStore?.get(id)?.alarms[0];
-  return alarm !== undefined && alarm.at <= time ? alarm : null;
 }

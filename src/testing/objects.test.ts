@@ -1,9 +1,9 @@
 // `testCluster` and `simulate` with objects.
 import assert from "node:assert/strict";
-import { rmSync } from "node:fs";
 import { describe, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { jsonObject, type ObjectContext } from "../objects/index.js";
+import { type EffectContext, jsonObject, type ObjectContext } from "../objects/index.js";
+import { failureOf, pasted } from "./failures-for-tests.js";
 import { type ObjectCommand, simulate, testCluster } from "./index.js";
 
 const DAY = 86_400_000;
@@ -33,7 +33,7 @@ const badlyMigrated = { ...migrated, migrations: { 2: broken } };
 const cartWith = (
   commands: Record<string, (state: Cart, item: string, context: ObjectContext) => unknown>,
 ) => ({ ...cart, commands: { ...cart.commands, ...commands } });
-const mailing = (mail: () => unknown) => ({
+const mailing = (mail: (argument: unknown, context: EffectContext) => unknown) => ({
   ...cartWith({ add: (_state, _item, { effect }) => effect("mail") }),
   effects: { mail },
 });
@@ -92,6 +92,110 @@ describe("testCluster with objects", () => {
     assert.deepEqual(await world.node(1).objects.cart.get("bob").queries.items(), ["tea"]);
   });
 
+  test("an effect calls objects through its context, and time passes for that", async () => {
+    const answers: unknown[] = [];
+    const mail = async (_: unknown, { objects, id }: EffectContext) => {
+      const bob = objects.cart!.get("bob");
+      await bob.commands.add!("tea", { once: id });
+      answers.push(await bob.queries.items!());
+    };
+    await using world = await testCluster({ objects: { cart, order: mailing(mail) } });
+    await world.node(1).objects.order.get("ada").commands.add("tea");
+    await world.settled();
+    assert.deepEqual(answers, [["tea"]]);
+    assert.match(world.history(), /an effect has run: "mail" of order "ada"$/m);
+  });
+
+  test("commands have the virtual time of day, and random numbers that follow from the seed", async () => {
+    const drawn = async (seed: number) => {
+      const dice = cartWith({
+        add(state, _, { schedule }) {
+          schedule("expire", Date.now() + DAY);
+          state.items.push(`${Math.random()}`, crypto.randomUUID());
+          return new Date();
+        },
+      });
+      await using world = await testCluster({ objects: { dice }, seed });
+      const ada = world.node(1).objects.dice.get("ada");
+      world.jump(DAY);
+      assert.ok(Math.abs(Number(await ada.commands.add("tea")) - world.now()) < 1000);
+      await world.settled();
+      const items = await ada.queries.items();
+      world.jump(DAY);
+      await world.settled();
+      assert.deepEqual(await ada.queries.items(), []);
+      return { items, history: world.history() };
+    };
+    const first = await drawn(1);
+    assert.match(first.items[1]!, /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/);
+    assert.deepEqual(await drawn(1), first);
+    assert.notDeepEqual((await drawn(2)).items, first.items);
+  });
+
+  test("a command that runs again on its caller's node has the virtual time there too", async () => {
+    class Late extends Error {}
+    const times: number[] = [];
+    const late = cartWith({
+      add() {
+        times.push(Date.now());
+        throw new Late("too late");
+      },
+    });
+    await using world = await testCluster({ objects: { late } });
+    const follower = world.node((world.node(1).status().leader % 3) + 1);
+    await assert.rejects(
+      follower.objects.late.get("a").commands.add("tea"),
+      (error: Error) => error.cause instanceof Late,
+    );
+    assert.deepEqual(
+      times.map((time) => Math.abs(time - world.now()) < 1000),
+      [true, true],
+    );
+    assert.deepEqual(world.history().match(/\{ add.*/g), [
+      '{ add: "tea" } of late "a" -> the error Error: too late',
+    ]);
+  });
+
+  test("the history leaves out a run that does not count", async (t) => {
+    const add = t.mock.fn((state: Cart, item: string) => state.items.push(item));
+    await using world = await testCluster({ objects: { cart: cartWith({ add }) } });
+    const ada = (id: number) => world.node(id).objects.cart.get("ada");
+    await ada(1).commands.add("tea");
+    const { leader } = world.node(1).status();
+    const others = [1, 2, 3].filter((id) => id !== leader);
+    world.cut([leader], others);
+    await assert.rejects(ada(leader).commands.add("milk"), { name: "OutcomeUnknown" });
+    await ada(others[0]!).commands.add("jam");
+    world.crash(leader);
+    await world.settled();
+    assert.equal(add.mock.callCount(), 3);
+    assert.deepEqual(world.history().match(/\{ add.*/g), [
+      '{ add: "tea" } of cart "ada" -> 1',
+      '{ add: "jam" } of cart "ada" -> 2',
+    ]);
+  });
+
+  test("an operator can inspect an object, cancel its alarm, and delete its type", async () => {
+    await using old = await testCluster({ objects: { cart, other: cart } });
+    const ada = old.node(1).objects.cart.get("ada");
+    await ada.commands.add("tea");
+    const { value: alarm } = await old.node(2).pending().next();
+    assert.deepEqual(await ada.inspect(), {
+      exists: true,
+      state: { items: ["tea"] },
+      alarms: [alarm],
+      messages: 0,
+    });
+    assert.equal(await old.node(3).cancel(alarm), true);
+    assert.deepEqual((await ada.inspect()).alarms, []);
+    for (const id of [1, 2, 3]) await old.upgrade(id, { other: cart });
+    await old.settled();
+    await old.node(2).deleteType("cart");
+    assert.match(old.history(), /cancel the alarm expire of cart "ada" -> true.*delete objects of cart/s);
+    await old.upgrade(1, { cart });
+    assert.equal((await old.node(1).objects.cart.get("ada").inspect()).exists, false);
+  });
+
   test("a cluster settles although an alarm ticks all the time", async () => {
     const game = cartWith({ expire: (_state, _, { now, schedule }) => schedule("expire", now + 10) });
     await using world = await testCluster({ objects: { game } });
@@ -107,15 +211,6 @@ describe("simulate with objects", () => {
     call: { add: "tea" },
   });
   const small = { objects: { cart }, commands, seeds: 2, commandsPerSeed: 6 };
-  const failureOf = async (run: Promise<void>): Promise<string> => {
-    const { message } = await run.then(
-      () => assert.fail("it has passed"),
-      (error: Error) => error,
-    );
-    const film = /--run (.*)$/.exec(message)?.[1];
-    if (film !== undefined) rmSync(film);
-    return message;
-  };
 
   test("a correct upgrade passes, with each release's invariant", async (t) => {
     const holds = t.mock.fn((state: { total: number }) => state.total >= 0);
@@ -126,6 +221,22 @@ describe("simulate with objects", () => {
       upgrade: { objects: { cart: migrated }, invariant: { cart: holds } },
     });
     assert.ok(holds.mock.callCount() > 10);
+  });
+
+  test("commands may use the clock and random numbers, and be edited or removed without a version", async (t) => {
+    const add = (state: Cart) => state.items.push(`${Date.now()} ${Math.random()} ${crypto.randomUUID()}`);
+    const edited = t.mock.fn((state: Cart) => state.items.unshift("edited"));
+    const options = { ...small, commandsPerSeed: 20, objects: { cart: cartWith({ add }) } };
+    const holds = t.mock.fn(() => true);
+    await simulate({
+      ...options,
+      upgrade: { objects: { cart: cartWith({ add: edited }) }, invariant: { cart: holds } },
+    });
+    assert.ok(edited.mock.callCount() > 10 && holds.mock.callCount() > 10);
+    await simulate({
+      ...options,
+      upgrade: { objects: { other: cart }, commands: () => ({ type: "other", key: "a", call: "expire" }) },
+    });
   });
 
   test("effects are never called", async (t) => {
@@ -144,10 +255,10 @@ describe("simulate with objects", () => {
       }),
     );
     assert.match(text, /^the invariant does not hold after \{ add: "tea" \} of cart "\w+": it got/);
-    const call = /^await (simulate.*^\}\);)/ms.exec(text)![1]!;
+    const { call, run } = pasted(text, { cart: marking });
     assert.match(call, /jump: \d+/);
     assert.ok(call.split("\n").length < 15, call);
-    const again = await failureOf(new Function("simulate", "cart", `return ${call}`)(simulate, marking));
+    const again = await failureOf(run());
     assert.equal(again.split("\n")[0], text.split("\n")[0]);
   });
 
@@ -172,24 +283,20 @@ describe("simulate with objects", () => {
       { ...having({ add: broken }), commandsPerSeed: 100 },
       /^the command "cart.add" was refused every time .*oops/,
     ],
-    [
-      "a command that reads the clock",
-      having({ add: (state) => state.items.push(`${Date.now()}`) }),
-      /^after the command \{ add: "tea" \} of cart .* different states: .* not Date/,
-    ],
     ["a missing migration", upgradingTo(unmigrated), /^the initial of cart now has total.*add a migration/],
     ["a migration that throws", upgradingTo(badlyMigrated), /^migration 2 of cart "\w+" has failed \(oops\)/],
     [
-      "a command that changes too early",
-      upgradingTo({ ...cartWith({ add: () => 0 }), version: 2 }),
-      /must do what it did until `version`/,
+      "an alarm whose command was removed",
+      upgradingTo({ ...cart, commands: { add: () => 0 } }),
+      /^"expire" of cart "\w+" \(an alarm\) threw every time .*has no command expire/,
     ],
     [
-      "a command that is removed too early",
+      "an edited command that breaks the first release's invariant",
       {
-        upgrade: { objects: { other: cart }, commands: () => ({ type: "other", key: "a", call: "expire" }) },
+        invariant: { cart: (state: Cart) => !state.items.includes("") },
+        ...upgradingTo(cartWith({ add: (state) => state.items.push("") })),
       },
-      /^the cluster runs the command add of cart, which this program does not have/,
+      /^the invariant does not hold after \{ add: "tea" \}/,
     ],
     [
       "a command without a type",

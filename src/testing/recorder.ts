@@ -42,6 +42,7 @@ export interface Scene {
   now(): number;
   isDown(id: ReplicaId): boolean;
   isCut(a: ReplicaId, b: ReplicaId): boolean;
+  commandText(command: Pick<Execution, "machine" | "payload">): string;
 }
 
 interface Moment {
@@ -115,7 +116,7 @@ export class Recorder implements NetworkWatch {
   constructor(machine: SomeMachine, query: unknown) {
     this.#machine = machine;
     this.#query = query;
-    this.#scene = { ids: [], now: () => 0, isDown: () => true, isCut: () => false };
+    this.#scene = { ids: [], now: () => 0, isDown: () => true, isCut: () => false, commandText: commandOf };
     this.#words = new WeakMap();
   }
 
@@ -337,7 +338,7 @@ export class Recorder implements NetworkWatch {
   }
 
   #commandText(payload: Uint8Array): string {
-    return commandOf({ machine: this.#machine, payload });
+    return this.#scene.commandText({ machine: this.#machine, payload });
   }
 
   /** The run up to its failure: a `RecordedRun`, but the package does not contain the declaration of that. */

@@ -1,13 +1,15 @@
 // Finds commands that the machine refused every time, for example because of a typing error in them: a simulation of
 // them passes, but has tested nothing.
-import type { CommandRefused } from "../library/replica/calls/errors.js";
+import { typeIn } from "../objects/machine/ids.js";
+import type { LeaderRun } from "./leader-runs.js";
 
 /** With fewer, it may be chance that the state never allowed the command. */
 const ENOUGH = 100;
 
 interface Refused {
   times: number;
-  last: CommandRefused;
+  /** What the command threw. */
+  last: unknown;
 }
 
 export class Refusals {
@@ -23,10 +25,20 @@ export class Refusals {
     this.#executed.add(this.#nameOf(command));
   }
 
-  refused(command: unknown, error: CommandRefused): void {
+  refused(command: unknown, error: unknown): void {
     const name = this.#nameOf(command);
     const times = (this.#refused.get(name)?.times ?? 0) + 1;
     this.#refused.set(name, { times, last: error });
+  }
+
+  /** Notes the messages among the runs of a batch, which have no caller to do that. */
+  delivered(runs: readonly LeaderRun[]): void {
+    for (const { command } of runs) {
+      if (command?.kind !== "message" || command.ending === "retried") continue;
+      const named = { type: typeIn(command.id), call: command.name };
+      if (command.ending === "done") this.executed(named);
+      else this.refused(named, command.error);
+    }
   }
 
   /** Throws if there is a command that was never executed. */
@@ -35,8 +47,8 @@ export class Refusals {
       if (times < ENOUGH || this.#executed.has(name)) continue;
       const what = name === "" ? "all commands were" : `the command "${name}" was`;
       throw new Error(
-        `${what} refused every time (${times} times), so this simulation does not test it. The last error: ${last.cause ?? last}`,
-        { cause: last.cause },
+        `${what} refused every time (${times} times), so this simulation does not test it. The last error: ${String(last)}`,
+        { cause: last },
       );
     }
   }

@@ -17,19 +17,24 @@ import { commandOf } from "./executions.js";
 import { checkInvariant } from "./invariant.js";
 import { literalOf } from "./literal.js";
 import { withMachine } from "./machine-folder.js";
-import { objectProgram, type Program } from "./object-program.js";
+import { ObjectChecks } from "./object-checks.js";
+import { objectProgram, objectsIn, type Program } from "./object-program.js";
 import { Recorder } from "./recorder.js";
 import { Refusals } from "./refusals.js";
 import { saveRun } from "./save-run.js";
 import { shrinkSteps } from "./shrink-steps.js";
-import {
-  checkInitials,
-  ObjectChecks,
-  type ObjectCommand,
-  type SimulatedObjects,
-} from "./simulated-objects.js";
+import { checkInitials, type ObjectCommand, type SimulatedObjects } from "./simulated-objects.js";
 import type { CommandOf, MakeMachine, QueryOf, SomeMachine, StateOf } from "./some-machine.js";
-import { type AnyStep, commandIn, drawSteps, type Jump, perform, type Step, withJumps } from "./steps.js";
+import {
+  type AnyStep,
+  areUpgraded,
+  commandIn,
+  drawSteps,
+  type Jump,
+  perform,
+  type Step,
+  withJumps,
+} from "./steps.js";
 
 export interface SimulateOptions<
   Machine extends SomeMachine,
@@ -85,8 +90,10 @@ export interface SimulateObjectsOptions<Types extends ObjectTypes, Next extends 
  * Rejects if two replicas differ or the invariant does not hold. The error shows the shortest run that fails, as a call
  * to paste into a test. Also rejects if a command was refused every time, because then it was not tested.
  *
- * With `objects`, the time of day also jumps so that alarms fire, and the caches have different sizes. `effects` are
- * never called. It also rejects if a migration fails or is missing, or if an alarm keeps throwing at the end of a run.
+ * With `objects`, messages are delivered, the time of day jumps so that alarms fire, and the caches have different
+ * sizes. `effects` are never called. Commands need not be deterministic: `Date`, `Math.random` and the global
+ * `crypto.randomUUID` follow from the seed. It also rejects if `overall` does not hold, if a migration fails or is
+ * missing, or if an alarm or a message keeps failing at the end of a run.
  */
 export async function simulate<
   Machine extends SomeMachine,
@@ -172,7 +179,7 @@ function checkedProgram(options: Given, release: Given): Program {
 function checked(options: Given): Simulation {
   const isObjects = hasObjects(options);
   const ofRelease = isObjects
-    ? ["objects", "commands", "invariant"]
+    ? ["objects", "commands", "invariant", "overall"]
     : ["machine", "commands", "invariant", "query"];
   checkKnown("simulate", options, [...ofRelease, ...OPTIONS, ...(isObjects ? ["driver"] : ["objects"])]);
   const { commands, upgrade, steps, seeds = 100, commandsPerSeed = 100 } = options;
@@ -229,7 +236,9 @@ async function run(
   recorder?: Recorder,
 ): Promise<Error | null> {
   const fail = (error: Error) => cluster.fail(error);
-  const checks = hasObjects(given) ? new ObjectChecks(given) : null;
+  const checks = hasObjects(given)
+    ? new ObjectChecks(given, (objects) => areUpgraded(cluster, objects, next))
+    : null;
   const isNew = ({ control }: SomeMachine) =>
     (control?.inForce() ?? 0) > (oldVersion ?? Number.POSITIVE_INFINITY);
   const cluster: Cluster = new Cluster({
@@ -238,8 +247,11 @@ async function run(
     seed,
     recorder,
     failsOnComplaints: true,
-    onExecuted: (execution) => {
-      if (hasObjects(given)) return checks!.executed(execution);
+    onExecuted: (execution, runs) => {
+      refusals?.delivered(runs);
+      const objects = objectsIn(execution.machine);
+      if (objects !== null) checks?.executed(objects, runs);
+      if (hasObjects(given)) return;
       const rules = isNew(execution.machine) ? given.upgrade! : given;
       checkInvariant(rules, execution.machine, () => `after ${commandOf(execution)}`).catch(fail);
     },
@@ -253,7 +265,7 @@ async function run(
       },
       (error: Error) => {
         if (!EXPECTED.some((kind) => error instanceof kind)) fail(error);
-        if (error instanceof CommandRefused) refusals?.refused(commandIn(step), error);
+        if (error instanceof CommandRefused) refusals?.refused(commandIn(step), error.cause ?? error);
       },
     );
     answers.push(answer);
@@ -269,7 +281,7 @@ async function run(
     for (const id of cluster.ids) begin({ restart: id });
     await Promise.all(answers);
     await cluster.settle();
-    await checks?.runAlarms(cluster);
+    await checks?.finish(cluster);
     return null;
   } catch (error) {
     // The cluster adds its history to what went wrong, but here the steps say it shorter.
@@ -321,7 +333,7 @@ function callOf(given: Given, seed: number, steps: readonly AnyStep[]): string {
   return `await simulate({\n${options.map((option) => `  ${option},\n`).join("")}});`;
 }
 
-function objectsOf({ objects, invariant = {} }: WithObjects): string[] {
+function objectsOf({ objects, invariant = {}, overall }: WithObjects): string[] {
   const keyOf = (name: string) => (name.includes("-") ? `"${name}"` : name);
   const names = Object.keys(objects).join(", ");
   const sources = Object.entries(invariant).map(
@@ -330,6 +342,7 @@ function objectsOf({ objects, invariant = {} }: WithObjects): string[] {
   return [
     names.includes("-") ? "objects" : `objects: { ${names} }`,
     ...(sources.length === 0 ? [] : [`invariant: { ${sources.join(", ")} }`]),
+    ...(overall === undefined ? [] : [`overall${sourceOf("overall", overall)}`]),
   ];
 }
 

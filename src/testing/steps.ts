@@ -2,6 +2,7 @@
 // pasted into a test to repeat a run.
 import type { Random } from "../base/random.js";
 import type { ObjectTypes } from "../objects/machine/json-object.js";
+import type { Objects } from "../objects/machine/objects.js";
 import type { ObjectNode } from "../objects/node/object-node.js";
 import { checkJump } from "./check-options.js";
 import type { Cluster } from "./cluster.js";
@@ -46,6 +47,9 @@ const RAISING_MS = 3000;
 /** The chance of a jump after a step. Its length is from a second to about a year, in any order of magnitude. */
 const JUMPS = 0.05;
 const LONGEST_JUMP_SECONDS = 2 ** 25;
+/** A command usually overtakes the alarms that a jump makes due, so most jumps have a pause before and after them. */
+const QUIET_JUMPS = 0.7;
+const QUIET_MS = 10;
 
 /**
  * Commands at random times, and during them one crash with its restart, and one cut that heals. With `newCommands`, all
@@ -68,11 +72,17 @@ export function drawSteps<Command>(
 }
 
 export function withJumps(random: Random, steps: readonly AnyStep[]): AnyStep[] {
-  return steps.flatMap((step) =>
-    random.next() < JUMPS
-      ? [step, { jump: 1000 * Math.round(LONGEST_JUMP_SECONDS ** random.next()) }]
-      : [step],
-  );
+  let pause = 0;
+  return steps.flatMap((drawn) => {
+    const { after = 0, ...what } = drawn;
+    const step = after >= pause ? drawn : { after: pause, ...what };
+    pause = 0;
+    if (random.next() >= JUMPS) return [step];
+    const jump = 1000 * Math.round(LONGEST_JUMP_SECONDS ** random.next());
+    if (random.next() >= QUIET_JUMPS) return [step, { jump }];
+    pause = QUIET_MS;
+    return [step, { after: pause, jump }];
+  });
 }
 
 function drawTimed<Command>(
@@ -167,10 +177,19 @@ export function commandIn(step: AnyStep): unknown {
   return "propose" in step ? step.propose : "proposeNew" in step ? step.proposeNew : undefined;
 }
 
+function allHave(cluster: Cluster, program: Program | undefined): boolean {
+  return cluster.ids.every((id) => cluster.host(id).program === program);
+}
+
+/** Whether all nodes have the program `next`, and it is in force for these objects. */
+export function areUpgraded(cluster: Cluster, objects: Objects, next: Program | undefined): boolean {
+  return allHave(cluster, next) && objects.isOwnInForce;
+}
+
 /** Whether all replicas have the program `next`, and `machine` has its version in force. */
 function isUpgraded(cluster: Cluster, machine: SomeMachine | null, next: Program | undefined): boolean {
-  if (machine === null || cluster.ids.some((id) => cluster.host(id).program !== next)) return false;
   const objects = objectsIn(machine);
-  if (objects !== null) return objects.isOwnInForce;
+  if (objects !== null) return areUpgraded(cluster, objects, next);
+  if (machine === null || !allHave(cluster, next)) return false;
   return machine.control === undefined || machine.control.inForce() === machine.control.version;
 }

@@ -66,7 +66,8 @@ export interface ObjectClusterOptions<Types extends ObjectTypes>
 
 /**
  * A `TestCluster` of nodes. It calls the program's `effects`. Virtual time stands still for each, until it ends, calls
- * a node, or has taken two real seconds.
+ * a node or its `objects`, or has taken two real seconds. In commands, queries and migrations, `Date` shows the node's
+ * virtual time of day, and `Math.random` and the global `crypto.randomUUID` follow from the seed.
  */
 export interface ObjectCluster<Types extends ObjectTypes>
   extends Omit<TestCluster<never>, "replica" | "restart" | "upgrade"> {
@@ -76,6 +77,11 @@ export interface ObjectCluster<Types extends ObjectTypes>
   restart(id: number): Promise<ObjectNode<Types>>;
   /** Restarts a node with other objects, which it keeps from then on. Returns this cluster, with their types. */
   upgrade<Next extends ObjectTypes>(id: number, objects: Next): Promise<ObjectCluster<Next>>;
+  /**
+   * Also waits until the messages are delivered, except those that wait behind one that has failed. If objects never stop
+   * sending messages, it waits for about a thousand in a row.
+   */
+  settled(): Promise<void>;
   /** Sets the time of day ahead on all nodes at once. Then `settled` waits for the alarms that have become due. */
   jump(ms: number): void;
 }

@@ -10,17 +10,32 @@ export type Elsewhere = <T>(run: () => T) => T;
 /** Numbers of places that follow each other have different time zones and locales. */
 export function elsewhere(now: () => number, random: () => number, placeNumber: number): Elsewhere {
   const place = LOCALES[placeNumber % LOCALES.length]!;
+  return replacing((present) => [
+    [globalThis, "Date", dateWith(present, now, place)],
+    [Math, "random", random],
+    ...localMethods(place),
+  ]);
+}
+
+/** Like `elsewhere`, but with the time zone and the locale of the process. The global `crypto.randomUUID` uses `random`. */
+export function withClock(now: () => number, random: () => number): Elsewhere {
+  const digit = (x: string): string => Math.floor(x === "x" ? random() * 16 : 8 + random() * 4).toString(16);
+  const randomUUID = (): string => "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx".replace(/[xy]/g, digit);
+  return replacing((present) => [
+    [globalThis, "Date", dateWith(present, now, null)],
+    [Math, "random", random],
+    [Object.getPrototypeOf(globalThis.crypto), "randomUUID", randomUUID],
+  ]);
+}
+
+function replacing(replacementsFor: (present: DateConstructor) => readonly Replacement[]): Elsewhere {
   // Tests may replace the clock meanwhile, too.
   let present: DateConstructor | null = null;
   let replacements: readonly Replacement[] = [];
   return (run) => {
     if (globalThis.Date !== present) {
       present = globalThis.Date;
-      replacements = [
-        [globalThis, "Date", dateWith(present, now, place)],
-        [Math, "random", random],
-        ...localMethods(place),
-      ];
+      replacements = replacementsFor(present);
     }
     const own = replacements as readonly (readonly [Record<string, unknown>, string, unknown])[];
     const originals = own.map(([holder, name]) => holder[name]);
@@ -33,16 +48,17 @@ export function elsewhere(now: () => number, random: () => number, placeNumber: 
   };
 }
 
-function dateWith(present: DateConstructor, now: () => number, place: Locale): DateConstructor {
-  const parse = parseAt(place, present);
-  const timeOf = (parts: unknown[]): unknown => {
-    if (parts.length > 1) return present.UTC(...(parts as [number, number])) - place.aheadMs;
-    if (parts.length === 0) return now();
-    return typeof parts[0] === "string" ? parse(parts[0]) : parts[0];
+function dateWith(present: DateConstructor, now: () => number, place: Locale | null): DateConstructor {
+  const parse = place === null ? present.parse : parseAt(place, present);
+  const argumentsOf = (parts: unknown[]): unknown[] => {
+    if (parts.length === 0) return [now()];
+    if (place === null) return parts;
+    if (parts.length > 1) return [present.UTC(...(parts as [number, number])) - place.aheadMs];
+    return typeof parts[0] === "string" ? [parse(parts[0])] : parts;
   };
   return new Proxy(present, {
     apply: () => new present(now()).toString(),
-    construct: (_, parts, type) => Reflect.construct(present, [timeOf(parts)], type),
+    construct: (_, parts, type) => Reflect.construct(present, argumentsOf(parts), type),
     get: (target, name) => (name === "now" ? now : name === "parse" ? parse : Reflect.get(target, name)),
   });
 }
