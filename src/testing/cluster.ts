@@ -32,7 +32,7 @@ export interface ClusterOptions {
 /** How often, and for how long, to look whether all replicas have executed the same. */
 const LOOK_MS = 20;
 const SETTLING_MS = 60_000;
-/** Alarms and messages may never let a cluster of objects come to rest, so this many looks at a growing log are enough. */
+/** Alarms and messages may never let a cluster come to rest, so this many looks at a growing log are enough. */
 const RESTLESS_LOOKS = 100;
 
 /** How much of the history an error shows. */

@@ -70,7 +70,7 @@ export class LeaderRuns {
     else runs.push(run);
   }
 
-  /** The runs that count because of this command of the log; null if it is no batch. Only the first call gets states. */
+  /** The runs that count because of this command of the log; null unless it is a batch. Call this once for each. */
   take(execution: Execution): readonly LeaderRun[] | null {
     const batch = batchOf(execution);
     if (batch === null) return null;

@@ -78,8 +78,8 @@ export interface ObjectCluster<Types extends ObjectTypes>
   /** Restarts a node with other objects, which it keeps from then on. Returns this cluster, with their types. */
   upgrade<Next extends ObjectTypes>(id: number, objects: Next): Promise<ObjectCluster<Next>>;
   /**
-   * Also waits until the messages are delivered, except those that wait behind one that has failed. If objects never stop
-   * sending messages, it waits for about a thousand in a row.
+   * Also waits until the messages are delivered, except those that wait behind one that has failed. If objects
+   * never stop sending messages, it waits for about a thousand in a row.
    */
   settled(): Promise<void>;
   /** Sets the time of day ahead on all nodes at once. Then `settled` waits for the alarms that have become due. */

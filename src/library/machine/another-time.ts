@@ -17,7 +17,7 @@ export function elsewhere(now: () => number, random: () => number, placeNumber: 
   ]);
 }
 
-/** Like `elsewhere`, but with the time zone and the locale of the process. The global `crypto.randomUUID` uses `random`. */
+/** Like `elsewhere`, but in the time zone and locale of the process. `crypto.randomUUID` uses `random`, too. */
 export function withClock(now: () => number, random: () => number): Elsewhere {
   const digit = (x: string): string => Math.floor(x === "x" ? random() * 16 : 8 + random() * 4).toString(16);
   const randomUUID = (): string => "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx".replace(/[xy]/g, digit);
