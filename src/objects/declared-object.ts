@@ -29,7 +29,6 @@ type Declarations<Types> = {
 };
 
 type StateOf<Type> = Type extends { readonly state: infer State } ? State : never;
-type NameIn<Type, Name extends Part> = keyof Signatures<Type, Name> & string;
 type ArgumentIn<Signature> = Signature extends (...given: infer Given) => unknown ? Given[0] : never;
 type ResultIn<Signature> = Signature extends (argument: never) => infer Result ? Result : never;
 
@@ -53,20 +52,23 @@ type OnRefused<Commands, Argument> = [Takers<Commands, Argument>] extends [never
 export interface DeclaredContext<Types, Name extends keyof Types>
   extends Omit<ObjectContext, "schedule" | "cancel" | "effect" | "send"> {
   /** Sets an alarm for this command, at a time in milliseconds since 1970. Replaces its earlier one. */
-  readonly schedule: <Command extends NameIn<Types[Name], "commands">>(
+  readonly schedule: <Command extends keyof Signatures<Types[Name], "commands"> & string>(
     command: Command,
     at: number,
     ...given: Given<Signatures<Types[Name], "commands">[Command]>
   ) => void;
   /** Deletes the alarm for this command, if there is one. */
-  readonly cancel: (command: NameIn<Types[Name], "commands">) => void;
+  readonly cancel: (command: keyof Signatures<Types[Name], "commands"> & string) => void;
   /** Has the leader call this function of `effects` after the command, at least once. */
-  readonly effect: <Effect extends NameIn<Types[Name], "effects">>(
+  readonly effect: <Effect extends keyof Signatures<Types[Name], "effects"> & string>(
     name: Effect,
     ...given: Given<Signatures<Types[Name], "effects">[Effect]>
   ) => void;
   /** Has the cluster run a command of an object: exactly once, and in the order of this object's messages to it. */
-  readonly send: <To extends keyof Types & string, Command extends NameIn<Types[To], "commands">>(
+  readonly send: <
+    To extends keyof Types & string,
+    Command extends keyof Signatures<Types[To], "commands"> & string,
+  >(
     type: To,
     key: string,
     command: Command,

@@ -65,12 +65,12 @@ export const cart = declaredObject<Shop, "cart">({
       effect("ping");
       send("stock", "a", "clear");
       send("cart", "a", "add", "x", {});
-      schedule("ad", now, "x"); // '"ad"' is not assignable to parameter of type
+      schedule("ad", now, "x"); // '"ad"' is not assignable to parameter of type '"add" | "empty" | "putBack"'
       schedule("add", now, 1); // 'number' is not assignable to parameter of type 'string'
       schedule("add", now); // Expected 3 arguments, but got 2
       schedule("empty", now, 1); // '1' is not assignable to parameter of type 'undefined'
       cancel("take"); // '"take"' is not assignable to parameter of type
-      effect("shop", []); // '"shop"' is not assignable to parameter of type
+      effect("shop", []); // '"shop"' is not assignable to parameter of type '"ping" | "ship"'
       effect("ship", "x"); // 'string' is not assignable to parameter of type 'string[]'
       send("stok", "a", "take", "x"); // '"stok"' is not assignable to parameter of type
       send("stock", "a", "add", "x"); // '"add"' is not assignable to parameter of type
