@@ -41,7 +41,7 @@ const rankOf = (file) => [...LONGEST, ""].findIndex((part) => file.includes(part
 
 /** Tests with these words in their path need `node:sqlite`. For those in src/, another driver will do. */
 const canRun = (file) =>
-  !/sqlite|drizzle|objects/.test(file) ||
+  !/sqlite|drizzle|objects|wallets/.test(file) ||
   process.getBuiltinModule("node:sqlite") !== undefined ||
   (process.env.TEST_SQLITE_DRIVER !== undefined && /src\/(sqlite|drizzle|objects)\//.test(file));
 
