@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { WebSocket } from "ws";
-import { chatProject } from "../support/chat-project.js";
 import { IDS } from "../support/example.js";
+import { exampleProject } from "../support/example-project.js";
 import { Browser } from "./browser.js";
 
 const LINES = `[...document.querySelectorAll("main p")].map((line) => line.textContent)`;
@@ -28,7 +28,7 @@ async function say(browser: Browser, text: string): Promise<void> {
 }
 
 test("two browsers on different nodes see every line once, although the leader is killed", async (t) => {
-  const chat = await chatProject(t);
+  const chat = await exampleProject(t, "chat");
   const address = (id: number) => `127.0.0.1:${chat.port + 10 + id}`;
   const browsers = await Promise.all([Browser.launch(), Browser.launch()]);
   t.after(() => Promise.all(browsers.map((browser) => browser.close())));

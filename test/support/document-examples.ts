@@ -1,5 +1,6 @@
 // The examples of a document, so that tests run what readers copy.
 
+import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./checkout.js";
@@ -20,4 +21,12 @@ export function programsOf(document: string): Map<string, string> {
     if (name !== undefined) programs.set(name, block);
   }
   return programs;
+}
+
+/** Each line of `diff` that is taken out is followed by the one that replaces it. */
+export function patched(program: string, diff: string): string {
+  return [...diff.matchAll(/^-(.*)\n\+(.*)/gm)].reduce((text, [, old, changed]) => {
+    assert.ok(text.includes(old!), old);
+    return text.replace(old!, () => changed!);
+  }, program);
 }

@@ -1,14 +1,15 @@
-// Compiles and runs the code of docs/objects.md. test/playground/chat.ts has the chat in browsers.
+// Compiles and runs the code of docs/objects.md and docs/inspecting.md.
+// test/playground/chat.ts has the chat in browsers.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { chatProject } from "../support/chat-project.js";
 import { ROOT, readText } from "../support/checkout.js";
 import { blocksOf, programsOf } from "../support/document-examples.js";
 import { IDS } from "../support/example.js";
+import { exampleProject } from "../support/example-project.js";
 import { freePorts } from "../support/free-port.js";
 import { start } from "../support/process.js";
 
@@ -43,7 +44,7 @@ test("the effect", async () => {
 });
 `;
 
-test("docs/objects.md can be followed to the end: the chat, calls, an effect, a migration, tests", async (t) => {
+test("docs/objects.md can be followed to the end: the chat, calls, an effect, a migration, tests, inspection", async (t) => {
   // It fails after it has stored a receipt, so each arrives again.
   const receipts = new Map<unknown, string>();
   const receiver = createServer((request, response) => {
@@ -58,7 +59,7 @@ test("docs/objects.md can be followed to the end: the chat, calls, an effect, a 
   await once(receiver.listen(port, "127.0.0.1"), "listening");
   t.after(() => receiver.close());
 
-  const chat = await chatProject(t);
+  const chat = await exampleProject(t, "chat");
   const node = (...args: string[]) =>
     start(process.execPath, args, { cwd: chat.folder, env: { NODE_TEST_CONTEXT: undefined } }).succeeded();
   const programs = programsOf(DOCUMENT);
@@ -69,11 +70,15 @@ test("docs/objects.md can be followed to the end: the chat, calls, an effect, a 
   assert.ok(server.includes(excerpt!));
   const [old, ...added] = blocksOf(DOCUMENT, "diff")[0]!.replace(/^[-+]/gm, "").split("\n");
   programs.set("next-room.ts", room.replace(old!, added.join("\n")));
-  programs.set("server.ts", server + calls.join("")).set("more.test.ts", MORE_TESTS);
+  // The last call, a watch, never ends.
+  const looks = blocksOf("docs/inspecting.md", "ts");
+  const all = calls.toSpliced(-1, 0, ...looks);
+  programs.set("server.ts", server + all.join("")).set("more.test.ts", MORE_TESTS);
   for (const [name, program] of programs) chat.write(name, program.replace(":7020", `:${port}`));
 
   for (const id of IDS) chat.launch(id);
   await chat.allSay("lobby");
+  await chat.allSay("{ pending: 0, failing: 0, oldestAt: null }");
   // Each node has said both, in some order.
   await Promise.any(
     [1, 2, 3].map((before) => {

@@ -4,24 +4,17 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { test } from "node:test";
 import { WebSocket } from "ws";
-import { chatProject } from "../support/chat-project.js";
 import { ROOT, readText } from "../support/checkout.js";
-import { blocksOf } from "../support/document-examples.js";
+import { blocksOf, patched } from "../support/document-examples.js";
+import { exampleProject } from "../support/example-project.js";
 import { start } from "../support/process.js";
 import { until } from "../support/until.js";
 
 const DOCUMENT = "docs/shards.md";
 const IDS = [1, 2, 3, 4, 5];
 
-function patched(program: string, diff: string): string {
-  return [...diff.matchAll(/^-(.*)\n\+(.*)/gm)].reduce((text, [, old, changed]) => {
-    assert.ok(text.includes(old!), old);
-    return text.replace(old!, () => changed!);
-  }, program);
-}
-
 test("docs/shards.md can be followed: the chat on five nodes, the page, and threads", async (t) => {
-  const chat = await chatProject(t, [...IDS, ...IDS.map((id) => 20 + id)]);
+  const chat = await exampleProject(t, "chat", [...IDS, ...IDS.map((id) => 20 + id)]);
   const [shards, threads] = blocksOf(DOCUMENT, "diff");
   const page = blocksOf(DOCUMENT, "ts")[0]!.replace("7020", String(chat.port + 20));
   const server = patched(readText("examples/chat/server.ts"), shards!) + page;
