@@ -3,6 +3,7 @@
 import { assert } from "../../../base/assert.js";
 import { copyOf } from "../../../library/machine/copy.js";
 import { stateIn } from "../../../library/machine/json-state.js";
+import { Unavailable } from "../../../library/replica/calls/errors.js";
 import {
   contentOf,
   type Message,
@@ -32,7 +33,8 @@ export function accept({ draft, time }: Run, { channel, first, records, receiver
   const known = noteOf<Receipt>(draft, noteId)?.upTo ?? 0;
   const news = records.slice(Math.max(0, known + 1 - first));
   if (news.length > 0) {
-    assert(first <= known + 1, "a shard deletes only the messages that the other one has accepted");
+    // The sender has deleted only what this shard has accepted, but a new or deposed leader may not know of that.
+    if (first > known + 1) throw new NotRun(new Unavailable("this copy has yet to get the earlier messages"));
     for (const record of news) append(draft, "inboxes", (stateIn(record) as Message).to, record, time);
     draft.put("notes", noteId, null, recordOf({ channel, upTo: known + news.length }));
   }
