@@ -1,4 +1,4 @@
-// Bugs in shards: in deduplication, routing, the multiplexer and placement.
+// Bugs in shards: in deduplication, routing, messages, the multiplexer, placement and backups.
 import type { Mutant } from "./mutant.js";
 
 const SESSIONS = "src/objects/machine/call-sessions.ts";
@@ -7,6 +7,7 @@ const STEP = "src/objects/shards/placement/next-step.ts";
 const PLACEMENT = "src/objects/shards/placement/layout.ts";
 const READINESS = "src/objects/shards/readiness.ts";
 const KEEPER = "src/objects/shards/host/copy-keeper.ts";
+const REGROUPING = "src/objects/shards/backups/regrouping.ts";
 
 const BUGS: readonly Mutant[] = [
   {
@@ -27,22 +28,36 @@ const BUGS: readonly Mutant[] = [
     name: "shards call restarted",
     what: "a node that has restarted gets the results of its last run",
     file: "src/objects/shards/routing/call-path.ts",
-    find: "node: self, incarnation,",
-    replace: "node: self, incarnation: 1,",
+    find: "view.self, view.incarnation",
+    replace: "view.self, 1",
   },
   {
-    name: "shards call skipped",
-    what: "a call that its batch has skipped counts as executed",
-    file: "src/objects/shards/host/batcher.ts",
-    find: "skipped.includes(i)",
-    replace: "false",
+    name: "shards refusal early",
+    what: "a caller hears of a refusal before its batch is applied",
+    file: "src/objects/node/calls/runner.ts",
+    find: "making.jobs.push(job);",
+    replace: "making.jobs.push(job); if (job.result instanceof Uint8Array) job.resolve(job.result);",
   },
   {
-    name: "shards batch mixed",
-    what: "all calls of a batch get the result of the first",
-    file: "src/objects/shards/host/batcher.ts",
-    find: "outcomes[i]",
-    replace: "outcomes[0]",
+    name: "shards query elsewhere",
+    what: "the leader answers the queries of a node that has a copy",
+    file: ROUTE,
+    find: "return isRead &&",
+    replace: "return false &&",
+  },
+  {
+    name: "shards receipt ignored",
+    what: "a parcel that arrives twice is delivered twice",
+    file: "src/objects/machine/run/messages.ts",
+    find: "records.slice(Math.max(0, known + 1 - first))",
+    replace: "records",
+  },
+  {
+    name: "shards parcel forgotten",
+    what: "messages are deleted before the other shard has them",
+    file: "src/objects/node/leader/messages.ts",
+    find: "await deliver(group, cluster, parcel);",
+    replace: "void deliver(group, cluster, parcel).catch(() => {});",
   },
   {
     name: "shards sessions unsaved",
@@ -303,9 +318,23 @@ const BUGS: readonly Mutant[] = [
   {
     name: "shards results astray",
     what: "a restore puts the result of a call into another shard than its object",
-    file: "src/objects/shards/backups/regrouping.ts",
+    file: REGROUPING,
     find: "OWNERS[table](row)",
     replace: 'table === "results" ? row.id : OWNERS[table](row)',
+  },
+  {
+    name: "shards restore repeats",
+    what: "a backup keeps the messages that were delivered but not yet deleted",
+    file: REGROUPING,
+    find: "number <= (this.#receipts.get(channel) ?? 0)",
+    replace: "false",
+  },
+  {
+    name: "shards restore drops",
+    what: "a backup lacks the messages that were between two shards",
+    file: REGROUPING,
+    find: "number <= (this.#receipts.get(channel) ?? 0)",
+    replace: "true",
   },
   {
     name: "shards minority complete",

@@ -10,6 +10,7 @@ import type { Running } from "./node-machine.js";
 import {
   type Action,
   type Address,
+  addressesIn,
   commandsIn,
   Declined,
   hasCommand,
@@ -101,12 +102,13 @@ export class Callers {
     return this.#register({ type: "room", key, command: "two", once: undefined, action });
   }
 
-  /** A room sends a message to every room, so that any that is blocked has one before others do. */
-  async sendToAllRooms(running: Running): Promise<void> {
+  /** A room sends a message to every object, so that one which is blocked gets its own before others do. */
+  async sendToAll(running: Running): Promise<void> {
     const actions = this.#actions;
     const sender = { type: "room", key: KEYS[0]! } as const;
     if (!this.#cluster.hasOutcomes(sender)) return;
-    const steps = KEYS.map((key, i) => actions.send({ type: "room", key }, "one", actions.plain(), i));
+    const receivers = addressesIn(Release.withCarts).toReversed();
+    const steps = receivers.map((to, number) => actions.send(to, "one", actions.plain(), number));
     const call = this.#register({ ...sender, command: "one", once: undefined, action: actions.plain(steps) });
     await this.send(running, call, { isPatient: true });
   }

@@ -134,6 +134,25 @@ export class Cluster implements Surroundings {
       demand(log.now < end, violation);
   }
 
+  /** Settles like `work`, or with null if the node ends first, because a dead process answers nobody. */
+  async unlessEnded<Result>({ process }: Running, work: Promise<Result>): Promise<Result | null> {
+    let isSettled = false;
+    const ending = async (): Promise<null> => {
+      while (!isSettled && process.life.isAlive) await this.site.log.sleep(LOOK_MS);
+      return null;
+    };
+    return Promise.race([work, ending()]).finally(() => {
+      isSettled = true;
+    });
+  }
+
+  /** Does nothing if no node serves. */
+  async withAnyNode(use: (running: Running) => Promise<unknown>): Promise<void> {
+    if (this.serving.length === 0) return;
+    const running = this.site.dice.pick(this.serving);
+    await this.unlessEnded(running, use(running));
+  }
+
   whole(): Promise<void> {
     return this.until(
       () => this.isAwake && this.isWhole,

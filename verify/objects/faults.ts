@@ -55,7 +55,7 @@ export async function upgradeSynod(
   const { dice, log, settings } = cluster.site;
   const old = cluster.machines.filter(({ version }) => version < settings.versions[1]);
   for (const machine of old) {
-    await log.sleep(dice.below(FAULTS_MS / Math.max(3, old.length)));
+    await log.sleep((dice.next() * FAULTS_MS) / Math.max(3, old.length));
     if (machine === old.at(-1)) await beforeLast?.(machine);
     machine.version = settings.versions[1];
     machine.close();

@@ -141,7 +141,9 @@ export class NodeMachine extends Machine {
       this.tell(`warns: ${text}`);
       if (error instanceof ObjectFailed && error.code === "MESSAGE_REFUSED")
         model.reached.add("a refusal without onRefused is reported");
-      this.onWarning(text, error);
+      const { name, stack } = (error ?? {}) as Partial<Error>;
+      if (error !== undefined && name !== "ObjectFailed" && !this.expectsFault(error))
+        site.log.violate(`staysUp: ${text}: ${stack}`);
     });
     node.on("leader", ({ leader }) => this.tell(`follows ${leader}`));
     const onFailed = (error: Error): void => {
@@ -182,7 +184,10 @@ export class NodeMachine extends Machine {
     this.#world.runs.follow(machine as ObjectMachine, shard, replica);
   }
 
-  protected onWarning(_text: string, _error: unknown): void {}
+  /** Whether the node may report this error, which is not the program's. */
+  protected expectsFault(_error: unknown): boolean {
+    return false;
+  }
 
   /** Whether the node may stop with this error. */
   protected expects(error: Error): boolean {

@@ -52,16 +52,16 @@ export async function cancelSome(cluster: Cluster): Promise<void> {
 
 /** Once nothing changes any more, `pending()` and `inspect()` must show what the model has. */
 export async function checkPendingWork(cluster: Cluster): Promise<void> {
-  const { dice } = cluster.site;
   let flaw: string | null = "no node answers";
-  const isFlawless = async (): Promise<boolean> => {
-    if (cluster.serving.length === 0) return false;
-    const running = dice.pick(cluster.serving);
+  const look = async (running: Running): Promise<void> => {
     try {
       flaw = (await flawOfLists(cluster, running)) ?? (await flawOfObjects(cluster, running));
     } catch (error) {
       tolerate(cluster, running, "", error);
     }
+  };
+  const isFlawless = async (): Promise<boolean> => {
+    await cluster.withAnyNode(look);
     return flaw === null;
   };
   await cluster.until(isFlawless, () => flaw!);

@@ -144,7 +144,7 @@ export class Readers {
       const holders = cluster.serving.filter(({ machine }) => cluster.hasCopy(machine, address));
       if (holders.length === 0) return false;
       for (const running of holders) {
-        const editions = await this.#editionsAt(running, address);
+        const editions = await cluster.unlessEnded(running, this.#editionsAt(running, address));
         flaw = `[${editions}] answer a query and a watch on ${running.edition}`;
         if (!isDeepStrictEqual(editions, [running.edition, running.edition])) return false;
       }

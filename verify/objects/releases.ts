@@ -9,7 +9,7 @@ import { FAULTS_MS } from "./faults.js";
 import { describeWork, type Work } from "./model.js";
 import type { NodeMachine } from "./node-machine.js";
 import { cancelOne, checkPendingWork } from "./pending-work.js";
-import { type Address, hasCommand, nameOf, Release, UNLUCKY_KEY } from "./program.js";
+import { type Address, hasCommand, KEYS, nameOf, Release, UNLUCKY_KEY } from "./program.js";
 
 export interface Releases {
   readonly first: number;
@@ -40,12 +40,14 @@ export function drawReleases({ dice, settings }: Site, first: number): Releases 
   if (forwards.at(-1) === Release.badMigration) forwards.push(Release.corrected);
   // A node that replays a logged call needs its command.
   const mayGoBack = settings.versions[0] >= SINCE.outcomes;
+  if (mayGoBack && first === Release.first && forwards.length === 0) forwards.push(Release.withCarts);
   const all = [first, ...forwards].flatMap((release) => {
     const earlier = EARLIER.get(release);
-    return earlier !== undefined && mayGoBack && dice.chance(0.4) ? [release, earlier, release] : release;
+    return earlier !== undefined && mayGoBack && dice.chance(0.6) ? [release, earlier, release] : release;
   });
   const [last, before = last] = all.toReversed() as [number, number?];
-  const blocks = before === Release.badMigration || (before === Release.first && all.length > 2);
+  const blocks =
+    before === Release.badMigration || (before === Release.first && last === Release.withCarts && mayGoBack);
   return { first, during: all.slice(1, blocks && dice.chance(0.6) ? -1 : undefined), last };
 }
 
@@ -63,9 +65,11 @@ export async function rollOut(cluster: Cluster, { during }: Releases): Promise<v
   }
 }
 
-async function deploy(cluster: Cluster, release: number): Promise<void> {
+/** To all machines but `spared`. */
+async function deploy(cluster: Cluster, release: number, spared?: NodeMachine): Promise<void> {
   const { dice, log } = cluster.site;
-  const others = (): NodeMachine[] => cluster.machines.filter((machine) => machine.release !== release);
+  const others = (): NodeMachine[] =>
+    cluster.machines.filter((machine) => machine.release !== release && machine !== spared);
   while (others().length > 0) {
     const machine = others().find(({ isUpgradedFirst }) => isUpgradedFirst) ?? dice.pick(others());
     if (release < machine.release) cluster.model.reached.add("a release is rolled back");
@@ -84,8 +88,9 @@ export async function finishReleases(cluster: Cluster, releases: Releases, clien
   const release = releases.during.at(-1) ?? releases.first;
   if (release === releases.last) return;
   await cluster.whole();
+  if (release === Release.first) await abortDeploy(cluster, clients.callers);
   site.log.tell("-", `release ${release} may block some work`);
-  await clients.callers.sendToAllRooms(site.dice.pick(cluster.serving));
+  await cluster.withAnyNode((running) => clients.callers.sendToAll(running));
   const late = (): Work[] => unblocked(model.pending, release, clients.causes);
   await cluster.until(
     () => late().length === 0,
@@ -94,8 +99,21 @@ export async function finishReleases(cluster: Cluster, releases: Releases, clien
   await checkPendingWork(cluster);
   if (model.mail.pending.size > 0)
     model.reached.add(`messages wait for ${release === Release.first ? "a command" : "a migration"}`);
-  await cancelOne(cluster, site.dice.pick(cluster.serving));
+  await cluster.withAnyNode((running) => cancelOne(cluster, running));
   await deploy(cluster, releases.last);
+}
+
+/** Carts never come into force, but messages are sent to them before the deploy is rolled back. */
+async function abortDeploy(cluster: Cluster, callers: Callers): Promise<void> {
+  const { dice } = cluster.site;
+  await deploy(cluster, Release.withCarts, dice.pick(cluster.withState));
+  await cluster.whole();
+  await cluster.withAnyNode(async (running) => {
+    await callers.sendToAll(running);
+    if (running.release === Release.withCarts) await callers.call(running, "cart", dice.pick(KEYS));
+  });
+  await deploy(cluster, Release.first);
+  await cluster.whole();
 }
 
 /** What `release` must get done. */

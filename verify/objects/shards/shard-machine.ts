@@ -246,14 +246,13 @@ export class ShardMachine extends NodeMachine {
     };
   }
 
-  protected override onWarning(text: string, error: unknown): void {
-    const { name, stack, cause } = (error ?? {}) as Partial<Error>;
-    if (error === undefined || name === "ObjectFailed") return;
+  protected override expectsFault(error: unknown): boolean {
     // A new copy cannot be created on a full disk, and tries again.
-    if (this.#cluster.mayLackSpace && error instanceof DataDirectoryError && isNoSpace(cause)) return;
-    if ([...this.copies.values()].some(({ mayFail }) => mayFail))
-      this.#cluster.reach("a copy fails on a live node");
-    else this.#cluster.site.log.violate(`staysUp: ${text}: ${stack}`);
+    if (this.#cluster.mayLackSpace && error instanceof DataDirectoryError && isNoSpace(error.cause))
+      return true;
+    const mayFail = [...this.copies.values()].some((copy) => copy.mayFail);
+    if (mayFail) this.#cluster.reach("a copy fails on a live node");
+    return mayFail;
   }
 
   /** Faults can keep any node away for longer than `replaceAfterMs`. */
