@@ -101,6 +101,10 @@ describe("with one shard, on every node", () => {
       takeNow(state, cents: number) {
         throw new Shortfall(cents - state.cents, ` for ${randomUUID()}`);
       },
+      link(state) {
+        state.cents = Math.random();
+        return new URL(`http://localhost/${state.cents}`);
+      },
       receipt: (state) => ({ receipt: new Receipt(state.cents) }),
     },
     queries: { cents: (state) => state.cents },
@@ -122,6 +126,14 @@ describe("with one shard, on every node", () => {
         assert.deepEqual([error.cause.missing, error.cause.message], [{ cents: 70 }, error.message]);
       }
       assert.equal(result.receipt.text, "30 cents");
+    }
+  });
+
+  test("a result is never that of a run that does not count", async (t) => {
+    const { nodes } = await threeOf(t, { wallet });
+    for (const node of nodes) {
+      const { commands, queries } = node.objects.wallet.get("ada");
+      assert.equal(String(await commands.link()), `http://localhost/${await queries.cents()}`);
     }
   });
 

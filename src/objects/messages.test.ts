@@ -271,3 +271,30 @@ test("a call with the id of an effect as once is not repeated, however long that
     ),
   );
 });
+
+test("full inboxes that send to each other drain, and a command may not send without limit", async (t) => {
+  const player = jsonObject({
+    initial: { hits: 0 },
+    commands: {
+      serve(_state, count: number, { send }) {
+        for (let i = 0; i < count; i += 1)
+          for (const key of ["a", "b"]) send("player", key, "hit", "x".repeat(1_000_000));
+      },
+      hit(state, ball: string, { send }) {
+        state.hits += 1;
+        if (ball !== "") for (const to of ["a", "b"]) send("player", to, "hit", "");
+      },
+      start: (_state, _: undefined, { send }) => {
+        for (let i = 0; i < 2; i += 1) send("player", "umpire", "serve", 12);
+      },
+    },
+    queries: { hits: (state) => state.hits },
+  });
+  const { get } = (await clusterOf(t)).start({ player }).objects.player;
+  await assert.rejects(get("umpire").commands.serve(40), {
+    code: "COMMAND_REFUSED",
+    message: /limit of 32 MiB/,
+  });
+  await get("umpire").commands.start();
+  for (const key of ["a", "b"]) await until(async () => (await get(key).queries.hits()) === 72);
+});

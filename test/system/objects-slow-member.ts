@@ -17,6 +17,10 @@ const codeOf = (error: { code: string; cause?: { code?: string } }) => error.cau
 const requests = {
   status: () => node.status(),
   work: (ms: number) => commands.work(ms).catch(codeOf),
+  crowd: (ms: number) =>
+    Promise.allSettled(
+      Array.from({ length: 50 }, (_, i) => (i === 25 ? commands.work(ms) : commands.tick())),
+    ).then(() => null),
   later: (ms: number) => commands.later(ms),
   tick: () => commands.tick().catch(codeOf),
   done: () => queries.done().catch(codeOf),

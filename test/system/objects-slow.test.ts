@@ -33,7 +33,7 @@ async function threeNodes(form: string) {
       () => `node ${id} does not serve`,
       PATIENCE,
     );
-  return { members, one, other, serves };
+  return { members, leader, one, other, serves };
 }
 
 describe("a command that blocks", { concurrency: true }, () => {
@@ -69,6 +69,17 @@ describe("a command that blocks", { concurrency: true }, () => {
       assert.deepEqual(await members.ask(one, "done"), []);
     });
   }
+
+  test("for ever on the leader's own node stops no other, where it is called among many", async () => {
+    const { members, leader, one, other, serves } = await threeNodes("one shard");
+    // That process is killed when the tests end.
+    void Promise.allSettled([members.ask(leader, "work", FOR_EVER)]);
+    await until(async () => ![0, leader].includes((await members.ask(one, "status")).leader));
+    await serves(one);
+    await members.ask(one, "crowd", FOR_EVER);
+    await serves(one);
+    await serves(other);
+  });
 
   test("for ever in an alarm stops one node, and is shown as failing", async () => {
     const { members, one, other, serves } = await threeNodes("one shard");

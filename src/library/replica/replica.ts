@@ -464,6 +464,16 @@ export class Replica<C, R, Q, A> {
     return this.#phase.explain();
   }
 
+  /** Whether this replica leads, and a voter has not answered it lately. */
+  get hasSilentVoter(): boolean {
+    return this.voters.some((id) => id !== this.options.id && this.#running?.mayRefuse(id) === true);
+  }
+
+  /** Whether the states of the replicas differ, and no majority has the same (C1). */
+  get areStatesDivided(): boolean {
+    return this.#running?.areStatesDivided ?? false;
+  }
+
   /** A leader tells the others at once what is chosen, because one of them waits for it. */
   announceChosen(): void {
     this.#running?.announceChosen();

@@ -60,6 +60,9 @@ export interface Rerun {
   readonly now: number;
   /** Null if the command drew no random number. */
   readonly seed: readonly number[] | null;
+  /** The checksums of that record, and of all that the command has done. The second is null if it threw. */
+  readonly sumBefore: number;
+  readonly sumAfter: number | null;
   /** Of what it threw, if that is an error. */
   readonly className: string | null;
 }
@@ -70,28 +73,24 @@ export interface SlowCommand {
   readonly until: number;
 }
 
-export function writeOf({ table, id, before, row }: Change): Write {
+export function writeOf({ table, id, before, row }: Change, isWhole: boolean): Write {
   if (row === null) return { table, id, content: null };
   const { due, record, sum } = row;
-  return before === null || record.length < LEAST_DELTA_BYTES
+  return isWhole || before === null || record.length < LEAST_DELTA_BYTES
     ? { table, id, content: { due, bytes: record, sumAfterDelta: null } }
     : { table, id, content: { due, bytes: deltaOf(before, record), sumAfterDelta: sum } };
 }
 
-export function applyWrite(store: ObjectStore, { table, id, content }: Write): void {
-  if (content === null) {
-    store.write(table, id, null);
-    return;
-  }
-  const { due, bytes, sumAfterDelta } = content;
-  if (sumAfterDelta === null) {
-    store.write(table, id, rowOf(id, due, bytes));
-    return;
+/** Returns false if it has a delta that does not fit. The row then stays as it is. */
+export function applyWrite(store: ObjectStore, { table, id, content }: Write): boolean {
+  if (content === null || content.sumAfterDelta === null) {
+    store.write(table, id, content && rowOf(id, content.due, content.bytes));
+    return true;
   }
   const old = store.row(table, id);
-  const record = old && withDelta(old.record, bytes);
-  const row = record && rowOf(id, due, record);
-  // A copy that has differed from the leader's since Synod 0.4.0 keeps its record, where the delta would make nonsense.
-  // Its digest goes on differing, so it is repaired like any such copy.
-  if (row?.sum === sumAfterDelta) store.write(table, id, row);
+  const record = old && withDelta(old.record, content.bytes);
+  const row = record && rowOf(id, content.due, record);
+  if (row?.sum !== content.sumAfterDelta) return false;
+  store.write(table, id, row);
+  return true;
 }

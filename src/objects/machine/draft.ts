@@ -60,6 +60,12 @@ export class Draft implements Rows {
     else change.value = null;
   }
 
+  /** Like `reload` for every object, also those of the store. */
+  forgetValues(): void {
+    for (const change of this.#changes.get("objects")?.values() ?? []) change.value = null;
+    this.store.clearCache();
+  }
+
   /** The object's record at the last `seal`. */
   sealedRecord(id: string): Uint8Array | null {
     const change = this.#latest("objects", id);

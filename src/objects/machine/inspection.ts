@@ -193,7 +193,7 @@ function oldestMessageAt(store: ObjectStore): number {
 }
 
 /** The types of which objects are stored, and that this program does not have. */
-export function strayTypes({ store, catalog, types }: Objects): string[] {
+export function lostTypes({ store, catalog, types }: Objects): string[] {
   return [...catalog.entries.keys()].filter((type) => {
     const prefix = idOf(type, "");
     return !types.has(type) && store.database.objects.ids(prefix, prefix, 1).length > 0;

@@ -22,6 +22,8 @@ type RerunFields = readonly [
   now: number,
   seed: readonly number[] | null,
   className: string | null,
+  sumBefore: number,
+  sumAfter: number | null,
 ];
 type EndingFields = readonly [...ticket: TicketFields, outcome: Packed, rerun: RerunFields | null];
 type BatchFields = readonly [
@@ -198,10 +200,10 @@ function endingIn([node, incarnation, number, settled, outcome, rerun]: EndingFi
   return { ticket: { node, incarnation, number, settled }, outcome, rerun: rerun && rerunIn(rerun) };
 }
 
-function rerunFields({ id, delta, now, seed, className }: Rerun): RerunFields {
-  return [id, delta, now, seed, className];
+function rerunFields({ id, delta, now, seed, className, sumBefore, sumAfter }: Rerun): RerunFields {
+  return [id, delta, now, seed, className, sumBefore, sumAfter];
 }
 
-function rerunIn([id, delta, now, seed, className]: RerunFields): Rerun {
-  return { id, delta, now, seed, className };
+function rerunIn([id, delta, now, seed, className, sumBefore, sumAfter]: RerunFields): Rerun {
+  return { id, delta, now, seed, className, sumBefore, sumAfter };
 }

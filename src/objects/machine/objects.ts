@@ -3,6 +3,7 @@
 // changes, so the copies need no program to stay equal. `docs/internals/objects.md` has the rules.
 
 import { assert } from "../../base/assert.js";
+import { crc32 } from "../../base/crc32.js";
 import { StateClosed } from "../../library/machine/machine.js";
 import type { CommandContext } from "../../library/machine/named-functions.js";
 import { Recording } from "../../library/machine/recording/recording.js";
@@ -54,6 +55,8 @@ export class Objects implements Program {
   onChange: (id: string | null) => void = () => {};
   /** Called for each call of a batch, before the batch changes anything. */
   onEnding: (batch: string, ending: Ending) => void = () => {};
+  /** This copy of the object differs from the leader's, so that a change cannot be applied to it. */
+  onMissedWrite: (id: string) => void = () => {};
   /** A simulation replaces these two, to have no real time limits, and to see what the leader does. */
   stopwatch: Stopwatch = NODE_STOPWATCH;
   perform = perform;
@@ -99,7 +102,8 @@ export class Objects implements Program {
       this.sessions.keep(ending.ticket, now, ending.outcome);
       this.onEnding(id, ending);
     }
-    for (const write of writes) applyWrite(store, write);
+    // Only a copy that has differed since Synod 0.4.0 misses a write. Its digest goes on differing (C1).
+    for (const write of writes) if (!applyWrite(store, write)) this.onMissedWrite(write.id);
     store.database.usesAllTables = true;
     this.lastBatch = { id, isReservation };
     if (after !== null) this.effectCount = batch.effectCount;
@@ -112,9 +116,10 @@ export class Objects implements Program {
   }
 
   /** Within `onEnding`: the object's record before that command; undefined if this copy differs from the leader's. */
-  recordBefore({ id, delta }: Rerun): Uint8Array | null | undefined {
+  recordBefore({ id, delta, sumBefore }: Rerun): Uint8Array | null | undefined {
     if (delta === null) return null;
-    return withDelta(this.store.row("objects", id)?.record ?? NO_RECORD, delta) ?? undefined;
+    const record = withDelta(this.store.row("objects", id)?.record ?? NO_RECORD, delta);
+    return record !== null && crc32(record) === sumBefore ? record : undefined;
   }
 
   #runAndApply(operation: LoggedOperation, { now, random }: CommandContext): unknown {

@@ -37,7 +37,7 @@ export interface Parcel {
   readonly receivers: readonly string[];
 }
 
-/** How full each inbox is that has reached its limit, by object: 1 at the limit. */
+/** The `distance` of each inbox that has reached its limit, by object. */
 export type FullInboxes = ReadonlyMap<string, number>;
 
 export interface WorkName {

@@ -5,6 +5,7 @@ import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import { isBusy, Unavailable } from "../../library/replica/calls/errors.js";
 import { WitnessMachine } from "../../library/replica/state/witness-machine.js";
 import { isInForce } from "../machine/catalog.js";
+import { describeId } from "../machine/ids.js";
 import { ObjectFailed } from "../machine/object-failed.js";
 import type { LogQuery } from "../machine/object-machine.js";
 import type { Objects } from "../machine/objects.js";
@@ -32,13 +33,19 @@ export class Group {
   readonly runner: Runner;
   readonly forwarder: Forwarder;
   readonly logged: LoggedCalls;
-  /** When a failure was last reported, by its code and type. */
+  /** When each kind of failure was last reported. */
   readonly #reportedAt = new Map<string, number>();
 
   constructor(replica: ObjectReplica, objects: Objects) {
     this.replica = replica;
     this.objects = objects;
     this.log = new GroupLog(replica, objects);
+    objects.onMissedWrite = (id) => {
+      if (this.#isTimeToReport("missed write"))
+        replica.report(
+          `${describeId(id)} differs here from the leader's copy, so its last change is missing here`,
+        );
+    };
     this.runner = new Runner(this.log, objects, (failure) => this.report(failure));
     this.forwarder = new Forwarder(replica, this.runner, objects.place.shards === 1);
     this.logged = new LoggedCalls(this.log, (id) =>
@@ -94,12 +101,15 @@ export class Group {
   }
 
   report(failure: ObjectFailed): void {
-    const kind = `${failure.code} ${failure.type}`;
+    // This is the only trace that a refused message leaves.
+    if (failure.code === "MESSAGE_REFUSED" || this.#isTimeToReport(`${failure.code} ${failure.type}`))
+      this.replica.report(failure.message, failure);
+  }
+
+  #isTimeToReport(kind: string): boolean {
     const now = this.replica.clock.now();
-    const isRecent = now - (this.#reportedAt.get(kind) ?? Number.NEGATIVE_INFINITY) < REPORT_PAUSE_MS;
-    // This is the only trace that such a message leaves.
-    if (isRecent && failure.code !== "MESSAGE_REFUSED") return;
+    if (now - (this.#reportedAt.get(kind) ?? Number.NEGATIVE_INFINITY) < REPORT_PAUSE_MS) return false;
     this.#reportedAt.set(kind, now);
-    this.replica.report(failure.message, failure);
+    return true;
   }
 }

@@ -19,7 +19,7 @@ import { checkSnapshotOptions, type NodeSnapshot, type SnapshotOptions } from ".
 import type { NodeStatus } from "./node-status.js";
 import { OneShard } from "./one-shard.js";
 import { type Operating, operating } from "./operating.js";
-import { strayTypeAlarms } from "./stray-types.js";
+import { lostTypeAlarms } from "./lost-types.js";
 
 /** One process of a cluster of objects. It is started, observed, changed and closed like a replica. */
 export interface ObjectNode<Types extends ObjectTypes>
@@ -154,14 +154,14 @@ export function nodeOf<Types extends ObjectTypes>(
     await control.ready(options);
     settled ??= group.untilOwnInForce(READY_WAIT_MS).then(() => {
       const missing = missingCommands(objects.catalog.entries, objects.ownEntries);
-      for (const text of [...missing, ...strayTypeAlarms(group)]) replica.report(text);
+      for (const text of [...missing, ...lostTypeAlarms(group)]) replica.report(text);
     });
     await settled;
   };
   const status: Control["status"] = () => {
     const { alarms, ...rest } = control.status();
     const backlog = group.look(backlogOf);
-    return { ...rest, alarms: [...alarms, ...strayTypeAlarms(group)], ...(backlog && { backlog }) };
+    return { ...rest, alarms: [...alarms, ...lostTypeAlarms(group)], ...(backlog && { backlog }) };
   };
   const close = (): Promise<void> => backend.calls.close(control.close);
   return withObjects({ ...control, ready, status, close }, objects.types, backend);

@@ -31,11 +31,13 @@ export interface Queue {
   readonly bytes: number;
   /** How often the first message could not run. */
   readonly failures: number;
+  /** 0 if it can; 1 if it is blocked by itself; otherwise one more than that of the full inbox that it waits for. */
+  readonly distance: number;
 }
 
 export type QueueTable = "inboxes" | "channels";
 
-export const EMPTY_QUEUE: Queue = { first: 1, next: 1, count: 0, bytes: 0, failures: 0 };
+export const EMPTY_QUEUE: Queue = { first: 1, next: 1, count: 0, bytes: 0, failures: 0, distance: 0 };
 
 export type WorkKind = "alarm" | "effect" | "message";
 

@@ -29,7 +29,8 @@ export interface Rows {
 export class ObjectStore implements Rows {
   readonly database: ObjectDatabase;
   /** Null for an object that is known not to exist. */
-  readonly #cache: Cache<CachedObject | null>;
+  #cache: Cache<CachedObject | null>;
+  readonly #cacheSize: () => number;
   /** What `count` returns, by table. A table is counted when it is first asked for. */
   readonly #counts = new Map<TableName, number>();
   /** The sum of the checksums of all rows except results, and of the ids of all results that were ever kept. */
@@ -37,6 +38,7 @@ export class ObjectStore implements Rows {
 
   constructor(database: ObjectDatabase, cacheSize: () => number, digest: number) {
     this.database = database;
+    this.#cacheSize = cacheSize;
     this.#cache = new Cache(cacheSize);
     this.digest = digest;
   }
@@ -57,6 +59,10 @@ export class ObjectStore implements Rows {
   disown(id: string): void {
     const cached = this.#cache.get(id);
     if (cached) cached.value = null;
+  }
+
+  clearCache(): void {
+    this.#cache = new Cache(this.#cacheSize);
   }
 
   /** Gives the store the value of `row`, if that is the object's present one. This saves decoding it. */

@@ -537,6 +537,10 @@ export class Running<C, R, Q, A> implements Phase<C> {
     return this.#joined.opened.identity.incarnation;
   }
 
+  get areStatesDivided(): boolean {
+    return this.#divergence.isDivided;
+  }
+
   announceChosen(): void {
     this.#path.post({ kind: "announce" });
   }

@@ -108,6 +108,10 @@ export class Divergence {
     this.#hasOtherPast = opened.replayCheck.unmatched !== null;
   }
 
+  get isDivided(): boolean {
+    return this.#divided !== null;
+  }
+
   /** A replica that was fenced when it stopped still is. */
   start(): void {
     const { fence } = this.#opened;

@@ -3,7 +3,7 @@
 import { limitedBytes, resultIdOf } from "../../store/records.js";
 import type { Call, RoutedCall } from "../operations.js";
 import { type Packed, pack, refusalRecord, resultRecord, unpack } from "../outcomes.js";
-import { prepare, runCommand } from "./commands.js";
+import { type Done, prepare, runCommand } from "./commands.js";
 import { keepResult, keptResult } from "./pins.js";
 import { isInterruption, NotRun, type Run } from "./run.js";
 
@@ -12,7 +12,7 @@ export interface Endings<T> {
   /** An earlier call with the same `once` had this outcome. */
   repeated(record: Uint8Array): T;
   /** If it throws, the command is refused. */
-  returned(result: unknown): T;
+  returned(result: unknown, done: Done): T;
   refused(thrown: unknown): T;
 }
 
@@ -39,8 +39,8 @@ export function runCall<T>(run: Run, { id, command, once, argument }: Call, endi
   if (first !== null) return endings.repeated(first);
   prepare(run, id, command);
   try {
-    return runCommand(run, { id, command, argument }, (result) => {
-      const ending = endings.returned(result);
+    return runCommand(run, { id, command, argument }, (result, done) => {
+      const ending = endings.returned(result, done);
       if (resultId !== null)
         keepResult(run, id, once, resultId, resultRecord(result, "the result of a call with once"));
       return ending;

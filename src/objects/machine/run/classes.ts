@@ -2,18 +2,23 @@
 // plain form, and what is needed to run the command again. The caller's node does that on a copy, with its own program,
 // and uses what it gets if that agrees with the plain form (O4).
 import { bytesEqual } from "../../../base/bytes.js";
+import { crc32 } from "../../../base/crc32.js";
 import { copyOf } from "../../../library/machine/copy.js";
-import { stateIn } from "../../../library/machine/json-state.js";
+import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
 import { OBJECT } from "../../../library/machine/state-format.js";
 import { FOREIGN, flawOf, kindOf } from "../../../library/machine/storable.js";
-import { objectIn } from "../../store/records.js";
+import { objectIn, objectRecord } from "../../store/records.js";
 import type { Rerun } from "../batch.js";
-import { type Packed, pack, refusalFields, refusalIn, refusalRecord } from "../outcomes.js";
+import { shapeOf } from "../catalog.js";
+import { type Packed, pack, packedBytes, refusalFields, refusalIn, refusalRecord } from "../outcomes.js";
 import { randomFrom } from "../seeds.js";
 import type { Original } from "../tasks.js";
 import { wishesFrom } from "./command-context.js";
-import { type Invocation, invoke, NO_ALARMS } from "./commands.js";
+import { type Done, type Invocation, invoke, NO_ALARMS } from "./commands.js";
 import { entryOf, type Program } from "./run.js";
+
+/** It is part of one entry of the log. */
+const MOST_RESULT_BYTES = 16 << 20;
 
 /** Whether a record has all of it. */
 export function isPlainData(value: unknown): boolean {
@@ -39,7 +44,7 @@ function partsOf(value: object): Iterable<unknown> {
   return ArrayBuffer.isView(value) ? [] : Object.values(value);
 }
 
-/** Instances of classes become objects with their fields, and functions are left out. */
+/** Instances of classes become what their `toJSON` returns, or objects with their fields, and functions are left out. */
 function plainFormOf(value: unknown, copies = new Map<object, unknown>()): unknown {
   if (typeof value === "function" || typeof value === "symbol") return undefined;
   if (typeof value !== "object" || value === null) return value;
@@ -59,11 +64,23 @@ function shallowPlainForm(value: object, plain: (part: unknown) => unknown): unk
   if (value instanceof Date) return new Date(value);
   if (value instanceof Error) return refusalFields(value);
   if (value instanceof Uint8Array && kindOf(value) !== FOREIGN) return value;
+  if ("toJSON" in value && typeof value.toJSON === "function") return plain(value.toJSON());
   return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, plain(part)]));
 }
 
 export function packPlainForm(result: unknown): Packed {
-  return pack(plainFormOf(result), "the result of a command");
+  return packResult(plainFormOf(result));
+}
+
+export function packResult(result: unknown): Packed {
+  const packed = pack(result, "the result of a command");
+  if (packedBytes(packed) <= MOST_RESULT_BYTES) return packed;
+  throw new RangeError("the result of a command would be larger than the limit of 16 MiB: use a query");
+}
+
+/** The plain form does not show what an instance keeps to itself, such as a random id that is in the state too. */
+export function sumOf({ record, wishes }: Done): number {
+  return crc32(stateBytes([record, wishes.effects, wishes.messages]));
 }
 
 export function classNameOf(thrown: unknown): string | null {
@@ -75,11 +92,12 @@ export function originalOf(
   program: Program,
   invocation: Invocation,
   record: Uint8Array | null,
-  { now, seed, className }: Rerun,
+  { now, seed, className, sumAfter }: Rerun,
   outcome: Packed,
 ): Original | null {
   const object = record && objectIn(record);
-  const state = object?.state ?? (stateIn(entryOf(program, invocation.id).initial) as object);
+  const entry = entryOf(program, invocation.id);
+  const state = object?.state ?? (stateIn(entry.initial) as object);
   const run = { program, now, random: randomFrom(seed ?? [0, 0, 0, 0]), isLogged: false };
   const isOutcome = (packed: Packed): boolean =>
     packed instanceof Uint8Array && outcome instanceof Uint8Array
@@ -88,7 +106,11 @@ export function originalOf(
   try {
     const wishes = wishesFrom(object?.alarms ?? NO_ALARMS, 0);
     const result = invoke(run, invocation, state, wishes, (work) => work());
-    return isOutcome(packPlainForm(result)) ? { isRefusal: false, value: copyOf(result) } : null;
+    const after = wishes.isRemoved
+      ? null
+      : objectRecord({ shape: shapeOf(entry), alarms: wishes.alarms, state });
+    const isSame = sumOf({ record: after, wishes }) === sumAfter && isOutcome(packPlainForm(result));
+    return isSame ? { isRefusal: false, value: copyOf(result) } : null;
   } catch (thrown) {
     if (isOutcome(refusalRecord(thrown))) return { isRefusal: true, value: thrown };
     if (className === null || classNameOf(thrown) !== className) return null;

@@ -12,19 +12,25 @@ import { entryOf, type Run } from "./run.js";
 
 /** The latest time of a `Date`. */
 const LAST_TIME = 8.64e15;
+/** The effects and messages of a command are part of one entry of the log. */
+const MOST_BYTES = 32 << 20;
+/** About what one of them takes there, beside its argument and the ids of objects. */
+const ROW_BYTES = 128;
 
 export interface Wishes {
   alarms: readonly Alarm[];
   /** As records. */
   readonly effects: Uint8Array[];
   readonly messages: Omit<Message, "id">[];
+  /** Of the effects and the messages. */
+  bytes: number;
   isRemoved: boolean;
   /** No alarm is set before this time, so that one which keeps setting itself lets the others run. */
   readonly earliest: number;
 }
 
 export function wishesFrom(alarms: readonly Alarm[], earliest: number): Wishes {
-  return { alarms, effects: [], messages: [], isRemoved: false, earliest };
+  return { alarms, effects: [], messages: [], bytes: 0, isRemoved: false, earliest };
 }
 
 export function contextFor(
@@ -67,7 +73,9 @@ export function contextFor(
     effect(name, argument) {
       check("effect", name);
       const effect: Effect = { object: id, name, failures: 0, argument: dataOf(name, argument) };
-      wishes.effects.push(effectRecord(effect, limitedBytes));
+      const record = effectRecord(effect, limitedBytes);
+      wishes.effects.push(record);
+      wishes.bytes += record.length + ROW_BYTES;
     },
     send(type: string, key: string, command: string, given?: unknown, options: SendOptions = {}) {
       if (isLogged) throw new TypeError("send needs Synod 0.5.0 or later on all nodes: finish the upgrade");
@@ -82,11 +90,20 @@ export function contextFor(
       const { onRefused } = options;
       if (onRefused !== undefined) check("command", onRefused);
       const argument = dataOf(command, given);
-      limitedBytes(argument, `the argument of ${command}`);
       const to = idOf(type, key);
+      // Both ids are in the record and in the name of a row.
+      wishes.bytes +=
+        limitedBytes(argument, `the argument of ${command}`).length + 3 * (id.length + to.length) + ROW_BYTES;
       wishes.messages.push({ from: id, to, command, argument, onRefused, isReturn: false, sentAt: now });
     },
   };
+}
+
+export function checkSize({ bytes }: Wishes): void {
+  if (bytes > MOST_BYTES)
+    throw new RangeError(
+      "the effects and messages of one command would be larger than the limit of 32 MiB: spread them over several",
+    );
 }
 
 /** Of two alarms with the same time, the older one runs first. */

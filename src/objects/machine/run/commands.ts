@@ -8,7 +8,7 @@ import { shapeOf } from "../catalog.js";
 import { typeIn } from "../ids.js";
 import { missingCommand } from "../missing-command.js";
 import { ObjectFailed } from "../object-failed.js";
-import { checkName, contextFor, type Wishes, wishesFrom } from "./command-context.js";
+import { checkName, checkSize, contextFor, type Wishes, wishesFrom } from "./command-context.js";
 import { forgetAlarmFailures } from "./failures.js";
 import { migratedCopy } from "./migrations.js";
 import { checkRoom, post } from "./queues.js";
@@ -25,6 +25,13 @@ export interface Invocation {
   /** For an alarm: the others, and the leader's time. */
   readonly alarm?: { readonly others: readonly Alarm[]; readonly time: number };
   readonly isMessage?: boolean;
+}
+
+/** All that a command has done. */
+export interface Done {
+  /** Null if it has removed its object. */
+  readonly record: Uint8Array | null;
+  readonly wishes: Wishes;
 }
 
 /** Migrates the object if necessary. Throws `NotRun` if this node cannot run the command on it now. */
@@ -52,7 +59,11 @@ export function prepare(run: Run, id: string, command: string): void {
 }
 
 /** Returns what `finish` makes of the result. If the command or `finish` throws, nothing has changed. */
-export function runCommand<T>(run: Run, invocation: Invocation, finish: (result: unknown) => T): T {
+export function runCommand<T>(
+  run: Run,
+  invocation: Invocation,
+  finish: (result: unknown, done: Done) => T,
+): T {
   const { program, draft } = run;
   const { id, command, alarm, isMessage = false } = invocation;
   const entry = entryOf(program, id);
@@ -66,8 +77,9 @@ export function runCommand<T>(run: Run, invocation: Invocation, finish: (result:
   let finished: T;
   try {
     record = wishes.isRemoved ? null : objectRecord(value, limitedBytes);
+    if (!run.isLogged) checkSize(wishes);
     for (const { to } of wishes.messages) checkRoom(run, to, isMessage);
-    finished = finish(result);
+    finished = finish(result, { record, wishes });
   } catch (error) {
     draft.reload(id);
     throw error;

@@ -21,7 +21,7 @@ import { refusalFields } from "../outcomes.js";
 import type { FullInboxes, Parcel } from "../tasks.js";
 import { prepare, runCommand } from "./commands.js";
 import { forgetFailure, noteFailure } from "./failures.js";
-import { append, fullnessOf, post, takeOut } from "./queues.js";
+import { append, fullQueue, NoRoom, post, takeOut } from "./queues.js";
 import { isInterruption, NotRun, newId, type Run, retryAt } from "./run.js";
 
 /** Shorter than for an alarm, because the messages behind it wait too. */
@@ -38,8 +38,12 @@ export function accept({ draft, time }: Run, { channel, first, records, receiver
     for (const record of news) append(draft, "inboxes", (stateIn(record) as Message).to, record, time);
     draft.put("notes", noteId, null, recordOf({ channel, upTo: known + news.length }));
   }
-  const inboxes = receivers.map((id) => [id, fullnessOf(draft, "inboxes", id)] as const);
-  return new Map(inboxes.filter(([, fullness]) => fullness >= 1));
+  const full = new Map<string, number>();
+  for (const id of receivers) {
+    const inbox = fullQueue(draft, "inboxes", id);
+    if (inbox !== null) full.set(id, inbox.distance);
+  }
+  return full;
 }
 
 export function dropDelivered({ draft }: Run, channel: string, upTo: number): void {
@@ -69,7 +73,8 @@ export function receive(run: Run, id: string, mostFailures: number): ObjectFaile
     if (error instanceof NotRun || message.isReturn) {
       const cause = error instanceof NotRun ? error.cause : error;
       const due = retryAt(run.time, inbox.failures, LONGEST_RETRY_MS);
-      draft.put("inboxes", id, due, recordOf({ ...inbox, failures: inbox.failures + 1 }));
+      const distance = error instanceof NoRoom ? error.distance + 1 : 1;
+      draft.put("inboxes", id, due, recordOf({ ...inbox, failures: inbox.failures + 1, distance }));
       noteFailure(run, { kind: "message", object: id, id: message.id }, cause);
       return new ObjectFailed("MESSAGE_FAILED", id, what, cause);
     }

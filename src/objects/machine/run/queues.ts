@@ -21,32 +21,44 @@ const LIMITS = {
   inboxes: { count: 10_000, bytes: 16 << 20 },
   channels: { count: 100_000, bytes: 64 << 20 },
 };
-/** The command of a message may go beyond the limits, so that two objects with full inboxes can answer each other. */
-const FULLNESS_FOR_MESSAGES = 2;
+/** See `Queue.distance`. Inboxes that wait for each other count up to this, and then go on. */
+const LONGEST_DISTANCE = 4;
 
-/** 1 at the limit. */
-export function fullnessOf(rows: Rows, table: QueueTable, id: string): number {
-  const { count, bytes } = contentOf(rows, table, id) ?? EMPTY_QUEUE;
-  return Math.max(count / LIMITS[table].count, bytes / LIMITS[table].bytes);
+/** A command had no effect, because too many messages wait for a receiver of its own. */
+export class NoRoom extends NotRun {
+  /** That of the receiver's inbox. */
+  readonly distance: number;
+
+  constructor(receiver: string, distance: number) {
+    super(
+      new Overloaded(
+        `too many messages are waiting for ${receiver}: try again later, or see pending() for the cause`,
+      ),
+    );
+    this.distance = distance;
+  }
 }
 
-/** Throws `NotRun` if too many messages wait for the object `to`. */
+/** Null if it has room. */
+export function fullQueue(rows: Rows, table: QueueTable, id: string): Queue | null {
+  const queue = contentOf(rows, table, id);
+  return queue !== null && (queue.count >= LIMITS[table].count || queue.bytes >= LIMITS[table].bytes)
+    ? queue
+    : null;
+}
+
+/**
+ * Throws `NoRoom` if too many messages wait for the object `to`. The command of a message waits only for an inbox that is
+ * blocked. One that is merely full may get room only by that command, as when two objects answer each other.
+ */
 export function checkRoom({ program, draft }: Run, to: string, isMessage: boolean): void {
   const { shard, shards } = program.place;
   const target = shardOf(to, shards);
-  const most = isMessage ? FULLNESS_FOR_MESSAGES : 1;
-  const inbox = target === shard ? fullnessOf(draft, "inboxes", to) : (program.fullInboxes.get(to) ?? 0);
-  if (inbox >= most) throw tooMany(describeId(to));
-  if (target !== shard && fullnessOf(draft, "channels", channelOf(shard, target)) >= most)
-    throw tooMany(`shard ${target}, which has ${describeId(to)}`);
-}
-
-function tooMany(receiver: string): NotRun {
-  return new NotRun(
-    new Overloaded(
-      `too many messages are waiting for ${receiver}: try again later, or see pending() for the cause`,
-    ),
-  );
+  const distance = target === shard ? fullQueue(draft, "inboxes", to)?.distance : program.fullInboxes.get(to);
+  if (distance !== undefined && (!isMessage || (distance > 0 && distance < LONGEST_DISTANCE)))
+    throw new NoRoom(describeId(to), distance);
+  if (target !== shard && fullQueue(draft, "channels", channelOf(shard, target)) !== null)
+    throw new NoRoom(`shard ${target}, which has ${describeId(to)}`, 0);
 }
 
 export function post({ program, draft, time }: Run, message: Message): void {
@@ -84,8 +96,15 @@ export function takeOut(
   const isFirst = number === queue.first;
   let { first } = queue;
   while (first < queue.next && draft.row("messages", placeOf(id, first)) === null) first += 1;
-  const failures = isFirst ? 0 : queue.failures;
-  const shorter: Queue = { first, next: queue.next, count, bytes: queue.bytes - record.length, failures };
+  const { failures, distance } = isFirst ? EMPTY_QUEUE : queue;
+  const shorter: Queue = {
+    first,
+    next: queue.next,
+    count,
+    bytes: queue.bytes - record.length,
+    failures,
+    distance,
+  };
   const due = isFirst ? time : (draft.row(table, id)?.due ?? time);
   draft.put(table, id, count === 0 ? null : due, recordOf(shorter));
 }

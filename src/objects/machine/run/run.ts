@@ -23,7 +23,7 @@ export interface Program {
   readonly types: Types;
   readonly catalog: Catalog;
   readonly place: Place;
-  /** Those in other shards, as far as this node has heard. */
+  /** The `FullInboxes` of other shards, as far as this node has heard. */
   readonly fullInboxes: ReadonlyMap<string, number>;
   readonly stopwatch: Stopwatch;
   recording: Recording;

@@ -1,16 +1,18 @@
 // Performs one task of the leader on its draft.
 import { unreachable } from "../../../base/assert.js";
+import { crc32 } from "../../../base/crc32.js";
 import { copyOf } from "../../../library/machine/copy.js";
 import { treeOf } from "../../../library/machine/json-value.js";
 import { deltaOf } from "../../store/delta.js";
 import type { Ending, Rerun } from "../batch.js";
-import { type Packed, pack, refusalRecord, unpack } from "../outcomes.js";
+import { type Packed, refusalRecord, unpack } from "../outcomes.js";
 import type { TaskRandom } from "../seeds.js";
 import type { CallTask, Original, Task } from "../tasks.js";
 import { TookTooLong } from "../time-limit.js";
 import { runAlarm } from "./alarms.js";
 import { type Endings, PACKED, runCall } from "./calls.js";
-import { classNameOf, isPlainData, packPlainForm } from "./classes.js";
+import { classNameOf, isPlainData, packPlainForm, packResult, sumOf } from "./classes.js";
+import type { Done } from "./commands.js";
 import { deleteEffect, retryEffect } from "./effects.js";
 import { accept, dropDelivered, receive } from "./messages.js";
 import { cancel, purge } from "./operator.js";
@@ -88,25 +90,33 @@ class KeepingClasses implements Endings<Packed> {
     return record.slice();
   }
 
-  returned(result: unknown): Packed {
-    if (isPlainData(result)) return pack(result, "the result of a command");
-    this.#keep({ isRefusal: false, value: copyOf(result) });
+  returned(result: unknown, done: Done): Packed {
+    if (isPlainData(result)) return packResult(result);
+    this.#keep({ isRefusal: false, value: copyOf(result) }, sumOf(done));
     return packPlainForm(result);
   }
 
   refused(thrown: unknown): Packed {
     // It must not run again without a time limit.
-    if (!(thrown instanceof TookTooLong)) this.#keep({ isRefusal: true, value: thrown });
+    if (!(thrown instanceof TookTooLong)) this.#keep({ isRefusal: true, value: thrown }, null);
     return refusalRecord(thrown);
   }
 
-  #keep(original: Original): void {
+  #keep(original: Original, sumAfter: number | null): void {
     const { draft, now, seeds, batch } = this.#run;
     const { id, onOriginal } = this.#task;
     const record = draft.row("objects", id)?.record;
     const delta = record === undefined ? null : deltaOf(draft.sealedRecord(id) ?? NO_RECORD, record);
     const className = original.isRefusal ? classNameOf(original.value) : null;
-    this.rerun = { id, delta, now, seed: seeds.seed, className };
+    this.rerun = {
+      id,
+      delta,
+      now,
+      seed: seeds.seed,
+      className,
+      sumBefore: crc32(record ?? NO_RECORD),
+      sumAfter,
+    };
     onOriginal?.(batch, original);
   }
 }

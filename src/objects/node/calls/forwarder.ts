@@ -1,7 +1,9 @@
 // Takes tasks to the leader, which may be this member, and answers those of the others while it is. The tasks of one turn
 // travel as one question. This file alone knows the fields of these questions and answers, which are a released format.
+// Rule: a network may lose a question, so the leader takes a member's questions only without a gap. After any failure,
+// the member gives up all that are open and begins a new series, in which its callers try again in order.
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
-import { Closed, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
+import { Closed, NoSpace, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import { Topic } from "../../../library/replica/calls/questions.js";
 import { type TicketFields, ticketFields, ticketIn } from "../../machine/log-format.js";
 import { type Packed, packedBytes, refusalIn, refusalRecord } from "../../machine/outcomes.js";
@@ -23,13 +25,20 @@ type TaskFields =
       argument: Packed,
       isRetry: boolean,
     ];
-/** The records of the errors by the index of their task, and the results. */
-type AnswerFields = readonly [errors: ReadonlyMap<number, Uint8Array>, results: readonly unknown[]];
+/** `series` differs from all earlier ones of the asker. `number` counts its questions from 0. */
+type QuestionFields = readonly [asker: number, series: string, number: number, tasks: readonly TaskFields[]];
+/** Null after a gap. Otherwise the records of the errors by the index of their task, and the results. */
+type AnswerFields = readonly [errors: ReadonlyMap<number, Uint8Array>, results: readonly unknown[]] | null;
 
 interface Waiting {
   readonly task: CallTask | RemoteTask;
   resolve(result: unknown): void;
   reject(error: unknown): void;
+}
+
+interface Series {
+  readonly name: string;
+  next: number;
 }
 
 export class Forwarder {
@@ -38,6 +47,15 @@ export class Forwarder {
   readonly #isOnlyShard: boolean;
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
+  /** The questions without an answer, and when each was asked. Oldest first. */
+  readonly #open = new Map<readonly Waiting[], number>();
+  /** Null until the next question begins one. */
+  #series: Series | null = null;
+  /** How many series in a row have ended for lack of an answer. A leader that is only slow gets more time. */
+  #silences = 0;
+  #timer: unknown = null;
+  /** The latest series of each other member. */
+  readonly #heard = new Map<number, Series>();
 
   /** With one shard, a caller finds its outcome in its own log, so the answers leave it out. */
   constructor(replica: ObjectReplica, runner: Runner, isOnlyShard: boolean) {
@@ -45,6 +63,11 @@ export class Forwarder {
     this.#runner = runner;
     this.#isOnlyShard = isOnlyShard;
     replica.answerQuestions((question) => this.#answer(question), Topic.tasks);
+    replica.waiters.observe(() => {
+      // A timer would keep the process alive.
+      if (!replica.isOpen && this.#open.size === 0) this.#giveUpOpen("this node is closed");
+    });
+    replica.on("leader", () => this.#giveUpOpen("the leader has changed"));
   }
 
   /** One attempt. Rejects with `OutcomeUnknown`, or else the attempt has had no effect. */
@@ -67,35 +90,74 @@ export class Forwarder {
     if (waiting.length === 0) return;
     this.#waiting = [];
     this.#waitingBytes = 0;
-    const question = stateBytes(waiting.map(({ task }) => taskFields(task)));
-    this.#replica.askLeader(question, { topic: Topic.tasks }).then(
-      (answer) => {
-        const [errors, results] = stateIn(answer) as AnswerFields;
-        for (const [i, { resolve, reject }] of waiting.entries()) {
-          const error = errors.get(i);
-          if (error === undefined) resolve(results[i]);
-          else reject(revived(refusalIn(error)));
-        }
-      },
-      (cause: Error) => {
-        const error = cause instanceof Unavailable ? new OutcomeUnknown(cause.message) : cause;
-        for (const { reject } of waiting) reject(error);
-      },
+    const { clock, options } = this.#replica;
+    this.#series ??= { name: options.randomHex(4), next: 0 };
+    const tasks = waiting.map(({ task }) => taskFields(task));
+    const fields: QuestionFields = [options.id, this.#series.name, this.#series.next++, tasks];
+    this.#open.set(waiting, clock.now());
+    this.#timer ??= clock.at(clock.now() + options.electionMs, this.#checkSilence);
+    this.#replica.askLeader(stateBytes(fields), { topic: Topic.tasks }).then(
+      (answer) => this.#onAnswer(waiting, stateIn(answer) as AnswerFields),
+      (error: Error) => this.#open.has(waiting) && this.#giveUpOpen(error.message),
     );
   }
 
+  #onAnswer(waiting: readonly Waiting[], answer: AnswerFields): void {
+    if (!this.#open.has(waiting)) return;
+    if (answer === null) {
+      this.#giveUpOpen("an earlier message to the leader was lost");
+      return;
+    }
+    this.#open.delete(waiting);
+    this.#silences = 0;
+    const [errors, results] = answer;
+    for (const [i, { resolve, reject }] of waiting.entries()) {
+      const error = errors.get(i);
+      if (error === undefined) resolve(results[i]);
+      else reject(revived(refusalIn(error)));
+    }
+  }
+
+  readonly #checkSilence = (): void => {
+    const { clock, options } = this.#replica;
+    const [askedAt] = this.#open.values();
+    this.#timer = null;
+    if (askedAt === undefined) return;
+    const deadline = askedAt + Math.min(options.electionMs * 2 ** this.#silences, options.requestTimeoutMs);
+    if (clock.now() < deadline) {
+      this.#timer = clock.at(deadline, this.#checkSilence);
+      return;
+    }
+    this.#silences += 1;
+    this.#giveUpOpen("the leader has not answered");
+  };
+
+  #giveUpOpen(reason: string): void {
+    for (const waiting of this.#open.keys()) for (const { reject } of waiting) reject(new OutcomeUnknown(reason));
+    this.#open.clear();
+    this.#series = null;
+    this.#replica.clock.cancel(this.#timer ?? undefined);
+    this.#timer = null;
+  }
+
+  /** A leader that closes, or is the only one with a full disk, hands over, and its successor takes the task. */
+  #errorForAsker(error: unknown): unknown {
+    const isOwn = error instanceof Closed || (error instanceof NoSpace && !this.#replica.isQuorumFull);
+    return isOwn ? new Unavailable(error.message) : error;
+  }
+
   async #answer(question: Uint8Array): Promise<Uint8Array> {
-    const tasks = (stateIn(question) as TaskFields[]).map(taskIn);
+    const [asker, name, number, fields] = stateIn(question) as QuestionFields;
+    const known = this.#heard.get(asker);
+    if (number !== 0 && (known?.name !== name || known.next !== number)) return stateBytes(null satisfies AnswerFields);
+    this.#heard.set(asker, { name, next: number + 1 });
+    const tasks = fields.map(taskIn);
     const settled = await Promise.allSettled(tasks.map((task) => this.#perform(task)));
     const errors = new Map<number, Uint8Array>();
     const results = settled.map((one, i) => {
       if (one.status === "fulfilled")
         return this.#isOnlyShard && tasks[i]?.kind === "call" ? null : one.value;
-      // The asker's own node is not closed.
-      errors.set(
-        i,
-        refusalRecord(one.reason instanceof Closed ? new Unavailable(one.reason.message) : one.reason),
-      );
+      errors.set(i, refusalRecord(this.#errorForAsker(one.reason)));
       return null;
     });
     if (this.#isOnlyShard) this.#replica.announceChosen();

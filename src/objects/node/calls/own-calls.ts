@@ -27,8 +27,8 @@ import { originalOf } from "../../machine/run/classes.js";
 import { argumentOf } from "../../machine/run/tasks.js";
 import type { CallTask, Original } from "../../machine/tasks.js";
 import { type Group, notInForce } from "../group.js";
+import { grows } from "./batch-maker.js";
 import { NoLongerLogged } from "./logged-calls.js";
-import { grows } from "./runner.js";
 import { TicketCounter } from "./tickets.js";
 
 /** By `packedBytes`, so 65,536 small calls. */

@@ -2,52 +2,32 @@
 // The next batch is made on top of those in flight. Rules: a task is answered only when its batch has been applied here,
 // even if it has changed nothing (O2). And if a batch is skipped, its tasks are run again, in order (O1).
 import { Random } from "../../../base/random.js";
-import { StateCorrupt } from "../../../library/machine/machine.js";
+import { messageOf } from "../../../base/thrown.js";
 import { OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
-import type { Batch, Ending, SlowCommand } from "../../machine/batch.js";
-import { writeOf } from "../../machine/batch.js";
+import { type Batch, writeOf } from "../../machine/batch.js";
 import { Forgotten } from "../../machine/call-sessions.js";
 import { type Change, Draft } from "../../machine/draft.js";
-import { typeIn } from "../../machine/ids.js";
 import { ObjectFailed } from "../../machine/object-failed.js";
 import type { Objects } from "../../machine/objects.js";
-import { NeedsMoreTime, NotRun, type TimeLimit } from "../../machine/run/run.js";
-import { argumentOf, type TaskRun } from "../../machine/run/tasks.js";
-import { TaskRandom } from "../../machine/seeds.js";
+import { NotRun } from "../../machine/run/run.js";
 import type { Task } from "../../machine/tasks.js";
+import { BATCH, BatchMaker, finalLimitMs, type Job } from "./batch-maker.js";
 import type { GroupLog } from "./group-log.js";
 
-/** A batch ends with whichever of these is reached first. The time lets heartbeats through. */
-const BATCH = { tasks: 256, bytes: 1 << 20, ms: 5 };
 /** With this many batches in flight, the next waits until it is worth a round of its own. */
 const BUSY_BATCHES = 2;
 const WORTHWHILE_TASKS = 64;
 const MOST_BATCHES = 16;
-/** A command is given at least as long as a thread's watchdog gives it. */
-const LEAST_FINAL_MS = 5000;
-/** For how long a command that has been slow only runs with a time limit. */
-const SUSPICION_MS = 3_600_000;
 /** How often a runner looks again whose tasks wait for something. */
 const RECHECK_MS = 50;
-
-interface Job {
-  readonly task: Task;
-  /** An earlier leader may have run it, and never returned. */
-  readonly isSuspect: boolean;
-  readonly deadline: number;
-  readonly resolve: (result: unknown) => void;
-  readonly reject: (error: unknown) => void;
-  /** It has reached the short time limit, and so gets a reservation and the final limit. */
-  isSlow: boolean;
-  result: unknown;
-}
 
 interface Flight {
   readonly id: string;
   readonly now: number;
-  readonly jobs: readonly Job[];
-  /** Null while it is not known whether the batch is applied. */
-  isSkipped: boolean | null;
+  readonly done: BatchMaker["done"];
+  isSkipped: boolean;
+  /** The tasks of a batch before it have failed, and its own must not overtake their retries. */
+  followsFailure: boolean;
 }
 
 /** Batches of which each follows the one before. */
@@ -88,7 +68,7 @@ export class Runner {
     const { clock, options } = this.#log.replica;
     const deadline = clock.now() + options.requestTimeoutMs;
     return new Promise((resolve, reject) => {
-      this.#queue.push({ task, isSuspect, deadline, resolve, reject, isSlow: false, result: undefined });
+      this.#queue.push({ task, isSuspect, deadline, resolve, reject, isSlow: false });
       this.#schedule();
     });
   }
@@ -137,7 +117,7 @@ export class Runner {
     if (last?.isReservation !== true || this.#hasReservation) return null;
     const now = replica.clock.now();
     if (this.#reservation.id !== last.id) this.#reservation = { id: last.id, seenAt: now };
-    const isOver = now > this.#reservation.seenAt + this.#finalMs + 2 * replica.options.electionMs;
+    const isOver = now > this.#reservation.seenAt + finalLimitMs(replica) + 2 * replica.options.electionMs;
     return isOver ? null : "an earlier leader is running a slow command";
   }
 
@@ -195,123 +175,60 @@ export class Runner {
     const previous = this.#flights.at(-1);
     const time = Math.floor(replica.wallNow());
     const now = Math.max(time, previous?.now ?? 0, replica.control?.time?.now() ?? 0);
-    const making: Making = { id: this.#newId(), draft, now, time, endings: [], jobs: [], slow: null };
-    this.#chain = chain;
-    try {
-      replica.withState(() => this.#runJobs(making, mostTasks));
-    } catch (error) {
-      this.#chain = null;
-      for (const { reject } of [...making.jobs, ...this.#queue.splice(0)]) reject(error);
-      return;
-    }
-    const { id, endings, jobs, slow } = making;
-    const changes = draft.seal();
-    if (jobs.length + changes.length > 0 || isReservation || this.#hasReservation) {
-      const after = previous?.id ?? chain.applied;
-      const { effectCount } = draft;
-      const writes = changes.map(writeOf);
-      this.#propose(
-        { id, after, generation, isReservation, effectCount, writes, endings, slow },
-        now,
-        jobs,
-        changes,
-      );
-    }
+    const id = this.#newId();
+    const surroundings = { replica, objects: this.#objects, drawWord: this.#drawWord };
+    const maker = new BatchMaker(surroundings, { batch: id, draft, now, time });
+    this.#chain = this.#make(maker, mostTasks) ? chain : null;
     if (!isReservation && this.#queue.length > 0) this.#schedule();
-  }
-
-  #runJobs(making: Making, mostTasks: number): void {
-    const { clock } = this.#log.replica;
-    const until = clock.now() + BATCH.ms;
-    let taken = 0;
-    try {
-      for (const job of this.#queue) {
-        if (taken === mostTasks || (job.isSlow && taken > 0)) break;
-        if (!this.#run(job, making)) break;
-        taken += 1;
-        if (making.draft.writtenBytes >= BATCH.bytes || clock.now() >= until) break;
-      }
-    } finally {
-      this.#queue.splice(0, taken);
-    }
-  }
-
-  /** Returns false if the job is to stay in the queue. */
-  #run(job: Job, making: Making): boolean {
-    const { id: batch, draft, now, time, endings } = making;
-    const { clock } = this.#log.replica;
-    const seeds = new TaskRandom(this.#drawWord);
-    let limitedName: string | null = null;
-    const limitOf = (id: string, command: string): TimeLimit | null => {
-      const { slowCommands } = this.#objects;
-      if (!job.isSuspect && !job.isSlow && slowCommands.size === 0) return null;
-      limitedName = `${typeIn(id)} ${command}`;
-      if (job.isSlow) return { ms: this.#finalMs, isFinal: true };
-      const isSuspect = job.isSuspect || (slowCommands.get(limitedName) ?? 0) > now;
-      return isSuspect ? { ms: this.#shortMs, isFinal: false } : null;
-    };
-    const { random } = seeds;
-    const program = this.#objects;
-    const run: TaskRun = {
-      program,
-      draft,
+    if (this.#chain === null) return;
+    const { done, endings, slow } = maker;
+    const changes = draft.seal();
+    if (done.length + changes.length === 0 && !isReservation && !this.#hasReservation) return;
+    const after = previous?.id ?? chain.applied;
+    const { effectCount } = draft;
+    // A delta is of no use to a copy that differs, whereas a whole record repairs it.
+    const writes = changes.map((change) => writeOf(change, replica.areStatesDivided));
+    this.#propose(
+      { id, after, generation, isReservation, effectCount, writes, endings, slow },
       now,
-      time,
-      random,
-      seeds,
-      isLogged: false,
-      limitOf,
-      batch,
-      endings,
-    };
-    const begun = job.isSlow ? clock.now() : 0;
+      done,
+      changes,
+    );
+  }
+
+  /** Takes the jobs that have run out of the queue. Returns false if the draft is spoiled. */
+  #make(maker: BatchMaker, mostTasks: number): boolean {
     try {
-      this.#checkSpace(job.task);
-      job.result = program.perform(run, job.task);
-      making.jobs.push(job);
+      if (!this.#log.replica.withState(() => maker.run(this.#queue.slice(0, mostTasks)))) return false;
     } catch (error) {
-      if (error instanceof StateCorrupt) throw error;
-      if (error instanceof NotRun && error.cause instanceof ObjectFailed) this.#report(error.cause);
-      if (error instanceof NeedsMoreTime) job.isSlow = true;
-      else job.reject(errorForCaller(error));
-      return !(error instanceof NeedsMoreTime);
+      for (const { reject } of this.#queue.splice(0)) reject(error);
+      return false;
     }
-    // A pause of the process may have been all that stopped it the first time.
-    if (job.isSlow && limitedName !== null && clock.now() - begun >= this.#shortMs)
-      making.slow = { name: limitedName, until: now + SUSPICION_MS };
+    this.#queue.splice(0, maker.done.length + maker.failed.length);
+    for (const { job, error } of maker.failed) {
+      if (error instanceof NotRun && error.cause instanceof ObjectFailed) this.#report(error.cause);
+      job.reject(errorForCaller(error));
+    }
     return true;
   }
 
-  /** Alarms and messages wait for space, but an effect that has run should not run again because of a full disk. */
-  #checkSpace(task: Task): void {
-    const refusal = this.#log.replica.lackOfSpace;
-    if (refusal !== null && grows(this.#objects, task)) throw refusal;
-  }
-
-  /** Too short to lose the leadership. */
-  get #shortMs(): number {
-    return this.#log.replica.options.electionMs / 4;
-  }
-
-  get #finalMs(): number {
-    return Math.max(LEAST_FINAL_MS, this.#log.replica.options.requestTimeoutMs);
-  }
-
-  #propose(batch: Batch, now: number, jobs: readonly Job[], changes: readonly Change[]): void {
-    const flight: Flight = { id: batch.id, now, jobs, isSkipped: null };
+  #propose(batch: Batch, now: number, done: Flight["done"], changes: readonly Change[]): void {
+    const flight: Flight = { id: batch.id, now, done, isSkipped: false, followsFailure: false };
     const chain = this.#chain;
     this.#flights.push(flight);
     const onApplied = (): void => {
       chain?.draft.release(changes);
       if (chain !== null) chain.applied = batch.id;
       this.#flights = this.#flights.filter((other) => other !== flight);
-      for (const { resolve, result } of jobs) resolve(result);
+      for (const { job, result } of done) job.resolve(result);
     };
     const onFailed = (error: unknown): void => {
       this.#chain = null;
+      for (const later of this.#flights.slice(this.#flights.indexOf(flight))) later.followsFailure = true;
       this.#flights = this.#flights.filter((other) => other !== flight);
-      // Without a task to fail, the same batch would be proposed again at once.
-      for (const { reject } of jobs.length > 0 ? jobs : this.#queue.splice(0)) reject(error);
+      for (const { job } of done) job.reject(error);
+      // They must not overtake these either. And without a task to fail, the same batch would be proposed again at once.
+      this.#rejectWaiting(() => true, messageOf(error));
     };
     const onSkipped = (): void => {
       this.#chain = null;
@@ -324,8 +241,12 @@ export class Runner {
   }
 
   #afterLanding(): void {
-    if (this.#flights.every(({ isSkipped }) => isSkipped === true))
-      this.#queue.unshift(...this.#flights.splice(0).flatMap(({ jobs }) => jobs));
+    if (this.#flights.length > 0 && this.#flights.every(({ isSkipped }) => isSkipped)) {
+      const skipped = this.#flights.splice(0);
+      this.#queue.unshift(...skipped.flatMap(({ done }) => done.map(({ job }) => job)));
+      if (skipped.some(({ followsFailure }) => followsFailure))
+        this.#rejectWaiting(() => true, "the commands before it have failed");
+    }
     this.#schedule();
   }
 
@@ -342,25 +263,7 @@ export class Runner {
   };
 }
 
-/** A batch while its tasks run. */
-interface Making {
-  readonly id: string;
-  readonly draft: Draft;
-  readonly now: number;
-  readonly time: number;
-  readonly endings: Ending[];
-  readonly jobs: Job[];
-  slow: SlowCommand | null;
-}
-
 function errorForCaller(error: unknown): unknown {
   if (error instanceof NotRun) return error.cause;
   return error instanceof Forgotten ? new OutcomeUnknown(error.message) : error;
-}
-
-/** Whether the task is refused while disks are full. */
-export function grows({ types }: Objects, task: Task): boolean {
-  if (task.kind === "call")
-    return types.get(typeIn(task.id))?.grows?.({ [task.command]: argumentOf(task) }) ?? true;
-  return task.kind === "alarm" || task.kind === "receive" || task.kind === "accept";
 }

@@ -22,7 +22,7 @@ import type { Cluster } from "../../node/backend.js";
 import type { ObjectReplica } from "../../node/calls/group-log.js";
 import { Group } from "../../node/group.js";
 import { takeDuties } from "../../node/leader/duties.js";
-import { strayTypeAlarms } from "../../node/stray-types.js";
+import { lostTypeAlarms } from "../../node/lost-types.js";
 import { Watches } from "../../node/watches.js";
 import type { HubPort } from "../mesh/messages.js";
 import { type CopyReport, idleReport, type ShardMember } from "../mesh/reports.js";
@@ -158,7 +158,7 @@ export class Copy {
 
   /** Call this periodically, to pick up new alarms and the backlog. */
   review(): void {
-    const alarms = strayTypeAlarms(this.group);
+    const alarms = lostTypeAlarms(this.group);
     const backlog = this.replica.leadingBallot === 0 ? null : this.group.look(backlogOf);
     for (const text of alarms) if (!this.#findings.alarms.includes(text)) this.replica.report(text);
     this.#findings = { alarms, ...(backlog && { backlog }) };
