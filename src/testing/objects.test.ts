@@ -196,6 +196,21 @@ describe("testCluster with objects", () => {
     assert.equal((await old.node(1).objects.cart.get("ada").inspect()).exists, false);
   });
 
+  test("a call that is lost on its way to the leader is sent again, and not overtaken", async () => {
+    await using world = await testCluster({ objects: { cart } });
+    const follower = (world.node(1).status().leader % 3) + 1;
+    const { add } = world.node(follower).objects.cart.get("ada").commands;
+    await add("tea");
+    world.cut(
+      [follower],
+      [1, 2, 3].filter((id) => id !== follower),
+    );
+    const lost = add("jam");
+    await world.sleep(100);
+    world.heal();
+    assert.deepEqual(await Promise.all([lost, add("milk")]), [2, 3]);
+  });
+
   test("a cluster settles although an alarm ticks all the time", async () => {
     const game = cartWith({ expire: (_state, _, { now, schedule }) => schedule("expire", now + 10) });
     await using world = await testCluster({ objects: { game } });

@@ -38,7 +38,10 @@ export class Forgotten extends Error {
 }
 
 export class CallSessions {
-  /** Undefined until the first call with a ticket, so that the state of a single shard is that of Synod 0.4.0 until then. */
+  /**
+   * Undefined until the first call with a ticket, so that the state of a single shard is that of Synod 0.4.0 until
+   * then.
+   */
   saved: SavedSessions | undefined;
 
   /** Calls `execute` at most once for a ticket, unless it throws. */

@@ -1,5 +1,5 @@
-// The catalog: what the cluster has agreed on about each type of object. Rule: the shape of the objects follows it, and not
-// the program, so that an older and a newer program see the same states during a deploy.
+// The catalog: what the cluster has agreed on about each type of object. Rule: the shape of the objects follows it, and
+// not the program, so that an older and a newer program see the same states during a deploy.
 import { crc32 } from "../../base/crc32.js";
 import { stateBytes } from "../../library/machine/json-state.js";
 import { MachineMismatch } from "../../library/machine/machine.js";

@@ -7,8 +7,8 @@ export interface NodeStatus extends ReplicaStatus {
   /** Only with shards: the cluster as this node sees it. */
   readonly placement?: Placement;
   /**
-   * The alarms, effects and messages that wait. With shards, it is the sum of what their leaders have reported, every two
-   * seconds. It is missing while this node cannot tell.
+   * The alarms, effects and messages that wait. With shards, it is the sum of what their leaders have reported, every
+   * two seconds. It is missing while this node cannot tell.
    */
   readonly backlog?: Backlog;
 }

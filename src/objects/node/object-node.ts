@@ -15,11 +15,11 @@ import { CatalogKeeper, missingCommands } from "./catalog-keeper.js";
 import { Group } from "./group.js";
 import { collectionOf, type ObjectCollection } from "./handles.js";
 import { takeDuties } from "./leader/duties.js";
+import { lostTypeAlarms } from "./lost-type-alarms.js";
 import { checkSnapshotOptions, type NodeSnapshot, type SnapshotOptions } from "./node-snapshot.js";
 import type { NodeStatus } from "./node-status.js";
 import { OneShard } from "./one-shard.js";
 import { type Operating, operating } from "./operating.js";
-import { lostTypeAlarms } from "./lost-types.js";
 
 /** One process of a cluster of objects. It is started, observed, changed and closed like a replica. */
 export interface ObjectNode<Types extends ObjectTypes>

@@ -6,10 +6,13 @@ import type { NodeStatus, PlacedNode, PlacedShard, Placement } from "./node-stat
 const MARKS = { leader: "●", copy: "○", arriving: "↓", leaving: "↑", down: "✕" };
 
 const STYLE = `:root { color-scheme: light dark; font: 1rem/1.5 system-ui; margin: 1rem }
-table { border-collapse: collapse } th, td { padding: .3rem .6rem; border-bottom: 1px solid #8884; text-align: left; overflow-wrap: break-word; max-width: 30rem }
+table { border-collapse: collapse } th, td { padding: .3rem .6rem; border-bottom: 1px solid #8884; text-align: left }
+td { overflow-wrap: break-word; max-width: 30rem }
 .leader { color: #16a34a } .arriving, .leaving { color: #d97706 } .down { color: #dc2626 }`;
 
-/** HTML for `node.status()`, without scripts, that reloads itself. It shows addresses, keys and errors: keep it private. */
+/**
+ * HTML for `node.status()`, without scripts, that reloads itself. It shows addresses, keys and errors: keep it private.
+ */
 export function statusPage({
   id,
   leader,

@@ -16,7 +16,8 @@ test("any edits of any bytes come back as they were", () => {
     const edited = [...old];
     for (let edits = random.below(5); edits > 0; edits -= 1)
       edited.splice(random.below(edited.length + 1), random.below(100), ...bytesOf(100));
-    const [from, to] = [Uint8Array.from(old), Uint8Array.from(edited)];
+    const from = Uint8Array.from(old);
+    const to = Uint8Array.from(edited);
     assert.deepEqual(withDelta(from, deltaOf(from, to)), to, `round ${round}`);
   }
 });

@@ -4,7 +4,9 @@ import { ByteReader, ByteWriter } from "../../base/bytes.js";
 
 /** Shorter runs of equal bytes are not searched for. */
 const BLOCK = 16;
-/** A shorter match may be chance, in data that repeats itself. Then the neighborhood of the last one is searched too. */
+/**
+ * A shorter match may be chance, in data that repeats itself. Then the neighborhood of the last one is searched too.
+ */
 const CONVINCING = 256;
 const NEIGHBORHOOD = 64;
 const MOST_NEIGHBORHOOD_SEARCHES = 32;

@@ -101,6 +101,14 @@ async function dropReservations(cluster: ShardCluster, name: string): Promise<vo
   }
 }
 
+/** A machine may be drained for good while the operator still adds it again. */
+export function dropReservationsOfGone(cluster: ShardCluster): void {
+  const isInUse = (name: string): boolean => cluster.machines.some((machine) => machine.name === name);
+  const members = cluster.serving.flatMap(({ node }) => node.members());
+  const unused = members.find(({ name, hasStarted }) => !hasStarted && name !== "" && !isInUse(name));
+  if (unused !== undefined) attempt(cluster, (node) => node.removeMember(unused.id));
+}
+
 type Node = ShardCluster["serving"][number]["node"];
 
 /** Asks any node, so that most requests are forwarded to the leader. */

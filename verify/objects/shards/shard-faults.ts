@@ -3,7 +3,7 @@ import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { MemberError } from "../../../src/library/replica/members/member-error.js";
 import { readIdentity } from "../../../src/library/wal/identity.js";
 import { admit, FAULTS_MS, upgradeFirst, upgradeSynod } from "../faults.js";
-import { forgetVolumes, joinWithWrongOptions, replaceInTurn } from "./operator.js";
+import { dropReservationsOfGone, forgetVolumes, joinWithWrongOptions, replaceInTurn } from "./operator.js";
 import { MOST_NODES, type ShardCluster } from "./shard-cluster.js";
 import type { ShardMachine } from "./shard-machine.js";
 
@@ -120,6 +120,7 @@ export async function keepNodes(cluster: ShardCluster): Promise<void> {
   const leftBehindSince = new Map<ShardMachine, number>();
   for (const { log } = cluster.site; ; await log.sleep(1000)) {
     upgradeLeftBehind(cluster, leftBehindSince);
+    dropReservationsOfGone(cluster);
     if (cluster.machines.filter(({ isLeaving }) => !isLeaving).length < cluster.copies)
       await admit(cluster, cluster.add(0));
   }

@@ -261,6 +261,9 @@ export class ShardMachine extends NodeMachine {
     const hasWrongOptions = this.#cluster.machines.some(({ wrongShards }) => wrongShards !== undefined);
     const mayBeRefused = this.wrongShards !== undefined || (this.id === 0 && hasWrongOptions);
     if (mayBeRefused && error.message.includes("option shards")) return true;
+    // A data directory cannot be created on a full disk, and the node says so. The operator starts it again.
+    if (this.#cluster.mayLackSpace && error instanceof DataDirectoryError && isNoSpace(error.cause))
+      return true;
     // Once it is removed, the others may raise their version before it stops.
     const isOutdated =
       error instanceof DataDirectoryError && this.running!.node.members().every(({ id }) => id !== this.id);

@@ -1,5 +1,5 @@
-// Runs the call of a program: at most once for its ticket, and at most once for its `once`. A refusal is an outcome like
-// any other.
+// Runs the call of a program: at most once for its ticket, and at most once for its `once`. A refusal is an outcome
+// like any other.
 import { limitedBytes, resultIdOf } from "../../store/records.js";
 import type { Call, RoutedCall } from "../operations.js";
 import { type Packed, pack, refusalRecord, resultRecord, unpack } from "../outcomes.js";

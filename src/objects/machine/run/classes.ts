@@ -44,7 +44,9 @@ function partsOf(value: object): Iterable<unknown> {
   return ArrayBuffer.isView(value) ? [] : Object.values(value);
 }
 
-/** Instances of classes become what their `toJSON` returns, or objects with their fields, and functions are left out. */
+/**
+ * Instances of classes become what their `toJSON` returns, or objects with their fields, and functions are left out.
+ */
 function plainFormOf(value: unknown, copies = new Map<object, unknown>()): unknown {
   if (typeof value === "function" || typeof value === "symbol") return undefined;
   if (typeof value !== "object" || value === null) return value;

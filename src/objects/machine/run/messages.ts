@@ -1,5 +1,6 @@
 // Takes messages from other shards, runs the first one of an inbox, and tells senders about refusals.
-// Rule: a message leaves its inbox in the batch in which it runs, and one that cannot run holds up only that inbox (O7).
+// Rule: a message leaves its inbox in the batch in which it runs, and one that cannot run holds up only that inbox
+// (O7).
 import { assert } from "../../../base/assert.js";
 import { copyOf } from "../../../library/machine/copy.js";
 import { stateIn } from "../../../library/machine/json-state.js";

@@ -1,5 +1,5 @@
-// Keeps the results of calls with `once`. Rule: if that has the id of an effect, the result expires only after the effect
-// has ended, because until then the effect may call again, however long the cluster or its service is down (O8).
+// Keeps the results of calls with `once`. Rule: if that has the id of an effect, the result expires only after the
+// effect has ended, because until then the effect may call again, however long the cluster or its service is down (O8).
 import { noteOf, PIN_PREFIX, type Pin, recordOf } from "../../store/message-records.js";
 import { entryOf, type Run } from "./run.js";
 

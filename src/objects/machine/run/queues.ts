@@ -1,5 +1,6 @@
 // Puts messages into queues, and takes them out. A message for an object of the same shard goes into its inbox, and any
-// other into the channel to its shard. Rule: a message is in its sender's batch, so it exists exactly if that does (O6).
+// other into the channel to its shard. Rule: a message is in its sender's batch, so it exists exactly if that does
+// (O6).
 import { Overloaded } from "../../../library/replica/calls/errors.js";
 import {
   channelOf,
@@ -48,8 +49,8 @@ export function fullQueue(rows: Rows, table: QueueTable, id: string): Queue | nu
 }
 
 /**
- * Throws `NoRoom` if too many messages wait for the object `to`. The command of a message waits only for an inbox that is
- * blocked. One that is merely full may get room only by that command, as when two objects answer each other.
+ * Throws `NoRoom` if too many messages wait for the object `to`. The command of a message waits only for an inbox that
+ * is blocked. One that is merely full may get room only by that command, as when two objects answer each other.
  */
 export function checkRoom({ program, draft }: Run, to: string, isMessage: boolean): void {
   const { shard, shards } = program.place;

@@ -28,7 +28,9 @@ export interface TaskRun extends Run {
   readonly seeds: Pick<TaskRandom, "seed">;
 }
 
-/** Returns its result, which holds only if the batch is applied. If it throws, it had no effect that anyone could see. */
+/**
+ * Returns its result, which holds only if the batch is applied. If it throws, it had no effect that anyone could see.
+ */
 export function perform(run: TaskRun, task: Task): unknown {
   switch (task.kind) {
     case "call":

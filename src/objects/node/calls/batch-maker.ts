@@ -64,8 +64,8 @@ export class BatchMaker {
   }
 
   /**
-   * Runs the jobs in order, until the batch is full. Returns false if they were stopped together: then none has run, and
-   * the draft must not be used again.
+   * Runs the jobs in order, until the batch is full. Returns false if they were stopped together: then none has run,
+   * and the draft must not be used again.
    */
   run(jobs: readonly Job[]): boolean {
     const { replica, objects } = this.#surroundings;

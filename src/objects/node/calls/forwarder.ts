@@ -1,5 +1,6 @@
-// Takes tasks to the leader, which may be this member, and answers those of the others while it is. The tasks of one turn
-// travel as one question. This file alone knows the fields of these questions and answers, which are a released format.
+// Takes tasks to the leader, which may be this member, and answers those of the others while it is. The tasks of one
+// turn travel as one question. This file alone knows the fields of these questions and answers, which are a released
+// format.
 // Rule: a network may lose a question, so the leader takes a member's questions only without a gap. After any failure,
 // the member gives up all that are open and begins a new series, in which its callers try again in order.
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
@@ -133,7 +134,8 @@ export class Forwarder {
   };
 
   #giveUpOpen(reason: string): void {
-    for (const waiting of this.#open.keys()) for (const { reject } of waiting) reject(new OutcomeUnknown(reason));
+    for (const waiting of this.#open.keys())
+      for (const { reject } of waiting) reject(new OutcomeUnknown(reason));
     this.#open.clear();
     this.#series = null;
     this.#replica.clock.cancel(this.#timer ?? undefined);
@@ -149,7 +151,8 @@ export class Forwarder {
   async #answer(question: Uint8Array): Promise<Uint8Array> {
     const [asker, name, number, fields] = stateIn(question) as QuestionFields;
     const known = this.#heard.get(asker);
-    if (number !== 0 && (known?.name !== name || known.next !== number)) return stateBytes(null satisfies AnswerFields);
+    if (number !== 0 && (known?.name !== name || known.next !== number))
+      return stateBytes(null satisfies AnswerFields);
     this.#heard.set(asker, { name, next: number + 1 });
     const tasks = fields.map(taskIn);
     const settled = await Promise.allSettled(tasks.map((task) => this.#perform(task)));

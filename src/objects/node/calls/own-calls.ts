@@ -1,6 +1,6 @@
 // What happens to a call with one shard, from the program to the result. Steps 1, 2 and 6 are in this file.
 //   1. `call`                 it waits here, behind this node's earlier calls, until there is a leader
-//   2. `#attempt`             it gets a ticket, which stays the same in every attempt, and goes to the leader (`Forwarder`)
+//   2. `#attempt`             it gets a ticket, the same in every attempt, and goes to the leader (`Forwarder`)
 //   3. `Runner`               the leader runs the command on its draft, unless that has the ticket (`run/calls.ts`)
 //   4. `GroupLog.propose`     the changes and the outcome are proposed, in a batch with those of other calls
 //   5. `Objects.execute`      every copy applies the batch, if it follows the last one. Otherwise, back to step 3 or 2

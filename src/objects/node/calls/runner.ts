@@ -1,6 +1,6 @@
 // Performs the tasks of a Paxos group on its leader: it runs them on a draft, and proposes their changes as a batch.
-// The next batch is made on top of those in flight. Rules: a task is answered only when its batch has been applied here,
-// even if it has changed nothing (O2). And if a batch is skipped, its tasks are run again, in order (O1).
+// The next batch is made on top of those in flight. Rules: a task is answered only when its batch has been applied
+// here, even if it has changed nothing (O2). And if a batch is skipped, its tasks are run again, in order (O1).
 import { Random } from "../../../base/random.js";
 import { messageOf } from "../../../base/thrown.js";
 import { OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
@@ -227,7 +227,8 @@ export class Runner {
       for (const later of this.#flights.slice(this.#flights.indexOf(flight))) later.followsFailure = true;
       this.#flights = this.#flights.filter((other) => other !== flight);
       for (const { job } of done) job.reject(error);
-      // They must not overtake these either. And without a task to fail, the same batch would be proposed again at once.
+      // They must not overtake these either. And without a task to fail, the same batch would be proposed again at
+      // once.
       this.#rejectWaiting(() => true, messageOf(error));
     };
     const onSkipped = (): void => {

@@ -1,5 +1,5 @@
-// What the leader does on its own: it runs the alarms, effects and messages that are due, takes messages to other shards,
-// and tidies up.
+// What the leader does on its own: it runs the alarms, effects and messages that are due, takes messages to other
+// shards, and tidies up.
 
 import { setMaxListeners } from "node:events";
 import { untilCanceled } from "../../../base/cancel.js";

@@ -61,7 +61,9 @@ export class Regrouping {
   readonly #tools: Tools;
   readonly #incoming: string;
   readonly #targets: ObjectStore[] = [];
-  /** The numbers of the messages that were on their way between shards, and up to which they had arrived. By channel. */
+  /**
+   * The numbers of the messages that were on their way between shards, and up to which they had arrived. By channel.
+   */
   readonly #channels = new Map<string, Queue>();
   readonly #receipts = new Map<string, number>();
   #pausedAt = 0;
@@ -135,7 +137,9 @@ export class Regrouping {
     return this.#afterWrite(target);
   }
 
-  /** The new shards have no channels, so each message that its receiver lacked goes to the end of that one's inbox (O6). */
+  /**
+   * The new shards have no channels, so each message that its receiver lacked goes to the end of that one's inbox (O6).
+   */
   async #deliverMessages(): Promise<void> {
     for (const [channel, { first, next }] of this.#channels) {
       const holder = this.#targetOf(channel);

@@ -22,7 +22,7 @@ import type { Cluster } from "../../node/backend.js";
 import type { ObjectReplica } from "../../node/calls/group-log.js";
 import { Group } from "../../node/group.js";
 import { takeDuties } from "../../node/leader/duties.js";
-import { lostTypeAlarms } from "../../node/lost-types.js";
+import { lostTypeAlarms } from "../../node/lost-type-alarms.js";
 import { Watches } from "../../node/watches.js";
 import type { HubPort } from "../mesh/messages.js";
 import { type CopyReport, idleReport, type ShardMember } from "../mesh/reports.js";

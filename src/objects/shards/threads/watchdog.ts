@@ -35,7 +35,9 @@ export class Watchdog {
   #looks = 0;
   #hasTimeLimit = false;
 
-  /** For the host. A function with a time limit is not watched: it will be stopped, without a note that it has ended. */
+  /**
+   * For the host. A function with a time limit is not watched: it will be stopped, without a note that it has ended.
+   */
   readonly stopwatch: Stopwatch = (ms, work) => {
     this.#hasTimeLimit = true;
     try {
