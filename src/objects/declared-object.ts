@@ -1,5 +1,5 @@
-// `declaredObject`: a `jsonObject` that the compiler checks against an interface of all types of objects. That cannot be
-// inferred, because the type of a command would depend on those of the commands that it names, and so on itself.
+// `declaredObject`: a `jsonObject` that the compiler checks against an interface of all types of objects. That cannot
+// be inferred, because the type of a command would depend on those of the commands that it names, and so on itself.
 import type { CheckedCommands, CheckedNames } from "../library/machine/named-functions.js";
 import type {
   EffectContext,
@@ -144,8 +144,8 @@ export interface DeclaredObject<Types, Name extends keyof Types>
   extends JsonObject<StateOf<Types[Name]>, CommandsOf<Types, Name>, QueriesOf<Types, Name>> {}
 
 /**
- * Like `jsonObject`, for the type that the interface `Types` declares as `Name`. The compiler checks the functions against
- * it, and the names and arguments in `schedule`, `cancel`, `effect`, `send` and an effect's `objects`.
+ * Like `jsonObject`, for the type that the interface `Types` declares as `Name`. The compiler checks the functions
+ * against it, and the names and arguments in `schedule`, `cancel`, `effect`, `send` and an effect's `objects`.
  */
 export function declaredObject<Types extends Declarations<Types>, Name extends keyof Types>(
   options: Omit<DeclaredObject<Types, Name>, "commands" | "effects"> &

@@ -104,13 +104,15 @@ const define = declaredObject<Shop, "stock">;
 define({ initial: { count: "" }, commands, queries: {} }); // 'string' is not assignable to type 'number'
 define({ initial, commands: { take() {}, fill() {} }, queries: {} }); // Property 'clear' is missing
 define({ initial, commands: { ...commands, more() {} }, queries: {} }); // 'more' does not exist
-define({ initial, commands: { ...commands, fill(_, _count: string) {} }, queries: {} }); // 'number' is not assignable to type 'string'
+define({ initial, commands: { ...commands, fill(_, _count: string) {} }, queries: {} }); // 'number' is not assignable
 define({ initial, commands: { ...commands, async fill() {} }, queries: {} }); // a command must not be async
 define({ initial, commands, queries: {}, effects: { ship() {} } }); // declare the effects first
 
 type One<Commands> = { one: { state: object; commands: Commands } };
-declaredObject<One<{ get(): number }>, "one">({ initial, commands: { get: () => "" }, queries: {} }); // 'string' is not assignable to type 'number'
-declaredObject<One<{ run(work: () => void): void }>, "one">({ initial, commands: { run() {} }, queries: {} }); // can have only JSON
+const counter = declaredObject<One<{ get(): number }>, "one">;
+counter({ initial, commands: { get: () => "" }, queries: {} }); // 'string' is not assignable to type 'number'
+const runner = declaredObject<One<{ run(work: () => void): void }>, "one">;
+runner({ initial, commands: { run() {} }, queries: {} }); // can have only JSON
 declaredObject<One<{ pay(to: string, cents: number): void }>, "one">; // too few arguments
 declaredObject<{ one: { state: object; commands: object; querys: object } }, "one">; // a type has only state
 
@@ -148,7 +150,8 @@ export const wallet = jsonObject({
 
 const nothing = () => {};
 const context: ObjectContext = {
-  key: "a", now: 0, version: 1, random: Math.random, schedule: nothing, cancel: nothing, remove: nothing, effect: nothing,
+  key: "a", now: 0, version: 1, random: Math.random,
+  schedule: nothing, cancel: nothing, remove: nothing, effect: nothing,
 };
 wallet.commands.later({ cents: 0 }, "credit", context);
 export const ofEffect: EffectContext = { key: "a", id: "1", signal: new AbortController().signal };

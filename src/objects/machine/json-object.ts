@@ -26,20 +26,23 @@ export interface ObjectContext extends CommandContext {
   /** Has the leader call this function of `effects` after the command, at least once. */
   readonly effect: (name: string, argument?: unknown) => void;
   /**
-   * `send(type, key, command, argument, { onRefused })` has the cluster run a command of another object, or of this one:
-   * exactly once, and in the order in which this object has sent its messages to that one. `declaredObject` gives it types.
+   * `send(type, key, command, argument, { onRefused })` has the cluster run a command of another object, or of this
+   * one: exactly once, and in the order in which this object has sent its messages to that one. `declaredObject`
+   * gives it types.
    */
   readonly send?: Undeclared;
 }
 
 /**
- * The compiler knows the other objects only from a declaration. A member of this type is always there. It is optional so
- * that a test can make a context without it, and only `any` can then be used without a check.
+ * The compiler knows the other objects only from a declaration. A member of this type is always there. It is optional
+ * so that a test can make a context without it, and only `any` can then be used without a check.
  */
 type Undeclared = any;
 
 export interface SendOptions<Command extends string = string> {
-  /** A command of the sender, which gets a `Refusal` if that of the receiver throws. Without it, a `fault` reports that. */
+  /**
+   * A command of the sender, which gets a `Refusal` if the receiver throws. Without it, a `fault` reports that.
+   */
   readonly onRefused?: Command | undefined;
 }
 
@@ -84,15 +87,22 @@ export type ObjectQueries<State> = Readonly<
 export interface JsonObject<State, Commands extends AnyFunctions, Queries extends AnyFunctions> {
   /** The state of an object that has had no command. It is copied. */
   readonly initial: State;
-  /** `(state, argument, context) => result`, synchronous and without I/O. It may run more than once, of which one run counts. */
+  /**
+   * `(state, argument, context) => result`, synchronous and without I/O. It may run more than once, of which one run
+   * counts.
+   */
   readonly commands: Commands;
   /** `(state, argument, { key, now, version }) => answer` */
   readonly queries: Queries;
-  /** `async (argument, { key, id, signal, objects }) => ...`, for I/O. One that throws is called again, with backoff. */
+  /**
+   * `async (argument, { key, id, signal, objects }) => ...`, for I/O. One that throws is called again, with backoff.
+   */
   readonly effects?:
     | Readonly<Record<string, (argument: never, context: EffectContext) => unknown>>
     | undefined;
-  /** Raising it keeps older programs from starting, once all nodes have it. Default: that of the last migration, or 1. */
+  /**
+   * Raising it keeps older programs from starting, once all nodes have it. Default: that of the last migration, or 1.
+   */
   readonly version?: number | undefined;
   /** Bring an older state to the shape of a version, when the object is next used: `{ 2: (state) => ... }`. */
   readonly migrations?:
