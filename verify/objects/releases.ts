@@ -25,6 +25,9 @@ export interface Clients {
   readonly causes: Causes;
 }
 
+/** Enough for the others to elect a leader. */
+const ELECTION_MS = 1500;
+
 /** To which release each can be rolled back. No migration is in between. */
 const EARLIER = new Map<number, number>([
   [Release.withCarts, Release.first],
@@ -105,8 +108,12 @@ export async function finishReleases(cluster: Cluster, releases: Releases, clien
 
 /** Carts never come into force, but messages are sent to them before the deploy is rolled back. */
 async function abortDeploy(cluster: Cluster, callers: Callers): Promise<void> {
-  const { dice } = cluster.site;
-  await deploy(cluster, Release.withCarts, dice.pick(cluster.withState));
+  const { dice, log } = cluster.site;
+  const spared = dice.pick(cluster.withState);
+  await deploy(cluster, Release.withCarts, spared);
+  // As the only one that has not restarted, it would be the leader.
+  spared.stop(false);
+  spared.downUntil = log.now + ELECTION_MS;
   await cluster.whole();
   await cluster.withAnyNode(async (running) => {
     await callers.sendToAll(running);

@@ -6,8 +6,11 @@ import { test } from "node:test";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { driver, execute, faulty, NOW, plainDatabase } from "../../sqlite/machines-for-tests.js";
 import { cart } from "../objects-for-tests.js";
+import { Draft } from "./draft.js";
 import type { LogCommand } from "./log-format.js";
 import { type ObjectMachine, objectMachine } from "./object-machine.js";
+import { accept } from "./run/messages.js";
+import { NotRun, type Run } from "./run/run.js";
 
 const META = Uint8Array.of(7);
 const add = (key: string, item: string, once = ""): LogCommand => ({
@@ -171,4 +174,13 @@ test("a proposal for one command's alarm leaves that of another alone", async ()
   execute(machine, { alarm: ["cart/ada", NOW, "add"] });
   assert.deepEqual(itemsOf(machine, "ada"), ["late"]);
   await machine.durable.close();
+});
+
+test("a leader that lacks the earlier messages of a channel leaves a parcel to the next attempt", async () => {
+  const { objects, durable } = await opened(scratchFolder());
+  const draft = new Draft(objects.store, objects.sessions, 0);
+  const parcel = { channel: "1>0", first: 2, records: [new Uint8Array(1)], receivers: [] };
+  assert.throws(() => accept({ draft, time: NOW } as Run, parcel), NotRun);
+  assert.deepEqual(draft.seal(), []);
+  await durable.close();
 });
