@@ -104,6 +104,8 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/migrations.ts`,
     find: "object?.shape !== from",
     replace: "object === null",
+    // Few runs have a migration before Synod is upgraded.
+    tests: "src/objects/machine/object-machine.test.ts",
   },
   {
     name: "objects batch anywhere",
@@ -222,6 +224,6 @@ const BUGS: readonly Mutant[] = [
 
 export const OBJECT_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  program: "verify/objects/main.ts --seeds 1-300",
+  ...(bug.tests === undefined && { program: "verify/objects/main.ts --seeds 1-300" }),
   needsSqlite: true,
 }));

@@ -34,9 +34,10 @@ const BUGS: readonly Mutant[] = [
   {
     name: "shards refusal early",
     what: "a caller hears of a refusal before its batch is applied",
-    file: "src/objects/node/calls/runner.ts",
-    find: "making.jobs.push(job);",
-    replace: "making.jobs.push(job); if (job.result instanceof Uint8Array) job.resolve(job.result);",
+    file: "src/objects/node/calls/batch-maker.ts",
+    find: "this.done.push({ job, result: objects.perform(run, job.task) });",
+    replace:
+      "const result = objects.perform(run, job.task); this.done.push({ job, result }); if (result instanceof Uint8Array) job.resolve(result);",
   },
   {
     name: "shards query elsewhere",

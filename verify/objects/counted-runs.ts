@@ -6,7 +6,7 @@ import type { Ticket } from "../../src/objects/machine/call-sessions.js";
 import { keyIn, typeIn } from "../../src/objects/machine/ids.js";
 import { type LogCommand, operationIn } from "../../src/objects/machine/log-format.js";
 import type { ObjectMachine } from "../../src/objects/machine/object-machine.js";
-import type { Objects } from "../../src/objects/machine/objects.js";
+import { type Objects, Superseded } from "../../src/objects/machine/objects.js";
 import { perform, type TaskRun } from "../../src/objects/machine/run/tasks.js";
 import type { Parcel, Task } from "../../src/objects/machine/tasks.js";
 import { type Execution, Executions } from "../../src/testing/executions.js";
@@ -121,6 +121,7 @@ export class CountedRuns {
       this.#model.reached.add("a call is logged for the old Synod");
       this.#count(place, objects, invocation);
     }
+    if (thrown instanceof Superseded) this.#model.reached.add("a logged call comes after the first batch");
     if (operation?.kind === "routed") this.#noteTicket(shard, operation.routed.ticket);
     else if (operation?.kind === "effectDone" && thrown === undefined) this.#model.deleteEffect(operation.id);
     else if (operation?.kind === "outcomes") this.#onBatch(place, shard, objects, operation.batch, outcome);

@@ -1,6 +1,7 @@
 // What happens to a cluster while it serves: faults, an upgrade of Synod and a change of members, all at the same time.
 import { isBusy } from "../../src/library/replica/calls/errors.js";
 import { MemberError } from "../../src/library/replica/members/member-error.js";
+import type { Site } from "../server/world/site.js";
 import type { Cluster } from "./cluster.js";
 import type { NodeMachine, Running } from "./node-machine.js";
 
@@ -10,19 +11,14 @@ export const FAULTS_MS = 12_000;
 export async function injectFault({ site, model, machines }: Cluster): Promise<void> {
   const { dice, log } = site;
   await log.sleep(dice.below(FAULTS_MS));
-  const leader = machines.find(({ running }) => running?.node.status().role === "leader");
+  const leader = machines.find(({ isLeader }) => isLeader);
   const machine = (dice.chance(0.5) ? leader : undefined) ?? dice.pick(machines);
   const life = machine.process?.life;
   const ms = dice.below(dice.pick([100, 3000]));
   const kind = dice.weighted({ crash: 3, blackout: 1, close: 2, cut: 4, pause: 1, clock: 2 });
   if (kind === "clock") machine.moveClock(dice.pick([ms, -ms]));
-  else if (kind === "cut") {
-    const side = new Set([machine, ...machines.filter(() => dice.chance(0.2))]);
-    for (const one of side) one.tell(`* is cut off for ${ms} ms`);
-    Object.assign(site, { side, isPartitioned: true }).rewire();
-    await log.sleep(ms);
-    if (site.side === side) Object.assign(site, { isPartitioned: false }).rewire();
-  } else if (kind === "pause") {
+  else if (kind === "cut") await cutOff(site, [machine, ...machines.filter(() => dice.chance(0.2))], ms);
+  else if (kind === "pause") {
     machine.tell(`* is paused for ${ms} ms`);
     if (life !== undefined) life.isPaused = true;
     await log.sleep(ms);
@@ -35,6 +31,14 @@ export async function injectFault({ site, model, machines }: Cluster): Promise<v
       else one.stop(true);
     }
   }
+}
+
+async function cutOff(site: Site, machines: readonly NodeMachine[], ms: number): Promise<void> {
+  const side = new Set(machines);
+  for (const one of side) one.tell(`* is cut off for ${ms} ms`);
+  Object.assign(site, { side, isPartitioned: true }).rewire();
+  await site.log.sleep(ms);
+  if (site.side === side) Object.assign(site, { isPartitioned: false }).rewire();
 }
 
 /** An operator gives one node a wrong clock for a while. Each group needs another voter whose clock can be compared. */
@@ -61,6 +65,10 @@ export async function upgradeSynod(
     machine.close();
     cluster.model.reached.add("Synod is upgraded");
   }
+  if (old.length === 0) return;
+  // The calls that this node logs meanwhile may come after the first batch.
+  await log.sleep(dice.below(100));
+  await cutOff(cluster.site, [dice.pick(old)], 100 + dice.below(500));
 }
 
 /** A node is replaced: by itself with an empty disk, or by a new one that joins first. */

@@ -86,6 +86,11 @@ export class NodeMachine extends Machine {
     if (world.site.machines.length < world.site.settings.size) this.version = world.site.settings.versions[0];
   }
 
+  /** With shards, of the placement group. */
+  get isLeader(): boolean {
+    return this.running?.node.status().role === "leader";
+  }
+
   get isFrozen(): boolean {
     return this.process?.life.isAlive === false;
   }

@@ -43,7 +43,8 @@ export function drawReleases({ dice, settings }: Site, first: number): Releases 
   if (forwards.at(-1) === Release.badMigration) forwards.push(Release.corrected);
   // A node that replays a logged call needs its command.
   const mayGoBack = settings.versions[0] >= SINCE.outcomes;
-  if (mayGoBack && first === Release.first && forwards.length === 0) forwards.push(Release.withCarts);
+  if (mayGoBack && first === Release.first && forwards.length === 0)
+    return { first, during: [], last: Release.withCarts };
   const all = [first, ...forwards].flatMap((release) => {
     const earlier = EARLIER.get(release);
     return earlier !== undefined && mayGoBack && dice.chance(0.6) ? [release, earlier, release] : release;
@@ -73,15 +74,18 @@ async function deploy(cluster: Cluster, release: number, spared?: NodeMachine): 
   const { dice, log } = cluster.site;
   const others = (): NodeMachine[] =>
     cluster.machines.filter((machine) => machine.release !== release && machine !== spared);
-  while (others().length > 0) {
-    const machine = others().find(({ isUpgradedFirst }) => isUpgradedFirst) ?? dice.pick(others());
-    if (release < machine.release) cluster.model.reached.add("a release is rolled back");
+  const isRollback = others().some((machine) => machine.release > release);
+  if (isRollback) cluster.model.reached.add("a release is rolled back");
+  for (let done = 0; others().length > 0; done += 1) {
+    // One that is rolled back may then lead, while others still call what it lacks.
+    const leader = isRollback && done > 0 ? others().find(({ isLeader }) => isLeader) : undefined;
+    const machine = others().find(({ isUpgradedFirst }) => isUpgradedFirst) ?? leader ?? dice.pick(others());
     machine.release = release;
     if (dice.chance(0.7) && !machine.isUpgradedFirst) machine.close();
     else machine.stop(false);
     // The release may come into force without any of those that are left.
     if (others().length > 0 && others().every(({ isUpgradedFirst }) => isUpgradedFirst)) continue;
-    await log.sleep(dice.below(600));
+    await log.sleep(dice.below(isRollback ? 1500 : 600));
   }
 }
 

@@ -25,6 +25,7 @@ const COMMON = [
   "Synod is upgraded",
   "a call is logged for the old Synod",
   "a log goes over from calls to outcomes",
+  "a logged call comes after the first batch",
   "a release is rolled back",
   "the leader lacks a command",
   "a message runs",

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
+import { stateBytes } from "../../library/machine/json-state.js";
 import { driver, execute, faulty, NOW, plainDatabase } from "../../sqlite/machines-for-tests.js";
 import { cart } from "../objects-for-tests.js";
 import { Draft } from "./draft.js";
@@ -183,4 +184,17 @@ test("a leader that lacks the earlier messages of a channel leaves a parcel to t
   assert.throws(() => accept({ draft, time: NOW } as Run, parcel), NotRun);
   assert.deepEqual(draft.seal(), []);
   await durable.close();
+});
+
+test("objects migration late: of two nodes' logged migrations of an object, the second has no effect", async () => {
+  const machine = await opened(scratchFolder());
+  execute(machine, add("ada", "tea"));
+  const migration: LogCommand = {
+    migrate: ["cart/ada", 1, 2, stateBytes(machine.objects.store.get("cart/ada")!.state)],
+  };
+  execute(machine, migration);
+  execute(machine, add("ada", "milk"));
+  execute(machine, migration);
+  assert.deepEqual(itemsOf(machine, "ada"), ["tea", "milk"]);
+  await machine.durable.close();
 });
