@@ -272,6 +272,38 @@ test("a call with the id of an effect as once is not repeated, however long that
   );
 });
 
+test("callers are refused when a full inbox is reached only through other objects", async (t) => {
+  const relay = jsonObject({
+    initial: {},
+    commands: {
+      pass(_state, { path, load }: { path: string[]; load: string }, { send }) {
+        if (path.length > 0) send("relay", path[0], "pass", { path: path.slice(1), load });
+      },
+      block: (_state, _: undefined, { key, send }) =>
+        send("relay", key, "refuse", undefined, { onRefused: "refuse" }),
+      refuse() {
+        throw new Error("no");
+      },
+    },
+    queries: {},
+  });
+  const { get } = (await clusterOf(t)).start({ relay }).objects.relay;
+  await get("end").commands.block();
+  const message = { path: ["first", "second", "end"], load: "x".repeat(1_000_000) };
+  await until(
+    () =>
+      get("start")
+        .commands.pass(message)
+        .then(
+          () => false,
+          (error) => error.code === "OVERLOADED",
+        ),
+    () => "no call is refused",
+    { timeoutMs: 60_000 },
+  );
+  for (const key of message.path) assert.ok((await get(key).inspect()).messages <= 35);
+});
+
 test("full inboxes that send to each other drain, and a command may not send without limit", async (t) => {
   const player = jsonObject({
     initial: { hits: 0 },
@@ -297,4 +329,18 @@ test("full inboxes that send to each other drain, and a command may not send wit
   });
   await get("umpire").commands.start();
   for (const key of ["a", "b"]) await until(async () => (await get(key).queries.hits()) === 72);
+});
+
+test("pending finds every alarm among many objects, once", async (t) => {
+  const node = (await clusterOf(t)).start({ cart });
+  const keys = Array.from({ length: 5000 }, (_, i) => `${10_000 + i}`);
+  const withAlarm = keys.filter((_, i) => i < 250 || i === 4999);
+  const { get } = node.objects.cart;
+  await Promise.all(keys.map((key) => get(key).commands.add("tea")));
+  await Promise.all(withAlarm.map((key) => get(key).commands.addAt(8e15)));
+  assert.deepEqual(
+    (await all(node.pending())).map(({ key }) => key),
+    withAlarm,
+  );
+  assert.deepEqual(node.status().backlog?.alarms, { pending: 251, failing: 0, oldestAt: 8e15 });
 });

@@ -14,7 +14,6 @@ import {
 } from "../store/message-records.js";
 import type { Alarm, Effect } from "../store/records.js";
 import type { ObjectStore } from "../store/store.js";
-import { type DuePlace, EARLIEST } from "../store/table.js";
 import { idOf, keyIn, typeIn } from "./ids.js";
 import type { Objects } from "./objects.js";
 import type { Backlog, FailingWork, ObjectInspection, PendingWork, WorkBacklog } from "./pending-work.js";
@@ -24,20 +23,19 @@ import { timeInId } from "./run/pins.js";
 const PAGE = { items: 100, bytes: 1 << 20 };
 /** How many failures a backlog shows. */
 const EXAMPLES = 5;
-/** The age of the oldest message is looked for in this many queues. */
-const SEARCHED_QUEUES = 64;
+/** How many objects a page of alarms looks at. */
+const SEARCHED_OBJECTS = 2048;
 
 /** The lists in which work waits. */
 export type WorkList = "alarms" | "effects" | QueueTable | "failures";
 
-/** Where a page has ended. Each list uses the fields that it needs. */
+/** Where a page has ended. Only a message has a number. */
 export interface Bookmark {
-  readonly place: DuePlace;
   readonly id: string;
   readonly number: number;
 }
 
-export const START: Bookmark = { place: EARLIEST, id: "", number: 0 };
+export const START: Bookmark = { id: "", number: 0 };
 
 export interface WorkPage {
   readonly items: readonly PendingWork[];
@@ -89,10 +87,14 @@ function workIn(store: ObjectStore, list: WorkList, after: Bookmark): Iterable<F
   }
 }
 
+/** By id, because in the order of their times, alarms that recur would come again and again. */
 function* alarmsIn(store: ObjectStore, after: Bookmark): Generator<Found> {
-  for (const { id, due, position, bytes } of store.database.objects.nextDue(PAGE.items, after.place)) {
-    const items = store.get(id)?.alarms.map((alarm) => alarmWork(store, id, alarm)) ?? [];
-    yield { items, bytes, bookmark: { ...START, place: { due, position } } };
+  if (store.count("objects") === 0) return;
+  for (const { id, due } of store.database.objects.timesAfter(after.id, SEARCHED_OBJECTS)) {
+    const alarms = due === null ? [] : (store.get(id)?.alarms ?? []);
+    const bytes =
+      PAGE.bytes / SEARCHED_OBJECTS + (due === null ? 0 : (store.row("objects", id)?.record.length ?? 0));
+    yield { items: alarms.map((alarm) => alarmWork(store, id, alarm)), bytes, bookmark: { ...START, id } };
   }
 }
 
@@ -158,9 +160,9 @@ function messageWork(store: ObjectStore, { id, from, to, command, argument, sent
   return { ...work, name: command, argument, at: sentAt, failures, from: sender };
 }
 
-/** It reads few rows, however much is waiting. */
+/** Apart from counting the failures, it reads few rows, however much is waiting. */
 export function backlogOf({ store }: Objects): Backlog {
-  const { objects, effects, notes } = store.database;
+  const { objects, effects, messages, notes } = store.database;
   const of = (kind: WorkKind, pending: number, oldestAt: () => number | undefined): WorkBacklog =>
     pending === 0
       ? { pending, failing: 0, oldestAt: null }
@@ -173,23 +175,9 @@ export function backlogOf({ store }: Objects): Backlog {
   return {
     alarms: of("alarm", store.count("objects"), () => objects.nextDue(1)[0]?.due),
     effects: of("effect", store.count("effects"), () => effects.ids("", "", 1).map(timeInId)[0]),
-    messages: of("message", store.count("messages"), () => oldestMessageAt(store)),
+    messages: of("message", store.count("messages"), () => messages.nextDue(1)[0]?.due),
     failing: examples,
   };
-}
-
-/** The oldest is the first of its queue. That is due first, unless it fails. */
-function oldestMessageAt(store: ObjectStore): number {
-  const { database } = store;
-  const failing = database.notes
-    .ids(`${FAILURE_PREFIX}["message"`, "", SEARCHED_QUEUES)
-    .flatMap((id) => noteOf<Failure>(store, id)?.object ?? []);
-  const firstTimes = (table: QueueTable, more: readonly string[]): number[] =>
-    [...more, ...database[table].nextDue(SEARCHED_QUEUES).map(({ id }) => id)].flatMap((id) => {
-      const [first] = messagesIn(store, table, id);
-      return first?.message.sentAt ?? [];
-    });
-  return Math.min(...firstTimes("inboxes", failing), ...firstTimes("channels", []));
 }
 
 /** The types of which objects are stored, and that this program does not have. */

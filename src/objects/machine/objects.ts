@@ -18,6 +18,7 @@ import { type Definition, isMark, type LoggedOperation, type Operation } from ".
 import { runLogged } from "./run/logged.js";
 import type { Place, Program } from "./run/run.js";
 import { perform } from "./run/tasks.js";
+import type { Fullness } from "./tasks.js";
 import { NODE_STOPWATCH, type Stopwatch } from "./time-limit.js";
 
 const NO_RECORD = new Uint8Array(0);
@@ -48,7 +49,7 @@ export class Objects implements Program {
   /** Null unless the database is open. */
   openStore: ObjectStore | null = null;
   recording = new Recording();
-  readonly fullInboxes = new Map<string, number>();
+  readonly fullInboxes = new Map<string, Fullness>();
   /** Grows whenever the state may have changed in any way. */
   changes = 0;
   /** Null: any object may have changed. */

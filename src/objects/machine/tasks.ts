@@ -1,6 +1,6 @@
 // What the leader of a Paxos group of objects can be asked to do. A task is not logged: its changes are, in a batch.
 // Those that nodes send each other are a released format, with the names of their fields.
-import type { WorkKind } from "../store/message-records.js";
+import type { Queue, WorkKind } from "../store/message-records.js";
 import type { Ticket } from "./call-sessions.js";
 import type { DueAlarm, FailedEffect } from "./operations.js";
 import type { Packed } from "./outcomes.js";
@@ -37,8 +37,13 @@ export interface Parcel {
   readonly receivers: readonly string[];
 }
 
-/** The `distance` of each inbox that has reached its limit, by object. */
-export type FullInboxes = ReadonlyMap<string, number>;
+/** Of a queue that has reached its limit. */
+export interface Fullness extends Pick<Queue, "distance"> {
+  readonly isTwiceFull: boolean;
+}
+
+/** By object. */
+export type FullInboxes = ReadonlyMap<string, Fullness>;
 
 export interface WorkName {
   readonly kind: WorkKind;

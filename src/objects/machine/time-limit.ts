@@ -34,6 +34,7 @@ export class TookTooLong extends Error {
 /** Returns or throws what `work` does. Throws `TookTooLong` if it was stopped. */
 export function within<T>(stopwatch: Stopwatch, ms: number, work: () => T): T {
   let ending: { readonly value: T } | { readonly thrown: unknown } | undefined;
+  const { structuredClone } = globalThis;
   const hasEnded = stopwatch(ms, () => {
     try {
       ending = { value: work() };
@@ -41,7 +42,11 @@ export function within<T>(stopwatch: Stopwatch, ms: number, work: () => T): T {
       ending = { thrown };
     }
   });
-  if (!hasEnded || ending === undefined) throw new TookTooLong(ms);
+  if (!hasEnded || ending === undefined) {
+    // While a command runs, `withCloning` has replaced it.
+    globalThis.structuredClone = structuredClone;
+    throw new TookTooLong(ms);
+  }
   if ("thrown" in ending) throw ending.thrown;
   return ending.value;
 }

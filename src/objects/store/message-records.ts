@@ -20,8 +20,9 @@ export interface Message {
 }
 
 /**
- * Messages in order, each in a row of its own. An object with waiting messages has such a row in `inboxes`, due when
- * the first is to run. A shard has one in `channels` for each shard that it has sent messages to, due while it has any.
+ * Messages in order, each in a row of its own, whose time is when it was sent. An object with waiting messages has such
+ * a row in `inboxes`, due when the first is to run. A shard has one in `channels` for each shard that it has sent
+ * messages to, due while it has any.
  */
 export interface Queue {
   /** The number of the first message, and the one that the next will get. Canceled ones leave gaps. */

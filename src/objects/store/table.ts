@@ -152,6 +152,11 @@ export class Table {
     return rows.map(({ id }) => id).filter((id) => id.startsWith(prefix));
   }
 
+  /** The times of up to `limit` rows whose ids follow `after`, in the order of `ids`. */
+  timesAfter(after: string, limit: number): Pick<Row, "id" | "due">[] {
+    return this.#all(`SELECT id, due, ${this.#entries("id")} WHERE id > ? ORDER BY id LIMIT ?`, after, limit);
+  }
+
   /** The `limit` rows that are due first, of those that follow `after`. */
   nextDue(limit: number, { due, position }: DuePlace = EARLIEST): DueRow[] {
     const select = `SELECT id, due, rowid AS position, length(record) AS bytes, ${this.#entries("due")}`;

@@ -78,7 +78,7 @@ export function runCommand<T>(
   try {
     record = wishes.isRemoved ? null : objectRecord(value, limitedBytes);
     if (!run.isLogged) checkSize(wishes);
-    for (const { to } of wishes.messages) checkRoom(run, to, isMessage);
+    for (const message of wishes.messages) checkRoom(run, message, isMessage);
     finished = finish(result, { record, wishes });
   } catch (error) {
     draft.reload(id);

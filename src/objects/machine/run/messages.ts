@@ -19,10 +19,10 @@ import { describeId, keyIn, typeIn } from "../ids.js";
 import type { Refusal } from "../json-object.js";
 import { ObjectFailed } from "../object-failed.js";
 import { refusalFields } from "../outcomes.js";
-import type { FullInboxes, Parcel } from "../tasks.js";
+import type { FullInboxes, Fullness, Parcel } from "../tasks.js";
 import { prepare, runCommand } from "./commands.js";
 import { forgetFailure, noteFailure } from "./failures.js";
-import { append, fullQueue, NoRoom, post, takeOut } from "./queues.js";
+import { append, fullnessOf, NoRoom, post, takeOut } from "./queues.js";
 import { isInterruption, NotRun, newId, type Run, retryAt } from "./run.js";
 
 /** Shorter than for an alarm, because the messages behind it wait too. */
@@ -36,13 +36,16 @@ export function accept({ draft, time }: Run, { channel, first, records, receiver
   if (news.length > 0) {
     // The sender has deleted only what this shard has accepted, but a new or deposed leader may not know of that.
     if (first > known + 1) throw new NotRun(new Unavailable("this copy has yet to get the earlier messages"));
-    for (const record of news) append(draft, "inboxes", (stateIn(record) as Message).to, record, time);
+    for (const record of news) {
+      const message = stateIn(record) as Message;
+      append(draft, "inboxes", message.to, { message, record }, time);
+    }
     draft.put("notes", noteId, null, recordOf({ channel, upTo: known + news.length }));
   }
-  const full = new Map<string, number>();
+  const full = new Map<string, Fullness>();
   for (const id of receivers) {
-    const inbox = fullQueue(draft, "inboxes", id);
-    if (inbox !== null) full.set(id, inbox.distance);
+    const inbox = fullnessOf(draft, "inboxes", id);
+    if (inbox !== null) full.set(id, inbox);
   }
   return full;
 }

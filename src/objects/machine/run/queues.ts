@@ -16,6 +16,7 @@ import {
 import type { Rows } from "../../store/store.js";
 import type { Draft } from "../draft.js";
 import { describeId, shardOf } from "../ids.js";
+import type { Fullness } from "../tasks.js";
 import { NotRun, type Run } from "./run.js";
 
 const LIMITS = {
@@ -23,7 +24,7 @@ const LIMITS = {
   channels: { count: 100_000, bytes: 64 << 20 },
 };
 /** See `Queue.distance`. Inboxes that wait for each other count up to this, and then go on. */
-const LONGEST_DISTANCE = 4;
+const LONGEST_DISTANCE = 8;
 
 /** A command had no effect, because too many messages wait for a receiver of its own. */
 export class NoRoom extends NotRun {
@@ -41,39 +42,50 @@ export class NoRoom extends NotRun {
 }
 
 /** Null if it has room. */
-export function fullQueue(rows: Rows, table: QueueTable, id: string): Queue | null {
-  const queue = contentOf(rows, table, id);
-  return queue !== null && (queue.count >= LIMITS[table].count || queue.bytes >= LIMITS[table].bytes)
-    ? queue
-    : null;
+export function fullnessOf(rows: Rows, table: QueueTable, id: string): Fullness | null {
+  const { count, bytes, distance } = contentOf(rows, table, id) ?? EMPTY_QUEUE;
+  const share = Math.max(count / LIMITS[table].count, bytes / LIMITS[table].bytes);
+  return share < 1 ? null : { distance, isTwiceFull: share >= 2 };
 }
 
-/**
- * Throws `NoRoom` if too many messages wait for the object `to`. The command of a message waits only for an inbox that
- * is blocked. One that is merely full may get room only by that command, as when two objects answer each other.
- */
-export function checkRoom({ program, draft }: Run, to: string, isMessage: boolean): void {
+/** Throws `NoRoom` if too many messages wait for the object `to`. */
+export function checkRoom(
+  { program, draft }: Run,
+  { from, to }: Pick<Message, "from" | "to">,
+  isMessage: boolean,
+): void {
   const { shard, shards } = program.place;
   const target = shardOf(to, shards);
-  const distance = target === shard ? fullQueue(draft, "inboxes", to)?.distance : program.fullInboxes.get(to);
-  if (distance !== undefined && (!isMessage || (distance > 0 && distance < LONGEST_DISTANCE)))
-    throw new NoRoom(describeId(to), distance);
-  if (target !== shard && fullQueue(draft, "channels", channelOf(shard, target)) !== null)
+  const inbox = target === shard ? fullnessOf(draft, "inboxes", to) : (program.fullInboxes.get(to) ?? null);
+  if (inbox !== null && (!isMessage || (from !== to && holdsUpMessages(inbox))))
+    throw new NoRoom(describeId(to), inbox.distance);
+  if (target !== shard && fullnessOf(draft, "channels", channelOf(shard, target)) !== null)
     throw new NoRoom(`shard ${target}, which has ${describeId(to)}`, 0);
+}
+
+/** A full inbox may get room only by the message that sends to it, as when two objects answer each other. */
+function holdsUpMessages({ distance, isTwiceFull }: Fullness): boolean {
+  return distance < LONGEST_DISTANCE && (distance > 0 || isTwiceFull);
 }
 
 export function post({ program, draft, time }: Run, message: Message): void {
   const { shard, shards } = program.place;
   const target = shardOf(message.to, shards);
-  if (target === shard) append(draft, "inboxes", message.to, recordOf(message), time);
-  else append(draft, "channels", channelOf(shard, target), recordOf(message), 0);
+  if (target === shard) append(draft, "inboxes", message.to, { message, record: recordOf(message) }, time);
+  else append(draft, "channels", channelOf(shard, target), { message, record: recordOf(message) }, 0);
 }
 
 /** The queue becomes due at `time`, unless it has a time already. */
-export function append(draft: Draft, table: QueueTable, id: string, record: Uint8Array, time: number): void {
+export function append(
+  draft: Draft,
+  table: QueueTable,
+  id: string,
+  { message, record }: Omit<QueuedMessage, "number">,
+  time: number,
+): void {
   const queue = contentOf(draft, table, id) ?? EMPTY_QUEUE;
   const { next, count, bytes } = queue;
-  draft.put("messages", placeOf(id, next), null, record);
+  draft.put("messages", placeOf(id, next), Math.floor(message.sentAt), record);
   const longer: Queue = { ...queue, next: next + 1, count: count + 1, bytes: bytes + record.length };
   draft.put(table, id, draft.row(table, id)?.due ?? time, recordOf(longer));
 }

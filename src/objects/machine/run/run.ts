@@ -7,6 +7,7 @@ import type { Catalog, CatalogEntry } from "../catalog.js";
 import type { Draft } from "../draft.js";
 import { typeIn } from "../ids.js";
 import type { Types } from "../object-type.js";
+import type { FullInboxes } from "../tasks.js";
 import { type Stopwatch, TookTooLong, within } from "../time-limit.js";
 
 const FIRST_RETRY_MS = 1000;
@@ -23,8 +24,8 @@ export interface Program {
   readonly types: Types;
   readonly catalog: Catalog;
   readonly place: Place;
-  /** The `FullInboxes` of other shards, as far as this node has heard. */
-  readonly fullInboxes: ReadonlyMap<string, number>;
+  /** Those of other shards, as far as this node has heard. */
+  readonly fullInboxes: FullInboxes;
   readonly stopwatch: Stopwatch;
   recording: Recording;
 }

@@ -7,6 +7,7 @@ import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
 import { Closed, NoSpace, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import { Topic } from "../../../library/replica/calls/questions.js";
 import { type TicketFields, ticketFields, ticketIn } from "../../machine/log-format.js";
+import { mayPass } from "../../machine/missing-command.js";
 import { type Packed, packedBytes, refusalIn, refusalRecord } from "../../machine/outcomes.js";
 import { revived } from "../../machine/revived.js";
 import type { CallTask, RemoteTask } from "../../machine/tasks.js";
@@ -54,7 +55,11 @@ export class Forwarder {
   #series: Series | null = null;
   /** How many series in a row have ended for lack of an answer. A leader that is only slow gets more time. */
   #silences = 0;
+  /** When a question was last answered that was the oldest. A leader that does so is busy, and not silent. */
+  #answeredAt = Number.NEGATIVE_INFINITY;
   #timer: unknown = null;
+  /** Called at once when all open attempts have failed, so that no later call is sent before their retries. */
+  onSeriesEnded: () => void = () => {};
   /** The latest series of each other member. */
   readonly #heard = new Map<number, Series>();
 
@@ -106,9 +111,10 @@ export class Forwarder {
   #onAnswer(waiting: readonly Waiting[], answer: AnswerFields): void {
     if (!this.#open.has(waiting)) return;
     if (answer === null) {
-      this.#giveUpOpen("an earlier message to the leader was lost");
+      this.#giveUpOpen("an earlier call to the leader was lost, or has failed");
       return;
     }
+    if (this.#open.keys().next().value === waiting) this.#answeredAt = this.#replica.clock.now();
     this.#open.delete(waiting);
     this.#silences = 0;
     const [errors, results] = answer;
@@ -124,7 +130,9 @@ export class Forwarder {
     const [askedAt] = this.#open.values();
     this.#timer = null;
     if (askedAt === undefined) return;
-    const deadline = askedAt + Math.min(options.electionMs * 2 ** this.#silences, options.requestTimeoutMs);
+    const deadline =
+      Math.max(askedAt, this.#answeredAt) +
+      Math.min(options.electionMs * 2 ** this.#silences, options.requestTimeoutMs);
     if (clock.now() < deadline) {
       this.#timer = clock.at(deadline, this.#checkSilence);
       return;
@@ -136,6 +144,9 @@ export class Forwarder {
   #giveUpOpen(reason: string): void {
     for (const waiting of this.#open.keys())
       for (const { reject } of waiting) reject(new OutcomeUnknown(reason));
+    for (const { reject } of this.#waiting.splice(0)) reject(new Unavailable(reason));
+    this.#waitingBytes = 0;
+    if (this.#open.size > 0) this.onSeriesEnded();
     this.#open.clear();
     this.#series = null;
     this.#replica.clock.cancel(this.#timer ?? undefined);
@@ -155,7 +166,13 @@ export class Forwarder {
       return stateBytes(null satisfies AnswerFields);
     this.#heard.set(asker, { name, next: number + 1 });
     const tasks = fields.map(taskIn);
-    const settled = await Promise.allSettled(tasks.map((task) => this.#perform(task)));
+    const onFailure = (error: unknown): never => {
+      // The asker will try it again, and its questions in transit must not overtake that.
+      const isRetried = mayPass(error) || error instanceof OutcomeUnknown;
+      if (isRetried && this.#heard.get(asker)?.name === name) this.#heard.delete(asker);
+      throw error;
+    };
+    const settled = await Promise.allSettled(tasks.map((task) => this.#perform(task).catch(onFailure)));
     const errors = new Map<number, Uint8Array>();
     const results = settled.map((one, i) => {
       if (one.status === "fulfilled")

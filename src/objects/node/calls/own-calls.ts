@@ -79,6 +79,9 @@ export class OwnCalls {
     this.#group = group;
     const { replica, objects } = group;
     objects.onEnding = (batch, ending) => this.#onEnding(batch, ending);
+    group.forwarder.onSeriesEnded = () => {
+      this.#isPaused = true;
+    };
     let { leader } = replica;
     replica.waiters.observe(() => {
       if (!replica.isOpen && !replica.isClosing) this.#failAll();

@@ -69,7 +69,7 @@ function parcelOf(store: ObjectStore, channel: string): Parcel {
 async function deliver({ objects }: Group, cluster: Cluster, parcel: Parcel): Promise<void> {
   const full = (await cluster.perform(targetOf(parcel.channel), { kind: "accept", parcel })) as FullInboxes;
   for (const id of parcel.receivers) objects.fullInboxes.delete(id);
-  for (const [id, distance] of full) objects.fullInboxes.set(id, distance);
+  for (const [id, fullness] of full) objects.fullInboxes.set(id, fullness);
 }
 
 /** Nothing is sent to a full inbox, so only an empty parcel finds out that it has room. Resolves when `term` ends. */

@@ -149,10 +149,10 @@ export class Regrouping {
         assert(record !== undefined, "a channel has no gaps");
         holder.write("messages", place, null);
         if (number <= (this.#receipts.get(channel) ?? 0)) continue;
-        const { to } = stateIn(record) as Message;
-        const target = this.#targetOf(to);
+        const message = stateIn(record) as Message;
+        const target = this.#targetOf(message.to);
         const draft = new Draft(target, new CallSessions(), 0);
-        append(draft, "inboxes", to, record, 0);
+        append(draft, "inboxes", message.to, { message, record }, 0);
         for (const { table, id, row } of draft.seal()) target.write(table, id, row);
         if (this.#afterWrite(target)) await this.#pause();
       }

@@ -72,7 +72,7 @@ export class Copy {
   readonly #cluster: Cluster;
   #view: PlannedView;
   /** What the last periodic look at the state has found. */
-  #findings: Pick<CopyReport, "alarms" | "backlog"> = { alarms: [] };
+  #findings: Pick<CopyReport, "alarms" | "backlog" | "isFull"> = { alarms: [] };
   /** The last report, as text. */
   #published = "";
   /** The view or the replica has changed since the leader last compared them. */
@@ -161,7 +161,7 @@ export class Copy {
     const alarms = lostTypeAlarms(this.group);
     const backlog = this.replica.leadingBallot === 0 ? null : this.group.look(backlogOf);
     for (const text of alarms) if (!this.#findings.alarms.includes(text)) this.replica.report(text);
-    this.#findings = { alarms, ...(backlog && { backlog }) };
+    this.#findings = { alarms, isFull: this.replica.lackOfSpace !== null, ...(backlog && { backlog }) };
     this.publish();
   }
 

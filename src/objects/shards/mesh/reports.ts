@@ -42,6 +42,8 @@ export interface CopyReport {
   /** Of the catalog in its state. */
   readonly generation: number;
   readonly alarms: readonly string[];
+  /** It is short of disk space, and so may not keep up with its log. */
+  readonly isFull?: boolean;
   /** Only from a leader. */
   readonly backlog?: Backlog;
   /** If the copy has failed, it will never return. */

@@ -96,8 +96,8 @@ export class Route {
     this.#serving = bestFirst(this.#copies, view.self);
     const ranking = this.#serving
       .map(
-        ({ node, leader, identity }) =>
-          `${node} ${connectedNode(view, node).connection} ${leader} ${identity?.run}`,
+        ({ node, leader, identity, isFull }) =>
+          `${node} ${connectedNode(view, node).connection} ${leader} ${identity?.run} ${isFull === true}`,
       )
       .join();
     if (ranking === this.#ranking) return;
@@ -108,8 +108,9 @@ export class Route {
     for (const pending of [...this.#sent.values(), ...this.#streams.values()]) {
       const { attempt } = pending;
       if (attempt === null) continue;
-      const better = this.#isForOwnCopy(pending) ? view.self : hasMoved ? best.node : attempt.node;
-      if (!this.#canBeAnswered(attempt) || attempt.node !== better) this.#withdraw(pending, true);
+      const hasLostLeader = hasMoved && attempt.node !== best.node && !this.#isForOwnCopy(pending);
+      if (!this.#canBeAnswered(attempt) || hasLostLeader || !this.#mayStay(pending, attempt))
+        this.#withdraw(pending, true);
     }
     for (const pending of [...this.#unsent]) this.#send(pending);
   }
@@ -148,8 +149,7 @@ export class Route {
         signal.addEventListener("abort", pending.onAbort);
       }
       const opened = stream?.opened && this.#canBeAnswered(stream.opened) ? stream.opened : null;
-      if (opened !== null && (opened.node === this.#view.self || !this.#isForOwnCopy(pending)))
-        this.#post(pending, opened, { kind: "next" });
+      if (opened !== null && this.#mayStay(pending, opened)) this.#post(pending, opened, { kind: "next" });
       else this.#send(pending);
     });
   }
@@ -200,7 +200,15 @@ export class Route {
     if (own === undefined || this.#avoided.has(self)) return false;
     if (options.mayBeStale === true) return true;
     const isRead = request.kind === "query" || request.kind === "watch";
-    return isRead && own.leader !== 0 && own.ballot === this.#serving[0]?.ballot;
+    return isRead && own.isFull !== true && own.leader !== 0 && own.ballot === this.#serving[0]?.ballot;
+  }
+
+  /** A stream comes to this node's copy as soon as that can take it, and leaves it for the leader if it is full. */
+  #mayStay(pending: Pending, { node }: Attempt): boolean {
+    const { self } = this.#view;
+    if (pending.options.stream === undefined) return true;
+    if (node !== self) return !this.#isForOwnCopy(pending);
+    return this.#serving.every((copy, rank) => copy.node !== self || copy.isFull !== true || rank === 0);
   }
 
   /** Without a leader, a call stays here, where it can still fail without any doubt. */
