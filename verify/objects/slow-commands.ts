@@ -43,6 +43,7 @@ export async function endlessCallCostsOneNode(cluster: Cluster, callers: Callers
   let isAnswered = false;
   const callAgain = async (): Promise<void> => {
     for (; !isAnswered; await log.sleep(1000)) {
+      if (cluster.serving.length === 0) continue;
       callers.call(dice.pick(cluster.serving), "room", key).then((hasAnswer) => {
         isAnswered ||= hasAnswer;
       }, log.fail);

@@ -189,6 +189,8 @@ test("a leader that lacks the earlier messages of a channel leaves a parcel to t
 test("objects migration late: of two nodes' logged migrations of an object, the second has no effect", async () => {
   const machine = await opened(scratchFolder());
   execute(machine, add("ada", "tea"));
+  const entry = { ...machine.objects.ownEntries.get("cart")!, migrations: [2] };
+  execute(machine, { define: [1, new Map([["cart", entry]])] });
   const migration: LogCommand = {
     migrate: ["cart/ada", 1, 2, stateBytes(machine.objects.store.get("cart/ada")!.state)],
   };
