@@ -74,6 +74,13 @@ export class Actions {
     });
   }
 
+  /** Steps that begin a chain of messages from room to room, each of which sends the next. */
+  chain(length: number, number = 0): Send[] {
+    if (length === 0) return [];
+    const to = { type: "room", key: this.#site.dice.pick(KEYS) } as const;
+    return [this.send(to, "one", this.plain(this.chain(length - 1)), number)];
+  }
+
   send(to: Address, command: string, given: Action, number: number): Send {
     const { dice, log } = this.#site;
     const refundFailsUntil = dice.chance(0.1) ? log.time.wallNow() + dice.below(1500) : 0;

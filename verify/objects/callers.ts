@@ -17,10 +17,13 @@ import {
   KEYS,
   ONCE_MS,
   Release,
+  type Send,
   type TypeName,
   typesIn,
   UNLUCKY_KEY,
 } from "./program.js";
+
+const CHAIN_LENGTH = 6;
 
 /** Throws the error, unless a client of this node and object must expect it. `isRouted`: another node may have served. */
 export function tolerate(
@@ -103,13 +106,24 @@ export class Callers {
   }
 
   /** A room sends a message to every object, so that one which is blocked gets its own before others do. */
-  async sendToAll(running: Running): Promise<void> {
+  sendToAll(running: Running): Promise<void> {
     const actions = this.#actions;
-    const sender = { type: "room", key: KEYS[0]! } as const;
-    if (!this.#cluster.hasOutcomes(sender)) return;
     const receivers = addressesIn(Release.withCarts).toReversed();
     const steps = receivers.map((to, number) => actions.send(to, "one", actions.plain(), number));
-    const call = this.#register({ ...sender, command: "one", once: undefined, action: actions.plain(steps) });
+    return this.#sendMessages(running, steps);
+  }
+
+  /** For a while after it resolves, messages are at all stages of their way. */
+  startChains(running: Running): Promise<void> {
+    const steps = [0, 1, 2].flatMap((number) => this.#actions.chain(CHAIN_LENGTH, number));
+    return this.#sendMessages(running, steps);
+  }
+
+  async #sendMessages(running: Running, steps: readonly Send[]): Promise<void> {
+    const sender = { type: "room", key: KEYS[0]! } as const;
+    if (!this.#cluster.hasOutcomes(sender)) return;
+    const action = this.#actions.plain(steps);
+    const call = this.#register({ ...sender, command: "one", once: undefined, action });
     await this.send(running, call, { isPatient: true });
   }
 

@@ -7,9 +7,9 @@ import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import type { NodeSnapshot, SnapshotOptions } from "../../../src/objects/index.js";
 import type { PassingTime } from "../../../src/testing/passing-time.js";
 import { demand } from "../../server/checks/answers.js";
-import type { Causes } from "../causes.js";
 import { FAULTS_MS } from "../faults.js";
 import type { Running } from "../node-machine.js";
+import type { Clients } from "../releases.js";
 import { BackupCheck } from "./backup-check.js";
 import type { Saved } from "./heritage.js";
 import type { ShardCluster } from "./shard-cluster.js";
@@ -26,12 +26,14 @@ export type Attempt =
   | { readonly kind: "lost" };
 
 /** Resolves with null if faults have prevented it. */
-export async function backUp(cluster: ShardCluster, causes: Causes): Promise<Saved | null> {
+export async function backUp(cluster: ShardCluster, { callers, causes }: Clients): Promise<Saved | null> {
   const { dice, log, settings } = cluster.site;
   const isMoving = (): boolean => Boolean(cluster.placement?.moves.length);
   causes.isRelaying = true;
   await log.sleep(dice.below(0.7 * FAULTS_MS));
   for (const end = log.now + 0.2 * FAULTS_MS; log.now < end && !isMoving(); ) await log.sleep(50);
+  await cluster.withAnyNode((any) => callers.startChains(any));
+  await log.sleep(5 * dice.next());
   if (cluster.serving.length === 0) return null;
   const running = dice.pick(cluster.serving);
   const wasMoving = isMoving();

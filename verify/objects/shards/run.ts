@@ -82,7 +82,7 @@ async function play(cluster: ShardCluster, inherited: Heritage | null): Promise<
   const faults = (most: number, inject: (cluster: ShardCluster) => Promise<void>): Promise<void>[] =>
     Array.from({ length: isCalm ? 0 : 1 + dice.below(most) }, () => inject(cluster));
   const [backup, wreck] = await Promise.all([
-    dice.chance(0.4) ? backUp(cluster, clients.causes) : null,
+    dice.chance(0.4) ? backUp(cluster, clients) : null,
     dice.chance(0.25) ? takeWreck(cluster) : null,
     ...[sendRequests(cluster, readers, callers), rollOut(cluster, releases), changeNodes(cluster)],
     ...[...faults(5, injectFault), ...faults(3, injectShardFault), ...faults(1, upgradeWithMoves)],
