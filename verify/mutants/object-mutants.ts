@@ -169,6 +169,9 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/node/calls/forwarder.ts",
     find: 'task.kind === "call" && task.isRetry',
     replace: "false",
+    also: [
+      { file: "src/objects/node/calls/batch-maker.ts", find: "replica.hasSilentVoter", replace: "false" },
+    ],
   },
   {
     name: "objects slow refused",
