@@ -153,7 +153,7 @@ export class Callers {
     const { model, site, isRouted } = this.#cluster;
     const { type, key, action, executions } = call;
     const before = executions.length;
-    const snapshots = isRouted ? 0 : snapshotsOf(running);
+    const { restores } = running.machine;
     const told = await this.#attempt(running, call, manner);
     if (told === null) return false;
     const execution = executions.slice(Math.max(0, before - 1)).find((one) => isOutcomeOf(one, told))!;
@@ -172,7 +172,7 @@ export class Callers {
     if (isRouted) return true;
     // A kept result is plain data, whether it comes from an earlier call or with a snapshot.
     const isFirst = call.effect === undefined && !this.#repeated.has(call);
-    if (isFirst && snapshotsOf(running) === snapshots) this.#checkClass(call, execution, told);
+    if (isFirst && running.machine.restores === restores) this.#checkClass(call, execution, told);
     this.#checkOrder(running, call, execution);
     if (site.dice.chance(0.2)) await this.#checkLocalRead(running, call, execution);
     return true;
@@ -235,10 +235,6 @@ export class Callers {
       tolerate(this.#cluster, running, key, error);
     }
   }
-}
-
-function snapshotsOf({ node }: Running): number {
-  return node.status().counters.snapshotsInstalled ?? 0;
 }
 
 function isOutcomeOf({ failure, text }: Execution, told: Told): boolean {

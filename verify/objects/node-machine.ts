@@ -73,6 +73,8 @@ export class NodeMachine extends Machine {
   running: Running | null = null;
   /** Its clock has been so far from the others that it may have gone by theirs. */
   wasFarOff = false;
+  /** How often its copies have begun to restore a snapshot. The status counts one only some time after it is in use. */
+  restores = 0;
   #latestTime = 0;
   #starts = 0;
   #thread: Thread | null = null;
@@ -187,6 +189,11 @@ export class NodeMachine extends Machine {
   protected follow(machine: SomeMachine, shard: number, replica: number): void {
     (machine as ObjectMachine).objects.stopwatch = this.#thread!.stopwatch;
     this.#world.runs.follow(machine as ObjectMachine, shard, replica);
+    const { restore } = machine;
+    machine.restore = (chunks, meta) => {
+      this.restores += 1;
+      return restore(chunks, meta);
+    };
   }
 
   /** Whether the node may report this error, which is not the program's. */
