@@ -25,7 +25,9 @@ import {
 
 const CHAIN_LENGTH = 6;
 
-/** Throws the error, unless a client of this node and object must expect it. `isRouted`: another node may have served. */
+/**
+ * Throws the error, unless a client of this node and object must expect it. `isRouted`: another node may have served.
+ */
 export function tolerate(
   cluster: Cluster,
   { release }: Running,

@@ -1,5 +1,5 @@
-// The thread of a node, in virtual time: a slow command keeps it busy, a time limit stops such a command, and an endless
-// one without a limit freezes the process.
+// The thread of a node, in virtual time: a slow command keeps it busy, a time limit stops such a command, and an
+// endless one without a limit freezes the process.
 import type { Stopwatch } from "../../src/objects/machine/time-limit.js";
 import type { CountingLife } from "../server/world/process.js";
 import type { RunLog } from "../server/world/run-log.js";

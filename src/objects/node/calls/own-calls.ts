@@ -42,6 +42,8 @@ const CLOSE_MS = 1000;
 
 interface Pending extends Omit<Call, "argument"> {
   readonly argument: Packed;
+  /** Counts the calls of this node. */
+  readonly order: number;
   readonly bytes: number;
   readonly deadline: number;
   readonly signal: CancelSignal | undefined;
@@ -63,12 +65,14 @@ interface Pending extends Omit<Call, "argument"> {
 export class OwnCalls {
   readonly #group: Group;
   readonly #tickets = new TicketCounter();
-  /** In the order of the calls. */
   readonly #pending = new Set<Pending>();
   #unsent = new Set<Pending>();
   readonly #byNumber = new Map<number, Pending>();
   #waitingBytes = 0;
   #sentBytes = 0;
+  #calls = 0;
+  /** Those in flight. They may come back, and so no call is sent to the leader before they have ended. */
+  #loggedCalls = 0;
   /** A call has failed, so those that follow wait with it for the next check. */
   #isPaused = false;
   #isScheduled = false;
@@ -109,6 +113,7 @@ export class OwnCalls {
         command,
         once,
         argument,
+        order: ++this.#calls,
         bytes,
         deadline,
         signal,
@@ -121,16 +126,22 @@ export class OwnCalls {
         reason: "",
         original: null,
       };
-      if (signal) {
-        pending.onAbort = () => this.#giveUp(pending, signal.reason, "aborted after the command was sent");
-        signal.addEventListener("abort", pending.onAbort);
-      }
-      this.#waitingBytes += bytes;
-      this.#pending.add(pending);
-      this.#unsent.add(pending);
-      this.#schedule();
-      this.#timer ??= replica.clock.at(replica.clock.now() + CHECK_MS, this.#check);
+      this.#admit(pending);
     });
+  }
+
+  #admit(pending: Pending): void {
+    const { replica } = this.#group;
+    const { signal, bytes } = pending;
+    if (signal) {
+      pending.onAbort = () => this.#giveUp(pending, signal.reason, "aborted after the command was sent");
+      signal.addEventListener("abort", pending.onAbort);
+    }
+    this.#waitingBytes += bytes;
+    this.#pending.add(pending);
+    this.#unsent.add(pending);
+    this.#schedule();
+    this.#timer ??= replica.clock.at(replica.clock.now() + CHECK_MS, this.#check);
   }
 
   #schedule(): void {
@@ -147,6 +158,7 @@ export class OwnCalls {
     if (isWitness) for (const pending of this.#unsent) this.#giveUp(pending, this.#group.witnessRefusal);
     if (this.#isPaused || !replica.isOpen || !replica.isReadable) return;
     if (replica.leader === 0 || log.form === "undecided") return;
+    if (log.form === "outcomes" && this.#loggedCalls > 0) return;
     for (const pending of this.#unsent) {
       if (this.#sentBytes > 0 && this.#sentBytes + pending.bytes > SENT_BYTES) return;
       if (!this.#group.isInForce(typeIn(pending.id), pending.command)) continue;
@@ -186,13 +198,21 @@ export class OwnCalls {
     const { id, command, once, signal } = pending;
     const call: Call = { id, command, once, argument: unpack(pending.argument) };
     this.#forget(pending);
-    this.#group.logged
+    this.#loggedCalls += 1;
+    const onFailure = (error: unknown): void => {
+      if (!(error instanceof NoLongerLogged) || signal?.aborted) pending.reject(error);
+      else {
+        this.#admit(pending);
+        this.#isPaused = true;
+      }
+    };
+    void this.#group.logged
       .proposeMigrating(id, { kind: "call", call }, signal)
-      .catch((error: unknown) => {
-        if (!(error instanceof NoLongerLogged)) throw error;
-        return this.call(call, signal);
-      })
-      .then(pending.resolve, pending.reject);
+      .then(pending.resolve, onFailure)
+      .then(() => {
+        this.#loggedCalls -= 1;
+        this.#schedule();
+      });
   }
 
   #onFailure(pending: Pending, error: unknown): void {
@@ -226,7 +246,8 @@ export class OwnCalls {
 
   /** Puts the calls that are to be sent back in their order. */
   #resume(): void {
-    this.#unsent = new Set([...this.#pending].filter(({ attempt }) => attempt === null));
+    const unsent = [...this.#pending].filter(({ attempt }) => attempt === null);
+    this.#unsent = new Set(unsent.sort((a, b) => a.order - b.order));
     this.#isPaused = false;
     this.#schedule();
   }

@@ -51,7 +51,7 @@ export class Runner {
   #prefix: string | null = null;
   #batches = 0;
   #random: Random | null = null;
-  /** The last reservation of another leader, and when it was first seen here. */
+  /** The last reservation, and when it was first seen here. */
   #reservation = { id: "", seenAt: 0 };
   #isScheduled = false;
   #timer: unknown = null;
@@ -60,7 +60,10 @@ export class Runner {
     this.#report = report;
     this.#log = log;
     this.#objects = objects;
-    log.replica.waiters.observe(() => this.#schedule());
+    log.replica.waiters.observe(() => {
+      this.#noteReservation();
+      this.#schedule();
+    });
   }
 
   /** Rejects with `OutcomeUnknown`, or else the task has had no effect. */
@@ -108,6 +111,12 @@ export class Runner {
     return last?.isReservation === true && this.#prefix !== null && last.id.startsWith(this.#prefix);
   }
 
+  #noteReservation(): void {
+    const last = this.#objects.lastBatch;
+    if (last?.isReservation === true && last.id !== this.#reservation.id)
+      this.#reservation = { id: last.id, seenAt: this.#log.replica.clock.now() };
+  }
+
   /** Why nothing can run now; null if something can. */
   #obstacle(): string | null {
     const { replica } = this.#log;
@@ -116,7 +125,7 @@ export class Runner {
     const last = this.#objects.lastBatch;
     if (last?.isReservation !== true || this.#hasReservation) return null;
     const now = replica.clock.now();
-    if (this.#reservation.id !== last.id) this.#reservation = { id: last.id, seenAt: now };
+    this.#noteReservation();
     const isOver = now > this.#reservation.seenAt + finalLimitMs(replica) + 2 * replica.options.electionMs;
     return isOver ? null : "an earlier leader is running a slow command";
   }
