@@ -24,7 +24,7 @@ export function withClock(now: () => number, random: () => number): Elsewhere {
   return replacing((present) => [
     [globalThis, "Date", dateWith(present, now, null)],
     [Math, "random", random],
-    [Object.getPrototypeOf(globalThis.crypto), "randomUUID", randomUUID],
+    [Object.getPrototypeOf(Reflect.get(globalThis, "crypto")), "randomUUID", randomUUID],
   ]);
 }
 
