@@ -215,6 +215,8 @@ export class NodeMachine extends Machine {
         site.log.fail(error);
       }
       await sleep(life, site.dice.pick([1, 30, 600]));
+      // The process may have died in the instant in which its timer fired.
+      if (!life.isAlive) return new Promise(() => {});
       const hasWorked = await this.#world.inEffect?.(name, context, this.running!).catch(site.log.fail);
       if (hasWorked === false || context.signal.aborted || site.dice.chance(0.05))
         throw new Error("the effect fails");
