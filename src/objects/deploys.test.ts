@@ -57,6 +57,13 @@ for (const shards of [1, 2]) {
       );
     });
 
+    test("an object of a type that only some nodes have is shown as its initial", async (t) => {
+      const { nodes, deploy } = await threeOf(t, { cart }, shards);
+      await deploy(1, { cart, basket: cart });
+      const { basket } = nodes[0]!.objects as Record<string, (typeof nodes)[0]["objects"]["cart"]>;
+      assert.deepEqual((await basket!.get("ada").inspect()).state, cart.initial);
+    });
+
     test("a release that has added a command is rolled back", async (t) => {
       const { drop: _, ...commands } = cart.commands;
       const { nodes, deploy } = await threeOf(t, { cart }, shards);

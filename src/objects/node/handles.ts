@@ -5,6 +5,7 @@ import { checkKnown } from "../../base/known-options.js";
 import type { Methods } from "../../library/api/named.js";
 import { checkWatchOptions, type WatchOptions } from "../../library/api/watch.js";
 import { copyOf } from "../../library/machine/copy.js";
+import { stateIn } from "../../library/machine/json-state.js";
 import { checkData, treeOf } from "../../library/machine/json-value.js";
 import type { AnyFunctions, CallOf, NameOf, ResultOf } from "../../library/machine/named-functions.js";
 import { shown } from "../../library/node/option-values.js";
@@ -151,12 +152,12 @@ export function collectionOf(
     get(key) {
       const { commands, queries } = methodsOf(type, key, backend);
       const id = idOf(type.name, key);
-      const inspect = (options?: ReadOptions): Promise<ObjectInspection> =>
-        backend.inspect(
-          shardOf(id, backend.shards),
-          { inspectObject: id },
-          options,
-        ) as Promise<ObjectInspection>;
+      const inspect = async (options?: ReadOptions): Promise<ObjectInspection> => {
+        const shard = shardOf(id, backend.shards);
+        const found = (await backend.inspect(shard, { inspectObject: id }, options)) as ObjectInspection;
+        // A type that is not in force yet has no `initial` in the catalog.
+        return { ...found, state: found.state ?? stateIn(type.entry.initial) };
+      };
       const watch = (query: unknown, options: WatchOptions = {}): AsyncGenerator<never> => {
         checkWatchOptions(options);
         const [name, argument] = type.queries.parse(copyOf(query));
