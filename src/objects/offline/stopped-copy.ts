@@ -9,7 +9,7 @@ import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import type { Disk } from "../../library/wal/disk.js";
 import { type IdentityFile, readGenesis, readIdentity } from "../../library/wal/identity.js";
 import { decodeGenesis, membershipsOf } from "../../paxos/cluster/genesis.js";
-import type { Membership } from "../../paxos/terms/membership.js";
+import type { Memberships } from "../../paxos/terms/membership.js";
 import type { SqliteDriver } from "../../sqlite/driver.js";
 import type { Head } from "../machine/saved-objects.js";
 import { readSavedState } from "./copies.js";
@@ -22,7 +22,7 @@ export interface StoppedCopy {
   readonly disk: Disk;
   readonly identity: IdentityFile | null;
   /** Who voted when the shard was founded. */
-  readonly firstMembership: Membership | null;
+  readonly firstMemberships: Memberships | null;
   /** The last commit of its database, in which every record is intact. */
   readonly state: Pick<Head, "slot" | "meta"> | null;
 }
@@ -34,10 +34,10 @@ export async function readStoppedCopy(
 ): Promise<StoppedCopy> {
   const disk = NodeDisk.forReading(folder);
   const identity = await passingOver(`the identity in ${folder}`, warn, () => readIdentity(disk));
-  const firstMembership = await passingOver(`the genesis in ${folder}`, warn, async () => {
+  const firstMemberships = await passingOver(`the genesis in ${folder}`, warn, async () => {
     const bytes = await readGenesis(disk, await disk.list(), identity?.genesisCrc ?? 0);
     const genesis = bytes && decodeGenesis(bytes);
-    return genesis && membershipsOf(genesis).first;
+    return genesis && membershipsOf(genesis);
   });
   const state = await passingOver(`the state in ${folder}`, warn, async () => {
     if ((await readFence(disk)) !== null)
@@ -46,7 +46,7 @@ export async function readStoppedCopy(
     if (saved.kind === "unusable") throw new DataDirectoryError(saved.reason);
     return saved.head;
   });
-  return { folder, disk, identity, firstMembership, state };
+  return { folder, disk, identity, firstMemberships, state };
 }
 
 /** Null, with a warning, if the files that `read` needs are damaged or cannot be read. */

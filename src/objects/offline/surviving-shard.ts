@@ -7,11 +7,11 @@ import { MachineMismatch } from "../../library/machine/machine.js";
 import { chunksOf, withTemporaryFile } from "../../library/node/backup/local-files.js";
 import { executeSurviving } from "../../library/replica/startup/survivor.js";
 import { readDigests } from "../../library/replica/state/digest-file.js";
-import { decodeMeta } from "../../library/replica/state/meta.js";
+import { decodeMeta, membershipsWith, type Periods, periodsOf } from "../../library/replica/state/meta.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
 import { mergeLogs, type ReadableLog, SurvivingLog } from "../../library/wal/surviving-log.js";
 import type { ReplicaId, Slot } from "../../paxos/terms/ballot.js";
-import { isPhase2Quorum, type Membership } from "../../paxos/terms/membership.js";
+import { isPhase2Quorum, type Membership, type MembershipChange } from "../../paxos/terms/membership.js";
 import { changeIn } from "../../paxos/terms/membership-change.js";
 import { commandsOf } from "../../paxos/terms/value.js";
 import type { SqliteDriver } from "../../sqlite/driver.js";
@@ -73,9 +73,9 @@ export async function saveShard(folders: readonly string[], saving: ShardSaving)
     const read = [...logs].flatMap(([{ identity }, { hasLostVotes }]) =>
       identity === null || identity.genesisCrc === 0 || hasLostVotes ? [] : identity.replica,
     );
-    const memberships = membershipsAfter(best, copies);
-    const isConfirmed =
-      memberships !== null && [...memberships, ...tail.memberships].every((one) => sawEveryChoice(read, one));
+    const chosenUpTo = Math.max(slot, ...Array.from(logs.values(), (one) => one.chosenUpTo));
+    const memberships = membershipsAbove(chosenUpTo, best, copies, tail.changes);
+    const isConfirmed = memberships?.every((one) => sawEveryChoice(read, one)) === true;
     const { folder } = best;
     if (slot === 0 && tail.commands === 0) return null;
     try {
@@ -115,38 +115,58 @@ function sawEveryChoice(read: readonly ReplicaId[], membership: Membership): boo
   );
 }
 
-/** Those that may have chosen a value after the state of `best`, as far as that knows. Null if they are unknown. */
-function membershipsAfter({ state }: StoppedCopy, copies: readonly StoppedCopy[]): Membership[] | null {
-  const periods = state === null ? undefined : decodeMeta(state.meta)?.periods;
-  if (state === null || periods === undefined) {
-    const first = copies.find(({ firstMembership }) => firstMembership !== null)?.firstMembership;
-    return first ? [first] : null;
+/**
+ * Those that may have chosen a value that the logs do not know to be chosen. Null if they are unknown. Earlier voters
+ * do not matter, and may have deleted their copies.
+ */
+function membershipsAbove(
+  chosenUpTo: Slot,
+  { state }: StoppedCopy,
+  copies: readonly StoppedCopy[],
+  changes: Tail["changes"],
+): Membership[] | null {
+  const initial = copies.find(({ firstMemberships }) => firstMemberships !== null)?.firstMemberships;
+  const saved = state === null ? undefined : decodeMeta(state.meta)?.periods;
+  if (!initial) {
+    if (state === null || saved === undefined) return null;
+    // Only the genesis says when a change in the log begins.
+    return [...inForceAfter(state.slot, saved), ...changes.map(({ change }) => change.membership)];
   }
-  const { first, next } = periods;
-  return next.from <= state.slot + 1 ? [next.membership] : [first.membership, next.membership];
+  let memberships = membershipsWith(saved, initial);
+  const unchosen: Membership[] = [];
+  for (const { slot, change } of changes) {
+    if (slot <= chosenUpTo) memberships = memberships.after(slot, change);
+    else unchosen.push(change.membership);
+  }
+  const periods = periodsOf(memberships);
+  return [...(periods === undefined ? [memberships.first] : inForceAfter(chosenUpTo, periods)), ...unchosen];
+}
+
+function inForceAfter(slot: Slot, { first, next }: Periods): Membership[] {
+  return next.from <= slot + 1 ? [next.membership] : [first.membership, next.membership];
 }
 
 interface Tail {
   readonly commands: number;
-  /** One for each change of the voters. */
-  readonly memberships: readonly Membership[];
+  /** Of the voters. */
+  readonly changes: readonly { readonly slot: Slot; readonly change: MembershipChange }[];
 }
 
 /** What the log has after `slot`. */
 async function surveyTail(log: ReadableLog, slot: Slot): Promise<Tail> {
   let commands = 0;
-  const memberships: Membership[] = [];
+  const changes: Tail["changes"][number][] = [];
   for (let next = slot + 1; next <= log.acceptedUpTo; ) {
     const entries = await log.read(next, READ_BYTES);
     assert(entries.length > 0, "a log has a value for each slot up to its end");
-    for (const { value } of entries) {
+    for (const { slot: at, value } of entries) {
       commands += commandsOf(value).length;
       const change = changeIn(value);
-      if (change !== null) memberships.push(change.membership);
+      if (change !== null) changes.push({ slot: at, change });
     }
     next += entries.length;
   }
-  return { commands, memberships };
+  return { commands, changes };
 }
 
 function addAsSaved(folder: string, { driver, add }: ShardSaving): Promise<void> {
