@@ -70,7 +70,10 @@ export async function checkPendingWork(cluster: Cluster): Promise<void> {
 async function flawOfLists({ model }: Cluster, running: Running): Promise<string | null> {
   const names = (work: readonly Work[]): string[] => work.map(describeWork).sort();
   const all = await listed(running, {});
-  const found = names(all.map(workOf));
+  // An effect may have succeeded without that being recorded. After a rollback, no node may be able to run it again.
+  const isLeftOver = ({ kind, type, name }: Work): boolean =>
+    kind === "effect" && model.effects.get(name)?.isDone === true && !(type in running.node.objects);
+  const found = names(all.map(workOf).filter((work) => !isLeftOver(work)));
   if (!isDeepStrictEqual(found, names(model.pending)))
     return `showsWork: pending() has [${found}], not [${names(model.pending)}]`;
   const failing = names((await listed(running, { failing: true })).map(workOf));

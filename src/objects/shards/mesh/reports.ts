@@ -91,15 +91,16 @@ export function leaderAmong(copies: readonly CopyReport[]): CopyReport | undefin
   return copies.find(({ id, leader, ballot }) => id === leader && ballot === newest);
 }
 
-/** The leader, or else the copy whose roster is probably the newest. */
+/**
+ * The copy whose roster is probably the newest. That is the leader's, unless it has yet to execute the last changes.
+ */
 export function bestInformed(copies: readonly CopyReport[]): CopyReport | undefined {
+  const leader = leaderAmong(copies);
+  if (leader !== undefined && copies.every(({ nextId }) => nextId <= leader.nextId)) return leader;
   const joined = copies.filter(({ nextId }) => nextId > 0);
-  return (
-    leaderAmong(copies) ??
-    joined.sort(
-      (a, b) => b.nextId - a.nextId || a.members.length - b.members.length || b.leader - a.leader,
-    )[0]
-  );
+  return joined.sort(
+    (a, b) => b.nextId - a.nextId || a.members.length - b.members.length || b.leader - a.leader,
+  )[0];
 }
 
 /** Those that have lost their vote. A shard needs them until that change is settled, and then drops them (V3). */
