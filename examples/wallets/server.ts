@@ -61,7 +61,7 @@ async function serve(request: IncomingMessage): Promise<unknown> {
     case "capture":
       return commands.capture({ id: name(id, "id"), to: name(to, "to") }, options);
     default:
-      throw new BadRequest(404, "there is no such action");
+      throw new BadRequest(404, "unknown action");
   }
 }
 

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { simulate, testCluster } from "synod/testing";
 import { available, type Wallet, wallet } from "./wallet.ts";
 
-test("a payment arrives although the leader crashes, and one to nobody comes back", async () => {
+test("a payment survives a leader crash, and a payment to an unknown wallet is refunded", async () => {
   await using world = await testCluster({ objects: { wallet } });
   const leader = world.node(1).status().leader;
   const wallets = world.node((leader % 3) + 1).objects.wallet;

@@ -49,7 +49,7 @@ export const SINCE = {
   backupInstant: 7,
   /** The leader of the placement group applies the rules of the shards to every change of its roster (H11). */
   nodeRules: 7,
-  /** A command of an object runs on the leader, and the log has its outcome. Objects send messages (O1 to O7). */
+  /** A command of an object runs on the leader, and the log has its outcome. Objects send messages (O1 to O8). */
   outcomes: 7,
 } as const;
 

@@ -20,7 +20,7 @@ import { objectsIn } from "./object-program.js";
 /** One task of a leader. */
 export interface LeaderRun {
   readonly text: string;
-  /** The result or the error as text; null if nobody gets one. */
+  /** The result or the error as text; null if the run has no caller. */
   readonly outcome: string | null;
   /** Null unless it is a call, an alarm or a message. */
   readonly command: CommandRun | null;

@@ -134,7 +134,7 @@ export class Cluster implements Surroundings {
       demand(log.now < end, violation);
   }
 
-  /** Settles like `work`, or with null if the node ends first, because a dead process answers nobody. */
+  /** Settles like `work`, but resolves with null if the node dies first, since it would never reply. */
   async unlessEnded<Result>({ process }: Running, work: Promise<Result>): Promise<Result | null> {
     let isSettled = false;
     const ending = async (): Promise<null> => {

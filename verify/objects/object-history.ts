@@ -3,7 +3,7 @@
 import { demand } from "../server/checks/answers.js";
 import type { Answer, State } from "./program.js";
 
-/** Apart from the shape, because a migration is no change for a client. Null is an object that does not exist. */
+/** Ignores the shape, because clients do not see a migration as a change. Null means that the object does not exist. */
 export function isSameState(own: State | null, { actions, cents, origin }: State): boolean {
   if (own === null) return actions.length === 0 && cents === 0;
   return String(own.actions) === String(actions) && own.cents === cents && own.origin === origin;

@@ -459,7 +459,7 @@ export class Replica<C, R, Q, A> {
     return this.#running?.incarnation ?? 0;
   }
 
-  /** Why commands may be waiting, for errors: ": ..."; "" when there is no reason to name. */
+  /** A suffix for error messages that says why commands may be waiting. It is empty if no reason is known. */
   explain(): string {
     return this.#phase.explain();
   }

@@ -25,7 +25,7 @@ export interface Message {
  * messages to, due while it has any.
  */
 export interface Queue {
-  /** The number of the first message, and the one that the next will get. Canceled ones leave gaps. */
+  /** `first` numbers the oldest message, and `next` the next one to arrive. Canceling a message leaves a gap. */
   readonly first: number;
   readonly next: number;
   readonly count: number;

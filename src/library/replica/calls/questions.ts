@@ -25,7 +25,7 @@ export const Topic = {
   leadership: 5,
   /** The types of objects in this program: see `objects/node/catalog-keeper.ts`. */
   catalog: 6,
-  /** Calls of objects, for the leader to run: see `objects/node/calls/forwarder.ts`. */
+  /** Object commands that the leader is asked to run: see `objects/node/calls/forwarder.ts`. */
   tasks: 7,
   /** To any member. Whose state to keep: see `health/kept-state.ts`. */
   keptState: 16,

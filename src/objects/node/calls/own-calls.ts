@@ -52,7 +52,7 @@ interface Pending extends Omit<Call, "argument"> {
   onAbort: (() => void) | null;
   /** Null until the first attempt. */
   ticket: Ticket | null;
-  /** The one that is under way, or has succeeded; null if the call waits to be sent. */
+  /** Identifies the current attempt; null while the call is waiting to be sent. */
   attempt: object | null;
   /** An earlier attempt has ended without a verdict. */
   isInDoubt: boolean;
