@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
+import { Script } from "node:vm";
 import { until } from "../../test/support/until.js";
 import { CommandRefused, jsonObject, type ObjectTypes } from "./index.js";
 import { cart, clusterOf } from "./objects-for-tests.js";
@@ -146,6 +147,7 @@ describe("with one shard, on every node", () => {
 
   test("calls run in their order, through a change of leader, and local reads show them", async (t) => {
     const { nodes } = await threeOf(t, { wallet });
+    const timeLimits = t.mock.method(Script.prototype, "runInContext").mock;
     const counts = Array.from({ length: 2000 }, (_, i) => i + 1);
     for (const [i, node] of nodes.entries()) {
       const { commands, queries } = node.objects.wallet.get(`${i}`);
@@ -155,6 +157,8 @@ describe("with one shard, on every node", () => {
       assert.deepEqual(await results, counts);
       assert.equal(await commands.add(1), await queries.cents(undefined, { local: true }));
     }
+    // With a time limit for each call that is sent again, a busy machine would take longer than the calls wait.
+    assert.ok(timeLimits.callCount() < counts.length / 2, `${timeLimits.callCount()} time limits`);
   });
 
   test("a small change to an object of 100 KB adds less than 1 KB to the log", async (t) => {

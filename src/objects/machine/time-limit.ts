@@ -1,5 +1,6 @@
-// Stops a function of the program that takes too long. That costs about 240 µs for each use, and a function that is
-// stopped skips its `finally` blocks, so it is only for commands that are under suspicion (O5).
+// Stops a function of the program that takes too long. Each use starts a thread, which costs about 240 µs, and
+// milliseconds on busy cores. A function that is stopped skips its `finally` blocks. So it is only for commands that
+// are under suspicion (O5).
 import { type Context, createContext, Script } from "node:vm";
 
 /** Runs `work`, which does not throw. Returns false if it was stopped, after `ms`. */

@@ -28,7 +28,9 @@ export interface Job {
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
   /** An earlier leader may have run it, and never returned. */
-  isSuspect: boolean;
+  readonly isSuspect: boolean;
+  /** It was among tasks that have reached their shared limit, and so gets a limit of its own. */
+  wasStopped: boolean;
   /** It has reached the short time limit, and so gets a reservation and the final limit. */
   isSlow: boolean;
 }
@@ -73,9 +75,10 @@ export class BatchMaker {
     const isWary = replica.hasSilentVoter;
     // A purge writes to the database, and must not be stopped in the middle of that.
     const mayShare = jobs.every(
-      ({ isSuspect, isSlow, task }) => !isSuspect && !isSlow && task.kind !== "purge",
+      ({ wasStopped, isSlow, task }) => !wasStopped && !isSlow && task.kind !== "purge",
     );
-    if (!isWary || !mayShare || jobs.length <= FEW_TASKS) {
+    const needsLimit = isWary || jobs.some(({ isSuspect }) => isSuspect);
+    if (!needsLimit || !mayShare || jobs.length <= FEW_TASKS) {
       if (isWary) this.#limited = "all";
       this.#runInOrder(jobs);
       return true;
@@ -87,7 +90,7 @@ export class BatchMaker {
     } catch (error) {
       if (!(error instanceof TookTooLong)) throw error;
       forgetValues(objects, this.#common.draft);
-      for (const job of jobs) job.isSuspect = true;
+      for (const job of jobs) job.wasStopped = true;
       return false;
     }
   }
@@ -146,14 +149,15 @@ export class BatchMaker {
     return true;
   }
 
-  #limitOf({ isSlow, isSuspect }: Job, id: string, command: string): TimeLimit | null {
+  #limitOf({ isSlow, isSuspect, wasStopped }: Job, id: string, command: string): TimeLimit | null {
     const { replica, objects } = this.#surroundings;
     if (isSlow) return { ms: finalLimitMs(replica), isFinal: true };
     if (this.#limited === "none") return null;
     const wasSlow =
       objects.slowCommands.size > 0 &&
       (objects.slowCommands.get(nameOf(id, command)) ?? 0) > this.#common.now;
-    return this.#limited === "all" || isSuspect || wasSlow ? { ms: this.#shortMs, isFinal: false } : null;
+    const isLimited = this.#limited === "all" || isSuspect || wasStopped || wasSlow;
+    return isLimited ? { ms: this.#shortMs, isFinal: false } : null;
   }
 }
 

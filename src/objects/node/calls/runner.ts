@@ -71,7 +71,7 @@ export class Runner {
     const { clock, options } = this.#log.replica;
     const deadline = clock.now() + options.requestTimeoutMs;
     return new Promise((resolve, reject) => {
-      this.#queue.push({ task, isSuspect, deadline, resolve, reject, isSlow: false });
+      this.#queue.push({ task, isSuspect, deadline, resolve, reject, wasStopped: false, isSlow: false });
       this.#schedule();
     });
   }
