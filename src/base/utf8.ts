@@ -1,6 +1,7 @@
 // UTF-8 through the platform's TextEncoder and TextDecoder, which exist in Node.js and in browsers. For long texts they
 // are several times faster than any loop written here. They are declared by hand because the pure layers are compiled
 // without the types of either platform.
+import { latin1OfBytes } from "./latin1.js";
 
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 declare const TextDecoder: new (
@@ -44,8 +45,14 @@ function toDecode(bytes: Uint8Array, from: number): Uint8Array {
   return scratchViews[length]!;
 }
 
+function isAscii(bytes: Uint8Array, from: number): boolean {
+  for (let i = from; i < bytes.length; i += 1) if (bytes[i]! > 0x7f) return false;
+  return from <= bytes.length;
+}
+
 /** Returns the text after `from` bytes, including a byte order mark, or null if it is not valid UTF-8. */
 export function decodeUtf8(bytes: Uint8Array, from = 0): string | null {
+  if (bytes.length - from <= SHORT_TEXT && isAscii(bytes, from)) return latin1OfBytes(bytes, from);
   try {
     return decoder.decode(toDecode(bytes, from));
   } catch (error) {

@@ -2,7 +2,9 @@
 // every row that is replaced, which finds commands that differ. Every so many commands, the next stored rows are added
 // too, which in time finds what was changed in another way.
 import { crc32 } from "node:zlib";
+import { crc32 as shortCrc32 } from "../base/crc32.js";
 import { EMPTY_DIGEST, mixNumber } from "../base/digest.js";
+import { encodeUtf8 } from "../base/utf8.js";
 import { type Connection, quoted, type StoredValue } from "./connection.js";
 
 /** Part of the state, so the same on every replica. */
@@ -18,7 +20,9 @@ export interface DigestState {
 export const NO_ROWS: Readonly<DigestState> = { sum: 0, count: 0, table: 0, after: null };
 
 /** Replicas that differ in one of these have different digests. */
-const READ_EVERY = 256;
+const READ_EVERY = 1024;
+/** That of Synod 0.4.0, which takes a twentieth of the time of short commands. */
+const READ_EVERY_BEFORE = 256;
 const READ_ROWS = 64;
 const READ_BYTES = 64 << 10;
 /** Some builds of SQLite allow only 127 arguments. */
@@ -91,10 +95,12 @@ export class RowDigest {
     Object.assign(this.state, { table: 0, after: null });
   }
 
-  /** Call this after each command that was not refused. */
-  counted(): void {
+  /** Call this after each command that was not refused. Returns whether it has added stored rows to the sum. */
+  counted(hasSteadyRules: boolean): boolean {
     this.state.count += 1;
-    if (this.state.count % READ_EVERY === 0) this.#readOn();
+    const isDue = this.state.count % (hasSteadyRules ? READ_EVERY : READ_EVERY_BEFORE) === 0;
+    if (isDue) this.#readOn();
+    return isDue;
   }
 
   #readOn(): void {
@@ -194,12 +200,16 @@ function hashOf(values: readonly StoredValue[], from: number, to: number): numbe
   return hash;
 }
 
+/** Up to this length, calling zlib takes longer than computing the same in a loop. */
+const SHORT_TEXT = 32;
+
 let last = { text: "", sum: 0 };
 
 /** An update usually leaves a text as it is. */
 function sumOf(text: string): number {
   if (text === last.text) return last.sum;
-  const sum = crc32(beforeNul(text));
+  const shown = beforeNul(text);
+  const sum = shown.length <= SHORT_TEXT ? shortCrc32(encodeUtf8(shown)) : crc32(shown);
   if (text.length < 1000) last = { text, sum };
   return sum;
 }

@@ -1,4 +1,4 @@
-// One open database. Everything between two commits is one transaction, and each command is a savepoint in it. Rule: an
+// One open database. Everything between two commits is one transaction, in which savepoints undo the commands that throw. Rule: an
 // error that other replicas would not have is never a refusal, even if the program catches it: it stops this replica.
 import { noSpace } from "../base/no-space.js";
 import { SINCE } from "../base/protocol-versions.js";
@@ -6,10 +6,12 @@ import { Random } from "../base/random.js";
 import { messageOf } from "../base/thrown.js";
 import { MachineMismatch, StateCorrupt } from "../library/machine/machine.js";
 import type { CommandContext, QueryContext } from "../library/machine/named-functions.js";
+import { CommandGroup } from "./command-group.js";
 import { Connection, quoted, type RowForm, type Sqlite } from "./connection.js";
 import { localErrorOf, unusable } from "./driver.js";
 import { ForeignKeys } from "./foreign-keys.js";
 import { diagnose, staleIndexes } from "./integrity.js";
+import { LastStatement } from "./last-statement.js";
 import { type DigestState, NO_ROWS, RowDigest } from "./row-digest.js";
 import { runStatement, withExactRowid } from "./same-results.js";
 import type { Method, RunResult, SqlRunner } from "./sql-database.js";
@@ -58,6 +60,12 @@ export class SqlState implements SqlRunner {
   readonly #time: TimeAndChance;
   readonly #rows: RowDigest;
   readonly #keys: ForeignKeys;
+  readonly #group: CommandGroup;
+  /** Whether the running command is part of that group. */
+  #isInGroup = false;
+  /** Without virtual tables, extensions and functions of the program, which may do something else a second time. */
+  #isRepeatable = false;
+  readonly #last: LastStatement;
   /** One of `RULES`. Commands and migrations do exactly what they do in the oldest release that a replica may run. */
   #rules = rulesOf(0);
   /** There was one since the last `commit`, so a rollback does not lead back to `held`. */
@@ -78,8 +86,10 @@ export class SqlState implements SqlRunner {
     try {
       this.#time = new TimeAndChance(this.#connection, sqlite.driver);
       this.#rows = new RowDigest(this.#connection);
+      this.#group = new CommandGroup({ run: (sql) => this.#run(sql), rows: this.#rows });
       this.#connection.configure(mustSync, CACHE_KIB);
-      this.#connection.exec("PRAGMA foreign_keys = ON; CREATE TEMP TABLE _synod_rowid (unused)");
+      this.#connection.exec("PRAGMA foreign_keys = ON");
+      this.#last = new LastStatement((sql) => this.#run(sql));
       this.#keys = new ForeignKeys(this.#connection);
       this.#connection.checkpoint();
       this.#load();
@@ -116,6 +126,14 @@ export class SqlState implements SqlRunner {
     this.#rows.watch(this.#isUpgraded);
     this.#time.learnSchema();
     this.#keys.learnSchema();
+    const definitions = this.#connection
+      .rows<{ sql: string }>("SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL")
+      .map(({ sql }) => sql);
+    const { extensions, functions } = this.#sqlite;
+    this.#isRepeatable =
+      extensions.length + functions.size === 0 &&
+      !definitions.some((sql) => sql.startsWith("CREATE VIRTUAL"));
+    this.#last.learnSchema(definitions);
   }
 
   get engine(): string {
@@ -128,6 +146,7 @@ export class SqlState implements SqlRunner {
 
   set rules(rules: number) {
     const wasUpgraded = this.#isUpgraded;
+    this.#group.end();
     this.#rules = rules;
     // The digest covers other tables then.
     if (this.#isUpgraded !== wasUpgraded) this.#rows.readFromStart();
@@ -201,7 +220,7 @@ export class SqlState implements SqlRunner {
   #start(migrations: readonly string[], isUpgraded: boolean): void {
     const random = new Random(0);
     this.#rows.state = { ...NO_ROWS };
-    this.#begin({ now: 0, random: () => random.next(), version: migrations.length });
+    this.#beginAlone({ now: 0, random: () => random.next(), version: migrations.length });
     try {
       this.#own(() => this.#rows.unwatch());
       // Otherwise no order would do for tables that refer to each other.
@@ -234,36 +253,47 @@ export class SqlState implements SqlRunner {
     });
   }
 
-  /** Otherwise `last_insert_rowid()` and `changes()` would tell of what this connection did before. */
-  #forgetLastStatement(): void {
-    this.#run("REPLACE INTO _synod_rowid (rowid) VALUES (0)");
-  }
-
   #begin({ now, random }: CommandContext): void {
-    this.#forgetLastStatement();
     this.#time.begin({ now, random, isReplicated: true, number: this.#rows.state.count });
     this.#caller = COMMAND;
   }
 
+  /** For what has a savepoint of its own, or none. */
+  #beginAlone(context: CommandContext): void {
+    this.#group.end();
+    this.#last.forget();
+    this.#begin(context);
+  }
+
   /** Runs a command. If `run` throws, nothing has changed. */
   change(run: () => unknown, context: CommandContext): unknown {
+    this.#assertWell();
+    if (!this.#isRepeatable) this.#group.end();
+    this.#group.join();
+    if (this.#rules >= SINCE.steadySqlite) this.#last.forgetLater();
+    else this.#last.forget();
     this.#begin(context);
+    this.#isInGroup = true;
     try {
-      const result = this.savepoint(() => {
-        const given = withoutStrayPromises(run, this.#isUpgraded);
-        if (this.#keys.areDeferred) this.#checkDeferred();
-        return given;
-      });
-      this.#own(() => this.#rows.counted());
+      const result = withoutStrayPromises(run, this.#isUpgraded);
+      if (this.#keys.areDeferred) this.#checkDeferred();
+      this.#assertWell();
+      this.#group.keep();
+      const hasRead = this.#own(() => this.#rows.counted(this.hasSteadyRules));
+      if (hasRead || this.#time.hasDrawn) this.#group.admitNoMore();
       return result;
+    } catch (error) {
+      this.#own(() => this.#group.undo());
+      throw error;
     } finally {
+      this.#isInGroup = false;
       this.#caller = null;
     }
   }
 
   /** Runs a command, and undoes it. */
   rehearse(run: () => unknown, context: CommandContext): void {
-    this.#begin(context);
+    this.#beginAlone(context);
     try {
       this.savepoint(() => withoutStrayPromises(run, false), false);
     } finally {
@@ -274,6 +304,8 @@ export class SqlState implements SqlRunner {
   /** If `run` throws, or without `keeps`, its changes are undone. */
   savepoint(run: () => unknown, keeps = true): unknown {
     this.#assertCalled();
+    // The statements alone would not show what has been undone.
+    this.#group.admitNoMore();
     const { sum } = this.#rows.state;
     this.#run("SAVEPOINT command");
     let isKept = false;
@@ -305,7 +337,7 @@ export class SqlState implements SqlRunner {
       throw new Error(
         "dropping a table would delete the rows that refer to it: first run Synod 0.4.0 or later on all members",
       );
-    this.#begin(context);
+    this.#beginAlone(context);
     let isKept = false;
     try {
       this.#withKeys(!this.#needKeysOff(migrations, this.#isUpgraded), () => this.savepoint(run, keeps));
@@ -316,7 +348,7 @@ export class SqlState implements SqlRunner {
     }
     if (!isKept) return;
     this.#rows.readFromStart();
-    this.#own(() => this.#rows.counted());
+    this.#own(() => this.#rows.counted(this.hasSteadyRules));
   }
 
   /** Whether one of the `migrations` needs foreign keys off and another needs them on. */
@@ -349,6 +381,7 @@ export class SqlState implements SqlRunner {
 
   /** Ends the transaction, although it has no slot. */
   #commitEarly(): void {
+    this.#group.end();
     this.#beforeEarlyCommit?.();
     this.#hasEarlyCommit = true;
     this.#own(() => this.#connection.exec("COMMIT"));
@@ -378,7 +411,7 @@ export class SqlState implements SqlRunner {
     const examined = examine(sql);
     this.#own(() => this.#rows.unwatch());
     // The migration before it may have run in the same release, or before a restart.
-    if (this.#rules >= SINCE.steadySqlite) this.#forgetLastStatement();
+    if (this.#rules >= SINCE.steadySqlite) this.#last.forget();
     this.#caller = MIGRATION;
     try {
       this.execute(examined, "exec", []);
@@ -431,15 +464,43 @@ export class SqlState implements SqlRunner {
     // 0.3.0 has refused these.
     if (isAsBefore && this.#caller === COMMAND && /^[ \t\r\n]*\ufeff/.test(sql))
       throw new Error("the SQL begins with a byte-order mark: remove it");
-    return this.#refusing(() => {
-      if (method === "exec") return this.#connection.exec(sql);
-      if (isAsBefore)
-        return this.#connection.use(sql, form, parameters, (prepared) => prepared[method](...parameters));
-      const result = runStatement(this.#connection, statement, method, parameters, form);
-      return method === "run" && this.hasSteadyRules
-        ? withExactRowid(this.#connection, result as RunResult)
-        : result;
-    });
+    const run = (): unknown => this.#refusing(() => this.#statement(statement, method, parameters, form));
+    if (!this.#isInGroup) return run();
+    this.#last.before(statement, method === "run");
+    if (caller === COMMAND) this.#willWrite(run, parameters);
+    let hasFailed = true;
+    try {
+      const result = run();
+      hasFailed = false;
+      return result;
+    } finally {
+      this.#last.after(statement, hasFailed);
+      // It may have left some of its changes.
+      if (hasFailed) this.#group.admitNoMore();
+    }
+  }
+
+  #willWrite(run: () => unknown, parameters: readonly unknown[]): void {
+    const { moment } = this.#time;
+    const isFirstWrite = !this.#group.hasWritten;
+    const repeat = (): void => {
+      if (isFirstWrite) this.#last.forget();
+      this.#time.begin(moment);
+      run();
+    };
+    // The program may change bytes afterwards.
+    this.#group.willWrite(parameters.some(hasBytes) ? null : repeat);
+  }
+
+  #statement(statement: Examined, method: Method, parameters: readonly unknown[], form?: RowForm): unknown {
+    const { sql } = statement;
+    if (method === "exec") return this.#connection.exec(sql);
+    if (!this.#isUpgraded && this.#caller !== QUERY)
+      return this.#connection.use(sql, form, parameters, (prepared) => prepared[method](...parameters));
+    const result = runStatement(this.#connection, statement, method, parameters, form);
+    return method === "run" && this.hasSteadyRules
+      ? withExactRowid(this.#connection, result as RunResult)
+      : result;
   }
 
   #assertCalled(): void {
@@ -464,6 +525,7 @@ export class SqlState implements SqlRunner {
    */
   commit(held: Held, beforeWriting: () => void): void {
     this.#assertWell();
+    this.#group.end();
     const connection = this.#connection;
     // Slot 0 is made again at each start, so it should not keep an earlier release from starting.
     const format = held.slot > 0 ? RULES.indexOf(this.#rules) + 1 : 1;
@@ -542,6 +604,12 @@ export class SqlState implements SqlRunner {
       },
     );
   }
+}
+
+/** Also among named parameters. */
+function hasBytes(parameter: unknown): boolean {
+  if (typeof parameter !== "object" || parameter === null) return false;
+  return ArrayBuffer.isView(parameter) || Object.values(parameter).some(hasBytes);
 }
 
 /** Not a `Buffer`, whose `slice` does not copy. An empty array is stored as NULL by some drivers. */

@@ -40,6 +40,9 @@ const OF_CONNECTION = ["PRAGMA", "ATTACH", "DETACH", "VACUUM"];
 /** No name can be one of these, and every statement that writes has one. */
 const WRITING = ["INTO", "UPDATE", "DELETE"];
 
+const OF_LAST_STATEMENT = ["LAST_INSERT_ROWID", "CHANGES"];
+const MAY_ADD_NO_ROW = ["SELECT", "CONFLICT", "IGNORE", "FAIL"];
+
 /** What tools write into migrations. Their effect ends with the migration. */
 const MIGRATION_PRAGMAS = ["FOREIGN_KEYS", "DEFER_FOREIGN_KEYS", "FOREIGN_KEY_CHECK", "LEGACY_ALTER_TABLE"];
 
@@ -79,6 +82,10 @@ export interface Examined {
   readonly analyzes: boolean;
   /** It may change the query planner's statistics, which SQLite would read only at the next start. */
   readonly changesStatistics: boolean;
+  /** It calls `last_insert_rowid` or `changes`, or has a name like these. */
+  readonly readsLastStatement: boolean;
+  /** One `INSERT` that adds a row unless it fails, as far as its own words tell. */
+  readonly isPlainInsert: boolean;
   /** Those of its parameters such as `:name`, each with and without its first character. */
   readonly names: ReadonlySet<string>;
   /** Null unless it has a parameter such as `?1`. Otherwise, whether each parameter is written like that. */
@@ -98,6 +105,11 @@ export function examine(sql: string): Examined {
     caller,
     analyzes,
     changesStatistics: statements.some(changesStatistics),
+    readsLastStatement: words.some((word) => OF_LAST_STATEMENT.includes(unquoted(word))),
+    isPlainInsert:
+      statements.length === 1 &&
+      words[0] === "INSERT" &&
+      !words.some((word) => MAY_ADD_NO_ROW.includes(word)),
     names: words.some(isNamedParameter) ? namesIn(sql) : NO_NAMES,
     numbered: numberedIn(words),
   };
@@ -141,6 +153,12 @@ export function keysIn(sql: string): Record<"turnsOff" | "defers" | "dropsTable"
     // It changes rows, or renames a table in the way that updates references only while keys are on.
     needsKeys: has(/^(?:WITH|INSERT|REPLACE|UPDATE|DELETE|PRAGMA LEGACY_ALTER_TABLE) /),
   };
+}
+
+/** Whether, for all that a `CREATE` statement says, a plain `INSERT` just adds its rows, and gives them rowids. */
+export function isPlainDefinition(sql: string): boolean {
+  const unusual = ["VIEW", "TRIGGER", "VIRTUAL", "WITHOUT", "CONFLICT", ...OF_LAST_STATEMENT];
+  return !tokensOf(sql).some((word) => unusual.includes(unquoted(word)));
 }
 
 /** The functions, in lower case, whose results a `CREATE` statement stores in an index or a generated column. */

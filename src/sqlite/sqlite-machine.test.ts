@@ -278,7 +278,7 @@ describe("the digest", () => {
       file.close();
       const machine = await opened(anySql([schema, fill]), folder);
       const digests = Array.from({ length: 4 }, () => {
-        for (let i = 0; i < 256; i += 1) execute(machine, { run: "SELECT 1" });
+        for (let i = 0; i < 1024; i += 1) execute(machine, { run: "SELECT 1" });
         return machine.digest!();
       });
       await machine.durable.close();

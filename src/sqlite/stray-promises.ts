@@ -7,30 +7,56 @@ import { messageOf } from "../base/thrown.js";
 const ADVICE = "commands and queries are synchronous, so remove async and await from their callbacks";
 const NONE: readonly Promise<unknown>[] = [];
 
+/** The promises that one command or query has made. */
+interface Made {
+  stray: Set<Promise<unknown>> | null;
+  /** Those that `then`, `catch` or `await` have handled. */
+  readonly parents: Promise<unknown>[];
+}
+
+/** Null while no command or query runs. */
+let running: Made | null = null;
+let isHooked = false;
+
+/** Setting the hook takes as long as a short command, so those of a turn share it. */
+function hookForThisTurn(): void {
+  if (isHooked) return;
+  isHooked = true;
+  const stop = promiseHooks?.onInit?.((promise, parent) => {
+    if (running === null) return;
+    running.stray ??= new Set();
+    if (running.stray.add(promise).delete(parent)) running.parents.push(parent);
+  });
+  queueMicrotask(() => {
+    isHooked = false;
+    stop?.();
+  });
+}
+
 /** Returns the result of `run`. With `refuses`, it throws if an `async` function has failed, unhandled. */
 export function withoutStrayPromises(run: () => unknown, refuses: boolean): unknown {
-  let stray: Set<Promise<unknown>> | undefined;
-  let parents: Promise<unknown>[] | undefined;
-  const stop = promiseHooks?.onInit?.((promise, parent) => {
-    stray ??= new Set();
-    // `then`, `catch` and `await` handle the parent.
-    parents ??= [];
-    if (stray.add(promise).delete(parent)) parents.push(parent);
-  });
+  const outer = running;
+  const made: Made = { stray: null, parents: [] };
+  hookForThisTurn();
+  running = made;
   let result: unknown;
   try {
     result = run();
   } finally {
-    stop?.();
-    for (const promise of stray ?? NONE) promise.catch(warn);
-    // A function that awaits anything but a promise counts as a parent too, although nothing handles its own promise.
-    for (const promise of parents ?? NONE) if (!isRejected(promise)) promise.catch(warn);
-    if (stray !== undefined) follow([...stray, ...parents!]);
+    running = outer;
+    if (made.stray !== null) handle(made.stray, made.parents);
   }
   // Whether one is still pending decides nothing: a logger may have made it, on this replica alone.
-  if (refuses && stray !== undefined && [...stray].some(isRejected))
+  if (refuses && made.stray !== null && [...made.stray].some(isRejected))
     throw new Error(`an async callback has failed: ${ADVICE}`);
   return result;
+}
+
+function handle(stray: ReadonlySet<Promise<unknown>>, parents: readonly Promise<unknown>[]): void {
+  for (const promise of stray) promise.catch(warn);
+  // A function that awaits anything but a promise counts as a parent too, although nothing handles its own promise.
+  for (const promise of parents) if (!isRejected(promise)) promise.catch(warn);
+  follow([...stray, ...parents]);
 }
 
 /** The promises of callbacks in this turn of the event loop; null if there are none. */

@@ -64,6 +64,15 @@ export class TimeAndChance {
     });
   }
 
+  get moment(): Moment {
+    return this.#moment;
+  }
+
+  /** Whether a statement has asked for a random number in this moment. */
+  get hasDrawn(): boolean {
+    return this.#generator !== null;
+  }
+
   begin(moment: Moment): void {
     this.#moment = moment;
     this.#generator = null;

@@ -103,12 +103,19 @@ class Run {
   async #work(ids: readonly number[], commands: number): Promise<void> {
     const dice = this.#dice;
     for (let i = 0; i < commands; i += 1) {
-      const steps = drawSteps(dice, this.#schema);
-      const expected = await outcomeOf(() => this.alone.command(steps));
-      const found = await outcomeOf(() => this.#world.replica(dice.pick(ids)).commands.steps(steps));
-      assert.deepEqual(found, expected, `${found} instead of ${expected}: ${literalsOf(steps)}`);
-      if (this.alone.hasFailedAtCommit) this.reached.add("a deferred key is violated when a command ends");
-      if (/is full/.test(String(found))) this.reached.add("a table has no ids left");
+      // A replica executes the commands of one turn together, and in their order.
+      const replica = this.#world.replica(dice.pick(ids));
+      const burst = Array.from({ length: dice.pick([1, 1, 1, 6]) }, () => drawSteps(dice, this.#schema));
+      const outcomes = await Promise.all(
+        burst.map((steps) => outcomeOf(() => replica.commands.steps(steps))),
+      );
+      for (const [at, steps] of burst.entries()) {
+        const found = outcomes[at];
+        const expected = await outcomeOf(() => this.alone.command(steps));
+        assert.deepEqual(found, expected, `${found} instead of ${expected}: ${literalsOf(steps)}`);
+        if (this.alone.hasFailedAtCommit) this.reached.add("a deferred key is violated when a command ends");
+        if (/is full/.test(String(found))) this.reached.add("a table has no ids left");
+      }
       if (dice.chance(0.3)) await this.#compare(dice.pick(ids), drawStatement(dice, this.#schema, false));
       // Replicas commit four times a second.
       if (dice.chance(0.1)) await this.#world.sleep(300);

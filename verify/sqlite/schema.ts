@@ -22,14 +22,20 @@ export class Schema {
   /** Then no key has SET NULL: in a cycle with that, SQLite alone does not check the row that REPLACE inserts. */
   readonly replaces: boolean;
   readonly #view: string;
+  /** Without a virtual table, commands share savepoints. Without views and triggers too, a replica saves more work. */
+  readonly #kind: "full" | "ordinary" | "plain";
   #changes = 0;
 
   constructor(dice: Dice) {
     this.#dice = dice;
     this.replaces = dice.chance(0.4);
+    this.#kind = dice.weighted({ full: 2, ordinary: 1, plain: 1 });
     const names = Array.from({ length: 2 + dice.below(3) }, (_, i) => `t${i}`);
     this.tables = names.map((name) => this.#table(name, names));
-    this.#view = `CREATE VIEW joined AS SELECT a.id, b.id AS other, b.v FROM t0 a LEFT JOIN t1 b ON b.p = a.id`;
+    this.#view =
+      this.#kind === "plain"
+        ? "CREATE TABLE joined (id, other, v)"
+        : "CREATE VIEW joined AS SELECT a.id, b.id AS other, b.v FROM t0 a LEFT JOIN t1 b ON b.p = a.id";
   }
 
   #table(name: string, names: readonly string[]): Table {
@@ -58,7 +64,7 @@ export class Schema {
       trigger("words", `AFTER INSERT ON ${name}`, "INSERT INTO words (text) VALUES ('n' || new.n || ' any')"),
       trigger("guards", `BEFORE UPDATE ON ${name} WHEN new.n = 7`, "SELECT RAISE(ABORT, 'not 7; never')"),
       trigger("skips", `BEFORE INSERT ON ${name} WHEN new.n = 8`, "SELECT RAISE(IGNORE)"),
-    ].filter(() => dice.chance(0.35));
+    ].filter((sql) => dice.chance(0.35) && (this.#kind !== "plain" || !sql.includes("TRIGGER")));
     const options = !key.startsWith("INTEGER") && dice.chance(0.7) ? "WITHOUT ROWID" : "";
     return { name, columns, options, attached };
   }
@@ -71,7 +77,7 @@ export class Schema {
   create(): string {
     return this.#written([
       "CREATE TABLE log (name, id)",
-      "CREATE VIRTUAL TABLE words USING fts5(text)",
+      this.#kind === "full" ? "CREATE VIRTUAL TABLE words USING fts5(text)" : "CREATE TABLE words (text)",
       ...this.tables.flatMap((table) => [creating(table, table.name), ...table.attached]),
       this.#view,
     ]);
@@ -116,7 +122,7 @@ export class Schema {
     const off = ["PRAGMA defer_foreign_keys=ON", "PRAGMA foreign_keys=OFF"].slice(dice.below(3));
     return [
       ...off,
-      "DROP VIEW joined",
+      `DROP ${this.#kind === "plain" ? "TABLE" : "VIEW"} joined`,
       creating(table, "next"),
       `INSERT INTO next (id, p, q, n, v) SELECT id, p, q, coalesce(n, id + 20), v FROM ${name} ${kept}`,
       `DROP TABLE ${name}`,
