@@ -1,9 +1,12 @@
 // Reading and writing bytes without Node.js. A reader never throws. After the first invalid read, `failed` is true and
 // all further reads return zero or nothing, so callers need to check only once, at the end.
 import { assert } from "./assert.js";
+import { latin1OfBytes } from "./latin1.js";
 
 const EMPTY = new Uint8Array(0);
 const TWO_32 = 2 ** 32;
+/** Up to this length, a loop copies faster than a view is made. */
+const SHORT_COPY = 64;
 
 export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
   if (a === b) return true;
@@ -128,6 +131,29 @@ export class ByteWriter {
     this.raw(value);
   }
 
+  /**
+   * Keeps any string as it is, which UTF-8 would not: twice its length, and then a byte for each UTF-16 unit. If one
+   * needs two bytes, all get two, and the first number is odd.
+   */
+  text(value: string): void {
+    const start = this.length;
+    this.varint(2 * value.length);
+    this.reserve(value.length);
+    const buffer = this.#buffer;
+    const at = this.length;
+    let bits = 0;
+    for (let i = 0; i < value.length; i += 1) {
+      const unit = value.charCodeAt(i);
+      bits |= unit;
+      buffer[at + i] = unit;
+    }
+    this.length += value.length;
+    if (bits <= 0xff) return;
+    this.length = start;
+    this.varint(2 * value.length + 1);
+    for (let i = 0; i < value.length; i += 1) this.u16(value.charCodeAt(i));
+  }
+
   raw(value: Uint8Array): void {
     // Leave room for a few more numbers. Otherwise the buffer would be doubled for them, which is a lot after a long
     // value.
@@ -221,6 +247,13 @@ export class ByteReader {
   }
 
   varint(): number {
+    const first = this.#bytes[this.position];
+    if (first === undefined || first >= 0x80 || this.failed) return this.#longVarint();
+    this.position += 1;
+    return first;
+  }
+
+  #longVarint(): number {
     let value = 0;
     let scale = 1;
     for (let i = 0; i < 8; i += 1) {
@@ -239,6 +272,29 @@ export class ByteReader {
   /** Reads a length, then returns that many bytes as a view. */
   bytes(): Uint8Array {
     return this.raw(this.varint());
+  }
+
+  /** Like `bytes`, but the result has memory of its own. */
+  copiedBytes(): Uint8Array {
+    const length = this.varint();
+    if (length > SHORT_COPY) return new Uint8Array(this.raw(length));
+    const at = this.#take(length);
+    const copy = new Uint8Array(at < 0 ? 0 : length);
+    for (let i = 0; i < copy.length; i += 1) copy[i] = this.#bytes[at + i]!;
+    return copy;
+  }
+
+  text(): string {
+    const head = this.varint();
+    const isWide = head % 2 === 1;
+    const length = isWide ? head - 1 : head / 2;
+    const at = this.#take(length);
+    if (at < 0) return "";
+    if (!isWide) return latin1OfBytes(this.#bytes, at, at + length);
+    const units: string[] = [];
+    for (let i = at; i < at + length; i += 2)
+      units.push(String.fromCharCode(this.#bytes[i]! | (this.#bytes[i + 1]! << 8)));
+    return units.join("");
   }
 
   raw(length: number): Uint8Array {

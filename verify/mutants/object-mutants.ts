@@ -10,9 +10,9 @@ const BUGS: readonly Mutant[] = [
   {
     name: "objects cache removed",
     what: "a removed object stays in the cache",
-    file: "src/objects/store/store.ts",
-    find: 'if (table === "objects")\n            this.#keep',
-    replace: 'if (table === "objects" && stored !== null)\n            this.#keep',
+    file: "src/objects/store/object-table.ts",
+    find: "object.exists = row !== null;",
+    replace: "object.exists ||= row !== null;",
   },
   {
     name: "objects cache refused",

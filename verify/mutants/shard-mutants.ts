@@ -37,7 +37,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/node/calls/batch-maker.ts",
     find: "this.done.push({ job, result: objects.perform(run, job.task) });",
     replace:
-      "const result = objects.perform(run, job.task); this.done.push({ job, result }); if (result instanceof Uint8Array) job.resolve(result);",
+      "const result = objects.perform(run, job.task); this.done.push({ job, result }); if (result instanceof Uint8Array) job.asker.resolve(result);",
   },
   {
     name: "shards query elsewhere",
@@ -78,8 +78,8 @@ const BUGS: readonly Mutant[] = [
     name: "shards one disk full",
     what: "a call fails because one copy of three has a full disk",
     file: "src/objects/shards/host/requests.ts",
-    find: "await verdictWhenFull(copy)",
-    replace: '"failed"',
+    find: "? verdictWhenFull(copy)",
+    replace: '? "failed"',
   },
   {
     name: "shards watch stranded",

@@ -25,7 +25,15 @@ export class Draft implements Rows {
   /** How many effects and messages there have ever been. */
   effectCount: number;
   /** The latest change of each row. */
-  readonly #changes = new Map<TableName, Map<string, Change>>();
+  readonly #changes: Readonly<Record<TableName, Map<string, Change>>> = {
+    objects: new Map(),
+    results: new Map(),
+    effects: new Map(),
+    inboxes: new Map(),
+    channels: new Map(),
+    messages: new Map(),
+    notes: new Map(),
+  };
   #unsealed: Change[] = [];
   /** The size of all records that were written since the last `seal`. */
   writtenBytes = 0;
@@ -37,7 +45,7 @@ export class Draft implements Rows {
   }
 
   #latest(table: TableName, id: string): Change | undefined {
-    return this.#changes.get(table)?.get(id);
+    return this.#changes[table].get(id);
   }
 
   row(table: TableName, id: string): Row | null {
@@ -62,7 +70,7 @@ export class Draft implements Rows {
 
   /** Like `reload` for every object, also those of the store. */
   forgetValues(): void {
-    for (const change of this.#changes.get("objects")?.values() ?? []) change.value = null;
+    for (const change of this.#changes.objects.values()) change.value = null;
     this.store.clearCache();
   }
 
@@ -85,18 +93,18 @@ export class Draft implements Rows {
   }
 
   #write(table: TableName, id: string, row: Row | null): Change {
-    const isObject = table === "objects";
-    if (isObject) this.reload(id);
-    this.writtenBytes += row?.record.length ?? 0;
     const latest = this.#latest(table, id);
+    if (latest !== undefined) latest.value = null;
+    else if (table === "objects") this.store.disown(id);
+    this.writtenBytes += row?.record.length ?? 0;
     if (latest?.isSealed === false) {
       latest.row = row;
       return latest;
     }
-    const before = isObject ? this.sealedRecord(id) : null;
+    const sealed = table !== "objects" ? null : latest === undefined ? this.store.row(table, id) : latest.row;
+    const before = sealed?.record ?? null;
     const change: Change = { table, id, before, row, value: null, isSealed: false };
-    const changes = this.#changes.get(table) ?? new Map<string, Change>();
-    this.#changes.set(table, changes.set(id, change));
+    this.#changes[table].set(id, change);
     this.#unsealed.push(change);
     return change;
   }
@@ -115,7 +123,7 @@ export class Draft implements Rows {
     for (const change of changes) {
       const { table, id, row, value } = change;
       if (this.#latest(table, id) !== change) continue;
-      this.#changes.get(table)?.delete(id);
+      this.#changes[table].delete(id);
       if (row !== null && value !== null) this.store.offer(row, value);
     }
   }

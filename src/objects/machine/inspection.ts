@@ -90,7 +90,7 @@ function workIn(store: ObjectStore, list: WorkList, after: Bookmark): Iterable<F
 /** By id, because in the order of their times, alarms that recur would come again and again. */
 function* alarmsIn(store: ObjectStore, after: Bookmark): Generator<Found> {
   if (store.count("objects") === 0) return;
-  for (const { id, due } of store.database.objects.timesAfter(after.id, SEARCHED_OBJECTS)) {
+  for (const { id, due } of store.database.objects.rows.timesAfter(after.id, SEARCHED_OBJECTS)) {
     const alarms = due === null ? [] : (store.get(id)?.alarms ?? []);
     const bytes =
       PAGE.bytes / SEARCHED_OBJECTS + (due === null ? 0 : (store.row("objects", id)?.record.length ?? 0));

@@ -1,56 +1,19 @@
 // Operations as commands of the log. These are a released format, in which fields have positions instead of names; no
 // other file knows these positions.
-import { assert, unreachable } from "../../base/assert.js";
-import { stateBytes, stateIn } from "../../library/machine/json-state.js";
-import type { TableName } from "../store/database.js";
-import type { Batch, Ending, Rerun, Write } from "./batch.js";
+import { unreachable } from "../../base/assert.js";
+import { batchBytes, batchIn } from "./batch-format.js";
 import type { Ticket } from "./call-sessions.js";
 import type { Catalog, Entries } from "./catalog.js";
 import type { Call, DueAlarm, Operation, RoutedCall } from "./operations.js";
-import type { Packed } from "./outcomes.js";
 
 export type TicketFields = readonly [node: number, incarnation: number, number: number, settled: number];
 type CallFields = readonly [id: string, command: string, once: string, argument?: unknown];
 type RoutedFields = readonly [ticket: TicketFields, call: CallFields];
 type DueFields = readonly [id: string, time: number, only?: string];
-type WriteFields =
-  | readonly [table: number, id: string]
-  | readonly [table: number, id: string, due: number | null, bytes: Uint8Array, sumAfterDelta: number | null];
-type RerunFields = readonly [
-  id: string,
-  delta: Uint8Array | null,
-  now: number,
-  seed: readonly number[] | null,
-  className: string | null,
-  sumBefore: number,
-  sumAfter: number | null,
-];
-type EndingFields = readonly [...ticket: TicketFields, outcome: Packed, rerun: RerunFields | null];
-type BatchFields = readonly [
-  id: string,
-  after: string | null,
-  generation: number,
-  isReservation: boolean,
-  effectCount: number,
-  writes: readonly WriteFields[],
-  endings: readonly EndingFields[],
-  slow: readonly [name: string, until: number] | null,
-];
-
-/** By their numbers. */
-const TABLES: readonly TableName[] = [
-  "objects",
-  "results",
-  "effects",
-  "inboxes",
-  "channels",
-  "messages",
-  "notes",
-];
 
 /** The argument of each command, by its name. */
 export interface LogArguments {
-  /** `BatchFields` in the format of states, because an outcome may be `undefined` or `NaN`. */
+  /** See `batch-format.ts`. */
   outcomes: Uint8Array;
   call: CallFields;
   routed: RoutedFields;
@@ -70,7 +33,7 @@ export type LogCommand = { [Name in LogName]: Readonly<Record<Name, LogArguments
 export function logCommandOf(operation: Operation): LogCommand {
   switch (operation.kind) {
     case "outcomes":
-      return { outcomes: stateBytes(batchFields(operation.batch)) };
+      return { outcomes: batchBytes(operation.batch) };
     case "call":
       return { call: callFields(operation.call) };
     case "routed":
@@ -100,7 +63,7 @@ export function logCommandOf(operation: Operation): LogCommand {
 
 /** For each command, the operation that its argument stands for. */
 export const OPERATION_IN: { readonly [Name in LogName]: (argument: LogArguments[Name]) => Operation } = {
-  outcomes: (bytes) => ({ kind: "outcomes", batch: batchIn(stateIn(bytes) as BatchFields) }),
+  outcomes: (bytes) => ({ kind: "outcomes", batch: batchIn(bytes) }),
   call: (fields) => ({ kind: "call", call: callIn(fields) }),
   routed: (fields) => ({ kind: "routed", routed: routedIn(fields) }),
   batch: (calls) => ({ kind: "batch", calls: calls.map(routedIn) }),
@@ -149,61 +112,4 @@ function dueFields({ id, time, only }: DueAlarm): DueFields {
 
 function dueIn([id, time, only]: DueFields): DueAlarm {
   return { id, time, only };
-}
-
-function batchFields(batch: Batch): BatchFields {
-  const { id, after, generation, isReservation, effectCount, writes, endings, slow } = batch;
-  return [
-    id,
-    after,
-    generation,
-    isReservation,
-    effectCount,
-    writes.map(writeFields),
-    endings.map(endingFields),
-    slow && [slow.name, slow.until],
-  ];
-}
-
-function batchIn(fields: BatchFields): Batch {
-  const [id, after, generation, isReservation, effectCount, writes, endings, slowFields] = fields;
-  const [name, until = 0] = slowFields ?? [];
-  return {
-    id,
-    after,
-    generation,
-    isReservation,
-    effectCount,
-    writes: writes.map(writeIn),
-    endings: endings.map(endingIn),
-    slow: name === undefined ? null : { name, until },
-  };
-}
-
-function writeFields({ table, id, content }: Write): WriteFields {
-  const number = TABLES.indexOf(table);
-  return content === null ? [number, id] : [number, id, content.due, content.bytes, content.sumAfterDelta];
-}
-
-function writeIn([number, id, due = null, bytes, sumAfterDelta = null]: WriteFields): Write {
-  const table = TABLES[number];
-  assert(table !== undefined, "a new table needs a new protocol version");
-  return { table, id, content: bytes === undefined ? null : { due, bytes, sumAfterDelta } };
-}
-
-function endingFields({ ticket, outcome, rerun }: Ending): EndingFields {
-  const { node, incarnation, number, settled } = ticket;
-  return [node, incarnation, number, settled, outcome, rerun && rerunFields(rerun)];
-}
-
-function endingIn([node, incarnation, number, settled, outcome, rerun]: EndingFields): Ending {
-  return { ticket: { node, incarnation, number, settled }, outcome, rerun: rerun && rerunIn(rerun) };
-}
-
-function rerunFields({ id, delta, now, seed, className, sumBefore, sumAfter }: Rerun): RerunFields {
-  return [id, delta, now, seed, className, sumBefore, sumAfter];
-}
-
-function rerunIn([id, delta, now, seed, className, sumBefore, sumAfter]: RerunFields): Rerun {
-  return { id, delta, now, seed, className, sumBefore, sumAfter };
 }

@@ -120,7 +120,7 @@ export class Objects implements Program {
   recordBefore({ id, delta, sumBefore }: Rerun): Uint8Array | null | undefined {
     if (delta === null) return null;
     const record = withDelta(this.store.row("objects", id)?.record ?? NO_RECORD, delta);
-    return record !== null && crc32(record) === sumBefore ? record : undefined;
+    return record !== null && crc32(record) === sumBefore ? record.slice() : undefined;
   }
 
   #runAndApply(operation: LoggedOperation, { now, random }: CommandContext): unknown {

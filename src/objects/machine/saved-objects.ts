@@ -94,7 +94,8 @@ export class SavedObjects implements DurableState {
   }
 
   #open(path: string, mustSync: boolean): Opened {
-    const database = new ObjectDatabase(this.#options.driver, path, mustSync, this.#options.share.copies);
+    const { driver, share } = this.#options;
+    const database = new ObjectDatabase(driver, path, mustSync, { sharers: share.copies });
     try {
       const record = database.head();
       const head = record === null ? EMPTY : (stateIn(record) as Head);

@@ -11,6 +11,11 @@ export interface Original {
   readonly value: unknown;
 }
 
+export interface LocalCaller {
+  /** Tells it whatever the outcome cannot carry, after each run. */
+  onOriginal(batch: string, original: Original): void;
+}
+
 /** A program's call of a command of one object. Its result is the outcome. */
 export interface CallTask {
   readonly kind: "call";
@@ -23,8 +28,8 @@ export interface CallTask {
   readonly argument: Packed;
   /** An earlier attempt got no answer, perhaps because the command never returns. */
   readonly isRetry: boolean;
-  /** For a caller on the leader's own node. It is told whatever the outcome cannot carry, after each run. */
-  readonly onOriginal?: ((batch: string, original: Original) => void) | undefined;
+  /** Null unless it is on the leader's own node, with one shard. */
+  readonly caller: LocalCaller | null;
 }
 
 /** Messages on their way from one shard to another. */

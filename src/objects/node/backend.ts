@@ -16,6 +16,7 @@ export type Inspection = Extract<
 /** What a leader needs of the rest of its cluster. All of it can be asked from another thread. */
 export interface Cluster {
   readonly shards: number;
+  /** It may throw instead of rejecting. */
   call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown>;
   read(question: Question, options?: ReadOptions): Promise<unknown>;
   /** It is repeated until it has an answer, or `requestTimeoutMs` has passed. */

@@ -14,6 +14,7 @@ import type { RemoteTask } from "../machine/tasks.js";
 import { Forwarder } from "./calls/forwarder.js";
 import { GroupLog, type ObjectReplica } from "./calls/group-log.js";
 import { LoggedCalls } from "./calls/logged-calls.js";
+import type { Pace } from "./calls/pace.js";
 import { Runner } from "./calls/runner.js";
 
 /** A mistake in a program can make a million objects fail. */
@@ -36,7 +37,7 @@ export class Group {
   /** When each kind of failure was last reported. */
   readonly #reportedAt = new Map<string, number>();
 
-  constructor(replica: ObjectReplica, objects: Objects) {
+  constructor(replica: ObjectReplica, objects: Objects, pace: Pace | null = null) {
     this.replica = replica;
     this.objects = objects;
     this.log = new GroupLog(replica, objects);
@@ -46,7 +47,7 @@ export class Group {
           `${describeId(id)} differs here from the leader's copy, so its last change is missing here`,
         );
     };
-    this.runner = new Runner(this.log, objects, (failure) => this.report(failure));
+    this.runner = new Runner(this.log, objects, (failure) => this.report(failure), pace);
     this.forwarder = new Forwarder(replica, this.runner, objects.place.shards === 1);
     this.logged = new LoggedCalls(this.log, (id) =>
       this.read<Migrated | null>({ migration: id }, { local: true }),
@@ -75,7 +76,7 @@ export class Group {
   async attempt(task: RemoteTask): Promise<unknown> {
     if (this.isWitness) throw this.witnessRefusal;
     if (this.log.form !== "outcomes") throw new Unavailable("this needs Synod 0.5.0 or later on all nodes");
-    return this.forwarder.attempt(task);
+    return new Promise((resolve, reject) => this.forwarder.attempt(task, { resolve, reject }));
   }
 
   async read<Answer>(query: LogQuery, options?: ReadOptions): Promise<Answer> {

@@ -105,16 +105,28 @@ function methodsOf(
   return { commands, queries };
 }
 
-async function call(
+/** Not `async`, which would cost each call two more promises. */
+function call(
   type: ObjectType,
   cluster: Cluster,
-  { id, command, argument }: Omit<Call, "once">,
+  given: Omit<Call, "once">,
   options: CommandOptions | undefined,
 ): Promise<unknown> {
+  try {
+    return cluster.call(type.name, checkedCall(type, given, options), options?.signal);
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}
+
+function checkedCall(
+  type: ObjectType,
+  { id, command, argument }: Omit<Call, "once">,
+  options: CommandOptions | undefined,
+): Call {
   if (options !== undefined) checkKnown(command, options, ["once", "signal"]);
   if (options?.once !== undefined) checkKey(options.once, "once");
-  const { once = "", signal } = options ?? {};
-  checkSignal(signal);
+  checkSignal(options?.signal);
   if (
     typeof (argument as CommandOptions | null)?.once === "string" &&
     (type.commands.get(command)?.length ?? 0) < 2 &&
@@ -123,7 +135,7 @@ async function call(
     throw new TypeError(`once belongs in the options, after the argument: ${command}(undefined, { once })`);
   if (argument !== undefined) checkData(argument, `the argument of ${command}`);
   // A copy, because the caller may change it while the call waits.
-  return await cluster.call(type.name, { id, command, once, argument: treeOf(argument) }, signal);
+  return { id, command, once: options?.once ?? "", argument: treeOf(argument) };
 }
 
 export function effectObjects(types: Types, cluster: Cluster): EffectObjects {

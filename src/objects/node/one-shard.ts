@@ -4,7 +4,6 @@ import { pause } from "../../library/api/waiting.js";
 import type { WatchOptions } from "../../library/api/watch.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import { OutcomeUnknown, Unavailable } from "../../library/replica/calls/errors.js";
-import { ObjectFailed } from "../machine/object-failed.js";
 import type { Call } from "../machine/operations.js";
 import type { Page, Question } from "../machine/reading.js";
 import type { RemoteTask } from "../machine/tasks.js";
@@ -29,12 +28,7 @@ export class OneShard implements Backend {
   }
 
   call(_type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
-    return this.calls.call(call, signal).catch(async (error: unknown) => {
-      // An error from the leader has lost its cause. This node's migration probably throws the same.
-      if (error instanceof ObjectFailed && error.cause === undefined)
-        await this.#group.read({ migration: call.id }, { local: true });
-      throw error;
-    });
+    return this.calls.call(call, signal);
   }
 
   read(answer: Question, options?: ReadOptions): Promise<unknown> {

@@ -6,6 +6,7 @@ import { builtInDriver } from "../../sqlite/driver.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import { type ObjectOptions, objectMachine } from "../machine/object-machine.js";
 import type { Objects } from "../machine/objects.js";
+import { Pace } from "../node/calls/pace.js";
 import { type Control, controlOf, type ObjectNode } from "../node/object-node.js";
 import type { HostOptions } from "./host/copy.js";
 import type { Folders } from "./host/copy-folders.js";
@@ -27,6 +28,8 @@ export interface Simulated {
   /** The shards are split as among this many threads. */
   readonly hosts: number;
   readonly windowBytes: number | undefined;
+  /** The thread counts as busy all the time. Otherwise it never would, because work takes no virtual time. */
+  readonly isSaturated?: boolean;
   /** A real folder for the temporary files of backups. */
   readonly workDir: string;
 }
@@ -61,13 +64,18 @@ export function startShardedNode<Types extends ObjectTypes>(assembly: Assembly<T
 interface Timing {
   readonly platform: Platform;
   readonly times: HostOptions["times"];
+  readonly pace: Pace;
 }
 
-export function timingOf({ own, replica }: Assembly): Timing {
+export function timingOf({ own, replica, simulated }: Assembly): Timing {
   const times = timesOf(replica);
   const beatMs = replica.heartbeatMs ?? Math.min(HEARTBEAT_MS, times.electionMs / 5);
   const clock = new SharedClock(own.platform.clock, beatMs);
-  return { platform: { ...own.platform, clock }, times: { ...times, heartbeatMs: clock.heartbeatMs } };
+  const pace =
+    simulated?.isSaturated === true
+      ? new Pace({ clock, workMs: () => clock.now(), leastTasks: 1 })
+      : new Pace({ clock, workMs: () => clock.workMs });
+  return { platform: { ...own.platform, clock }, times: { ...times, heartbeatMs: clock.heartbeatMs }, pace };
 }
 
 export function startRouter(

@@ -1,47 +1,63 @@
 // A bounded cache. It evicts the oldest entry, unless that was used since its last turn (the "second chance" policy),
 // so a hit costs no reordering.
 
-interface Entry<Value> {
-  value: Value;
+/** The last three fields belong to the cache. An object around each entry would cost every lookup a read of memory. */
+export interface Cached {
+  readonly id: string;
   weight: number;
   isUsed: boolean;
+  /** Set to null when it leaves the cache. */
+  value: unknown;
 }
 
-export class Cache<Value> {
+export class Cache<Entry extends Cached> {
   readonly #capacity: () => number;
-  readonly #entries = new Map<string, Entry<Value>>();
+  readonly #entries = new Map<string, Entry>();
   /** Kept, because a new iterator would first have to skip every deleted entry. */
-  #oldest: Iterator<[string, Entry<Value>]> | undefined;
+  #oldest: Iterator<Entry> | undefined;
   #weight = 0;
 
   constructor(capacity: () => number) {
     this.#capacity = capacity;
   }
 
-  get(id: string): Value | undefined {
+  get(id: string): Entry | undefined {
     const entry = this.#entries.get(id);
     if (entry !== undefined) entry.isUsed = true;
-    return entry?.value;
+    return entry;
   }
 
-  /** `weight` is at least 1. */
-  set(id: string, value: Value, weight: number): void {
-    const entry = this.#entries.get(id);
-    this.#weight += weight - (entry?.weight ?? 0);
-    if (entry === undefined) this.#entries.set(id, { value, weight, isUsed: false });
-    else {
-      entry.value = value;
-      entry.weight = weight;
-    }
+  /** Its id must not be here. `weight` is at least 1. */
+  add(entry: Entry, weight: number): void {
+    this.#entries.set(entry.id, entry);
+    entry.isUsed = false;
+    entry.weight = weight;
+    this.#grow(weight);
+  }
+
+  /** Does nothing for an entry that has been evicted. */
+  reweigh(entry: Entry, weight: number): void {
+    const before = entry.weight;
+    if (before === 0 || before === weight) return;
+    entry.weight = weight;
+    this.#grow(weight - before);
+  }
+
+  #grow(by: number): void {
+    this.#weight += by;
     while (this.#weight > this.#capacity()) this.#evict();
   }
 
   #evict(): void {
-    this.#oldest ??= this.#entries.entries();
-    const [id, entry] = this.#oldest.next().value as [string, Entry<Value>];
-    this.#entries.delete(id);
-    if (entry.isUsed) this.#entries.set(id, entry);
-    else this.#weight -= entry.weight;
+    this.#oldest ??= this.#entries.values();
+    const entry = this.#oldest.next().value as Entry;
+    this.#entries.delete(entry.id);
+    if (entry.isUsed) this.#entries.set(entry.id, entry);
+    else {
+      this.#weight -= entry.weight;
+      entry.weight = 0;
+      entry.value = null;
+    }
     entry.isUsed = false;
   }
 }

@@ -1,11 +1,15 @@
 // The SQLite file of the objects. One transaction is always open, and a commit saves the changed rows with their slot.
 // Rule: an error of the database is never a command's refusal, because other replicas would not have it.
 import { assert } from "../../base/assert.js";
+import { crc32 } from "../../base/crc32.js";
 import { noSpace } from "../../base/no-space.js";
+import { stateBytes, stateIn } from "../../library/machine/json-state.js";
 import { MachineMismatch, type ScrubStep, type StateCorrupt } from "../../library/machine/machine.js";
 import { Connection, PAGE_BYTES } from "../../sqlite/connection.js";
 import { type DriverStatement, localErrorOf, type SqliteDriver, unusable } from "../../sqlite/driver.js";
-import { rowOf, schemaOf, Table, type Transaction } from "./table.js";
+import { ObjectTable } from "./object-table.js";
+import { type Extent, PACK_SETTINGS, type PackSettings, Packs } from "./packs.js";
+import { rowOf, schemaOf, Table, type Transaction, type Verified } from "./table.js";
 
 /** "SynO" */
 const APPLICATION_ID = 0x53796e4f;
@@ -13,17 +17,24 @@ const APPLICATION_ID = 0x53796e4f;
 const FIRST_FORMAT = 1;
 const FORMAT = 2;
 const TABLES = ["objects", "results", "effects", "head", "inboxes", "channels", "messages", "notes"] as const;
+const PACK_TABLES = ["packs", "directories"];
 const CACHE_KIB = 16 << 10;
 /** What a changed row takes in memory, beside its record. */
-const ROW_BYTES = 128;
+const ROW_BYTES = 256;
 /** A commit deletes this many expired results more than it adds. */
 const SWEPT = 500;
 
 export type TableName = Exclude<(typeof TABLES)[number], "head">;
 
+export interface DatabaseOptions {
+  /** How many databases share the memory of one. */
+  readonly sharers?: number;
+  readonly packs?: PackSettings;
+}
+
 export class ObjectDatabase implements Transaction {
   /** Due at their first alarm. */
-  readonly objects: Table;
+  readonly objects: ObjectTable;
   /** Of calls with `once`. Due when they expire. */
   readonly results: Table;
   /** Due at their next attempt. */
@@ -33,10 +44,13 @@ export class ObjectDatabase implements Transaction {
   readonly channels: Table;
   readonly messages: Table;
   readonly notes: Table;
-  /** Whether the last four tables may have rows. Once set, it is saved by every commit. */
+  /** Whether the last four tables and the packs are used. Once set, it is saved by every commit. */
   usesAllTables: boolean;
+  /** The row `head` has what the last commit was given, and the row `packs` their extent. */
   readonly #head: Table;
+  readonly #packs: Packs;
   readonly #tables: readonly Table[];
+  readonly #scrubbedParts: readonly { verifyAfter(position: number): Verified | null }[];
   readonly #path: string;
   readonly #connection: Connection;
   #pages = 0;
@@ -44,8 +58,9 @@ export class ObjectDatabase implements Transaction {
   /** Once it is set, the transaction may be lost, and everything throws it. */
   #failure: StateCorrupt | null = null;
 
-  /** `sharers`: how many databases share the memory of one. Throws the driver's errors, and `MachineMismatch`. */
-  constructor(driver: SqliteDriver, path: string, mustSync: boolean, sharers = 1) {
+  /** Throws the driver's errors, and `MachineMismatch`. */
+  constructor(driver: SqliteDriver, path: string, mustSync: boolean, options: DatabaseOptions = {}) {
+    const { sharers = 1, packs = PACK_SETTINGS } = options;
     this.#path = path;
     this.#connection = new Connection(driver, path);
     try {
@@ -55,7 +70,6 @@ export class ObjectDatabase implements Transaction {
       this.#createMissingTables(isNew);
       this.usesAllTables = this.#pragma("user_version") === FORMAT;
       this.#checkpoint();
-      this.objects = new Table("objects", this);
       this.results = new Table("results", this);
       this.effects = new Table("effects", this);
       this.#head = new Table("head", this);
@@ -63,7 +77,20 @@ export class ObjectDatabase implements Transaction {
       this.channels = new Table("channels", this);
       this.messages = new Table("messages", this);
       this.notes = new Table("notes", this);
-      this.#tables = TABLES.map((name) => (name === "head" ? this.#head : this[name]));
+      const extent = this.#headRecord("packs");
+      this.#packs = this.guard(() => new Packs(this, extent && (stateIn(extent) as Extent), packs));
+      this.objects = new ObjectTable(new Table("objects", this), this.#packs, this);
+      const others = [
+        this.results,
+        this.effects,
+        this.#head,
+        this.inboxes,
+        this.channels,
+        this.messages,
+        this.notes,
+      ];
+      this.#tables = [this.objects.rows, ...others];
+      this.#scrubbedParts = [this.objects, ...others, this.#packs];
     } catch (error) {
       this.#connection.close();
       throw error;
@@ -73,10 +100,16 @@ export class ObjectDatabase implements Transaction {
   #createMissingTables(isNew: boolean): void {
     const present = this.#connection.rows<{ name: string }>("SELECT name FROM sqlite_schema");
     // A file that lacks any other table is damaged.
-    const mayLack = isNew ? TABLES : this.#pragma("user_version") === FIRST_FORMAT ? TABLES.slice(4) : [];
+    const all = [...TABLES, ...PACK_TABLES];
+    const mayLack = isNew ? all : this.#pragma("user_version") === FIRST_FORMAT ? all.slice(4) : [];
     const missing = mayLack.filter((table) => present.every(({ name }) => name !== table));
     if (missing.length === 0) return;
-    this.#connection.exec(`BEGIN; ${missing.map(schemaOf).join("")}
+    const schemas = missing.map((name) =>
+      PACK_TABLES.includes(name)
+        ? `CREATE TABLE ${name} (number INTEGER PRIMARY KEY, bytes BLOB NOT NULL);`
+        : schemaOf(name),
+    );
+    this.#connection.exec(`BEGIN; ${schemas.join("")}
       PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${FIRST_FORMAT}; COMMIT`);
   }
 
@@ -111,7 +144,7 @@ export class ObjectDatabase implements Transaction {
     try {
       return work();
     } catch (error) {
-      this.#failure = unusable(this.#path, error);
+      this.#failure ??= unusable(this.#path, error);
       throw this.#failure;
     }
   }
@@ -122,14 +155,20 @@ export class ObjectDatabase implements Transaction {
 
   /** What the last commit was given; null if there was none. */
   head(): Uint8Array | null {
-    this.#head.verifyAfter(0);
-    return this.#head.get("head")?.record ?? null;
+    return this.#headRecord("head");
   }
 
-  /** An estimate of what the next commit writes. In a large file, each row has a page of its own. */
+  #headRecord(id: "head" | "packs"): Uint8Array | null {
+    // A damaged index could hide a row.
+    for (let row = this.#head.verifyAfter(0); row !== null; row = this.#head.verifyAfter(row.position))
+      if (row.id === id) return row.record;
+    return null;
+  }
+
+  /** An estimate of what the next commit writes. In a large file, each row of a table has a page of its own. */
   get uncommittedBytes(): number {
     let rows = 0;
-    let bytes = 0;
+    let bytes = this.objects.changedBytes + this.objects.changed.size * ROW_BYTES;
     for (const table of this.#tables) {
       rows += table.changes;
       bytes += table.changedBytes;
@@ -145,12 +184,19 @@ export class ObjectDatabase implements Transaction {
     const lackOfSpace = this.guard(() => {
       try {
         this.#head.put(rowOf("head", null, head));
+        if (this.objects.changed.size > 0) {
+          // The head has the random id of a batch.
+          const extent = this.#packs.write(this.objects.changed.values(), crc32(head));
+          this.#head.put(rowOf("packs", null, stateBytes(extent)));
+        }
         for (const table of this.#tables) table.write();
         this.results.sweep(now, this.results.changes + SWEPT);
         if (this.usesAllTables && this.#pragma("user_version") !== FORMAT)
           this.#connection.exec(`PRAGMA user_version = ${FORMAT}`);
         this.#connection.exec("COMMIT");
         for (const table of this.#tables) table.committed();
+        this.#packs.committed();
+        this.objects.committed();
         onLogged();
         this.#checkpoint();
         return null;
@@ -159,6 +205,7 @@ export class ObjectDatabase implements Transaction {
         // This ends the transaction, whether SQLite has done so or not.
         this.#connection.exec("SAVEPOINT any; ROLLBACK; BEGIN");
         for (const table of this.#tables) table.rolledBack();
+        this.#packs.rolledBack();
         return noSpace(`no space left for ${this.#path}`, error);
       }
     });
@@ -171,14 +218,14 @@ export class ObjectDatabase implements Transaction {
     let isEnd = false;
     do {
       const { table, position } = this.#scrubbed;
-      const next = this.#tables[table]?.verifyAfter(position) ?? null;
+      const next = this.#scrubbedParts[table]?.verifyAfter(position) ?? null;
       if (next !== null) {
         checked += 1;
-        bytes += next.id.length + next.record.length;
+        bytes += next.bytes;
       }
-      isEnd = next === null && table === TABLES.length - 1;
+      isEnd = next === null && table === this.#scrubbedParts.length - 1;
       this.#scrubbed = {
-        table: next === null ? (table + 1) % TABLES.length : table,
+        table: next === null ? (table + 1) % this.#scrubbedParts.length : table,
         position: next?.position ?? 0,
       };
     } while (!isEnd && !isOver());

@@ -6,9 +6,10 @@ import { ByteReader, ByteWriter } from "../../base/bytes.js";
 const BLOCK = 16;
 /**
  * A shorter match may be chance, in data that repeats itself. Then the neighborhood of the last one is searched too.
+ * And a shorter part of the new record is not worth a search.
  */
 const CONVINCING = 256;
-const NEIGHBORHOOD = 64;
+const NEIGHBORHOOD = 128;
 const MOST_NEIGHBORHOOD_SEARCHES = 32;
 const MULTIPLIER = 0x01000193;
 /** `MULTIPLIER` to the power of `BLOCK`: the weight of the byte that leaves the rolling hash. */
@@ -20,22 +21,22 @@ interface Match {
   readonly length: number;
 }
 
+const NO_MATCH: Match = { offset: 0, length: 0 };
 const writer = new ByteWriter();
 
 /** Its size depends on how much has changed, and not on where. */
 export function deltaOf(old: Uint8Array, record: Uint8Array): Uint8Array {
-  const prefix = matchLength(old, 0, record, 0);
-  const most = Math.min(old.length, record.length) - prefix;
-  let suffix = 0;
-  while (suffix < most && old[old.length - 1 - suffix] === record[record.length - 1 - suffix]) suffix += 1;
+  const finder = new MatchFinder(old, record);
+  const prefix = finder.lengthAfter(0, 0, record.length);
+  const suffix = finder.lengthBefore(old.length, record.length, prefix);
   writer.clear();
   writeOld({ offset: 0, length: prefix });
-  writeMiddle(old, record.subarray(0, record.length - suffix), prefix);
+  writePart(finder, prefix, record.length - suffix);
   writeOld({ offset: old.length - suffix, length: suffix });
   return writer.finish().slice();
 }
 
-/** Null if the delta does not fit `old`. */
+/** Null if the delta does not fit `old`. The result is valid until the next call of a function of this file. */
 export function withDelta(old: Uint8Array, delta: Uint8Array): Uint8Array | null {
   const reader = new ByteReader(delta);
   writer.clear();
@@ -49,7 +50,7 @@ export function withDelta(old: Uint8Array, delta: Uint8Array): Uint8Array | null
       writer.raw(old.subarray(offset, offset + length));
     }
   }
-  return reader.failed ? null : writer.finish().slice();
+  return reader.failed ? null : writer.finish();
 }
 
 function writeOld({ offset, length }: Match): void {
@@ -64,89 +65,135 @@ function writeNew(bytes: Uint8Array): void {
   writer.raw(bytes);
 }
 
-/** Writes `record` from `start` on, like rsync: a rolling hash finds the blocks of the old record in it. */
-function writeMiddle(old: Uint8Array, record: Uint8Array, start: number): void {
-  let written = start;
-  if (record.length - start >= 4 * BLOCK) {
-    const finder = new MatchFinder(old);
-    let hash = hashOf(record, start);
-    for (let at = start; at + BLOCK <= record.length; ) {
-      const match = finder.find(record, at, hash);
-      if (match === null) {
-        hash = Math.imul(hash, MULTIPLIER) + (record[at + BLOCK] ?? 0) - Math.imul(record[at] ?? 0, LEAVING);
-        hash |= 0;
-        at += 1;
-        continue;
-      }
-      let back = 0;
-      while (at - back > written && old[match.offset - back - 1] === record[at - back - 1]) back += 1;
-      writeNew(record.subarray(written, at - back));
-      writeOld({ offset: match.offset - back, length: match.length + back });
-      at += match.length;
-      written = at;
-      hash = hashOf(record, at);
-    }
+/**
+ * Writes a part of the new record. Most edits only move the rest of it a little, which a look at its middle finds much
+ * faster than a search.
+ */
+function writePart(finder: MatchFinder, from: number, to: number): void {
+  if (to - from < CONVINCING) {
+    writeNew(finder.record.subarray(from, to));
+    return;
   }
-  writeNew(record.subarray(written));
+  const middle = (from + to) >>> 1;
+  const { offset, length } = finder.bestNearby(middle, to, NO_MATCH);
+  const back = length === 0 ? 0 : finder.lengthBefore(offset, middle, from);
+  if (2 * (back + length) < to - from) {
+    writeSearching(finder, from, to);
+    return;
+  }
+  writePart(finder, from, middle - back);
+  writeOld({ offset: offset - back, length: back + length });
+  writePart(finder, middle + length, to);
 }
 
+/** Like rsync: a rolling hash finds the blocks of the old record in the new one. */
+function writeSearching(finder: MatchFinder, from: number, to: number): void {
+  const { record } = finder;
+  let written = from;
+  let hash = hashOf(record, from);
+  for (let at = from; at + BLOCK <= to; ) {
+    const match = finder.find(at, to, hash);
+    if (match === null) {
+      hash = Math.imul(hash, MULTIPLIER) + (record[at + BLOCK] ?? 0) - Math.imul(record[at] ?? 0, LEAVING);
+      hash |= 0;
+      at += 1;
+      continue;
+    }
+    const back = finder.lengthBefore(match.offset, at, written);
+    writeNew(record.subarray(written, at - back));
+    writeOld({ offset: match.offset - back, length: match.length + back });
+    at += match.length;
+    written = at;
+    hash = hashOf(record, at);
+  }
+  writeNew(record.subarray(written, to));
+}
+
+/** `offset` is a position in the old record. `at`, `from` and `to` are positions in the new one. */
 class MatchFinder {
+  readonly record: Uint8Array;
   readonly #old: Uint8Array;
-  /** By hash: the offset of the first such block of the old record, plus one. */
-  readonly #blocks: Int32Array;
-  /** From a hash to its place in `#blocks`. */
-  readonly #shift: number;
+  /** To compare four bytes at a time. */
+  readonly #oldView: DataView;
+  readonly #view: DataView;
+  /** By hash: the offset of the first such block of the old record, plus one. Null until it is needed. */
+  #blocks: Int32Array | null = null;
   /** By how much the last convincing match was further on in the old record than in the new one. */
   #displacement = 0;
   #searchesLeft = MOST_NEIGHBORHOOD_SEARCHES;
 
-  constructor(old: Uint8Array) {
-    const bits = Math.ceil(Math.log2(old.length / BLOCK + 1)) + 2;
+  constructor(old: Uint8Array, record: Uint8Array) {
+    this.record = record;
     this.#old = old;
-    this.#blocks = new Int32Array(2 ** bits);
-    this.#shift = 32 - bits;
-    for (let offset = 0; offset + BLOCK <= old.length; offset += BLOCK)
-      this.#blocks[this.#placeOf(hashOf(old, offset))] ||= offset + 1;
+    this.#oldView = new DataView(old.buffer, old.byteOffset, old.length);
+    this.#view = new DataView(record.buffer, record.byteOffset, record.length);
   }
 
-  #placeOf(hash: number): number {
-    return Math.imul(hash, 0x9e3779b1) >>> this.#shift;
+  /** How many bytes are equal from these positions on. */
+  lengthAfter(offset: number, at: number, to: number): number {
+    const most = Math.min(this.#old.length - offset, to - at);
+    let length = 0;
+    while (length + 4 <= most && this.#oldView.getInt32(offset + length) === this.#view.getInt32(at + length))
+      length += 4;
+    while (length < most && this.#old[offset + length] === this.record[at + length]) length += 1;
+    return length;
   }
 
-  /** `hash` is of the block of `record` that begins at `at`. */
-  find(record: Uint8Array, at: number, hash: number): Match | null {
-    const offset = (this.#blocks[this.#placeOf(hash)] ?? 0) - 1;
-    const length = offset < 0 ? 0 : matchLength(this.#old, offset, record, at);
+  lengthBefore(offset: number, at: number, from: number): number {
+    const most = Math.min(offset, at - from);
+    let length = 0;
+    while (
+      length + 4 <= most &&
+      this.#oldView.getInt32(offset - length - 4) === this.#view.getInt32(at - length - 4)
+    )
+      length += 4;
+    while (length < most && this.#old[offset - length - 1] === this.record[at - length - 1]) length += 1;
+    return length;
+  }
+
+  /** `hash` is of the block that begins at `at`. */
+  find(at: number, to: number, hash: number): Match | null {
+    this.#blocks ??= blocksOf(this.#old);
+    const offset = (this.#blocks[slotOf(hash, this.#blocks)] ?? 0) - 1;
+    const length = offset < 0 ? 0 : this.lengthAfter(offset, at, to);
     if (length < BLOCK) return null;
-    const match = length < CONVINCING ? this.#bestNearby(record, at, { offset, length }) : { offset, length };
+    const match = length < CONVINCING ? this.bestNearby(at, to, { offset, length }) : { offset, length };
     if (match.length >= CONVINCING) this.#displacement = match.offset - at;
     return match;
   }
 
-  #bestNearby(record: Uint8Array, at: number, found: Match): Match {
+  /** A longer match than `found`, or else that. */
+  bestNearby(at: number, to: number, found: Match): Match {
     if (this.#searchesLeft === 0) return found;
     this.#searchesLeft -= 1;
     let best = found;
     const expected = at + this.#displacement;
-    for (let offset = Math.max(0, expected - NEIGHBORHOOD); offset <= expected + NEIGHBORHOOD; offset += 1) {
+    const last = Math.min(expected + NEIGHBORHOOD, this.#old.length - 1);
+    for (let offset = Math.max(0, expected - NEIGHBORHOOD); offset <= last; offset += 1) {
+      if (at + best.length === to || offset + best.length >= this.#old.length) break;
       // Only a match that goes on where the best one ends can be longer.
-      if (this.#old[offset + best.length] !== record[at + best.length]) continue;
-      const length = matchLength(this.#old, offset, record, at);
+      if (this.#old[offset + best.length] !== this.record[at + best.length]) continue;
+      const length = this.lengthAfter(offset, at, to);
       if (length > best.length) best = { offset, length };
     }
     return best;
   }
 }
 
+function blocksOf(old: Uint8Array): Int32Array {
+  const blocks = new Int32Array(2 ** (Math.ceil(Math.log2(old.length / BLOCK + 1)) + 2));
+  for (let offset = 0; offset + BLOCK <= old.length; offset += BLOCK)
+    blocks[slotOf(hashOf(old, offset), blocks)] ||= offset + 1;
+  return blocks;
+}
+
+/** The length of `blocks` is a power of two. */
+function slotOf(hash: number, blocks: Int32Array): number {
+  return Math.imul(hash, 0x9e3779b1) >>> (Math.clz32(blocks.length) + 1);
+}
+
 function hashOf(bytes: Uint8Array, at: number): number {
   let hash = 0;
   for (let i = at; i < at + BLOCK; i += 1) hash = (Math.imul(hash, MULTIPLIER) + (bytes[i] ?? 0)) | 0;
   return hash;
-}
-
-function matchLength(old: Uint8Array, offset: number, record: Uint8Array, at: number): number {
-  const most = Math.min(old.length - offset, record.length - at);
-  let length = 0;
-  while (length < most && old[offset + length] === record[at + length]) length += 1;
-  return length;
 }

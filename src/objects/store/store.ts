@@ -5,18 +5,15 @@
 import { bytesEqual } from "../../base/bytes.js";
 import { Cache } from "./cache.js";
 import type { ObjectDatabase, TableName } from "./database.js";
+import type { StoredObject } from "./object-table.js";
 import { type Effect, effectIn, type ObjectValue, objectIn } from "./records.js";
 import { type Row, rowOf } from "./table.js";
 
 /** A larger object counts as several in the cache. */
 const CACHE_UNIT_BYTES = 512;
+/** A loop compares shorter records faster. */
+const NATIVE_COMPARISON_BYTES = 64;
 const NOTHING = new Uint8Array(0);
-
-interface CachedObject {
-  row: Row;
-  /** Null until it is decoded. */
-  value: ObjectValue | null;
-}
 
 /** Reads rows: of the store, or of a draft on top of it. */
 export interface Rows {
@@ -28,8 +25,8 @@ export interface Rows {
 
 export class ObjectStore implements Rows {
   readonly database: ObjectDatabase;
-  /** Null for an object that is known not to exist. */
-  #cache: Cache<CachedObject | null>;
+  /** It also has objects that are known not to exist. */
+  #cache: Cache<StoredObject>;
   readonly #cacheSize: () => number;
   /** What `count` returns, by table. A table is counted when it is first asked for. */
   readonly #counts = new Map<TableName, number>();
@@ -44,21 +41,23 @@ export class ObjectStore implements Rows {
   }
 
   row(table: TableName, id: string): Row | null {
-    return table === "objects" ? (this.#cached(id)?.row ?? null) : this.database[table].get(id);
+    return table === "objects" ? existing(this.#object(id)) : this.database[table].get(id);
   }
 
   /** If you change its state, call `disown` next. */
   get(id: string): ObjectValue | null {
-    const cached = this.#cached(id);
-    if (cached === null) return null;
-    cached.value ??= objectIn(cached.row.record);
-    return cached.value;
+    const object = this.#object(id);
+    if (!object.exists) return null;
+    const value = object.value ?? objectIn(object.record);
+    // A small cache may have evicted it at once.
+    if (object.weight > 0) object.value = value;
+    return value;
   }
 
   /** The value that `get` has returned no longer belongs to the store. */
   disown(id: string): void {
     const cached = this.#cache.get(id);
-    if (cached) cached.value = null;
+    if (cached !== undefined) cached.value = null;
   }
 
   clearCache(): void {
@@ -68,30 +67,35 @@ export class ObjectStore implements Rows {
   /** Gives the store the value of `row`, if that is the object's present one. This saves decoding it. */
   offer({ id, record }: Row, value: ObjectValue): void {
     const cached = this.#cache.get(id);
-    if (cached && bytesEqual(cached.row.record, record)) cached.value ??= value;
+    if (cached !== undefined && isSame(cached.record, record)) cached.value ??= value;
   }
 
-  #cached(id: string): CachedObject | null {
+  #object(id: string): StoredObject {
     const cached = this.#cache.get(id);
-    return cached === undefined ? this.#keep(id, this.database.objects.get(id)) : cached;
+    if (cached !== undefined) return cached;
+    const object = this.database.objects.load(id);
+    // It may have been in a cache that was cleared.
+    object.value = null;
+    this.#cache.add(object, weightOf(object));
+    return object;
   }
 
-  #keep(id: string, row: Row | null): CachedObject | null {
-    const cached = row && { row, value: null };
-    this.#cache.set(id, cached, Math.ceil((id.length + (row?.record.length ?? 0)) / CACHE_UNIT_BYTES));
-    return cached;
-  }
-
-  /** Null deletes the row. Otherwise it belongs to the store afterwards. */
+  /** Null deletes the row. The record of an object is copied; any other belongs to the store afterwards. */
   write(table: TableName, id: string, row: Row | null): void {
-    if (table === "results") {
-      // Not the record: the message of an error can depend on the version of Node.js. And expired results are deleted
-      // at different times, so none is ever subtracted.
-      if (row !== null) this.digest = (this.digest + rowOf(id, row.due, NOTHING).sum) | 0;
-    } else this.#account(table, this.row(table, id), row);
-    if (row === null) this.database[table].delete(id);
-    const stored = row && this.database[table].put(row);
-    if (table === "objects") this.#keep(id, stored);
+    const { database } = this;
+    if (table === "objects") {
+      const object = this.#object(id);
+      this.#account(table, existing(object), row);
+      database.objects.change(object, row, database.usesAllTables);
+      this.#cache.reweigh(object, weightOf(object));
+      return;
+    }
+    if (table !== "results") this.#account(table, database[table].get(id), row);
+    // Not the record: the message of an error can depend on the version of Node.js. And expired results are deleted at
+    // different times, so none is ever subtracted.
+    else if (row !== null) this.digest = (this.digest + rowOf(id, row.due, NOTHING).sum) | 0;
+    if (row === null) database[table].delete(id);
+    else database[table].put(row);
   }
 
   #account(table: TableName, old: Row | null, row: Row | null): void {
@@ -104,8 +108,10 @@ export class ObjectStore implements Rows {
 
   /** How many effects or messages there are, or objects with an alarm. */
   count(table: "objects" | "effects" | "messages"): number {
-    const rows = this.database[table];
-    const count = this.#counts.get(table) ?? (table === "objects" ? rows.countDue() : rows.countIds(""));
+    const { database } = this;
+    const count =
+      this.#counts.get(table) ??
+      (table === "objects" ? database.objects.rows.countDue() : database[table].countIds(""));
     this.#counts.set(table, count);
     return count;
   }
@@ -114,4 +120,16 @@ export class ObjectStore implements Rows {
     const row = this.database.effects.get(id);
     return row && effectIn(row.record);
   }
+}
+
+function existing(object: StoredObject): Row | null {
+  return object.exists ? object : null;
+}
+
+function weightOf({ id, record }: Row): number {
+  return Math.ceil((id.length + record.length) / CACHE_UNIT_BYTES);
+}
+
+function isSame(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length > NATIVE_COMPARISON_BYTES ? Buffer.compare(a, b) === 0 : bytesEqual(a, b);
 }

@@ -9,8 +9,8 @@ export const NEVER = Number.POSITIVE_INFINITY;
 export interface Row {
   readonly id: string;
   /** Whole milliseconds since 1970; null for never. */
-  due: number | null;
-  sum: number;
+  readonly due: number | null;
+  readonly sum: number;
   readonly record: Uint8Array;
 }
 
@@ -32,6 +32,14 @@ export interface DueRow extends DuePlace {
   readonly bytes: number;
 }
 
+/** A step of a scrub. */
+export interface Verified {
+  /** Where the next one goes on. */
+  readonly position: number;
+  /** About how much of the file it has covered. */
+  readonly bytes: number;
+}
+
 /** The open transaction. */
 export interface Transaction {
   statement(sql: string): DriverStatement;
@@ -47,13 +55,13 @@ export function rowOf(id: string, due: number | null, record: Uint8Array): Row {
 }
 
 /** SQLite has no checksums of its own. */
-function verified(row: Row): Row {
+export function verified(row: Row): Row {
   const { id, due, sum, record } = row;
   if (typeof id === "string" && ArrayBuffer.isView(record) && rowOf(id, due, record).sum === sum) return row;
   throw damaged(`the record ${JSON.stringify(id)} has a wrong checksum`);
 }
 
-function damaged(what: string): Error {
+export function damaged(what: string): Error {
   return Object.assign(new Error(what), { code: "SQLITE_CORRUPT" });
 }
 
@@ -112,7 +120,6 @@ export class Table {
     return this.#unwritten.size + this.#written.size;
   }
 
-  /** Valid until the next `put`. */
   get(id: string): Row | null {
     const changed = this.#unwritten.get(id);
     if (changed !== undefined) return changed;
@@ -125,20 +132,11 @@ export class Table {
     });
   }
 
-  /** The row belongs to the table afterwards. Returns what `get` would. */
-  put(row: Row): Row {
-    const earlier = this.#unwritten.get(row.id);
+  /** The row belongs to the table afterwards. */
+  put(row: Row): void {
     if (row.due !== null) this.newlyDue = Math.min(this.newlyDue, row.due);
-    if (earlier?.record.length === row.record.length) {
-      // In place, so that the new row dies young, which costs the garbage collector nothing.
-      earlier.record.set(row.record);
-      earlier.due = row.due;
-      earlier.sum = row.sum;
-      return earlier;
-    }
-    this.changedBytes += row.record.length - (earlier?.record.length ?? 0);
+    this.changedBytes += row.record.length - (this.#unwritten.get(row.id)?.record.length ?? 0);
     this.#unwritten.set(row.id, row);
-    return row;
   }
 
   delete(id: string): void {
@@ -196,13 +194,13 @@ export class Table {
   }
 
   /** Verifies the stored row after `position`, and returns it; null at the end. */
-  verifyAfter(position: number): (Row & { readonly position: number }) | null {
+  verifyAfter(position: number): (Row & Verified) | null {
     return this.#transaction.guard(() => {
       const row = this.#following.get(position) as (Row & Indexed & { position: number }) | undefined;
       if (row === undefined) return null;
       verified(row);
       this.#checkIndex(row);
-      return row;
+      return { ...row, bytes: row.id.length + row.record.length };
     });
   }
 

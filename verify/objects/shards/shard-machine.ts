@@ -148,7 +148,7 @@ export class ShardMachine extends NodeMachine {
     const { platform } = process.host();
     return {
       options: { shards, copies, replaceAfterMs, zone: this.zone, priority: undefined, driver },
-      simulated: { hosts, windowBytes, workDir },
+      simulated: { hosts, windowBytes, workDir, isSaturated: site.dice.chance(0.3) },
       folders: this.#folders(process),
       platform: {
         ...platform,

@@ -72,7 +72,10 @@ export function runCommand<T>(
   const wishes = wishesFrom(alarm?.others ?? object?.alarms ?? NO_ALARMS, alarm?.time ?? 0);
   const state = object?.state ?? (stateIn(entry.initial) as object);
   const result = invoke(run, invocation, state, wishes, (work) => limited(run, id, command, work));
-  const value: ObjectValue = { shape: shapeOf(entry), alarms: wishes.alarms, state };
+  const shape = shapeOf(entry);
+  // The value stays in the cache, so a new one would leave the garbage collector an old one.
+  const isAlike = object?.shape === shape && object.alarms === wishes.alarms;
+  const value: ObjectValue = isAlike ? object : { shape, alarms: wishes.alarms, state };
   let record: Uint8Array | null;
   let finished: T;
   try {

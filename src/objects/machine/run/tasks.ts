@@ -106,7 +106,7 @@ class KeepingClasses implements Endings<Packed> {
 
   #keep(original: Original, sumAfter: number | null): void {
     const { draft, now, seeds, batch } = this.#run;
-    const { id, onOriginal } = this.#task;
+    const { id, caller } = this.#task;
     const record = draft.row("objects", id)?.record;
     const delta = record === undefined ? null : deltaOf(draft.sealedRecord(id) ?? NO_RECORD, record);
     const className = original.isRefusal ? classNameOf(original.value) : null;
@@ -119,6 +119,6 @@ class KeepingClasses implements Endings<Packed> {
       sumBefore: crc32(record ?? NO_RECORD),
       sumAfter,
     };
-    onOriginal?.(batch, original);
+    caller?.onOriginal(batch, original);
   }
 }

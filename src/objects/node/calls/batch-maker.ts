@@ -22,11 +22,17 @@ const LEAST_FINAL_MS = 5000;
 /** For how long a command that has been slow only runs with a time limit. */
 const SUSPICION_MS = 3_600_000;
 
+/** Is told how a task has ended, once. A promise for each call would cost more than most commands do. */
+export interface Asker {
+  resolve(result: unknown): void;
+  /** With `OutcomeUnknown`, or else the task has had no effect. */
+  reject(error: unknown): void;
+}
+
 export interface Job {
   readonly task: Task;
   readonly deadline: number;
-  readonly resolve: (result: unknown) => void;
-  readonly reject: (error: unknown) => void;
+  readonly asker: Asker;
   /** An earlier leader may have run it, and never returned. */
   readonly isSuspect: boolean;
   /** It was among tasks that have reached their shared limit, and so gets a limit of its own. */

@@ -20,14 +20,15 @@ import type { Ending } from "../../machine/batch.js";
 import type { Ticket } from "../../machine/call-sessions.js";
 import { typeIn } from "../../machine/ids.js";
 import { mayPass } from "../../machine/missing-command.js";
+import { ObjectFailed } from "../../machine/object-failed.js";
 import type { Call } from "../../machine/operations.js";
 import { type Packed, pack, packedBytes, unpack } from "../../machine/outcomes.js";
 import { refused } from "../../machine/revived.js";
 import { originalOf } from "../../machine/run/classes.js";
 import { argumentOf } from "../../machine/run/tasks.js";
-import type { CallTask, Original } from "../../machine/tasks.js";
+import type { CallTask, LocalCaller, Original } from "../../machine/tasks.js";
 import { type Group, notInForce } from "../group.js";
-import { grows } from "./batch-maker.js";
+import { type Asker, grows } from "./batch-maker.js";
 import { NoLongerLogged } from "./logged-calls.js";
 import { TicketCounter } from "./tickets.js";
 
@@ -52,14 +53,36 @@ interface Pending extends Omit<Call, "argument"> {
   onAbort: (() => void) | null;
   /** Null until the first attempt. */
   ticket: Ticket | null;
-  /** Identifies the current attempt; null while the call is waiting to be sent. */
-  attempt: object | null;
+  /** Null while the call is waiting to be sent. */
+  attempt: Attempt | null;
   /** An earlier attempt has ended without a verdict. */
   isInDoubt: boolean;
   /** Why the last attempt has failed. */
   reason: string;
   /** Of the last run, if this node has made it. */
   original: (Original & { readonly batch: string }) | null;
+}
+
+/** Hears how one attempt ends. */
+class Attempt implements Asker, LocalCaller {
+  readonly #pending: Pending;
+  readonly #onFailure: (pending: Pending, error: unknown) => void;
+
+  constructor(pending: Pending, onFailure: (pending: Pending, error: unknown) => void) {
+    this.#pending = pending;
+    this.#onFailure = onFailure;
+  }
+
+  /** The outcome comes from the log. */
+  resolve(): void {}
+
+  reject(error: unknown): void {
+    if (this.#pending.attempt === this) this.#onFailure(this.#pending, error);
+  }
+
+  onOriginal(batch: string, original: Original): void {
+    this.#pending.original = { ...original, batch };
+  }
 }
 
 export class OwnCalls {
@@ -83,9 +106,6 @@ export class OwnCalls {
     this.#group = group;
     const { replica, objects } = group;
     objects.onEnding = (batch, ending) => this.#onEnding(batch, ending);
-    group.forwarder.onSeriesEnded = () => {
-      this.#isPaused = true;
-    };
     let { leader } = replica;
     replica.waiters.observe(() => {
       if (!replica.isOpen && !replica.isClosing) this.#failAll();
@@ -160,26 +180,24 @@ export class OwnCalls {
     if (replica.leader === 0 || log.form === "undecided") return;
     if (log.form === "outcomes" && this.#loggedCalls > 0) return;
     for (const pending of this.#unsent) {
+      if (this.#isPaused) return;
       if (this.#sentBytes > 0 && this.#sentBytes + pending.bytes > SENT_BYTES) return;
       if (!this.#group.isInForce(typeIn(pending.id), pending.command)) continue;
       this.#unsent.delete(pending);
       this.#sentBytes += pending.bytes;
-      pending.attempt = {};
+      pending.attempt = new Attempt(pending, this.#onFailure);
       if (log.form === "calls") this.#logCall(pending);
-      else this.#attempt(pending);
+      else this.#attempt(pending, pending.attempt);
     }
   }
 
-  #attempt(pending: Pending): void {
+  #attempt(pending: Pending, attempt: Attempt): void {
     const { replica, objects, forwarder } = this.#group;
-    const { id, command, once, argument, attempt, isInDoubt: isRetry } = pending;
+    const { id, command, once, argument, isInDoubt: isRetry } = pending;
     pending.ticket ??= this.#tickets.open(replica.options.id, replica.incarnation);
     const { ticket } = pending;
     this.#byNumber.set(ticket.number, pending);
-    const onOriginal: CallTask["onOriginal"] = (batch, original) => {
-      pending.original = { ...original, batch };
-    };
-    const task: CallTask = { kind: "call", ticket, id, command, once, argument, isRetry, onOriginal };
+    const task: CallTask = { kind: "call", ticket, id, command, once, argument, isRetry, caller: attempt };
     try {
       // This node could not write the outcome to its log.
       const refusal = replica.lackOfSpace;
@@ -188,9 +206,7 @@ export class OwnCalls {
       this.#onFailure(pending, error);
       return;
     }
-    forwarder.attempt(task).catch((error: unknown) => {
-      if (pending.attempt === attempt) this.#onFailure(pending, error);
-    });
+    forwarder.attempt(task, attempt);
   }
 
   /** Such a call is in the hands of the replica, which repeats it after a change of leader. */
@@ -215,7 +231,7 @@ export class OwnCalls {
       });
   }
 
-  #onFailure(pending: Pending, error: unknown): void {
+  readonly #onFailure = (pending: Pending, error: unknown): void => {
     const isUnknown = error instanceof OutcomeUnknown;
     this.#withdraw(pending, isUnknown);
     if (!isUnknown && !mayPass(error)) {
@@ -228,7 +244,7 @@ export class OwnCalls {
     }
     pending.reason = error.message;
     this.#isPaused = true;
-  }
+  };
 
   /** Stops waiting for the present attempt. */
   #withdraw(pending: Pending, mayHaveEffect: boolean): void {
@@ -315,7 +331,15 @@ export class OwnCalls {
   #giveUp(pending: Pending, error: unknown, doubt = messageOf(error)): void {
     const mayHaveRun = pending.isInDoubt || pending.attempt !== null;
     this.#forget(pending);
-    pending.reject(mayHaveRun ? new OutcomeUnknown(doubt) : error);
+    if (mayHaveRun) pending.reject(new OutcomeUnknown(doubt));
+    else this.#reject(pending, error);
+  }
+
+  #reject({ id, reject }: Pending, error: unknown): void {
+    // An error from the leader has lost its cause. This node's migration probably throws the same.
+    if (error instanceof ObjectFailed && error.cause === undefined)
+      this.#group.read({ migration: id }, { local: true }).then(() => reject(error), reject);
+    else reject(error);
   }
 
   #forget(pending: Pending): void {

@@ -11,10 +11,11 @@ import { ObjectFailed } from "../../machine/object-failed.js";
 import type { Objects } from "../../machine/objects.js";
 import { NotRun } from "../../machine/run/run.js";
 import type { Task } from "../../machine/tasks.js";
-import { BATCH, BatchMaker, finalLimitMs, type Job } from "./batch-maker.js";
+import { type Asker, BATCH, BatchMaker, finalLimitMs, type Job } from "./batch-maker.js";
 import type { GroupLog } from "./group-log.js";
+import type { Pace } from "./pace.js";
 
-/** With this many batches in flight, the next waits until it is worth a round of its own. */
+/** With this many batches in flight, or one in a saturated thread, the next waits until it is worth a round. */
 const BUSY_BATCHES = 2;
 const WORTHWHILE_TASKS = 64;
 const MOST_BATCHES = 16;
@@ -42,6 +43,8 @@ export class Runner {
   readonly #log: GroupLog;
   readonly #objects: Objects;
   readonly #report: (failure: ObjectFailed) => void;
+  /** Null with one shard. */
+  readonly #pace: Pace | null;
   #queue: Job[] = [];
   /** In the order of their proposals. */
   #flights: Flight[] = [];
@@ -56,7 +59,8 @@ export class Runner {
   #isScheduled = false;
   #timer: unknown = null;
 
-  constructor(log: GroupLog, objects: Objects, report: (failure: ObjectFailed) => void) {
+  constructor(log: GroupLog, objects: Objects, report: (failure: ObjectFailed) => void, pace: Pace | null) {
+    this.#pace = pace;
     this.#report = report;
     this.#log = log;
     this.#objects = objects;
@@ -68,12 +72,15 @@ export class Runner {
 
   /** Rejects with `OutcomeUnknown`, or else the task has had no effect. */
   perform(task: Task, isSuspect = false): Promise<unknown> {
+    return new Promise((resolve, reject) => this.submit(task, { resolve, reject }, isSuspect));
+  }
+
+  /** `asker` is not called before this returns. */
+  submit(task: Task, asker: Asker, isSuspect: boolean): void {
     const { clock, options } = this.#log.replica;
     const deadline = clock.now() + options.requestTimeoutMs;
-    return new Promise((resolve, reject) => {
-      this.#queue.push({ task, isSuspect, deadline, resolve, reject, wasStopped: false, isSlow: false });
-      this.#schedule();
-    });
+    this.#queue.push({ task, asker, deadline, isSuspect, wasStopped: false, isSlow: false });
+    this.#schedule();
   }
 
   /** The other tasks of this turn join the same batch. */
@@ -82,8 +89,14 @@ export class Runner {
     this.#isScheduled = true;
     this.#log.replica.clock.soon(() => {
       this.#isScheduled = false;
-      this.#turn();
+      if (this.#isWorthARound || this.#pace?.holdsBack(this.#resume) !== true) this.#turn();
     });
+  }
+
+  readonly #resume = (): void => this.#turn();
+
+  get #isWorthARound(): boolean {
+    return this.#queue.length >= WORTHWHILE_TASKS;
   }
 
   #turn(): void {
@@ -144,14 +157,15 @@ export class Runner {
     const rejected = this.#queue.filter(isRejected);
     if (rejected.length === 0) return;
     this.#queue = this.#queue.filter((job) => !isRejected(job));
-    for (const { reject } of rejected) reject(new Unavailable(`the node has not run the command: ${reason}`));
+    for (const { asker } of rejected)
+      asker.reject(new Unavailable(`the node has not run the command: ${reason}`));
   }
 
   /** Whether to make a batch on top of those in flight. */
   #mayFollow(): boolean {
     const inFlight = this.#flights.length;
-    const isWorthIt = inFlight < BUSY_BATCHES || this.#queue.length >= WORTHWHILE_TASKS;
-    return isWorthIt && inFlight < MOST_BATCHES && this.#intactChain !== null;
+    const isBusy = inFlight >= BUSY_BATCHES || this.#pace?.isSaturated === true;
+    return (!isBusy || this.#isWorthARound) && inFlight < MOST_BATCHES && this.#intactChain !== null;
   }
 
   /** Null if the log shows that no further batch of the chain would be applied. That only saves work. */
@@ -210,13 +224,13 @@ export class Runner {
     try {
       if (!this.#log.replica.withState(() => maker.run(this.#queue.slice(0, mostTasks)))) return false;
     } catch (error) {
-      for (const { reject } of this.#queue.splice(0)) reject(error);
+      for (const { asker } of this.#queue.splice(0)) asker.reject(error);
       return false;
     }
     this.#queue.splice(0, maker.done.length + maker.failed.length);
     for (const { job, error } of maker.failed) {
       if (error instanceof NotRun && error.cause instanceof ObjectFailed) this.#report(error.cause);
-      job.reject(errorForCaller(error));
+      job.asker.reject(errorForCaller(error));
     }
     return true;
   }
@@ -225,17 +239,19 @@ export class Runner {
     const flight: Flight = { id: batch.id, now, done, isSkipped: false, followsFailure: false };
     const chain = this.#chain;
     this.#flights.push(flight);
+    const workBefore = this.#pace?.workMs() ?? 0;
     const onApplied = (): void => {
+      this.#pace?.onRound(done.length, workBefore);
       chain?.draft.release(changes);
       if (chain !== null) chain.applied = batch.id;
       this.#flights = this.#flights.filter((other) => other !== flight);
-      for (const { job, result } of done) job.resolve(result);
+      for (const { job, result } of done) job.asker.resolve(result);
     };
     const onFailed = (error: unknown): void => {
       this.#chain = null;
       for (const later of this.#flights.slice(this.#flights.indexOf(flight))) later.followsFailure = true;
       this.#flights = this.#flights.filter((other) => other !== flight);
-      for (const { job } of done) job.reject(error);
+      for (const { job } of done) job.asker.reject(error);
       // They must not overtake these either. And without a task to fail, the same batch would be proposed again at
       // once.
       this.#rejectWaiting(() => true, messageOf(error));

@@ -83,7 +83,11 @@ export class Regrouping {
     try {
       for (const path of paths) {
         rows.#targets.push(
-          new ObjectStore(new ObjectDatabase(tools.driver, path, false, paths.length), () => 0, 0),
+          new ObjectStore(
+            new ObjectDatabase(tools.driver, path, false, { sharers: paths.length }),
+            () => 0,
+            0,
+          ),
         );
         await rows.#pause();
       }
@@ -132,7 +136,8 @@ export class Regrouping {
     }
     // The messages of a channel wait where its name belongs, until all receipts are known.
     const target = this.#targetOf(OWNERS[table](row));
-    target.database[table].put(row);
+    // An object is packed when it is next changed.
+    (table === "objects" ? target.database.objects.rows : target.database[table]).put(row);
     target.digest = (target.digest + row.sum) | 0;
     return this.#afterWrite(target);
   }
@@ -194,6 +199,6 @@ export class Regrouping {
   }
 }
 
-function* rowsOf(table: Table): Generator<Row> {
+function* rowsOf(table: Pick<Table, "verifyAfter">): Generator<Row> {
   for (let row = table.verifyAfter(0); row !== null; row = table.verifyAfter(row.position)) yield row;
 }

@@ -20,6 +20,7 @@ import type { Share } from "../../machine/saved-objects.js";
 import type { Stopwatch } from "../../machine/time-limit.js";
 import type { Cluster } from "../../node/backend.js";
 import type { ObjectReplica } from "../../node/calls/group-log.js";
+import type { Pace } from "../../node/calls/pace.js";
 import { Group } from "../../node/group.js";
 import { takeDuties } from "../../node/leader/duties.js";
 import { lostTypeAlarms } from "../../node/lost-type-alarms.js";
@@ -44,6 +45,7 @@ export interface HostOptions {
   readonly hub: HubPort;
   /** This node's router. */
   readonly cluster: Cluster;
+  readonly pace: Pace;
   /** A thread has its own. */
   readonly stopwatch?: Stopwatch | undefined;
   readonly program: ObjectOptions<ObjectTypes>;
@@ -118,7 +120,7 @@ export class Copy {
       makeCore: (core) => new Paxos(core),
       explainFailure: (error) => ofDataDirectory(error, dataDir),
     });
-    this.group = new Group(this.replica, machine.objects);
+    this.group = new Group(this.replica, machine.objects, options.pace);
     this.watches = new Watches(this.group);
   }
 

@@ -61,7 +61,7 @@ export class Host implements HostPort {
 
   receive(from: NodeId, message: HostMessage): void {
     const copy = this.#keepers.get(message.shard)?.copy ?? null;
-    if (message.kind === "request") void this.#requests.answer(from, message, copy);
+    if (message.kind === "request") this.#requests.answer(from, message, copy);
     else copy?.network.receive(from, message);
   }
 

@@ -5,6 +5,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { ManualClock } from "../../../../test/support/wal-life.js";
 import { NoSpace } from "../../../index.js";
 import { Waiters } from "../../../library/replica/calls/waiters.js";
+import type { Asker } from "../../node/calls/batch-maker.js";
 import type { ReplyMessage, Verdict } from "../mesh/messages.js";
 import { Requests } from "./requests.js";
 
@@ -28,7 +29,9 @@ for (const [what, change, ms, verdict] of [
       isQuorumFull: false,
       leadingBallot: 1,
     };
-    const forwarder = { attempt: () => Promise.reject(new NoSpace("the disk is full")) };
+    const forwarder = {
+      attempt: (_: unknown, asker: Asker) => asker.reject(new NoSpace("the disk is full")),
+    };
     const verdicts: Verdict[] = [];
     const requests = new Requests(
       { send: (_: number, reply: ReplyMessage) => verdicts.push(reply.verdict) } as never,
@@ -44,8 +47,9 @@ for (const [what, change, ms, verdict] of [
       once: "",
       ticket,
       isRetry: false,
+      caller: null,
     } as const;
-    void requests.answer(1, { kind: "request", shard: 0, number: 1, request }, copy as never);
+    requests.answer(1, { kind: "request", shard: 0, number: 1, request }, copy as never);
     await nextTurn();
     assert.equal(verdicts.length, 0);
     Object.assign(replica, change);

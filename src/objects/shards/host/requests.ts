@@ -16,6 +16,7 @@ import { type Packed, pack, packedBytes, refusalRecord, unpack } from "../../mac
 import type { Question } from "../../machine/reading.js";
 import type { CallTask, RemoteTask } from "../../machine/tasks.js";
 import type { Inspection } from "../../node/backend.js";
+import type { Asker } from "../../node/calls/batch-maker.js";
 import type {
   HubPort,
   QueryRequest,
@@ -64,41 +65,48 @@ export class Requests {
       if (!this.#clients.has(node)) this.#clients.set(node, { connection, streams: new Map() });
   }
 
-  async answer(from: NodeId, { shard, number, request }: RequestMessage, copy: Copy | null): Promise<void> {
-    if (request.kind === "end") return this.#end(from, number);
+  answer(from: NodeId, message: RequestMessage, copy: Copy | null): void {
+    const { shard, number, request } = message;
+    if (request.kind === "end") {
+      this.#end(from, number);
+      return;
+    }
     const bytes = request.kind === "call" ? packedBytes(request.argument) : 0;
     const isOverloaded = bytes > 0 && this.#freeBytes <= 0;
-    let verdict: Verdict = "done";
-    let value: Packed;
+    const reply = (verdict: Verdict, value: Packed): void => {
+      this.#freeBytes += bytes;
+      this.#hub.send(from, { kind: "reply", shard, number, verdict, value });
+    };
+    const asker: Asker = {
+      resolve: (value) => reply("done", value as Packed),
+      reject: (error) => {
+        this.#end(from, number);
+        void replyWithError(error, copy, reply);
+      },
+    };
     this.#freeBytes -= bytes;
     try {
       if (copy === null || !copy.replica.isReadable)
         throw new Unavailable("the node has no running copy of it");
       if (isOverloaded)
         throw new Overloaded(`too many commands are waiting for shard ${shard}: try again later`);
-      const result = await this.#run(from, number, request, copy);
-      value = request.kind === "call" ? (result as Packed) : pack(result, "the answer to a query");
+      if (request.kind === "call") call(request, copy, asker);
+      else
+        this.#run(from, number, request, copy)
+          .then((result) => pack(result, "the answer to a query"))
+          .then(asker.resolve, asker.reject);
     } catch (error) {
-      this.#end(from, number);
-      verdict =
-        error instanceof NoSpace && copy !== null ? await verdictWhenFull(copy) : verdictOf(error, copy);
-      // A refusal by the program is an outcome. This one comes from the sessions, and no retry would change it.
-      const told = error instanceof CommandRefused ? new OutcomeUnknown(error.message) : error;
-      value = verdict === "failed" ? refusalRecord(told) : messageOf(error);
+      asker.reject(error);
     }
-    this.#freeBytes += bytes;
-    this.#hub.send(from, { kind: "reply", shard, number, verdict, value });
   }
 
   #run(
     from: NodeId,
     number: number,
-    request: Exclude<Request, { kind: "end" }>,
+    request: Exclude<Request, { kind: "end" | "call" }>,
     copy: Copy,
   ): Promise<unknown> {
     switch (request.kind) {
-      case "call":
-        return this.#call(request, copy);
       case "task":
         return copy.group.attempt(unpack(request.task) as RemoteTask);
       case "inspect":
@@ -131,18 +139,6 @@ export class Requests {
     }
   }
 
-  #call(task: CallTask, { group }: Copy): Promise<unknown> {
-    const { id, command, once, ticket } = task;
-    if (!group.isInForce(typeIn(id), command))
-      throw new Unavailable(`the command ${command} is not in force there`);
-    const { form } = group.log;
-    if (form === "outcomes") return group.forwarder.attempt(task);
-    if (form === "undecided")
-      throw new Unavailable("not all first copies of the shard have been connected yet");
-    const call = { id, command, once, argument: unpack(task.argument) };
-    return group.logged.proposeMigrating(id, { kind: "routed", routed: { ticket, call } });
-  }
-
   /** Resolves with the first value. */
   #open(from: NodeId, number: number, stream: Stream): Promise<unknown> {
     this.#clients.get(from)?.streams.set(number, stream);
@@ -162,6 +158,33 @@ export class Requests {
     stream?.stop.abort(new Unavailable("the stream has ended"));
     void stream?.values.return();
   }
+}
+
+function call(task: CallTask, { group }: Copy, asker: Asker): void {
+  const { id, command, once, ticket } = task;
+  if (!group.isInForce(typeIn(id), command))
+    throw new Unavailable(`the command ${command} is not in force there`);
+  const { form } = group.log;
+  if (form === "undecided")
+    throw new Unavailable("not all first copies of the shard have been connected yet");
+  if (form === "outcomes") {
+    group.forwarder.attempt(task, asker);
+    return;
+  }
+  const routed = { ticket, call: { id, command, once, argument: unpack(task.argument) } };
+  group.logged.proposeMigrating(id, { kind: "routed", routed }).then(asker.resolve, asker.reject);
+}
+
+async function replyWithError(
+  error: unknown,
+  copy: Copy | null,
+  reply: (verdict: Verdict, value: Packed) => void,
+): Promise<void> {
+  const isFull = error instanceof NoSpace && copy !== null;
+  const verdict = await (isFull ? verdictWhenFull(copy) : verdictOf(error, copy));
+  // A refusal by the program is an outcome. This one comes from the sessions, and no retry would change it.
+  const told = error instanceof CommandRefused ? new OutcomeUnknown(error.message) : error;
+  reply(verdict, verdict === "failed" ? refusalRecord(told) : messageOf(error));
 }
 
 /** In a rolling upgrade, the caller may have a query that this node does not have yet. */

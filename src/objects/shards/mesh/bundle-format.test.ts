@@ -20,6 +20,7 @@ const SAMPLES: [Message, MessageFields][] = [
       once: "o",
       ticket,
       isRetry: false,
+      caller: null,
     }),
     ["ask", 1, 8, ["call", "cart/ada", "add", "tea", "o", [2, 3, 9, 7]]],
   ],
@@ -61,9 +62,11 @@ test("a bundle keeps its header and its messages, and one that is cut short is r
     acknowledged: 7,
     messages: SAMPLES.map(([message]) => message),
   };
-  const encoded = encodeBundle(bundle);
-  assert.deepEqual(decodeBundle(encoded), bundle);
-  assert.throws(() => decodeBundle(encoded.subarray(0, -1)), /malformed/);
+  assert.deepEqual(decodeBundle(encodeBundle(bundle, false)), bundle);
+  const compact = decodeBundle(encodeBundle(bundle, true));
+  assert.deepEqual(new Set(compact.messages), new Set(bundle.messages));
+  for (const isCompact of [false, true])
+    assert.throws(() => decodeBundle(encodeBundle(bundle, isCompact).subarray(0, -1)), /malformed/);
 });
 
 test("what a later release adds is ignored, or answered as unsupported", () => {

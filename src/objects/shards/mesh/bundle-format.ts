@@ -1,9 +1,13 @@
-// The bytes of the messages that leave together: a header, then all but the frames as one value, and then the frames.
+// The bytes of the messages that leave together: a header, then the rare messages as one value, and then the frequent
+// ones. Each of those begins with a byte: the shard of a frame, or a higher number for a call or a reply.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
-import { type MessageFields, messageFields, messageIn } from "./message-format.js";
+import { readCall, readPacked, writeCall, writePacked } from "../../machine/call-format.js";
+import { type MessageFields, messageFields, messageIn, VERDICTS } from "./message-format.js";
 import type { Message } from "./messages.js";
 
+const CALL = 0xfe;
+const REPLY = 0xff;
 const NOTHING = new Uint8Array(0);
 
 export interface Bundle {
@@ -18,22 +22,67 @@ export interface Bundle {
   readonly messages: readonly Message[];
 }
 
-export function encodeBundle({ epoch, position, size, acknowledged, messages }: Bundle): Uint8Array {
+/** Synod 0.4.0 knows calls and replies only among the rare messages: it needs `isCompact` to be false. */
+export function encodeBundle(
+  { epoch, position, size, acknowledged, messages }: Bundle,
+  isCompact: boolean,
+): Uint8Array {
   const writer = ByteWriter.forShort();
   writer.varint(epoch);
   writer.varint(position);
   writer.varint(size);
   writer.varint(acknowledged);
-  const values = messages.filter(({ kind }) => kind !== "frame").map(messageFields);
-  writer.bytes(values.length === 0 ? NOTHING : stateBytes(values));
-  for (const message of messages) {
-    if (message.kind !== "frame") continue;
+  const rare = messages.filter((message) => !isFrequent(message, isCompact));
+  writer.bytes(rare.length === 0 ? NOTHING : stateBytes(rare.map(messageFields)));
+  for (const message of messages) if (isFrequent(message, isCompact)) writeFrequent(writer, message);
+  return writer.take();
+}
+
+function isFrequent(message: Message, isCompact: boolean): boolean {
+  if (message.kind === "request") return isCompact && message.request.kind === "call";
+  return message.kind === "frame" || (isCompact && message.kind === "reply");
+}
+
+function writeFrequent(writer: ByteWriter, message: Message): void {
+  if (message.kind === "frame") {
     writer.u8(message.shard);
     writer.u53(message.fromRun);
     writer.u53(message.toRun);
     writer.bytes(message.bytes);
+  } else if (message.kind === "reply") {
+    writer.u8(REPLY);
+    writer.u8(message.shard);
+    writer.u53(message.number);
+    writer.u8(VERDICTS.indexOf(message.verdict));
+    writePacked(writer, message.value);
+  } else if (message.kind === "request" && message.request.kind === "call") {
+    writer.u8(CALL);
+    writer.u8(message.shard);
+    writer.u53(message.number);
+    writeCall(writer, message.request);
   }
-  return writer.take();
+}
+
+function readFrequent(reader: ByteReader, isBulk: boolean): Message {
+  const first = reader.u8();
+  if (first === CALL)
+    return { kind: "request", shard: reader.u8(), number: reader.u53(), request: readCall(reader) };
+  if (first !== REPLY)
+    return {
+      kind: "frame",
+      shard: first,
+      fromRun: reader.u53(),
+      toRun: reader.u53(),
+      bytes: reader.bytes(),
+      isBulk,
+    };
+  return {
+    kind: "reply",
+    shard: reader.u8(),
+    number: reader.u53(),
+    verdict: VERDICTS[reader.u8()] ?? "unknown",
+    value: readPacked(reader),
+  };
 }
 
 /** Leaves out messages of kinds that later releases have added. Throws if the bytes are malformed. */
@@ -49,16 +98,7 @@ export function decodeBundle(bytes: Uint8Array): Bundle {
     const message = messageIn(fields);
     if (message !== null) messages.push(message);
   }
-  while (!reader.atEnd && !reader.failed) {
-    messages.push({
-      kind: "frame",
-      shard: reader.u8(),
-      fromRun: reader.u53(),
-      toRun: reader.u53(),
-      bytes: reader.bytes(),
-      isBulk: size === 0,
-    });
-  }
+  while (!reader.atEnd && !reader.failed) messages.push(readFrequent(reader, size === 0));
   if (reader.failed) throw new TypeError("the bundle is malformed");
   return { epoch, position, size, acknowledged, messages };
 }

@@ -33,7 +33,7 @@ export type MessageFields =
 type PieceFields = readonly [offset: number, total: number, bytes: Uint8Array];
 
 /** By their numbers. */
-const VERDICTS: readonly Verdict[] = ["done", "failed", "retry", "unknown"];
+export const VERDICTS: readonly Verdict[] = ["done", "failed", "retry", "unknown"];
 
 export function messageFields(message: Message): MessageFields {
   switch (message.kind) {
@@ -109,7 +109,7 @@ function requestIn(fields: RequestFields): Request {
   switch (fields[0]) {
     case "call": {
       const [kind, id, command, argument, once, ticket, isRetry = false] = fields;
-      return { kind, id, command, argument, once, ticket: ticketIn(ticket), isRetry };
+      return { kind, ticket: ticketIn(ticket), id, command, once, argument, isRetry, caller: null };
     }
     case "task": {
       const [kind, task] = fields;

@@ -29,6 +29,8 @@ export class SharedClock implements Clock {
    * before a beat. From then on, it is always delayed until one.
    */
   readonly heartbeatMs: number;
+  /** How long all turns have taken. */
+  workMs = 0;
   readonly #clock: Clock;
   readonly #beatMs: number;
   readonly #delayMs: number;
@@ -99,12 +101,14 @@ export class SharedClock implements Clock {
   }
 
   readonly #turn = (): void => {
-    const end = this.now() + TURN_MS;
+    const start = this.now();
+    const end = start + TURN_MS;
     try {
       for (let left = this.#tasks.length; left > 0 && this.now() < end; left -= 1) this.#tasks.shift()?.();
     } finally {
       // A listener of the program may throw.
       this.#isTurnScheduled = false;
+      this.workMs += this.now() - start;
       this.#schedule();
     }
   };

@@ -50,7 +50,16 @@ export class CallPath {
     const { route, tickets } = entryFor(this.#shards, shardOf(id, this.#shards.length));
     const ticket = tickets.open(view.self, view.incarnation);
     try {
-      const request: CallTask = { kind: "call", id, command, argument, once, ticket, isRetry: false };
+      const request: CallTask = {
+        kind: "call",
+        ticket,
+        id,
+        command,
+        once,
+        argument,
+        isRetry: false,
+        caller: null,
+      };
       const outcome = await route.request(request, { signal });
       return unpack(outcome, refused);
     } finally {

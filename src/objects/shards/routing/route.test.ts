@@ -23,7 +23,16 @@ function callAfter(firstVerdict: Verdict): Promise<unknown> {
   } as unknown as View);
   const ticket = { node: 1, incarnation: 1, number: 1, settled: 0 };
   const call = route.request(
-    { kind: "call", id: "cart/ada", command: "add", argument: "tea", once: "", ticket, isRetry: false },
+    {
+      kind: "call",
+      id: "cart/ada",
+      command: "add",
+      argument: "tea",
+      once: "",
+      ticket,
+      isRetry: false,
+      caller: null,
+    },
     {},
   );
   const reply = { kind: "reply", shard: 1, number: 7 } as const;

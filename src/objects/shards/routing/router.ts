@@ -67,9 +67,12 @@ export class Router implements RouterPort, Backend, Admission {
     this.routes[reply.shard]?.receive(from, reply);
   }
 
-  async call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
-    const view = this.#viewWith(type, call.command) ?? (await this.#untilInForce(type, call.command, signal));
-    return await this.#calls.call(view, call, signal);
+  call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
+    const view = this.#viewWith(type, call.command);
+    if (view !== null) return this.#calls.call(view, call, signal);
+    return this.#untilInForce(type, call.command, signal).then((later) =>
+      this.#calls.call(later, call, signal),
+    );
   }
 
   /** The view, if the command is in force in it. */

@@ -1,0 +1,53 @@
+// Makes the shards of a saturated thread run fewer and fuller rounds. A round costs as much CPU as dozens of calls, and
+// each shard has only its share of the calls. So after a round in which the thread was busy, they all pause for as long
+// as it has worked, and then start their rounds together, which share the messages too. An idle thread never pauses.
+import type { Clock } from "../../../base/clock.js";
+
+/** Timers are no more exact than that. */
+const LEAST_MS = 1;
+const MOST_MS = 10;
+/** After fewer, not enough callers will come back for a pause to pay. */
+const LEAST_TASKS = 4;
+
+export interface PaceOptions {
+  readonly clock: Clock;
+  /** For how long the thread has worked so far. */
+  workMs(): number;
+  /** A search has few calls at a time. */
+  readonly leastTasks?: number | undefined;
+}
+
+export class Pace {
+  readonly workMs: () => number;
+  /** Whether the last round has called for a pause. */
+  isSaturated = false;
+  readonly #clock: Clock;
+  readonly #leastTasks: number;
+  /** Null unless there is a pause. */
+  #waiting: Set<() => void> | null = null;
+
+  constructor({ clock, workMs, leastTasks = LEAST_TASKS }: PaceOptions) {
+    this.#clock = clock;
+    this.workMs = workMs;
+    this.#leastTasks = leastTasks;
+  }
+
+  /** A batch has been applied. `workBefore` is `workMs` of when it was proposed. */
+  onRound(tasks: number, workBefore: number): void {
+    const ms = Math.min(this.workMs() - workBefore, MOST_MS);
+    this.isSaturated = tasks >= this.#leastTasks && ms >= LEAST_MS;
+    if (!this.isSaturated || this.#waiting !== null) return;
+    const waiting = new Set<() => void>();
+    this.#waiting = waiting;
+    this.#clock.at(this.#clock.now() + ms, () => {
+      this.#waiting = null;
+      for (const resume of waiting) this.#clock.soon(resume);
+    });
+  }
+
+  /** Whether there is a pause. If so, `resume` is called at its end. */
+  holdsBack(resume: () => void): boolean {
+    this.#waiting?.add(resume);
+    return this.#waiting !== null;
+  }
+}

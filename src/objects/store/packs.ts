@@ -1,0 +1,215 @@
+// The records of objects, appended to packs that fill a page each. Updating them in place would write a page for every
+// object. Rules: the index is always what the committed directories make it, so a rollback has nothing to undo. And
+// only the oldest directory is ever cleaned, so no deletion is forgotten before the row that it deletes (O9).
+import { ByteWriter } from "../../base/bytes.js";
+import {
+  entriesIn,
+  firstPackOf,
+  hashOf,
+  type Location,
+  PACK_SPAN,
+  type PackEntry,
+  packOf,
+  rowIn,
+  writeRow,
+} from "./pack-format.js";
+import { PackIndex } from "./pack-index.js";
+import { type PackLimits, PackWriter } from "./pack-writer.js";
+import { damaged, type Row, type Transaction, type Verified } from "./table.js";
+
+/** Cleaning begins when the packs take this many times as much as the rows that are in use. */
+const MOST_GROWTH = 1.5;
+/** A commit cleans about this many times as much as it changes. */
+const CLEANING_PACE = 3;
+/** So many directories are never worth cleaning. */
+const FEW_DIRECTORIES = 4;
+const NOTHING = new Uint8Array(0);
+
+export interface PackSettings extends PackLimits {
+  /** What a directory counts as, beside its rows. So cleaning merges small ones, of which a start would read many. */
+  readonly directoryWeight: number;
+  hashOf(id: string, seed: number): number;
+}
+
+/** A search has smaller sizes, and a worse hash. */
+export const PACK_SETTINGS: PackSettings = {
+  packBytes: 4000,
+  directoryBytes: 1 << 20,
+  directoryWeight: 16 << 10,
+  hashOf,
+};
+
+/** Which directories there are. It is saved with them, and the names of its fields are a stored format. */
+export interface Extent {
+  readonly seed: number;
+  readonly first: number;
+  readonly next: number;
+}
+
+/** An object as it is now. */
+export interface PackChange extends Row {
+  readonly exists: boolean;
+  /** The committed packs have a row of it. */
+  readonly isPacked: boolean;
+}
+
+/** What is in the open transaction. */
+interface Written {
+  readonly extent: Extent;
+  readonly directories: PackWriter["directories"];
+  readonly cleanedWeight: number;
+}
+
+export class Packs {
+  readonly #transaction: Transaction;
+  readonly #settings: PackSettings;
+  readonly #index = new PackIndex();
+  /** Null until the first object is packed. */
+  #extent: Extent | null;
+  /** Of all directories, with their rows. */
+  #weight = 0;
+  #written: Written | null = null;
+
+  /** Reads all directories. Like every method, it throws if it finds damage. */
+  constructor(transaction: Transaction, extent: Extent | null, settings: PackSettings) {
+    this.#transaction = transaction;
+    this.#settings = settings;
+    this.#extent = extent;
+    if (extent === null) return;
+    for (let number = extent.first; number < extent.next; number += 1) this.#apply(this.#entriesOf(number));
+  }
+
+  #apply(entries: readonly PackEntry[]): void {
+    for (const entry of entries) this.#index.apply(entry);
+    this.#weight += this.#weightOf(entries);
+  }
+
+  #weightOf(entries: readonly PackEntry[]): number {
+    return entries.reduce((sum, { length }) => sum + length, this.#settings.directoryWeight);
+  }
+
+  #entriesOf(directory: number): PackEntry[] {
+    return entriesIn(directory, this.#select("SELECT bytes FROM directories WHERE number = ?", directory));
+  }
+
+  #select(sql: string, ...parameters: number[]): unknown {
+    return (this.#transaction.statement(sql).get(...parameters) as { bytes: unknown } | undefined)?.bytes;
+  }
+
+  #hashOf(id: string): number {
+    return this.#settings.hashOf(id, this.#extent?.seed ?? 0);
+  }
+
+  /** As it was committed. */
+  get(id: string): Row | null {
+    for (const location of this.#index.find(this.#hashOf(id))) {
+      const row = this.#rowAt(location);
+      if (row.id === id) return row;
+    }
+    return null;
+  }
+
+  #rowAt({ place, length }: Location): Row {
+    const sql = "SELECT substr(bytes, ?, ?) AS bytes FROM packs WHERE number = ?";
+    return rowIn(checked(this.#select(sql, (place % PACK_SPAN) + 1, length, packOf(place)), length));
+  }
+
+  /** About the size of an object's record, without reading it. */
+  sizeOf(id: string): number {
+    return this.#index.find(this.#hashOf(id))[0]?.length ?? 0;
+  }
+
+  /** Adds the changes to the open transaction, and cleans. The first call's `seed` is kept for good. */
+  write(changes: Iterable<PackChange>, seed: number): Extent {
+    const before = this.#extent ?? { seed, first: 1, next: 1 };
+    const writer = new PackWriter(this.#transaction, this.#settings, before.next);
+    const replaced = new Set<number>();
+    const row = new ByteWriter();
+    let addedBytes = 0;
+    let replacedBytes = 0;
+    for (const change of changes) {
+      if (!change.exists && !change.isPacked) continue;
+      const hash = this.#settings.hashOf(change.id, before.seed);
+      const old = change.isPacked ? this.#locationOf(change.id, hash) : null;
+      row.clear();
+      if (change.exists) writeRow(row, change);
+      writer.add(hash, old?.place ?? null, change.exists ? row.finish() : NOTHING);
+      if (old !== null) replaced.add(old.place);
+      addedBytes += row.length;
+      replacedBytes += old?.length ?? 0;
+    }
+    const { directoryWeight } = this.#settings;
+    const liveBytes = this.#index.liveBytes + addedBytes - replacedBytes;
+    let excess = this.#weight + addedBytes - MOST_GROWTH * liveBytes - FEW_DIRECTORIES * directoryWeight;
+    const budget = CLEANING_PACE * (Math.max(addedBytes, replacedBytes) + directoryWeight);
+    let cleanedWeight = 0;
+    let { first } = before;
+    for (; first < before.next && excess > 0 && cleanedWeight < budget; first += 1) {
+      const entries = this.#entriesOf(first);
+      const live = entries.filter(
+        (entry) => entry.length > 0 && this.#index.isLive(entry) && !replaced.has(entry.place),
+      );
+      this.#clean(first, live, writer);
+      cleanedWeight += this.#weightOf(entries);
+      excess -= this.#weightOf(entries) - this.#weightOf(live) + directoryWeight;
+    }
+    writer.end();
+    const { directories } = writer;
+    const extent = { seed: before.seed, first, next: before.next + directories.length };
+    this.#written = { extent, directories, cleanedWeight };
+    return extent;
+  }
+
+  /** Of an object that is known to be packed, so its row is read only if another has the same hash. */
+  #locationOf(id: string, hash: number): Location {
+    const all = this.#index.find(hash);
+    const found = all.length === 1 ? all[0] : all.find((location) => this.#rowAt(location).id === id);
+    if (found === undefined) throw damaged(`the record ${JSON.stringify(id)} is missing`);
+    return found;
+  }
+
+  /** Copies the `live` rows of a directory forward, with their checksums, and deletes it with its packs. */
+  #clean(directory: number, live: readonly PackEntry[], writer: PackWriter): void {
+    let pack: { readonly number: number; readonly bytes: unknown } = { number: 0, bytes: null };
+    for (const { hash, place, length } of live) {
+      const number = packOf(place);
+      const offset = place % PACK_SPAN;
+      if (pack.number !== number)
+        pack = { number, bytes: this.#select("SELECT bytes FROM packs WHERE number = ?", number) };
+      writer.add(hash, place, checked(pack.bytes, offset + length).subarray(offset, offset + length));
+    }
+    const statement = (sql: string) => this.#transaction.statement(sql);
+    statement("DELETE FROM packs WHERE number >= ? AND number < ?").run(
+      firstPackOf(directory),
+      firstPackOf(directory + 1),
+    );
+    statement("DELETE FROM directories WHERE number = ?").run(directory);
+  }
+
+  /** Call one of these two when the transaction has ended. */
+  committed(): void {
+    if (this.#written === null) return;
+    const { extent, directories, cleanedWeight } = this.#written;
+    for (const entries of directories) this.#apply(entries);
+    this.#extent = extent;
+    this.#weight -= cleanedWeight;
+    this.#written = null;
+  }
+
+  rolledBack(): void {
+    this.#written = null;
+  }
+
+  /** Verifies the directory after `position`; null at the end. The rows are verified with their objects. */
+  verifyAfter(position: number): Verified | null {
+    const next = Math.max(position + 1, this.#extent?.first ?? 1);
+    if (next >= (this.#extent?.next ?? 1)) return null;
+    this.#transaction.guard(() => this.#entriesOf(next));
+    return { position: next, bytes: PACK_SPAN };
+  }
+}
+
+function checked(bytes: unknown, leastLength: number): Uint8Array {
+  if (ArrayBuffer.isView(bytes) && bytes.byteLength >= leastLength) return bytes as Uint8Array;
+  throw damaged("a pack of objects is missing, or too short");
+}

@@ -1,0 +1,256 @@
+// One run: random writes, reads and commits on the database of one copy of objects, and on a map. It begins without
+// packs, as a file of Synod 0.4.0 does, and ends with a flipped bit, which must give an error or no wrong answer.
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { isNoSpace } from "../../src/base/no-space.js";
+import { ObjectDatabase } from "../../src/objects/store/database.js";
+import { hashOf } from "../../src/objects/store/pack-format.js";
+import type { PackSettings } from "../../src/objects/store/packs.js";
+import { ObjectStore } from "../../src/objects/store/store.js";
+import { type Row, rowOf } from "../../src/objects/store/table.js";
+import { failingDriver } from "../../src/sqlite/machines-for-tests.js";
+import { Dice } from "../server/world/dice.js";
+import { imageOf, tornCheckpoint, tornLog, writeImage } from "./power-failure.js";
+
+export const SITUATIONS = [
+  "a directory is cleaned",
+  "the disk is full during cleaning",
+  "the disk is full after the commit",
+  "a power failure loses a commit that has cleaned",
+  "a commit that has cleaned survives a power failure",
+  "an object from before the packs is read beside packed ones",
+  "a flipped bit is found",
+] as const;
+type Situation = (typeof SITUATIONS)[number];
+
+const ROUNDS = 60;
+const ALL = 10_000;
+/** Beside its id and its record. */
+const MOST_ROW_BYTES = 14;
+
+type Model = ReadonlyMap<string, Row>;
+
+function drawSettings(dice: Dice): PackSettings {
+  // With few bits, many objects have the same hash. The high ones also choose the same slots, up to the last.
+  const mask = dice.pick([0xffffffff, 0xf8000000, 0xc0000000, 0x0000000f]);
+  const high = dice.pick([0, 0xfe000000]);
+  return {
+    packBytes: dice.pick([1, 60, 300, 4000]),
+    directoryBytes: dice.pick([1, 200, 2000, 1 << 20]),
+    directoryWeight: dice.pick([0, 20, 500]),
+    hashOf: (id, seed) => ((hashOf(id, seed) & mask) | high) >>> 0,
+  };
+}
+
+class Run {
+  readonly reached = new Set<Situation>();
+  readonly #dice: Dice;
+  readonly #path: string;
+  readonly #settings: PackSettings;
+  readonly #ids: readonly string[];
+  #store: ObjectStore;
+  #closed: ObjectStore | null = null;
+  #model = new Map<string, Row>();
+  #committed: { readonly number: number; readonly model: Model } = { number: 0, model: new Map() };
+  /** How many more statements succeed before one finds the disk full. */
+  #statementsLeft = Number.POSITIVE_INFINITY;
+  #hasCleaned = false;
+  #mostLiveBytes = 0;
+
+  constructor(seed: number, path: string) {
+    const dice = new Dice(seed);
+    this.#dice = dice;
+    this.#path = path;
+    this.#settings = drawSettings(dice);
+    this.#ids = Array.from(
+      { length: dice.pick([3, 20, 100]) },
+      (_, i) => `t/${dice.pick(["", "ü", "😀"])}${i}`,
+    );
+    this.#store = this.#open();
+  }
+
+  #open(): ObjectStore {
+    const driver = failingDriver((sql) => {
+      this.#hasCleaned ||= sql.startsWith("DELETE FROM directories");
+      this.#statementsLeft -= 1;
+      if (this.#statementsLeft === -1)
+        throw Object.assign(new Error("the disk is full"), { code: "SQLITE_FULL" });
+    });
+    const cacheSize = this.#dice.pick([0, 1, 5, 1000]);
+    return new ObjectStore(
+      new ObjectDatabase(driver, this.#path, false, { packs: this.#settings }),
+      () => cacheSize,
+      0,
+    );
+  }
+
+  all(): void {
+    const dice = this.#dice;
+    const packedFrom = dice.below(5);
+    for (let round = 0; round < ROUNDS; round += 1) {
+      if (round >= packedFrom) this.#store.database.usesAllTables = true;
+      // Cleaning has to get past objects that never change.
+      const busy = this.#ids.slice(0, dice.pick([2, 10, ALL]));
+      const deletions = dice.pick([0, 0.1, 0.1, 0.9]);
+      for (let left = dice.pick([1, 5, 40]); left > 0; left -= 1) this.#step(dice.pick(busy), deletions);
+      const ending = dice.weighted({ commit: 6, full: 2, power: 2 });
+      if (ending === "power") this.#losePower();
+      else this.#commit(ending === "full" ? dice.below(dice.pick([5, 50])) : Number.POSITIVE_INFINITY);
+      if (dice.chance(0.2)) this.#compareAll();
+    }
+    this.#commit(Number.POSITIVE_INFINITY);
+    this.#compareAll();
+    this.#flipBit();
+  }
+
+  #step(id: string, deletions: number): void {
+    const dice = this.#dice;
+    if (dice.chance(0.3)) this.#compare(dice.pick(this.#ids));
+    // This writes rows to the transaction before the commit.
+    if (dice.chance(0.05)) this.#compareLists();
+    const length = dice.weighted({ 20: 10, 21: 5, 200: 3, 5000: 0.3 });
+    const record = Uint8Array.from({ length: Number(length) }, (_, i) => (i < 8 ? dice.below(256) : i));
+    const row = dice.chance(deletions)
+      ? null
+      : rowOf(id, dice.pick([null, null, null, 0, 5, 2 ** 45]), record);
+    this.#store.write("objects", id, row);
+    if (row === null) this.#model.delete(id);
+    else this.#model.set(id, row);
+  }
+
+  /** The head is the number of the commit. */
+  #commit(statements: number, onLogged = (): void => {}): void {
+    const number = this.#committed.number + 1;
+    this.#statementsLeft = statements;
+    this.#hasCleaned = false;
+    try {
+      this.#store.database.commit(Uint8Array.of(number), 0, () => {
+        this.#committed = { number, model: new Map(this.#model) };
+        onLogged();
+      });
+      if (this.#hasCleaned) this.reached.add("a directory is cleaned");
+    } catch (error) {
+      if (!isNoSpace(error)) throw error;
+      if (this.#committed.number === number) this.reached.add("the disk is full after the commit");
+      else if (this.#hasCleaned) this.reached.add("the disk is full during cleaning");
+    }
+    this.#statementsLeft = Number.POSITIVE_INFINITY;
+    this.#checkSize();
+  }
+
+  #losePower(): void {
+    const dice = this.#dice;
+    // An earlier commit may be only in the log, which this one's sync would have covered.
+    this.#commit(Number.POSITIVE_INFINITY);
+    const before = this.#committed;
+    for (let left = dice.below(20); left > 0; left -= 1) this.#step(dice.pick(this.#ids), 0.2);
+    let logged = imageOf(this.#path);
+    this.#commit(Number.POSITIVE_INFINITY, () => {
+      logged = imageOf(this.#path);
+    });
+    const isSynced = dice.chance(0.4);
+    const image = isSynced ? tornCheckpoint(dice, logged, imageOf(this.#path)) : tornLog(dice, logged);
+    this.close();
+    writeImage(this.#path, image);
+    this.#store = this.#open();
+    const [number] = this.#store.database.head() ?? [];
+    const isLost = !isSynced && number === before.number;
+    if (isLost) this.#committed = before;
+    assert.equal(number, this.#committed.number, "the last commit");
+    if (this.#hasCleaned)
+      this.reached.add(
+        isLost
+          ? "a power failure loses a commit that has cleaned"
+          : "a commit that has cleaned survives a power failure",
+      );
+    this.#model = new Map(this.#committed.model);
+    this.#compareAll();
+  }
+
+  #compare(id: string): void {
+    assert.deepEqual(plain(this.#store.row("objects", id)), plain(this.#model.get(id) ?? null), id);
+  }
+
+  #compareLists(): void {
+    const { objects } = this.#store.database;
+    assert.deepEqual(objects.ids("", "", ALL).sort(), [...this.#model.keys()].sort());
+    const due = [...this.#model.values()].filter((row) => row.due !== null);
+    const names = (rows: readonly Pick<Row, "id" | "due">[]) =>
+      rows.map(({ id, due }) => `${id} ${due}`).sort();
+    assert.deepEqual(names(objects.nextDue(ALL)), names(due));
+  }
+
+  #compareAll(): void {
+    const { database } = this.#store;
+    if (this.#dice.chance(0.5)) this.#store.clearCache();
+    for (const id of this.#ids) this.#compare(id);
+    this.#compareLists();
+    assert.ok(database.scrub(() => false).isEnd);
+    if (this.#sum("length(record) > 1", "objects") > 0 && this.#sum("1", "packs") > 0)
+      this.reached.add("an object from before the packs is read beside packed ones");
+  }
+
+  /** A commit cleans only so much, so the packs may grow while it goes through objects that have not changed. */
+  #checkSize(): void {
+    const { directoryWeight, directoryBytes } = this.#settings;
+    let liveBytes = 0;
+    for (const { id, record } of this.#committed.model.values())
+      liveBytes += 2 * id.length + record.length + MOST_ROW_BYTES;
+    this.#mostLiveBytes = Math.max(this.#mostLiveBytes, liveBytes);
+    const bytes = this.#sum("length(bytes)", "packs");
+    // With tiny directories, their weight is no waste that cleaning could remove.
+    const directories = 8 + (directoryBytes < 2000 ? this.#ids.length : 0);
+    const most = 2.5 * this.#mostLiveBytes + directories * directoryWeight;
+    assert.ok(bytes <= most, `the packs have ${bytes} bytes, for at most ${this.#mostLiveBytes} in use`);
+  }
+
+  #sum(what: string, table: string): number {
+    const sql = `SELECT total(${what}) AS sum FROM ${table}`;
+    return (this.#store.database.statement(sql).get() as { sum: number }).sum;
+  }
+
+  #flipBit(): void {
+    const dice = this.#dice;
+    this.close();
+    const image = imageOf(this.#path);
+    // Most of the file is zeros that nobody reads.
+    let at = dice.below(image.file.length);
+    while (image.file[at] === 0) at = dice.below(image.file.length);
+    image.file[at]! ^= 1 << dice.below(8);
+    writeImage(this.#path, image);
+    const found = new Map<string, unknown>();
+    try {
+      this.#store = this.#open();
+      for (const id of this.#ids) found.set(id, plain(this.#store.row("objects", id)));
+    } catch {
+      this.reached.add("a flipped bit is found");
+    }
+    for (const [id, row] of found)
+      assert.deepEqual(row, plain(this.#model.get(id) ?? null), `${id}, with a flipped bit at ${at}`);
+  }
+
+  close(): void {
+    if (this.#closed !== this.#store) this.#store.database.close();
+    this.#closed = this.#store;
+  }
+}
+
+function plain(row: Row | null): unknown {
+  return row && { id: row.id, due: row.due, sum: row.sum, record: Buffer.from(row.record).toString("hex") };
+}
+
+export async function runPacks(seed: number): Promise<{ failure: Error | null; reached: Set<Situation> }> {
+  const folder = mkdtempSync(join(tmpdir(), "synod-packs-"));
+  const run = new Run(seed, join(folder, "state.db"));
+  try {
+    run.all();
+    return { failure: null, reached: run.reached };
+  } catch (error) {
+    return { failure: error as Error, reached: run.reached };
+  } finally {
+    run.close();
+    rmSync(folder, { recursive: true });
+  }
+}
