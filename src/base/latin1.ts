@@ -31,7 +31,9 @@ export function bytesOfLatin1(text: string): Uint8Array {
 
 interface Platform {
   readonly Buffer?: {
-    readonly prototype: { readonly latin1Write?: (text: string, at: number, length: number) => number };
+    readonly prototype: Partial<
+      Record<"latin1Write" | "utf8Write", (text: string, at: number, length: number) => number>
+    >;
   };
 }
 
@@ -43,4 +45,17 @@ const NATIVE_FROM = 12;
 export function writeLatin1(bytes: Uint8Array, at: number, text: string): void {
   if (nativeWrite !== undefined && text.length >= NATIVE_FROM) nativeWrite.call(bytes, text, at, text.length);
   else for (let i = 0; i < text.length; i += 1) bytes[at + i] = text.charCodeAt(i);
+}
+
+const nativeUtf8Write = (globalThis as Platform).Buffer?.prototype.utf8Write;
+const NATIVE_ASCII_FROM = 24;
+const LONGEST_CHARACTER = 4;
+
+/**
+ * Writes a text faster than a loop would, if it is long enough for that, and all ASCII. Returns whether it has. There
+ * must be room for four more bytes, and all of that room may be overwritten.
+ */
+export function tryWritingAscii(bytes: Uint8Array, at: number, text: string): boolean {
+  if (nativeUtf8Write === undefined || text.length < NATIVE_ASCII_FROM) return false;
+  return nativeUtf8Write.call(bytes, text, at, text.length + LONGEST_CHARACTER) === text.length;
 }

@@ -33,6 +33,10 @@ const UNITS_AT_ONCE = 4096;
 /** Represents an array element that was never set. */
 const NOT_SET = Symbol("not set");
 
+const NO_BYTES = new Uint8Array(0);
+/** Making a view of a short state takes longer than reading it. */
+const double = new DataView(new ArrayBuffer(8));
+
 /** A collection that is partly read. */
 interface Frame {
   readonly kind: number;
@@ -46,7 +50,6 @@ interface Frame {
 export class StateReader {
   /** The bytes from `#at` to `#end` have arrived but have not been read yet. */
   #buffer: Uint8Array;
-  #view: DataView;
   #at = 0;
   #end: number;
   readonly #objects: object[] = [];
@@ -63,9 +66,8 @@ export class StateReader {
   /** With `whole`, which is read where it is, nothing can be added. */
   constructor(whole?: Uint8Array) {
     this.#buffer = whole ?? new Uint8Array(4 * PART_BYTES);
-    this.#view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length);
     this.#end = whole?.length ?? 0;
-    this.#bytes = new Uint8Array(0);
+    this.#bytes = NO_BYTES;
   }
 
   add(chunk: Uint8Array): void {
@@ -227,7 +229,10 @@ export class StateReader {
     let text = "";
     for (let at = 0; at < count; at += UNITS_AT_ONCE) {
       const units = new Array<number>(Math.min(UNITS_AT_ONCE, count - at));
-      for (let i = 0; i < units.length; i += 1) units[i] = this.#view.getUint16(from + 2 * (at + i));
+      for (let i = 0; i < units.length; i += 1) {
+        const position = from + 2 * (at + i);
+        units[i] = ((this.#buffer[position] ?? 0) << 8) | (this.#buffer[position + 1] ?? 0);
+      }
       text += String.fromCharCode.apply(null, units);
     }
     return text;
@@ -249,8 +254,8 @@ export class StateReader {
   }
 
   #double(): number {
-    this.#at += 8;
-    return this.#view.getFloat64(this.#at - 8);
+    for (let i = 0; i < 8; i += 1) double.setUint8(i, this.#byte());
+    return double.getFloat64(0);
   }
 }
 

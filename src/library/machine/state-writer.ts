@@ -2,6 +2,7 @@
 // same value gives the same bytes on every replica. A value that could not be read back unchanged is rejected, with its
 // path.
 
+import { tryWritingAscii } from "../../base/latin1.js";
 import { StateNotWritable } from "./machine.js";
 import { describeKey, describeKind, describeMapKey } from "./plain.js";
 import {
@@ -283,6 +284,10 @@ export class StateWriter {
     const buffer = this.#buffer;
     let at = start + 1;
     buffer[start] = ONE_BYTE;
+    if (to - from === text.length && tryWritingAscii(buffer, at, text)) {
+      this.#filled = at + text.length;
+      return;
+    }
     for (let i = from; i < to; i += 1) {
       const unit = text.charCodeAt(i);
       if (unit > 0xff) {

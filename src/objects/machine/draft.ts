@@ -1,5 +1,6 @@
 // Changes on top of the store that are not part of the state yet. Commands run on a draft, and queries never see one.
 // Rule: a draft changes nothing in the store. It only takes over the decoded values of the objects that it changes.
+import { Renewal } from "../../base/renewal.js";
 import type { TableName } from "../store/database.js";
 import { type ObjectValue, objectIn, objectRecord } from "../store/records.js";
 import type { ObjectStore, Rows } from "../store/store.js";
@@ -25,7 +26,7 @@ export class Draft implements Rows {
   /** How many effects and messages there have ever been. */
   effectCount: number;
   /** The latest change of each row. */
-  readonly #changes: Readonly<Record<TableName, Map<string, Change>>> = {
+  readonly #changes: Record<TableName, Map<string, Change>> = {
     objects: new Map(),
     results: new Map(),
     effects: new Map(),
@@ -34,6 +35,7 @@ export class Draft implements Rows {
     messages: new Map(),
     notes: new Map(),
   };
+  readonly #renewal = new Renewal();
   #unsealed: Change[] = [];
   /** The size of all records that were written since the last `seal`. */
   writtenBytes = 0;
@@ -104,6 +106,7 @@ export class Draft implements Rows {
     const sealed = table !== "objects" ? null : latest === undefined ? this.store.row(table, id) : latest.row;
     const before = sealed?.record ?? null;
     const change: Change = { table, id, before, row, value: null, isSealed: false };
+    if (this.#renewal.isDue(this.#changes[table].size)) this.#changes[table] = new Map(this.#changes[table]);
     this.#changes[table].set(id, change);
     this.#unsealed.push(change);
     return change;

@@ -1,5 +1,11 @@
 // A bounded cache. It evicts the oldest entry, unless that was used since its last turn (the "second chance" policy),
-// so a hit costs no reordering.
+// so a hit costs no reordering. Once it is full, most new entries only pass through. Otherwise a load that does not fit
+// would replace all entries again and again, each just old enough to be expensive for the garbage collector.
+
+/** One of this many new entries stays, so one that is in demand soon does. */
+const STAYING = 8;
+/** More than the commands that are usually in flight. */
+const MOST_PASSING = 512;
 
 /** The last three fields belong to the cache. An object around each entry would cost every lookup a read of memory. */
 export interface Cached {
@@ -16,6 +22,9 @@ export class Cache<Entry extends Cached> {
   /** Kept, because a new iterator would first have to skip every deleted entry. */
   #oldest: Iterator<Entry> | undefined;
   #weight = 0;
+  /** Oldest first. */
+  readonly #passing: Entry[] = [];
+  #arrivals = 0;
 
   constructor(capacity: () => number) {
     this.#capacity = capacity;
@@ -32,6 +41,8 @@ export class Cache<Entry extends Cached> {
     this.#entries.set(entry.id, entry);
     entry.isUsed = false;
     entry.weight = weight;
+    this.#arrivals = (this.#arrivals + 1) % STAYING;
+    if (this.#arrivals > 0 && this.#weight + weight > this.#capacity()) this.#passing.push(entry);
     this.#grow(weight);
   }
 
@@ -45,19 +56,28 @@ export class Cache<Entry extends Cached> {
 
   #grow(by: number): void {
     this.#weight += by;
-    while (this.#weight > this.#capacity()) this.#evict();
+    while (this.#passing.length > MOST_PASSING) this.#remove(this.#passing.shift() as Entry);
+    while (this.#weight > this.#capacity()) this.#evictOldest();
   }
 
-  #evict(): void {
+  #evictOldest(): void {
     this.#oldest ??= this.#entries.values();
     const entry = this.#oldest.next().value as Entry;
-    this.#entries.delete(entry.id);
-    if (entry.isUsed) this.#entries.set(entry.id, entry);
-    else {
-      this.#weight -= entry.weight;
-      entry.weight = 0;
-      entry.value = null;
+    if (!entry.isUsed) {
+      this.#remove(entry);
+      return;
     }
     entry.isUsed = false;
+    this.#entries.delete(entry.id);
+    this.#entries.set(entry.id, entry);
+  }
+
+  /** A passing entry may have been evicted already. */
+  #remove(entry: Entry): void {
+    if (entry.weight === 0) return;
+    this.#entries.delete(entry.id);
+    this.#weight -= entry.weight;
+    entry.weight = 0;
+    entry.value = null;
   }
 }

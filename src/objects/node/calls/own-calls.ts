@@ -7,6 +7,7 @@
 //   6. `#onEnding`            the caller gets the outcome from its own node's log, so its `local` reads show the call
 // Rule: a call fails with anything but `OutcomeUnknown` only if every attempt is known to have had no effect (H6).
 import type { CancelSignal } from "../../../base/cancel.js";
+import { Renewal } from "../../../base/renewal.js";
 import { messageOf } from "../../../base/thrown.js";
 import { checkCommandSize } from "../../../library/replica/calls/command-limit.js";
 import {
@@ -88,9 +89,10 @@ class Attempt implements Asker, LocalCaller {
 export class OwnCalls {
   readonly #group: Group;
   readonly #tickets = new TicketCounter();
-  readonly #pending = new Set<Pending>();
+  #pending = new Set<Pending>();
   #unsent = new Set<Pending>();
-  readonly #byNumber = new Map<number, Pending>();
+  #byNumber = new Map<number, Pending>();
+  readonly #renewal = new Renewal();
   #waitingBytes = 0;
   #sentBytes = 0;
   #calls = 0;
@@ -156,6 +158,11 @@ export class OwnCalls {
     if (signal) {
       pending.onAbort = () => this.#giveUp(pending, signal.reason, "aborted after the command was sent");
       signal.addEventListener("abort", pending.onAbort);
+    }
+    if (this.#renewal.isDue(this.#pending.size)) {
+      this.#pending = new Set(this.#pending);
+      this.#unsent = new Set(this.#unsent);
+      this.#byNumber = new Map(this.#byNumber);
     }
     this.#waitingBytes += bytes;
     this.#pending.add(pending);

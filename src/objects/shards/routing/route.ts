@@ -3,6 +3,7 @@
 import { assert } from "../../../base/assert.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
+import { Renewal } from "../../../base/renewal.js";
 import { NoSpace, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import { describeId } from "../../machine/ids.js";
 import { type Packed, refusalIn } from "../../machine/outcomes.js";
@@ -68,8 +69,9 @@ export class Route {
   readonly #shard: number;
   readonly #options: RouteOptions;
   /** By number. Streams are kept separately, because there may be many, and they need no timer. */
-  readonly #sent = new Map<number, Pending>();
+  #sent = new Map<number, Pending>();
   readonly #streams = new Map<number, Pending>();
+  readonly #renewal = new Renewal();
   readonly #unsent = new Set<Pending>();
   /** Until when a node that has failed a request comes last. */
   readonly #avoided = new Map<NodeId, number>();
@@ -128,6 +130,7 @@ export class Route {
     const { clock, requestTimeoutMs, electionMs } = this.#options;
     const { signal, stream } = options;
     if (signal?.aborted) return Promise.reject(signal.reason);
+    if (this.#renewal.isDue(this.#sent.size)) this.#sent = new Map(this.#sent);
     return new Promise((resolve, reject) => {
       const deadline = stream === undefined ? clock.now() + requestTimeoutMs : NEVER;
       const pending: Pending = {
