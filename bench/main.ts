@@ -84,7 +84,7 @@ npm run bench -- sqlite [options]
 
 npm run bench -- objects [options]
   synod/objects beside a jsonMachine and dragonboat, and with many objects; needs node:sqlite and Go
-  --part PART     only rates, growth, alarms or failover
+  --part PART     only rates, latency, growth, alarms or failover
   --objects N     for growth and alarms; default 1000000
 
 npm run bench -- shards [options]
@@ -103,10 +103,6 @@ npm run bench -- --against etcd [options]
   --clients A,B   for the group objects: go (etcd's client), synod (synod/client); default: both
   --objects N     for the group objects; default 20000
   --keys N        how many a member misses in catch-up; default 1000000
-
-npm run bench -- shards [options]
-  twelve shards beside one and dragonboat, in threads, and on up to twelve nodes; needs node:sqlite, Go and Linux
-  --part PART     only idle, rates, threads, nodes or failover
   --rounds N      default 5
   --seconds N     length of each measurement; default 3
   --results DIR   for the JSON file and the chart; default bench-results

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createReplica, jsonMachine } from "../../src/index.js";
-import { createNode, type NodeStatus } from "../../src/objects/index.js";
+import type * as Objects from "../../src/objects/index.js";
 import { answerParent, ownPlace } from "../../test/support/member-processes.js";
 import { add, type counter, rung } from "./counter.js";
 
@@ -17,9 +17,12 @@ export interface Setup {
   readonly isCounter?: boolean;
   readonly shards?: number;
   readonly threads?: number;
+  /** The URL of `synod/objects` of another release. */
+  readonly library?: string;
 }
 
-const { ids, isCounter, ...options } = JSON.parse(process.argv[5]!) as Setup;
+const { ids, isCounter, library, ...options } = JSON.parse(process.argv[5]!) as Setup;
+const { createNode }: typeof Objects = await import(library ?? "../../src/objects/index.js");
 const objects = new URL("./counter.js", import.meta.url);
 const node = isCounter
   ? null
@@ -50,7 +53,7 @@ async function measured(
 }
 
 const requests = {
-  status: (): NodeStatus => member.status(),
+  status: (): Objects.NodeStatus => member.status(),
   memory: () => process.memoryUsage.rss(),
   load(ms: number, inFlight: number, keys: number, command: "add" | "rank" = "add"): Promise<Work> {
     let isOver = false;

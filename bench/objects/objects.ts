@@ -1,11 +1,13 @@
 // `npm run bench -- objects`: synod/objects beside a `jsonMachine` counter and dragonboat, and as the objects multiply.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { IDS } from "../../test/support/member-processes.js";
 import { stopAll } from "../../test/support/process.js";
+import { earlierRelease } from "../../test/system/cluster/earlier-release.js";
 import { wholeNumber } from "../arguments.js";
-import { amount, markdownTable } from "../markdown.js";
+import { amount, markdownTable, ratio } from "../markdown.js";
 import { median } from "../median.js";
 import { ACTIVE, compare, loadOf, type Members, started, total } from "./clusters.js";
 import { buildDragonboat, startDragonboat } from "./dragonboat.js";
@@ -14,9 +16,16 @@ const RESTARTS = 3;
 const SETTLE_MS = 60_000;
 /** Long, because background work comes in bursts. */
 const IDLE_MS = 120_000;
+const LATENCY = { rounds: 7, ms: 400 };
 const DAY_MS = 86_400_000;
 
-const PARTS: Readonly<Record<string, (count: number) => Promise<void>>> = { rates, growth, alarms, failover };
+const PARTS: Readonly<Record<string, (count: number) => Promise<void>>> = {
+  rates,
+  latency,
+  growth,
+  alarms,
+  failover,
+};
 
 /** Returns the exit status. */
 export async function benchObjects(args: string[]): Promise<number> {
@@ -44,6 +53,29 @@ async function rates(): Promise<void> {
     ["dragonboat, 1 log shard", await startDragonboat(dragonboat, 1), ACTIVE],
     ["dragonboat, 16 log shards", await startDragonboat(dragonboat, 16), ACTIVE],
   ]);
+}
+
+/** One call at a time, beside Synod 0.4.0. Each round asks every node in turn, so the leader has a third of them. */
+async function latency(): Promise<void> {
+  const library = new URL("../dist/src/objects/index.js", pathToFileURL(earlierRelease("0.4.0"))).href;
+  const rows: string[][] = [];
+  for (const shards of [1, 12]) {
+    const clusters = [await started({ shards }), await started({ shards, library })];
+    const rounds: number[][] = [];
+    for (const members of clusters) await loadOf(members)(10_000, 10, ACTIVE);
+    for (let round = 0; round < LATENCY.rounds; round += 1) {
+      const sums = [0, 0];
+      for (const id of IDS) {
+        for (const [i, members] of clusters.entries())
+          sums[i]! += median(await members.ask(id, "latencies", LATENCY.ms, 0)) / IDS.length;
+      }
+      rounds.push([...sums, sums[0]! / sums[1]!]);
+    }
+    const [now, before, both] = [0, 1, 2].map((i) => median(rounds.map((round) => round[i]!)));
+    rows.push([String(shards), amount(now!, "ms"), amount(before!, "ms"), ratio(both!)]);
+    await stopAll();
+  }
+  console.log(`${markdownTable(["shards", "one call at a time", "with 0.4.0", "ratio"], rows).join("\n")}\n`);
 }
 
 async function growth(count: number): Promise<void> {

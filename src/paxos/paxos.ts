@@ -26,6 +26,7 @@ import { isBarred, noteWrites } from "./steps/leasing.js";
 import { onAccepted, onSynced, proposeWaiting, watchProposals } from "./steps/proposing.js";
 import {
   announceChosen,
+  announceTo,
   handOver,
   holdsLease,
   onForward,
@@ -216,7 +217,7 @@ export class Paxos {
         p.catchUp.startOver(now);
         return;
       case "announce":
-        p.announceAt = now;
+        announceTo(p, event.to, now, outbox);
         return;
       case "room":
         p.isFull = event.isFull;

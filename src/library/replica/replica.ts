@@ -474,9 +474,9 @@ export class Replica<C, R, Q, A> {
     return this.#running?.areStatesDivided ?? false;
   }
 
-  /** A leader tells the others at once what is chosen, because one of them waits for it. */
-  announceChosen(): void {
-    this.#running?.announceChosen();
+  /** A leader tells a member at once what is chosen, because a caller there waits for it. */
+  announceChosen(to: number): void {
+    this.#running?.announceChosen(to);
   }
 
   /** As `EmbeddedReplica` says, like the following ones. */

@@ -103,6 +103,15 @@ export function announceChosen(p: PaxosState, now: number, out: Outbox): void {
   }
 }
 
+/** A caller at `origin` waits for the watermark. Without a link to it, all the others get it, to pass it on. */
+export function announceTo(p: PaxosState, origin: ReplicaId, now: number, out: Outbox): void {
+  if (!p.isLeading) return;
+  const { ballot } = p.proposer;
+  const { chosenUpTo } = p.learner;
+  if (p.election.linked.has(origin)) out.send([origin], { kind: "forwarded", origin, ballot, chosenUpTo });
+  else p.announceAt = now;
+}
+
 export function onReadIndex(p: PaxosState, from: ReplicaId, m: ReadIndexMessage, out: Outbox): void {
   if (p.isLeading) {
     p.reads.enqueue({ via: from, origin: m.origin, id: m.id });

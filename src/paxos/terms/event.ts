@@ -22,7 +22,7 @@ export type Event =
   | { readonly kind: "read"; readonly id: number }
   | { readonly kind: "abandonRead"; readonly id: number }
   /** Another replica waits for a value that this one has proposed, so the watermark is not to wait for an `accept`. */
-  | { readonly kind: "announce" }
+  | { readonly kind: "announce"; readonly to: ReplicaId }
   /** The handshake with `peer` is complete. */
   | { readonly kind: "linkUp"; readonly peer: ReplicaId }
   /** The connection closed, and reconnecting was refused or took more than 30 ms; or the first attempt failed. */

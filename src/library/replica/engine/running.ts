@@ -541,8 +541,8 @@ export class Running<C, R, Q, A> implements Phase<C> {
     return this.#divergence.isDivided;
   }
 
-  announceChosen(): void {
-    this.#path.post({ kind: "announce" });
+  announceChosen(to: number): void {
+    this.#path.post({ kind: "announce", to });
   }
 
   /** Call this when there are new requests. */

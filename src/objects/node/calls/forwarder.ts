@@ -159,7 +159,11 @@ export class Forwarder {
       const isRetried = mayPass(error) || error instanceof OutcomeUnknown;
       if (isRetried && this.#heard.get(asker)?.name === name) this.#heard.delete(asker);
     });
-    if (this.#isOnlyShard) this.#replica.announceChosen();
+    if (this.#isOnlyShard) {
+      this.#replica.announceChosen(asker);
+      // The callers wait for that message, so it goes first.
+      await new Promise<void>((resolve) => this.#replica.clock.soon(resolve));
+    }
     return answerBytes(answers);
   }
 
