@@ -1,5 +1,6 @@
-// One open database. Everything between two commits is one transaction, in which savepoints undo the commands that throw. Rule: an
-// error that other replicas would not have is never a refusal, even if the program catches it: it stops this replica.
+// One open database. Everything between two commits is one transaction, in which savepoints undo the commands that
+// throw. Rule: an error that other replicas would not have is never a refusal, even if the program catches it: it stops
+// this replica.
 import { noSpace } from "../base/no-space.js";
 import { SINCE } from "../base/protocol-versions.js";
 import { Random } from "../base/random.js";
@@ -63,7 +64,10 @@ export class SqlState implements SqlRunner {
   readonly #group: CommandGroup;
   /** Whether the running command is part of that group. */
   #isInGroup = false;
-  /** Without virtual tables, extensions and functions of the program, which may do something else a second time. */
+  /**
+   * Whether commands may share a savepoint. Virtual tables, extensions and functions of the program may do something
+   * else a second time, and under earlier rules a rollback can change the plan of a query.
+   */
   #isRepeatable = false;
   readonly #last: LastStatement;
   /** One of `RULES`. Commands and migrations do exactly what they do in the oldest release that a replica may run. */
@@ -131,6 +135,7 @@ export class SqlState implements SqlRunner {
       .map(({ sql }) => sql);
     const { extensions, functions } = this.#sqlite;
     this.#isRepeatable =
+      this.#rules >= SINCE.steadySqlite &&
       extensions.length + functions.size === 0 &&
       !definitions.some((sql) => sql.startsWith("CREATE VIRTUAL"));
     this.#last.learnSchema(definitions);
@@ -268,8 +273,9 @@ export class SqlState implements SqlRunner {
   /** Runs a command. If `run` throws, nothing has changed. */
   change(run: () => unknown, context: CommandContext): unknown {
     this.#assertWell();
-    if (!this.#isRepeatable) this.#group.end();
     this.#group.join();
+    // With an extension, even a SELECT may write.
+    if (!this.#isRepeatable) this.#group.willWrite(null);
     if (this.#rules >= SINCE.steadySqlite) this.#last.forgetLater();
     else this.#last.forget();
     this.#begin(context);
