@@ -33,14 +33,14 @@ const MOST_ROW_BYTES = 14;
 type Model = ReadonlyMap<string, Row>;
 
 function drawSettings(dice: Dice): PackSettings {
-  // With few bits, many objects have the same hash. The high ones also choose the same slots, up to the last.
-  const mask = dice.pick([0xffffffff, 0xf8000000, 0xc0000000, 0x0000000f]);
-  const high = dice.pick([0, 0xfe000000]);
+  // With few bits, many objects have the same hash. The high ones choose a table, and the low ones a slot in it.
+  const mask = dice.pick([0xffffffff, 0x00ffffff, 0x0000001f, 0x01000003]);
+  const towardsTheEnd = dice.pick([0, 0xfff8]);
   return {
     packBytes: dice.pick([1, 60, 300, 4000]),
     directoryBytes: dice.pick([1, 200, 2000, 1 << 20]),
     directoryWeight: dice.pick([0, 20, 500]),
-    hashOf: (id, seed) => ((hashOf(id, seed) & mask) | high) >>> 0,
+    hashOf: (id, seed) => ((hashOf(id, seed) & mask) | towardsTheEnd) >>> 0,
   };
 }
 

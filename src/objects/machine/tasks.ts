@@ -28,7 +28,7 @@ export interface CallTask {
   readonly argument: Packed;
   /** An earlier attempt got no answer, perhaps because the command never returns. */
   readonly isRetry: boolean;
-  /** Null unless it is on the leader's own node, with one shard. */
+  /** Only with one shard, and it does not travel to another node. */
   readonly caller: LocalCaller | null;
 }
 

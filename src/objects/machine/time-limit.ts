@@ -1,6 +1,6 @@
 // Stops a function of the program that takes too long. Each use starts a thread, which costs about 240 µs, and
 // milliseconds on busy cores. A function that is stopped skips its `finally` blocks. So it is only for commands that
-// are under suspicion (O5).
+// are under suspicion, and those in the same batch (O5).
 import { type Context, createContext, Script } from "node:vm";
 
 /** Runs `work`, which does not throw. Returns false if it was stopped, after `ms`. */

@@ -22,8 +22,8 @@ export class Cache<Entry extends Cached> {
   /** Kept, because a new iterator would first have to skip every deleted entry. */
   #oldest: Iterator<Entry> | undefined;
   #weight = 0;
-  /** Oldest first. */
-  readonly #passing: Entry[] = [];
+  /** Their ids, oldest first. Some may have been evicted already. */
+  readonly #passing: string[] = [];
   #arrivals = 0;
 
   constructor(capacity: () => number) {
@@ -42,7 +42,7 @@ export class Cache<Entry extends Cached> {
     entry.isUsed = false;
     entry.weight = weight;
     this.#arrivals = (this.#arrivals + 1) % STAYING;
-    if (this.#arrivals > 0 && this.#weight + weight > this.#capacity()) this.#passing.push(entry);
+    if (this.#arrivals > 0 && this.#weight + weight > this.#capacity()) this.#passing.push(entry.id);
     this.#grow(weight);
   }
 
@@ -56,7 +56,8 @@ export class Cache<Entry extends Cached> {
 
   #grow(by: number): void {
     this.#weight += by;
-    while (this.#passing.length > MOST_PASSING) this.#remove(this.#passing.shift() as Entry);
+    const passed = this.#passing.length > MOST_PASSING && this.#entries.get(this.#passing.shift() as string);
+    if (passed) this.#remove(passed);
     while (this.#weight > this.#capacity()) this.#evictOldest();
   }
 
@@ -72,9 +73,7 @@ export class Cache<Entry extends Cached> {
     this.#entries.set(entry.id, entry);
   }
 
-  /** A passing entry may have been evicted already. */
   #remove(entry: Entry): void {
-    if (entry.weight === 0) return;
     this.#entries.delete(entry.id);
     this.#weight -= entry.weight;
     entry.weight = 0;

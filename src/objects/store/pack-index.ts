@@ -1,23 +1,63 @@
-// Where the packed objects are, by the hashes of their ids: a hash table with linear probing, in one typed array. So it
-// has no ids, and gives the garbage collector no work. Several objects may have the same hash.
+// Where the packed objects are, by the hashes of their ids: hash tables with linear probing, in typed arrays. So they
+// have no ids, and give the garbage collector no work. Several objects may have the same hash.
 import type { Location, PackEntry } from "./pack-format.js";
 
 /** A slot has the hash, the length, and then the place as a float. It is empty if the length is 0. */
 const SLOT_BYTES = 16;
-const FIRST_BITS = 4;
-/** The table doubles when it is fuller, so an object takes 21 to 43 bytes. */
+/** The high bits of a hash choose a table. With one, growing would stop a node with millions of objects for long. */
+const TABLE_BITS = 8;
+const LEAST_BITS = 2;
+/** A table doubles when it is fuller, so an object takes 21 to 43 bytes. */
 const MOST_LOAD = 0.75;
 const NO_SLOT = -1;
 
 export class PackIndex {
-  #bits = FIRST_BITS;
-  #words = new Uint32Array((SLOT_BYTES / 4) << FIRST_BITS);
-  #floats = new Float64Array(this.#words.buffer);
-  #count = 0;
+  /** Each is made when it is first needed. */
+  readonly #tables = new Array<HashTable | undefined>(1 << TABLE_BITS).fill(undefined);
+  readonly #firstBits: number;
+  count = 0;
   /** The sum of the lengths. */
   liveBytes = 0;
 
+  constructor(expectedCount: number) {
+    this.#firstBits = Math.max(LEAST_BITS, Math.ceil(Math.log2(expectedCount / MOST_LOAD)) - TABLE_BITS);
+  }
+
   /** Of all objects with this hash. */
+  find(hash: number): Location[] {
+    return this.#tables[tableOf(hash)]?.find(hash) ?? [];
+  }
+
+  isLive({ hash, place }: PackEntry): boolean {
+    return this.#tables[tableOf(hash)]?.has(hash, place) === true;
+  }
+
+  apply(entry: PackEntry): void {
+    const table = this.#tables[tableOf(entry.hash)] ?? new HashTable(this.#firstBits);
+    this.#tables[tableOf(entry.hash)] = table;
+    const replacedLength = table.apply(entry);
+    this.liveBytes += entry.length - replacedLength;
+    this.count += Math.sign(entry.length) - Math.sign(replacedLength);
+  }
+}
+
+function tableOf(hash: number): number {
+  return hash >>> (32 - TABLE_BITS);
+}
+
+class HashTable {
+  /** It has 2 to the power of this many slots. */
+  #bits: number;
+  #words: Uint32Array;
+  #floats: Float64Array;
+  #count = 0;
+
+  constructor(bits: number) {
+    this.#bits = bits;
+    this.#words = new Uint32Array((SLOT_BYTES / 4) << bits);
+    this.#floats = new Float64Array(this.#words.buffer);
+  }
+
   find(hash: number): Location[] {
     const found: Location[] = [];
     for (let slot = this.#home(hash); this.#length(slot) > 0; slot = this.#after(slot))
@@ -25,18 +65,19 @@ export class PackIndex {
     return found;
   }
 
-  isLive({ hash, place }: PackEntry): boolean {
+  has(hash: number, place: number): boolean {
     return this.#slotOf(hash, place) !== NO_SLOT;
   }
 
-  /** The record that it replaces is not here if its pack was cleaned before the index was built. */
-  apply({ hash, place, length, replaced }: PackEntry): void {
+  /** Returns the length of the row that it replaces: 0 if that was cleaned away before the index was built. */
+  apply({ hash, place, length, replaced }: PackEntry): number {
     const slot = replaced === null ? NO_SLOT : this.#slotOf(hash, replaced);
-    this.liveBytes += length - (slot === NO_SLOT ? 0 : this.#length(slot));
+    const replacedLength = slot === NO_SLOT ? 0 : this.#length(slot);
     if (slot === NO_SLOT) {
       if (length > 0) this.#add(hash, place, length);
     } else if (length > 0) this.#set(slot, hash, place, length);
     else this.#remove(slot);
+    return replacedLength;
   }
 
   #slotOf(hash: number, place: number): number {
@@ -78,9 +119,8 @@ export class PackIndex {
     }
   }
 
-  /** By the high bits, so that growing reads and writes the memory in order. */
   #home(hash: number): number {
-    return hash >>> (32 - this.#bits);
+    return hash & ((1 << this.#bits) - 1);
   }
 
   #after(slot: number): number {

@@ -21,6 +21,8 @@ import { damaged, type Row, type Transaction, type Verified } from "./table.js";
 const MOST_GROWTH = 1.5;
 /** A commit cleans about this many times as much as it changes. */
 const CLEANING_PACE = 3;
+/** Deleting is quick however much it frees, so no more of that counts. */
+const MOST_FREED_BYTES = 2 << 20;
 /** So many directories are never worth cleaning. */
 const FEW_DIRECTORIES = 4;
 const NOTHING = new Uint8Array(0);
@@ -44,6 +46,8 @@ export interface Extent {
   readonly seed: number;
   readonly first: number;
   readonly next: number;
+  /** About how many there are, so that the index need not grow while it is built. */
+  readonly objects: number;
 }
 
 /** An object as it is now. */
@@ -63,18 +67,20 @@ interface Written {
 export class Packs {
   readonly #transaction: Transaction;
   readonly #settings: PackSettings;
-  readonly #index = new PackIndex();
+  readonly #index: PackIndex;
   /** Null until the first object is packed. */
   #extent: Extent | null;
   /** Of all directories, with their rows. */
   #weight = 0;
   #written: Written | null = null;
+  #wasRolledBack = false;
 
   /** Reads all directories. Like every method, it throws if it finds damage. */
   constructor(transaction: Transaction, extent: Extent | null, settings: PackSettings) {
     this.#transaction = transaction;
     this.#settings = settings;
     this.#extent = extent;
+    this.#index = new PackIndex(extent?.objects ?? 0);
     if (extent === null) return;
     for (let number = extent.first; number < extent.next; number += 1) this.#apply(this.#entriesOf(number));
   }
@@ -141,7 +147,9 @@ export class Packs {
     const { directoryWeight } = this.#settings;
     const liveBytes = this.#index.liveBytes + addedBytes - replacedBytes;
     let excess = this.#weight + addedBytes - MOST_GROWTH * liveBytes - FEW_DIRECTORIES * directoryWeight;
-    const budget = CLEANING_PACE * (Math.max(addedBytes, replacedBytes) + directoryWeight);
+    const changedBytes = Math.max(addedBytes, Math.min(replacedBytes, MOST_FREED_BYTES));
+    // On a full disk one directory is cleaned, which may be all that fits.
+    const budget = this.#wasRolledBack ? 1 : CLEANING_PACE * (changedBytes + directoryWeight);
     let cleanedWeight = 0;
     let { first } = before;
     for (; first < before.next && excess > 0 && cleanedWeight < budget; first += 1) {
@@ -155,7 +163,12 @@ export class Packs {
     }
     writer.end();
     const { directories } = writer;
-    const extent = { seed: before.seed, first, next: before.next + directories.length };
+    const extent = {
+      seed: before.seed,
+      first,
+      next: before.next + directories.length,
+      objects: this.#index.count,
+    };
     this.#written = { extent, directories, cleanedWeight };
     return extent;
   }
@@ -188,6 +201,7 @@ export class Packs {
 
   /** Call one of these two when the transaction has ended. */
   committed(): void {
+    this.#wasRolledBack = false;
     if (this.#written === null) return;
     const { extent, directories, cleanedWeight } = this.#written;
     for (const entries of directories) this.#apply(entries);
@@ -197,6 +211,7 @@ export class Packs {
   }
 
   rolledBack(): void {
+    this.#wasRolledBack = true;
     this.#written = null;
   }
 

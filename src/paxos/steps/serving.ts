@@ -103,7 +103,7 @@ export function announceChosen(p: PaxosState, now: number, out: Outbox): void {
   }
 }
 
-/** A caller at `origin` waits for the watermark. Without a link to it, all the others get it, to pass it on. */
+/** A caller at `origin` waits for the watermark. Without a link to it, the others get it, and so can tell it. */
 export function announceTo(p: PaxosState, origin: ReplicaId, now: number, out: Outbox): void {
   if (!p.isLeading) return;
   const { ballot } = p.proposer;

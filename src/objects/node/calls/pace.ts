@@ -6,6 +6,8 @@ import type { Clock } from "../../../base/clock.js";
 /** Timers are no more exact than that. */
 const LEAST_MS = 1;
 const MOST_MS = 10;
+/** A thread that has worked for less of a round has mostly waited, for a distant node or a slow disk. */
+const LEAST_SHARE = 1 / 8;
 /** After fewer, not enough callers will come back for a pause to pay. */
 const LEAST_TASKS = 4;
 
@@ -18,28 +20,33 @@ export interface PaceOptions {
 }
 
 export class Pace {
-  readonly workMs: () => number;
   /** Whether the last round has called for a pause. */
   isSaturated = false;
   readonly #clock: Clock;
+  readonly #workMs: () => number;
   readonly #leastTasks: number;
   /** Null unless there is a pause. */
   #waiting: Set<() => void> | null = null;
 
   constructor({ clock, workMs, leastTasks = LEAST_TASKS }: PaceOptions) {
     this.#clock = clock;
-    this.workMs = workMs;
+    this.#workMs = workMs;
     this.#leastTasks = leastTasks;
   }
 
-  /** A batch has been applied. `workBefore` is `workMs` of when it was proposed. */
-  onRound(tasks: number, workBefore: number): void {
-    const ms = Math.min(this.workMs() - workBefore, MOST_MS);
-    this.isSaturated = tasks >= this.#leastTasks && ms >= LEAST_MS;
+  /** Call this when a batch is proposed, and the result when it has been applied. */
+  beginRound(tasks: number): () => void {
+    const begunAt = this.#clock.now();
+    const workBefore = this.#workMs();
+    return () => this.#onRound(tasks, this.#clock.now() - begunAt, this.#workMs() - workBefore);
+  }
+
+  #onRound(tasks: number, roundMs: number, workMs: number): void {
+    this.isSaturated = tasks >= this.#leastTasks && workMs >= Math.max(LEAST_MS, LEAST_SHARE * roundMs);
     if (!this.isSaturated || this.#waiting !== null) return;
     const waiting = new Set<() => void>();
     this.#waiting = waiting;
-    this.#clock.at(this.#clock.now() + ms, () => {
+    this.#clock.at(this.#clock.now() + Math.min(workMs, MOST_MS), () => {
       this.#waiting = null;
       for (const resume of waiting) this.#clock.soon(resume);
     });

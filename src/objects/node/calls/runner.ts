@@ -239,9 +239,9 @@ export class Runner {
     const flight: Flight = { id: batch.id, now, done, isSkipped: false, followsFailure: false };
     const chain = this.#chain;
     this.#flights.push(flight);
-    const workBefore = this.#pace?.workMs() ?? 0;
+    const endRound = this.#pace?.beginRound(done.length);
     const onApplied = (): void => {
-      this.#pace?.onRound(done.length, workBefore);
+      endRound?.();
       chain?.draft.release(changes);
       if (chain !== null) chain.applied = batch.id;
       this.#flights = this.#flights.filter((other) => other !== flight);
