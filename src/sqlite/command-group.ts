@@ -1,6 +1,5 @@
 // Lets the commands of one turn share a savepoint, which would otherwise take longer than a short command. If one
-// throws after it has written, all are rolled back, and the statements of the others are run again; their functions are
-// not.
+// throws after it has written, all are rolled back, and the others' statements run again, without their functions.
 // Rule: where a group ends has no effect on any result, so replicas need not agree on it.
 import type { RowDigest } from "./row-digest.js";
 

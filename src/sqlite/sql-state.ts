@@ -276,7 +276,7 @@ export class SqlState implements SqlRunner {
     this.#group.join();
     // With an extension, even a SELECT may write.
     if (!this.#isRepeatable) this.#group.willWrite(null);
-    if (this.#rules >= SINCE.steadySqlite) this.#last.forgetLater();
+    if (this.#rules >= SINCE.steadySqlite && this.#sqlite.extensions.length === 0) this.#last.forgetLater();
     else this.#last.forget();
     this.#begin(context);
     this.#isInGroup = true;

@@ -6,7 +6,10 @@ import type { Clock } from "../../../base/clock.js";
 /** Timers are no more exact than that. */
 const LEAST_MS = 1;
 const MOST_MS = 10;
-/** A thread that has worked for less of a round has mostly waited, for a distant node or a slow disk. */
+/**
+ * A thread that has worked for less of a round has mostly waited, for a distant node or a slow disk. It is low because
+ * only the turns of the replicas count, which are about half of a thread's work.
+ */
 const LEAST_SHARE = 1 / 8;
 /** After fewer, not enough callers will come back for a pause to pay. */
 const LEAST_TASKS = 4;
