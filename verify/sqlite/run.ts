@@ -2,7 +2,7 @@
 // crash, are cut off, catch up from snapshots and are upgraded. Results, errors and rows must be equal. Then a careless
 // developer gets a cluster of their own.
 import assert from "node:assert/strict";
-import { CommandRefused } from "../../src/index.js";
+import { CommandRefused, OutcomeUnknown } from "../../src/index.js";
 import { type SqlDatabase, sqliteMachine } from "../../src/sqlite/index.js";
 import { driver } from "../../src/sqlite/machines-for-tests.js";
 import { type TestCluster, testCluster } from "../../src/testing/index.js";
@@ -67,6 +67,7 @@ async function outcomeOf(run: () => unknown): Promise<unknown> {
   try {
     return await run();
   } catch (error) {
+    if (error instanceof OutcomeUnknown) return error;
     return `failed: ${((error instanceof CommandRefused ? error.cause : error) as Error).message}`;
   }
 }
@@ -112,6 +113,8 @@ class Run {
       for (const [at, steps] of burst.entries()) {
         const found = outcomes[at];
         const expected = await outcomeOf(() => this.alone.command(steps));
+        // A replica that has needed a snapshot lacks the result. The rows still show whether the command has run.
+        if (found instanceof OutcomeUnknown) continue;
         assert.deepEqual(found, expected, `${found} instead of ${expected}: ${literalsOf(steps)}`);
         if (this.alone.hasFailedAtCommit) this.reached.add("a deferred key is violated when a command ends");
         if (/is full/.test(String(found))) this.reached.add("a table has no ids left");
