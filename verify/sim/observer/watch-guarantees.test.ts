@@ -113,3 +113,25 @@ test("a watch may end at a compaction that removed what it has not seen", async 
   const caughtUp = new WatchGuarantees(history, "watch 1", { bounds, ...interest }, 3);
   assert.throws(() => caughtUp.onCompacted(4), /^InvariantBroken: watchReliable: /);
 });
+
+test("only after a compaction may a watch lack a change that its own transaction has overwritten", async () => {
+  const replace = txn(
+    [],
+    [{ requestDeleteRange: deleteRequest("b", "\0") }, { requestPut: putRequest("b", "3") }],
+  );
+  const interest = {
+    bounds: boundsOf(bytes("a"), bytes("\0")),
+    hidesPuts: false,
+    hidesDeletes: false,
+    withPrevious: false,
+  };
+  const tell = async (more: typeof COMMANDS, events: Event[]) =>
+    new WatchGuarantees(await historyOf([...COMMANDS, replace, ...more]), "watch 1", interest, 5).onEvents(
+      events,
+      6,
+    );
+  const onlyThePut = [putEvent("b", "3", 6, 6, 1)];
+  await tell([compact(6)], onlyThePut);
+  await assert.rejects(tell([compact(5)], onlyThePut), /watchAtomic/);
+  await assert.rejects(tell([compact(6)], []), /watchReliable/);
+});

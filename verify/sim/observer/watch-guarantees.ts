@@ -35,7 +35,7 @@ export class WatchGuarantees {
 
   /** With these events, the client is told about everything up to `upTo`. */
   onEvents(events: readonly Event[], upTo: number): void {
-    const expected = this.#expected(upTo);
+    const expected = this.#expected(upTo, events);
     const told = events.map(describeEvent);
     const length = Math.max(told.length, expected.length);
     for (let i = 0; i < length; i += 1) {
@@ -72,11 +72,24 @@ export class WatchGuarantees {
     this.#isResumed = false;
   }
 
-  #expected(upTo: number): KeyChange[] {
+  #expected(upTo: number, told: readonly Event[] = []): KeyChange[] {
     const { bounds, hidesPuts, hidesDeletes } = this.#interest;
-    return this.#history
-      .between(this.seenUpTo, upTo)
-      .filter(({ key, value }) => contains(bounds, key) && !(value === null ? hidesDeletes : hidesPuts));
+    const changes = this.#history.between(this.seenUpTo, upTo);
+    return changes.filter((change, i) => {
+      if (!contains(bounds, change.key) || (change.value === null ? hidesDeletes : hidesPuts)) return false;
+      return !this.#mayBeCompacted(changes, i) || isAmong(told, change);
+    });
+  }
+
+  /**
+   * A watch may begin at the compacted revision, or be slow enough to get there. What is left of that lacks a change
+   * that the same transaction has overwritten.
+   */
+  #mayBeCompacted(changes: readonly KeyChange[], at: number): boolean {
+    const { key, revision } = changes[at]!;
+    if (revision > this.#history.compactRevision) return false;
+    for (let i = at + 1; changes[i]?.revision === revision; i += 1) if (changes[i]!.key === key) return true;
+    return false;
   }
 
   /** The guarantee that does not hold if event `i` is the first wrong one. */
