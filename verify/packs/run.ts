@@ -58,6 +58,8 @@ class Run {
   #statementsLeft = Number.POSITIVE_INFINITY;
   #hasCleaned = false;
   #mostLiveBytes = 0;
+  /** Since the packs were last within their bound. The commit after each hardly cleans. */
+  #rollbacks = 0;
 
   constructor(seed: number, path: string) {
     const dice = new Dice(seed);
@@ -137,7 +139,7 @@ class Run {
       else if (this.#hasCleaned) this.reached.add("the disk is full during cleaning");
     }
     this.#statementsLeft = Number.POSITIVE_INFINITY;
-    this.#checkSize();
+    this.#checkSize(this.#committed.number !== number);
   }
 
   #losePower(): void {
@@ -193,7 +195,7 @@ class Run {
   }
 
   /** A commit cleans only so much, so the packs may grow while it goes through objects that have not changed. */
-  #checkSize(): void {
+  #checkSize(wasRolledBack: boolean): void {
     const { directoryWeight, directoryBytes } = this.#settings;
     let liveBytes = 0;
     for (const { id, record } of this.#committed.model.values())
@@ -203,7 +205,13 @@ class Run {
     // With tiny directories, their weight is no waste that cleaning could remove.
     const directories = 8 + (directoryBytes < 2000 ? this.#ids.length : 0);
     const most = 2.5 * this.#mostLiveBytes + directories * directoryWeight;
-    assert.ok(bytes <= most, `the packs have ${bytes} bytes, for at most ${this.#mostLiveBytes} in use`);
+    if (bytes <= most) this.#rollbacks = 0;
+    if (wasRolledBack) this.#rollbacks += 1;
+    const mostAfterRollbacks = most + this.#rollbacks * this.#mostLiveBytes;
+    assert.ok(
+      bytes <= mostAfterRollbacks,
+      `the packs have ${bytes} bytes, for at most ${this.#mostLiveBytes} in use`,
+    );
   }
 
   #sum(what: string, table: string): number {
