@@ -21,7 +21,7 @@ export class CommandGroup {
   /** Each runs a statement again. The first `#kept` are those of commands that have succeeded. */
   #repeats: (() => void)[] = [];
   #kept = 0;
-  /** Whether the running command has. */
+  /** Whether the running command may have written anything. */
   hasWritten = false;
   #sumAtStart = 0;
   #sumBeforeCommand = 0;
@@ -79,7 +79,7 @@ export class CommandGroup {
     this.end();
   }
 
-  /** Call this before anything else than a command changes the database. */
+  /** Call this before anything other than a command changes the database. */
   end(): void {
     if (this.#isOpen) this.#ports.run("RELEASE commands");
     this.#isOpen = false;

@@ -202,7 +202,7 @@ class Run {
       liveBytes += 2 * id.length + record.length + MOST_ROW_BYTES;
     this.#mostLiveBytes = Math.max(this.#mostLiveBytes, liveBytes);
     const bytes = this.#sum("length(bytes)", "packs");
-    // With tiny directories, their weight is no waste that cleaning could remove.
+    // Cleaning cannot merge tiny directories, so each object may need one of its own.
     const directories = 8 + (directoryBytes < 2000 ? this.#ids.length : 0);
     const most = 2.5 * this.#mostLiveBytes + directories * directoryWeight;
     if (bytes <= most) this.#rollbacks = 0;
@@ -223,7 +223,7 @@ class Run {
     const dice = this.#dice;
     this.close();
     const image = imageOf(this.#path);
-    // Most of the file is zeros that nobody reads.
+    // Skip the zeros, because most of them are unused space.
     let at = dice.below(image.file.length);
     while (image.file[at] === 0) at = dice.below(image.file.length);
     image.file[at]! ^= 1 << dice.below(8);

@@ -12,7 +12,7 @@ const VALUES = [
   ...[new Uint8Array(0), Uint8Array.of(1, 255), new Uint8Array(1000).fill(7)],
 ];
 
-test("calls keep their arguments, and one that is cut short is noticed", () => {
+test("a call survives encoding with any argument, and a truncated call is detected", () => {
   for (const argument of VALUES) {
     const ticket = { node: 2, incarnation: 300, number: 2 ** 40, settled: 7 };
     const call: CallTask = {

@@ -2,7 +2,7 @@
 // so a hit costs no reordering. Once it is full, most new entries only pass through. Otherwise a load that does not fit
 // would replace all entries again and again, each just old enough to be expensive for the garbage collector.
 
-/** One of this many new entries stays, so one that is in demand soon does. */
+/** A full cache keeps one in this many new entries, so a popular object gets in after a few misses. */
 const STAYING = 8;
 /** More than the commands that are usually in flight. */
 const MOST_PASSING = 512;

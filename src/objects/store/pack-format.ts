@@ -31,7 +31,7 @@ export function packOf(place: number): number {
   return Math.floor(place / PACK_SPAN);
 }
 
-/** Each file has its own `seed`, so that nobody can choose keys that collide. */
+/** Each file has its own `seed`, which makes colliding keys hard to find. Collisions only cost time. */
 export function hashOf(id: string, seed: number): number {
   let hash = seed;
   for (let i = 0; i < id.length; i += 1) {

@@ -73,7 +73,7 @@ export function runCommand<T>(
   const state = object?.state ?? (stateIn(entry.initial) as object);
   const result = invoke(run, invocation, state, wishes, (work) => limited(run, id, command, work));
   const shape = shapeOf(entry);
-  // The value stays in the cache, so a new one would leave the garbage collector an old one.
+  // Cached values live long, so replacing one would create garbage in the old generation.
   const isAlike = object?.shape === shape && object.alarms === wishes.alarms;
   const value: ObjectValue = isAlike ? object : { shape, alarms: wishes.alarms, state };
   let record: Uint8Array | null;

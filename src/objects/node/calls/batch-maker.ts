@@ -22,7 +22,7 @@ const LEAST_FINAL_MS = 5000;
 /** For how long a command that has been slow only runs with a time limit. */
 const SUSPICION_MS = 3_600_000;
 
-/** Is told how a task has ended, once. A promise for each call would cost more than most commands do. */
+/** Receives the outcome of a task, once. A promise for each call would cost more than most commands do. */
 export interface Asker {
   resolve(result: unknown): void;
   /** With `OutcomeUnknown`, or else the task has had no effect. */

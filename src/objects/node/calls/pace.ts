@@ -7,11 +7,11 @@ import type { Clock } from "../../../base/clock.js";
 const LEAST_MS = 1;
 const MOST_MS = 10;
 /**
- * A thread that has worked for less of a round has mostly waited, for a distant node or a slow disk. It is low because
- * only the turns of the replicas count, which are about half of a thread's work.
+ * Below this share of a round, the thread has mostly been waiting for a distant node or a slow disk. The threshold is
+ * low because only the replicas' turns are timed, and they are about half of a thread's work.
  */
 const LEAST_SHARE = 1 / 8;
-/** After fewer, not enough callers will come back for a pause to pay. */
+/** After a smaller batch, too few callers come back to make a pause worthwhile. */
 const LEAST_TASKS = 4;
 
 export interface PaceOptions {
