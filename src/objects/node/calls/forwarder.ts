@@ -159,11 +159,8 @@ export class Forwarder {
       const isRetried = mayPass(error) || error instanceof OutcomeUnknown;
       if (isRetried && this.#heard.get(asker)?.name === name) this.#heard.delete(asker);
     });
-    if (this.#isOnlyShard) {
-      this.#replica.announceChosen(asker);
-      // The callers wait for that message, so it goes first.
-      await new Promise<void>((resolve) => this.#replica.clock.soon(resolve));
-    }
+    // The callers wait for their own log.
+    if (this.#isOnlyShard) this.#replica.announceChosen(asker);
     return answerBytes(answers);
   }
 
