@@ -3,7 +3,7 @@
 // that all members know it (V7).
 
 /** The newest version that this program knows. */
-export const PROTOCOL_VERSION = 7;
+export const PROTOCOL_VERSION = 8;
 
 /** The version that brought each feature. */
 export const SINCE = {
@@ -60,6 +60,7 @@ export const RELEASES: ReadonlyMap<number, string> = new Map([
   [5, "Synod 0.3.0"],
   [6, "Synod 0.4.0"],
   [7, "Synod 0.5.0"],
+  [8, "Synod 0.6.0"],
 ]);
 
 /** Whether all members know `feature`. A replica that has no roster yet cannot tell. */
