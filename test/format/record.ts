@@ -28,6 +28,8 @@ import { startSynod } from "../support/process.js";
 import { type Launch, RealCluster } from "../support/real-cluster.js";
 import { until } from "../support/until.js";
 import { packDirectory, unpackDirectory } from "./packed-directory.js";
+import { openDatabase } from "./released-database.js";
+import { BLOCKED, MAIL_CLUSTERS, openMail } from "./released-mail.js";
 import {
   APP,
   type Expected,
@@ -349,6 +351,76 @@ async function recordWallets(scratch: string, name: string, shards: number): Pro
   for (const id of NODE_IDS) packDirectory(join(folder, `${id}`), join(RELEASED, name, `${id}`));
 }
 
+/** Packs with outdated and removed records, messages that wait behind a refusal, and their backup. */
+async function recordMail(scratch: string, name: string, shards: number): Promise<void> {
+  const folder = join(scratch, name);
+  const keys = Array.from({ length: 90 }, (_, i) => `box ${i}`);
+  const first = await openMail({ folder, shards, hasBug: true });
+  await Promise.all(keys.map((key) => first.mailbox.get(key).commands.receive(`to ${key}`.padEnd(80, "."))));
+  await first.close();
+
+  const second = await openMail({ folder, shards, hasBug: true });
+  const { mailbox } = second;
+  for (const key of keys.slice(0, 10)) await mailbox.get(key).commands.close();
+  for (const to of keys.slice(10, 30)) await mailbox.get("box 30").commands.post({ to, text: "delivered" });
+  await mailbox.get(BLOCKED).commands.post({ to: "box 31", text: "" });
+  await until(() => second.faults.some((text) => text.includes("a bug")));
+  for (const text of ["first", "ü \u{1f642}", "", "last"])
+    await mailbox.get("box 32").commands.post({ to: BLOCKED, text });
+  await until(async () => String(await second.waiting()) === String(Array(5).fill(BLOCKED)));
+  await writeFile(join(RELEASED, `${name}.backup`), (await second.node.snapshot()).pieces);
+  await second.close();
+  for (const id of NODE_IDS) packDirectory(join(folder, `${id}`), join(RELEASED, name, `${id}`));
+
+  const fixed = await openMail({ folder, shards, hasBug: false });
+  await until(async () => (await fixed.mailbox.get("box 32").queries.letters()).length === 2);
+  await until(async () => (await fixed.waiting()).length === 0);
+  save(name, { outcomes: [], state: await fixed.letters() });
+  await fixed.close();
+}
+
+/** `createDatabase`, with every kind of step and of value in its log; and its backup. */
+async function recordDatabase(scratch: string): Promise<void> {
+  const dataDir = join(scratch, "database");
+  const { database, client, content } = await openDatabase(dataDir);
+  await client.script(`
+    CREATE TABLE shelves (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
+    CREATE TABLE things (id INTEGER PRIMARY KEY AUTOINCREMENT, shelf REFERENCES shelves ON DELETE CASCADE, value,
+      at DEFAULT CURRENT_TIMESTAMP, token DEFAULT (hex(randomblob(8))));
+    INSERT INTO shelves (name) VALUES ('kept'), ('removed');
+    PRAGMA user_version = 7`);
+  for (const value of [null, 5n, -(2n ** 63n), 0.1, "ü \u{1f642}", Uint8Array.of(0, 255)])
+    await client.execute({
+      sql: "INSERT INTO things (shelf, value) SELECT id, ? FROM shelves",
+      args: [value],
+    });
+  const transaction = await client.begin();
+  await transaction.execute("INSERT INTO shelves (name) VALUES ('later')");
+  await transaction.execute("INSERT INTO things (shelf, value) VALUES (last_insert_rowid(), random())");
+  await assert.rejects(
+    transaction.execute("INSERT OR FAIL INTO shelves (name) VALUES ('half'), ('kept')"),
+    /UNIQUE/,
+  );
+  for (const sql of ["SAVEPOINT a", "DELETE FROM things", "ROLLBACK TO a", "RELEASE a", "COMMIT"])
+    await transaction.execute(sql);
+  await transaction.close();
+  await client.batch(
+    [
+      "CREATE TABLE rebuilt (id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE)",
+      "INSERT INTO rebuilt SELECT * FROM shelves",
+      "DROP TABLE shelves",
+      "ALTER TABLE rebuilt RENAME TO shelves",
+      "ALTER TABLE things ADD COLUMN note TEXT DEFAULT 'none'",
+    ],
+    false,
+  );
+  await client.execute("DELETE FROM shelves WHERE name = 'removed'");
+  await writeFile(join(RELEASED, "database.backup"), (await database.snapshot()).pieces);
+  save("database", { outcomes: [], state: await content() });
+  await database.close();
+  packDirectory(dataDir, join(RELEASED, "database"));
+}
+
 /** A snapshot, and a log that goes on after it. */
 async function recordJobs(scratch: string): Promise<void> {
   const dataDir = join(scratch, "jobs");
@@ -414,6 +486,8 @@ await recordSecured(scratch);
 await recordShop(scratch);
 await recordNotes(scratch);
 for (const [name, shards] of Object.entries(WALLET_CLUSTERS)) await recordWallets(scratch, name, shards);
+for (const [name, shards] of Object.entries(MAIL_CLUSTERS)) await recordMail(scratch, name, shards);
+await recordDatabase(scratch);
 await recordJobs(scratch);
 await recordLedger(scratch, "ledger", 1 << 20);
 await recordLedger(scratch, "ledger-snapshots", 100);

@@ -1,5 +1,6 @@
 // The objects that a released version has left on disk can be opened completely, with one shard and with several: their
-// states, their alarms, the results of calls with `once`, and the effects that were still pending.
+// states, their alarms, the results of calls with `once`, and the effects and messages that were still pending.
+
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -10,6 +11,7 @@ import { driver } from "../../src/sqlite/machines-for-tests.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { until } from "../support/until.js";
 import { unpackDirectory } from "./packed-directory.js";
+import { MAIL_CLUSTERS, openMail } from "./released-mail.js";
 import { type Expected, released } from "./released-members.js";
 import { NODE_IDS, openWallets, WALLET_CLUSTERS, WALLET_KEYS, walletType } from "./released-wallets.js";
 
@@ -44,7 +46,7 @@ test("the calls that 0.4.0 has logged are not saved offline without the program"
   await assert.rejects(saveStopped(join(folder, "backup"), saving), ProgramNeeded);
 });
 
-for (const version of ["0.4.0"]) {
+for (const version of ["0.4.0", "0.5.0"]) {
   for (const [name, shards] of Object.entries(WALLET_CLUSTERS)) {
     for (const source of ["databases", "logs", "backup", "directories, saved offline"]) {
       test(`objects of ${version} in ${shards} shards keep all that they had: from the ${source}`, async (t) => {
@@ -73,6 +75,28 @@ for (const version of ["0.4.0"]) {
         await until(() => receipts.size >= outcomes.length);
         assert.deepEqual([...receipts].sort(), outcomes);
         assert.equal(await cluster.wallet.get("ann").commands.deposit(9), 110);
+        assert.doesNotMatch(cluster.faults.join("\n"), /differ/);
+      });
+    }
+  }
+}
+
+for (const version of ["0.5.0"]) {
+  for (const [name, shards] of Object.entries(MAIL_CLUSTERS)) {
+    for (const source of ["databases", "logs", "backup"]) {
+      test(`packed objects of ${version} in ${shards} shards get their waiting messages: from the ${source}`, async (t) => {
+        const folder = scratchFolder();
+        const recorded = join(released(version), name);
+        const restore = source === "backup" ? `${recorded}.backup` : undefined;
+        if (restore === undefined) unpackDirectory(recorded, folder);
+        if (source === "logs") removeDatabases(folder);
+        const cluster = await openMail({ folder, shards, restore, hasBug: false });
+        t.after(() => cluster.close());
+        const { state } = JSON.parse(readFileSync(`${recorded}.json`, "utf8")) as Expected;
+        // The last message is the refusal of this sender's empty letter.
+        await until(async () => (await cluster.mailbox.get("box 32").queries.letters()).length >= 2);
+        await until(async () => (await cluster.waiting()).length === 0);
+        assert.deepEqual(await cluster.letters(), state);
         assert.doesNotMatch(cluster.faults.join("\n"), /differ/);
       });
     }

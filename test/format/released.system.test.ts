@@ -36,7 +36,7 @@ import {
 } from "./released-members.js";
 
 /** The releases with users, a quota, packs, leader leases and discovery. */
-const SECURED = ["0.3.0", "0.4.0"];
+const SECURED = ["0.3.0", "0.4.0", "0.5.0"];
 /** The releases after the first one. `record.ts` has recorded the same kinds of data with each of them. */
 const LATER = ["0.2.0", ...SECURED];
 const ALL = ["0.1.0", ...LATER];
@@ -290,8 +290,9 @@ for (const version of LATER) {
       const directory = cluster.directories[0]!;
       await assertSound(directory);
       const snapshots = readdirSync(directory).filter((name) => name.startsWith("snapshot-"));
-      assert.equal(snapshots.length, 1);
-      if (source === "whole log") rmSync(join(directory, snapshots[0]!));
+      assert.notEqual(snapshots.length, 0);
+      // From 0.5.0 on, closing writes another one, after which nothing would be left to replay.
+      for (const name of snapshots.sort().slice(source === "snapshot" ? 1 : 0)) rmSync(join(directory, name));
       await withMembers({ ...cluster, machine: jobs }, async ([replica]) => {
         assert.deepEqual([shown(await replica!.read("all"))], expected(version, "jobs").state);
         assert.equal(typeof (await replica!.propose({ add: "after the upgrade" })), "number");

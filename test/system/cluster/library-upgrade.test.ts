@@ -72,6 +72,6 @@ async function upgradeFrom(release: keyof typeof RELEASES, t: TestContext): Prom
   assert.doesNotMatch(faults.join("\n"), /differ|migration/);
 }
 
-for (const release of ["0.2.0", "0.3.0", "0.4.0"] as const) {
+for (const release of ["0.2.0", "0.3.0", "0.4.0", "0.5.0"] as const) {
   test(`replicas of ${release} get this release, and then a migration`, (t) => upgradeFrom(release, t));
 }

@@ -15,7 +15,7 @@ import { startSynod } from "../../support/process.js";
 import { RealCluster } from "../../support/real-cluster.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
-import { earlierRelease, RELEASES } from "./earlier-release.js";
+import { earlierRelease, RELEASES, releasesSince } from "./earlier-release.js";
 import { Workload } from "./workload.js";
 
 const NOW = PROTOCOL_VERSION;
@@ -251,7 +251,7 @@ async function upgradeSecured(old: Release, t: TestContext): Promise<void> {
   );
 }
 
-for (const name of ["0.3.0", "0.4.0"] as const) {
+for (const name of releasesSince("0.3.0")) {
   test(`so are members of ${name}, with discovery, a leader lease, a quota and users`, (t) =>
     upgradeSecured(released(name), t));
 }

@@ -2,8 +2,8 @@
 import { PROTOCOL_VERSION, SINCE } from "../../../src/base/protocol-versions.js";
 import type { Dice } from "./dice.js";
 
-/** The protocol versions of 0.2.0, which lacks the most and so comes up most often, and of 0.4.0. */
-const EARLIER_VERSIONS = [SINCE.rosters, SINCE.rosters, SINCE.plainSqlite];
+/** The protocol versions of 0.2.0, which lacks the most and so comes up most often, of 0.4.0 and of 0.5.0. */
+const EARLIER_VERSIONS = [SINCE.rosters, SINCE.rosters, SINCE.plainSqlite, SINCE.clusterTime];
 
 const SIZES = [1, 2, 3, 3, 3, 3, 5];
 
