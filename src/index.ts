@@ -57,6 +57,7 @@ export type { Migrations, NamedState, Scripts } from "./library/machine/named-st
 export type { JsonMachine } from "./library/machine/saving.js";
 export type { MachineSource } from "./library/node/embedded-storage.js";
 export { ListenError } from "./library/node/network/listen-error.js";
+export type { CredentialsProvider, StoreCredentials } from "./library/node/s3/credentials-option.js";
 export type { ProposeOptions, ReadOptions, ReadyOptions } from "./library/replica/calls/call-options.js";
 export {
   Closed,

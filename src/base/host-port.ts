@@ -39,3 +39,8 @@ export function parseSocketUrl(text: string): { readonly path: string; readonly 
   const [, secure, path] = /^unix(s?):(?:\/\/|(?!\/\/|\d+\/*$))(.+)$/i.exec(text) ?? [];
   return path === undefined ? null : { path, isSecure: secure !== "" };
 }
+
+/** Whether only this machine can connect to the address. */
+export function isLoopback({ host }: Pick<HostPort, "host">): boolean {
+  return host === "localhost" || host === "::1" || /^127(?:\.\d+){3}$/.test(host);
+}

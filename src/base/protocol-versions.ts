@@ -51,6 +51,12 @@ export const SINCE = {
   nodeRules: 7,
   /** A command of an object runs on the leader, and the log has its outcome. Objects send messages (O1 to O8). */
   outcomes: 7,
+  /** The record of the backups says when a cluster that began empty saved its first one. */
+  emptyStart: 8,
+  /** Before a migration, a replica of `createDatabase` reserves the write lock, and asks the others for their room. */
+  guardedMigrations: 8,
+  /** `synod/drizzle` reads a default that is written like a name as text, as SQLite does. */
+  namesAsDefaults: 8,
 } as const;
 
 /** The first release with each version. */

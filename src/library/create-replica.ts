@@ -16,6 +16,7 @@ import type { StateMachine } from "./machine/machine.js";
 import { assignBackupTurns } from "./node/backup/backup-turns.js";
 import { ledgerOf } from "./node/backup/ledger.js";
 import type { Ledger } from "./node/backup/ownership.js";
+import type { Origin } from "./node/backup/predecessors.js";
 import type { BackupPlan } from "./node/backup/series.js";
 import { backupPlanOf } from "./node/backup-options.js";
 import { diskTimes, timingInto } from "./node/directory/disk-times.js";
@@ -29,6 +30,7 @@ import { parseAddress } from "./node/option-values.js";
 import { NODE_PLATFORM, type Platform } from "./node/platform.js";
 import { waitForPredecessor } from "./node/predecessor-wait.js";
 import { type CheckedOptions, checkOptions } from "./node/replica-options.js";
+import type { CredentialsProvider } from "./node/s3/credentials-option.js";
 import { GreetingNetwork } from "./replica/custom/greeting.js";
 import type { ReplicaNetwork } from "./replica/custom/network.js";
 import type { ReplicaStorage } from "./replica/custom/storage.js";
@@ -71,6 +73,8 @@ export interface BackupOptions {
   readonly keep?: number | undefined;
   /** Public keys of age (`age1...`) for which backups are encrypted. Default: no encryption. */
   readonly recipients?: readonly string[] | undefined;
+  /** Gives the keys for `s3://`, in place of the `AWS_*` variables and files. */
+  readonly credentials?: CredentialsProvider | undefined;
 }
 
 /** The options of `createReplica`. */
@@ -123,7 +127,7 @@ export interface ReplicaOptions<Machine> {
    *
    * The path can be `s3://bucket/key`, or `s3://bucket/prefix/` for the newest backup there; a prefix has no effect on
    * any directory that was restored, except to correct the option `shards` before the cluster is formed. An encrypted
-   * backup needs `identity`, the path of a file from `age-keygen`.
+   * backup needs `identity`, the path of a file from `age-keygen`. `credentials` is as in `backups`.
    */
   readonly restore?:
     | string
@@ -131,6 +135,7 @@ export interface ReplicaOptions<Machine> {
         readonly path: string;
         readonly migrations?: number | undefined;
         readonly identity?: string | undefined;
+        readonly credentials?: CredentialsProvider | undefined;
       }
     | undefined;
   /** Scheduled backups. A failure is a `fault`, and an alarm in `status()`. Default: none. */
@@ -334,6 +339,7 @@ export function startReplica<Command, Result, Query, Answer>(
     // Without this message, a process that was started twice would appear to hang.
     (text) => (logger ? logger.info({ replica: id }, text) : warnOfFault(text)),
   );
+  let origin: Origin | undefined;
   const replica: Replica<Command, Result, Query, Answer> = new Replica({
     ...ofEngine,
     id,
@@ -345,6 +351,9 @@ export function startReplica<Command, Result, Query, Answer>(
     openStorage: platform.storage({
       ...checked,
       convertBackup: backing?.convert,
+      onRestored: (restored) => {
+        origin = restored;
+      },
       shards: checked.own.shards,
       lockWait: waitsForLock ? lockWait : undefined,
     }),
@@ -366,7 +375,12 @@ export function startReplica<Command, Result, Query, Answer>(
   const backups =
     backupPlan === null
       ? undefined
-      : embeddedBackups(replica, backupPlan, { dataDir, ledger: backupLedger }, backing?.snapshot);
+      : embeddedBackups(
+          replica,
+          backupPlan,
+          () => ({ dataDir, ledger: backupLedger, origin }),
+          backing?.snapshot,
+        );
   if (metrics) {
     const status = () => statusWith(replica.status(), backups);
     fillRegistry(metrics, { isOpen: () => replica.isOpen, status, measurements });

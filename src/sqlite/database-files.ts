@@ -1,6 +1,7 @@
 // The life of a database on disk: it is opened, committed, copied, replaced, and given up if it is damaged.
 // Rule: after a commit the database's file alone has the state, so a snapshot is that file.
-import { type FileHandle, open } from "node:fs/promises";
+import { type FileHandle, open, writeFile } from "node:fs/promises";
+import { dirname } from "node:path";
 import { isNoSpace, noSpace } from "../base/no-space.js";
 import { messageOf } from "../base/thrown.js";
 import { StateClosed, StateCorrupt, type StatePlace } from "../library/machine/machine.js";
@@ -93,6 +94,34 @@ export class DatabaseFiles {
     if (this.#lackOfSpace !== null) snapshot.fail(this.#lackOfSpace);
     this.#snapshots.push(snapshot);
     return snapshot;
+  }
+
+  /** Calls `findDamage` with a temporary file that has the `chunks` of a snapshot, and rejects if it names any. */
+  async checkSnapshot(
+    chunks: AsyncIterable<Uint8Array>,
+    findDamage: (path: string) => Promise<string | null>,
+  ): Promise<void> {
+    const { folder } = this;
+    const place = dirname(folder.current);
+    // Filling the disk would stop the log too.
+    if (folder.room() < (await this.#file.stat()).size)
+      throw new Error(`checking it takes a copy of the database in ${place}: free some space on that disk`);
+    let damage: string | null;
+    try {
+      await writeFile(folder.checked, chunks);
+      damage = await findDamage(folder.checked);
+    } catch (error) {
+      const cause = error instanceof StateCorrupt ? error.cause : error;
+      if (localErrorOf(cause) !== "damaged") throw cause;
+      damage = messageOf(cause);
+    } finally {
+      await folder.removeChecked();
+    }
+    if (damage === null) return;
+    throw new Error(
+      `${folder.current} is damaged (${damage.replaceAll("\n", " ")}), so the earlier backups stay: stop this process, and move ` +
+        `${place} away, which the next start copies from the rest of the cluster. If there is none, restore a backup`,
+    );
   }
 
   /** The old database can be read until the new one is open. */

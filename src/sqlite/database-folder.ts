@@ -1,6 +1,16 @@
 // A folder of a data directory. Rule: the database is the file with the highest number. Another one takes
 // its place by getting the next number, so no open file is renamed, and none meets the write-ahead log of another.
-import { closeSync, existsSync, fdatasyncSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  fdatasyncSync,
+  openSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { mkdir, open, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { renameFile, syncDirectory, syncDirectoryNow } from "../library/node/directory/file-names.js";
@@ -25,6 +35,7 @@ export class DatabaseFolder {
     const folder = new DatabaseFolder(join(dataDir, name), mustSync);
     await mkdir(folder.#path, { recursive: true, mode: 0o700 });
     if (mustSync) await syncDirectory(dataDir);
+    await folder.removeChecked();
     await folder.tidy();
     if (existsSync(folder.#fallback)) {
       await folder.adopt(folder.#fallback);
@@ -51,6 +62,23 @@ export class DatabaseFolder {
   /** For a copy on which migrations are tried. */
   get trial(): string {
     return join(this.#path, "state-trial.db");
+  }
+
+  /** For the content of a backup while it is checked. `tidy` may run meanwhile, and leaves it alone. */
+  get checked(): string {
+    return join(this.#path, "checked.db");
+  }
+
+  async removeChecked(): Promise<void> {
+    for (const ending of ["", "-wal", "-shm"]) await rm(this.checked + ending, { force: true });
+  }
+
+  /** The bytes that are free on its disk, or that a fallback has already. */
+  room(): number {
+    const { bavail, blocks, bsize } = statfsSync(this.#path);
+    // Some network file systems report no size.
+    if (blocks === 0) return Number.MAX_SAFE_INTEGER;
+    return bavail * bsize + (statSync(this.#fallback, { throwIfNoEntry: false })?.size ?? 0);
   }
 
   /** While it exists, the next start uses it instead of the database. */

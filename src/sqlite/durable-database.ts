@@ -1,4 +1,6 @@
 // The durable side of a machine on SQLite: its database, and the commands that are not committed to it yet.
+
+import type { CancelSignal } from "../base/cancel.js";
 import { isNoSpace, noSpace } from "../base/no-space.js";
 import { messageOf } from "../base/thrown.js";
 import {
@@ -10,7 +12,7 @@ import {
 } from "../library/machine/machine.js";
 import { DatabaseFiles } from "./database-files.js";
 import type { MachineName } from "./held-table.js";
-import { isUnreadableSchema } from "./integrity.js";
+import { damageIn, isUnreadableSchema } from "./integrity.js";
 import type { Held, StateFile, StateFileOptions } from "./state-file.js";
 
 /** The estimate of what was written may be far too high, and more would slow down callers. */
@@ -202,6 +204,16 @@ export class DurableDatabase<State extends OpenState> implements DurableState {
 
   snapshot(): AsyncIterable<Uint8Array> {
     return this.#opened().snapshot();
+  }
+
+  checkSnapshot(chunks: AsyncIterable<Uint8Array>, signal: CancelSignal): Promise<void> {
+    const { driver } = this.state.file;
+    return this.#opened().checkSnapshot(chunks, (path) => damageIn(driver, path, signal));
+  }
+
+  /** How many bytes a migration without foreign keys may use, for its copy of the database and for its changes. */
+  room(): number {
+    return this.#opened().folder.room();
   }
 
   importDatabase(chunks: AsyncIterable<Uint8Array>, given: number | undefined): Promise<void> {

@@ -1,8 +1,11 @@
 // Tells damage to the file from an index that a function has computed, and that only disagrees with today's function.
 // SQLite calls both "malformed". Rule: only the first may cost a replica its database.
+
+import type { CancelSignal } from "../base/cancel.js";
 import { messageOf } from "../base/thrown.js";
+import { type BackgroundReader, backgroundReader } from "./background-reader.js";
 import { Connection, quoted, type Sqlite } from "./connection.js";
-import { localErrorOf } from "./driver.js";
+import { localErrorOf, type SqliteDriver } from "./driver.js";
 import { storedFunctionsOf } from "./sql-text.js";
 
 const OF_THE_FILE = /^(?:database disk image is malformed|file is not a database)/;
@@ -55,12 +58,8 @@ export interface Diagnosis {
 export function diagnose(connection: Connection): Diagnosis {
   try {
     const indexes = computedIndexes(connection);
-    // A virtual table is left out, because SQL can make it inconsistent. The tables that store it are checked.
-    const tables = connection.rows<{ name: string }>(
-      "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage > 0",
-    );
     let staleIndex: string | undefined;
-    for (const table of ["sqlite_schema", ...tables.map(({ name }) => name)]) {
+    for (const table of storedTables(connection)) {
       for (const finding of findingsIn(connection, table)) {
         const index = indexIn(finding, indexes);
         if (index === undefined && !isOfGeneratedColumn(connection, table, finding))
@@ -72,6 +71,63 @@ export function diagnose(connection: Connection): Diagnosis {
   } catch (error) {
     // Any other error proves nothing about the file. One of a function can have any code, but has its own message.
     return { isDamaged: localErrorOf(error) === "damaged" && OF_THE_FILE.test(messageOf(error)) };
+  }
+}
+
+/** A virtual table is left out, because SQL can make it inconsistent. The tables that store it are listed. */
+function storedTables(connection: Connection): string[] {
+  const tables = connection.rows<{ name: string }>(
+    "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage > 0",
+  );
+  return ["sqlite_schema", ...tables.map(({ name }) => name)];
+}
+
+const FOR_CHECKS =
+  "PRAGMA locking_mode = EXCLUSIVE; PRAGMA cell_size_check = ON; PRAGMA ignore_check_constraints = ON";
+
+/** Reads all of a file that is not open. Resolves with the first finding, or rejects with SQLite's error. */
+export async function damageIn(
+  driver: SqliteDriver,
+  path: string,
+  signal: CancelSignal,
+): Promise<string | null> {
+  const checks = checksOf(driver, path);
+  const reader = backgroundReader(driver, path, FOR_CHECKS);
+  try {
+    for (const ofTable of checks) {
+      const verdict = await verdictOf(reader, ofTable);
+      if (verdict !== "ok") return verdict;
+      if (signal.aborted) throw signal.reason;
+    }
+    return null;
+  } finally {
+    await reader.close();
+  }
+}
+
+/** For each table, from the most thorough check to one that needs no function or collation of the program. */
+function checksOf(driver: SqliteDriver, path: string): string[][] {
+  const connection = new Connection(driver, path);
+  try {
+    connection.exec(FOR_CHECKS);
+    const withComputedIndex = new Set(computedIndexes(connection).map(({ table }) => table));
+    return storedTables(connection).map((table) => [
+      ...(withComputedIndex.has(table) ? [] : [`PRAGMA integrity_check(${quoted(table)})`]),
+      `PRAGMA quick_check(${quoted(table)})`,
+      `SELECT 'ok' AS verdict, count(*) FROM ${quoted(table)} NOT INDEXED`,
+    ]);
+  } finally {
+    connection.close();
+  }
+}
+
+/** Of the first check that can run. */
+async function verdictOf(reader: BackgroundReader, [check, ...simpler]: readonly string[]): Promise<string> {
+  try {
+    return String(Object.values((await reader.rows(check!))[0]!)[0]);
+  } catch (error) {
+    if (localErrorOf(error) !== null || simpler.length === 0) throw error;
+    return verdictOf(reader, simpler);
   }
 }
 

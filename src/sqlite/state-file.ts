@@ -4,8 +4,8 @@
 import { noSpace } from "../base/no-space.js";
 import { messageOf } from "../base/thrown.js";
 import { MachineMismatch, StateCorrupt } from "../library/machine/machine.js";
-import { Connection, type Sqlite } from "./connection.js";
-import { localErrorOf, unusable } from "./driver.js";
+import { Connection, PAGE_BYTES, type Sqlite } from "./connection.js";
+import { localErrorOf, type SqliteDriver, unusable } from "./driver.js";
 import { ForeignKeys } from "./foreign-keys.js";
 import { createHeldTable, HELD_TABLES, type MachineName, machineOf } from "./held-table.js";
 import { diagnose } from "./integrity.js";
@@ -79,6 +79,18 @@ export class StateFile {
 
   get path(): string {
     return this.#options.path;
+  }
+
+  get driver(): SqliteDriver {
+    return this.#options.sqlite.driver;
+  }
+
+  /** The size of the database, with what is not committed. */
+  get bytes(): number {
+    return (
+      this.own(() => this.connection.rows<{ page_count: number }>("PRAGMA page_count"))[0]!.page_count *
+      PAGE_BYTES
+    );
   }
 
   /** Begins a transaction with the state of the last commit, and returns its format. Throws `MachineMismatch`. */

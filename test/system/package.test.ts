@@ -200,6 +200,12 @@ describe("npm pack", () => {
     assert.ok(readdirSync(join(project, "node_modules/.bin")).includes("synod"));
   });
 
+  test("the commands that the libraries' guides use need no store package", () => {
+    const program = join(project, "node_modules/synod/bin/synod.js");
+    for (const command of ["snapshot save", "snapshot extract", "check", "status"])
+      assert.match(run(project, process.execPath, program, ...command.split(" "), "--help"), /Usage/);
+  });
+
   test("a server without the store package says how to install it", async () => {
     const program = join(project, "node_modules/synod/bin/synod.js");
     const port = await freePorts([0, 1]);

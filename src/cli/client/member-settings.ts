@@ -1,11 +1,11 @@
 // The settings with which a new member joins the cluster. Rule: a shell and `synod serve` accept them as they are
 // printed, whatever state the other members are in, and on a machine that they share.
-import { hostPortText } from "../../base/host-port.js";
+import { hostPortText, isLoopback } from "../../base/host-port.js";
 import { shellWord, synodCommand } from "../../base/shell-words.js";
 import type { Member, MemberListResponse } from "../../transport/proto/gen/rpc.js";
 import { UsageError } from "../failures.js";
 import { nameOf } from "../print/cluster-notes.js";
-import { type HostUrl, isLoopback, isWildcard, listenHost, parseClientUrl } from "../serve/urls.js";
+import { type HostUrl, isWildcard, listenHost, parseClientUrl } from "../serve/urls.js";
 
 export interface Newcomer {
   readonly name: string;

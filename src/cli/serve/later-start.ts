@@ -4,7 +4,7 @@
 // member's directory stay as they are, so that the start refuses it.
 
 import { isDeepStrictEqual } from "node:util";
-import { hostPortText } from "../../base/host-port.js";
+import { hostPortText, isLoopback } from "../../base/host-port.js";
 import type { IdentityFile, StoredIdentity } from "../../library/wal/identity.js";
 import { foundersOf } from "../../library/wal/ownership.js";
 import { UsageError } from "../failures.js";
@@ -12,15 +12,7 @@ import { type Peer, parsePeers, parsePeerUrls, peerAt } from "./peer-urls.js";
 import { homeOf, identityOf, type Later, quorumsOf, type ServePlan, witnessOf } from "./serve-plan.js";
 import type { Given, SettingName } from "./settings.js";
 import type { AllSettings } from "./settings-sources.js";
-import {
-  type HostUrl,
-  isLoopback,
-  isSameSocket,
-  isWildcard,
-  parseClientUrl,
-  parseUrl,
-  parseUrls,
-} from "./urls.js";
+import { type HostUrl, isSameSocket, isWildcard, parseClientUrl, parseUrl, parseUrls } from "./urls.js";
 
 export interface LaterStart extends Pick<ServePlan, "given" | "keepsUrl"> {
   /** Missing if the settings count as they are. */

@@ -1,6 +1,7 @@
 // `synod serve`: parses its flags, and checks them before anything runs.
 
 import { Command } from "commander";
+import { isLoopback } from "../../base/host-port.js";
 import { explained } from "../failures.js";
 import { CLIENT_SETTINGS, type Environment, strayVariables } from "../variables.js";
 import { joinRecipients } from "./backup-settings.js";
@@ -21,7 +22,7 @@ import {
   SERVER_SETTINGS,
 } from "./settings-sources.js";
 import { unusedCertificates } from "./tls-plan.js";
-import { isLoopback, isWildcard } from "./urls.js";
+import { isWildcard } from "./urls.js";
 
 const SERVE_HELP = `
 Without options, it runs a single-member cluster on localhost. Every option can also be set with an environment

@@ -77,11 +77,6 @@ export function distinctSockets(urls: readonly HostUrl[]): HostUrl[] {
   );
 }
 
-/** Whether only this machine can connect to the address. */
-export function isLoopback({ host }: HostUrl): boolean {
-  return host === "localhost" || host === "::1" || /^127(?:\.\d+){3}$/.test(host);
-}
-
 /** Whether it is impossible to listen on both. */
 export function isSameSocket(a: HostUrl, b: HostUrl): boolean {
   if (a.path !== undefined || b.path !== undefined) return a.path === b.path;

@@ -277,6 +277,11 @@ export interface DurableState {
    * again after the end. Throws `StateCorrupt` if it finds any.
    */
   scrub?(isOver: () => boolean): ScrubStep;
+  /**
+   * Rejects if the state in `chunks`, which `snapshot` gave earlier, is damaged. A scheduled backup counts only after
+   * this check. Commands are applied meanwhile.
+   */
+  checkSnapshot?(chunks: AsyncIterable<Uint8Array>, signal: CancelSignal): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -4,13 +4,20 @@ import { checkKnown } from "../../base/known-options.js";
 import { recipientsRefusal } from "./backup/recipients.js";
 import type { BackupPlan } from "./backup/series.js";
 import { shown } from "./option-values.js";
+import { checkCredentials } from "./s3/credentials-option.js";
 import { isUrl, placeRefusal } from "./s3/url.js";
 
 /** Returns null if there are no scheduled backups. Throws a `TypeError`. */
 export function backupPlanOf(backups: unknown, dataDir: string): BackupPlan | null {
   if (backups === undefined || backups === null) return null;
-  checkKnown("backups", backups, ["to", "everyMs", "keep", "recipients"]);
-  const { to, everyMs = 3_600_000, keep = 24, recipients = [] } = backups as Record<string, unknown>;
+  checkKnown("backups", backups, ["to", "everyMs", "keep", "recipients", "credentials"]);
+  const {
+    to,
+    everyMs = 3_600_000,
+    keep = 24,
+    recipients = [],
+    credentials,
+  } = backups as Record<string, unknown>;
   if (typeof to !== "string" || to === "")
     throw new TypeError(`backups.to must be a directory or s3://bucket/prefix, not ${shown(to)}`);
   const badPlace = destinationRefusal(to, dataDir);
@@ -25,7 +32,14 @@ export function backupPlanOf(backups: unknown, dataDir: string): BackupPlan | nu
     throw new TypeError('backups.recipients must be an array of public keys, such as ["age1..."]');
   const badKey = recipientsRefusal(recipients);
   if (badKey !== null) throw new TypeError(`backups.recipients: ${badKey}`);
-  return { directory: to, intervalMs: everyMs, keep, recipients: [...recipients] };
+  checkCredentials("backups", credentials);
+  return {
+    directory: to,
+    intervalMs: everyMs,
+    keep,
+    recipients: [...recipients],
+    ...(credentials && { credentials }),
+  };
 }
 
 /** Why scheduled backups cannot go there; null if they can. */

@@ -1,6 +1,6 @@
 // The option `backups` on two real replicas and a witness, with encryption, into one directory.
 import assert from "node:assert/strict";
-import { rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
@@ -53,4 +53,56 @@ test("a failed backup is a fault and an alarm until one succeeds, from which a n
   const path = saved.at(-1)!;
   assert.match(path, /\.snap\.age$/);
   assert.deepEqual(await open(4, [4], { restore: { path, identity } }).read(null), ["kept"]);
+});
+
+test("a cluster that starts empty, or from an older file, names the backups of its predecessor", async (t) => {
+  const to = scratchFolder();
+  const members = { 1: `127.0.0.1:${await freePorts([0])}` };
+  const saved = () =>
+    readdirSync(to)
+      .filter((name) => name.endsWith(".snap"))
+      .sort();
+  const open = (dataDir: string, restore?: string) => {
+    const machine = jsonMachine({ initial: {}, apply: () => null, query: () => null });
+    const replica = createReplica({
+      id: 1,
+      members,
+      dataDir,
+      machine,
+      restore,
+      backups: { to, everyMs: 1000 },
+    });
+    const faults: string[] = [];
+    replica.on("fault", ({ text }) => faults.push(text));
+    t.after(() => replica.close());
+    return { replica, faults };
+  };
+  const faultsAfter = async (restore?: string): Promise<string> => {
+    const before = saved().length;
+    const { replica, faults } = open(scratchFolder(), restore);
+    await until(() => saved().length >= before + 3);
+    await replica.close();
+    return faults.join();
+  };
+  const renamed = (name: string): string => {
+    const path = join(scratchFolder(), "start");
+    copyFileSync(join(to, name), path);
+    return path;
+  };
+  assert.equal(await faultsAfter(), "");
+  assert.equal(await faultsAfter(renamed(saved().at(-1)!)), "");
+  for (const older of [renamed(saved()[0]!), join(to, saved()[0]!)])
+    assert.match(await faultsAfter(older), /may be older than the backup .*synod-/);
+
+  const earlier = saved();
+  const dataDir = scratchFolder();
+  const alarmed = async () => {
+    const { replica } = open(dataDir);
+    await until(() => replica.status().alarms.join().includes(earlier.at(-1)!));
+    return replica;
+  };
+  await (await alarmed()).close();
+  const restarted = await alarmed();
+  for (const name of earlier) rmSync(join(to, name));
+  await until(() => restarted.status().alarms.length === 0);
 });

@@ -12,12 +12,29 @@ export function checkSnapshotFile(path: string, signal?: AbortSignal): Promise<{
   });
 }
 
-const SNAPSHOTS: BackupFormat = { piecesOf: ({ lentPieces }) => lentPieces, check: checkSnapshotFile };
+/** The checksums of a snapshot are new, so they also hold for a damaged file that the machine has copied into it. */
+function formatOf<C, R, Q, A>(replica: Replica<C, R, Q, A>): BackupFormat {
+  const { durable } = replica.machine;
+  if (durable?.checkSnapshot === undefined)
+    return { piecesOf: ({ lentPieces }) => lentPieces, check: checkSnapshotFile };
+  return {
+    async *piecesOf(snapshot) {
+      yield* snapshot.lentPieces;
+      // The machine's check needs its space.
+      replica.releaseSnapshot(snapshot);
+    },
+    async check(path, signal) {
+      const facts = await checkSnapshotFile(path, signal);
+      await withBackup(path, (backup) => durable.checkSnapshot!(backup.state(), signal));
+      return facts;
+    },
+  };
+}
 
 export function embeddedBackups<C, R, Q, A>(
   replica: Replica<C, R, Q, A>,
   plan: BackupPlan,
-  owner: Pick<BackupOwner, "dataDir" | "ledger">,
+  owner: () => Pick<BackupOwner, "dataDir" | "ledger" | "origin">,
   snapshot: BackupPorts["snapshot"],
 ): Pick<ScheduledBackups, "alarms" | "stop"> {
   let backups: ScheduledBackups | undefined;
@@ -32,8 +49,8 @@ export function embeddedBackups<C, R, Q, A>(
     if (isStopped || !replica.isOpen || isWitness()) return;
     const series = new BackupSeries(
       plan,
-      { ...owner, clusterId, diskIds: replica.firstDiskIds!, replica: id },
-      SNAPSHOTS,
+      { ...owner(), clusterId, diskIds: replica.firstDiskIds!, replica: id },
+      formatOf(replica),
       warn,
     );
     backups = new ScheduledBackups(plan, {

@@ -19,6 +19,7 @@ import {
 import { WitnessMachine } from "../replica/state/witness-machine.js";
 import type { Disk, DiskFile } from "../wal/disk.js";
 import { isPrefix, withPlainFile } from "./backup/places.js";
+import type { Origin } from "./backup/predecessors.js";
 import { databaseFile, isDatabase } from "./database-file.js";
 import type { LockWait } from "./directory/directory-lock.js";
 import { fileSentence } from "./directory/file-errors.js";
@@ -45,6 +46,8 @@ export interface EmbeddedStorageOptions<C, R, Q, A> {
   readonly restore: RestoredFile | RestoreSource | null;
   /** What to restore in place of the file. */
   readonly convertBackup?: ((backup: RestoreSource) => RestoreSource) | undefined;
+  /** Called if this start has restored the directory. */
+  readonly onRestored?: ((origin: Origin) => void) | undefined;
   /** The option of a node, if it has several. */
   readonly shards?: number | undefined;
   /** Problems found before the start, for the operator. */
@@ -72,8 +75,8 @@ export function embeddedStorage<C, R, Q, A>(
       return machine;
     };
     let restored: StateMachine<C, R, Q, A> | null = null;
-    const restoreFrom = (disk: Disk, backup: RestoreSource) =>
-      restore(disk, options.convertBackup?.(backup) ?? backup, {
+    const restoreFrom = async (disk: Disk, backup: RestoreSource, place: string) => {
+      const machine = await restore(disk, options.convertBackup?.(backup) ?? backup, {
         id,
         cluster,
         given: { sum: backup.sum, shards: options.shards ?? 1 },
@@ -81,17 +84,21 @@ export function embeddedStorage<C, R, Q, A>(
         randomHex,
         openMachine,
       });
+      if (machine !== null) options.onRestored?.({ place, slot: backup.slot });
+      return machine;
+    };
     const restoreIfNeeded = async (disk: Disk, from: NonNullable<typeof options.restore>) => {
-      const isLaterStart = (await wasRestored(disk)) && (await isPrefix(from.path, tell));
-      if (!isLaterStart) return withSource(from, tell, (backup) => restoreFrom(disk, backup));
+      const credentials = "state" in from ? undefined : from.credentials;
+      const isLaterStart = (await wasRestored(disk)) && (await isPrefix(from.path, tell, credentials));
+      if (!isLaterStart) return withSource(from, tell, (backup, place) => restoreFrom(disk, backup, place));
       // The newest backup under a prefix keeps changing, so a later start cannot insist on it. It only looks there to
       // correct a wrong number of shards (H13), and goes on with what it has if the store cannot be reached.
       if (!(await mayCorrectShards(disk, options.shards))) return null;
       let isFetched = false;
       try {
-        return await withSource(from, tell, async (backup) => {
+        return await withSource(from, tell, async (backup, place) => {
           isFetched = true;
-          if (await wasRestoredFrom(disk, backup.sum)) return restoreFrom(disk, backup);
+          if (await wasRestoredFrom(disk, backup.sum)) return restoreFrom(disk, backup, place);
           tell(
             `${from.path} has a newer backup than this node has restored, so the node keeps its number of shards: to change that, name the earlier backup in the option restore`,
           );
@@ -139,17 +146,19 @@ export function withBackup<T>(path: string, use: (backup: Backup) => Promise<T>)
 function withSource<T>(
   given: RestoredFile | RestoreSource,
   warn: (text: string) => void,
-  use: (source: RestoreSource) => Promise<T>,
+  use: (source: RestoreSource, place: string) => Promise<T>,
 ): Promise<T> {
-  if ("state" in given) return use(given);
-  const { path, migrations, identity } = given;
-  const open = async (full: string, file: DiskFile): Promise<T> => {
-    if (await isDatabase(file)) return use(await databaseFile(full, file, migrations));
-    if (migrations === undefined) return use(await Backup.open(full, file));
+  if ("state" in given) return use(given, given.path);
+  const { path, migrations, identity, credentials } = given;
+  const open = async (full: string, file: DiskFile, place: string): Promise<T> => {
+    if (await isDatabase(file)) return use(await databaseFile(full, file, migrations), place);
+    if (migrations === undefined) return use(await Backup.open(full, file), place);
     throw new BadBackup(`${full} is not an SQLite database: if it is a backup, leave out restore.migrations`);
   };
-  return withPlainFile(path, { path: identity, option: "restore.identity", warn }, (plain) =>
-    withFile(plain, open),
+  return withPlainFile(
+    path,
+    { path: identity, option: "restore.identity", warn, credentials },
+    (plain, place) => withFile(plain, (full, file) => open(full, file, place)),
   );
 }
 

@@ -151,11 +151,24 @@ test("options: an unknown name is reported but has no effect", () => {
   assert.match(faults[0]!, /ignores "electionMS": its options are .*electionMs/);
 });
 
+const secret = "0123456789abcdef".repeat(2);
+
+test("options: a peer port that other machines can reach is reported, unless it is protected", () => {
+  const exposed = { ...right, listen: "0.0.0.0:7001" };
+  assert.match(checkOptions(exposed).faults.join(), /peer port 0.0.0.0:7001 .* secret or tls/);
+  assert.deepEqual(checkOptions({ ...exposed, secret }).faults, []);
+  assert.deepEqual(checkOptions({ ...right, listen: "[::1]:7001" }).faults, []);
+});
+
 test("options: an address that only this machine can reach is reported, unless there is only one replica", () => {
-  const { faults } = checkOptions({ ...right, members: { 1: "0.0.0.0:7001", 2: "a:7001", 3: "[::]:7001" } });
+  const { faults } = checkOptions({
+    ...right,
+    secret,
+    members: { 1: "0.0.0.0:7001", 2: "a:7001", 3: "[::]:7001" },
+  });
   assert.equal(faults.length, 2);
   assert.match(faults[0]!, /cannot reach replica 1 at 0.0.0.0:7001: .* listen: "0.0.0.0:7001"$/);
-  assert.deepEqual(checkOptions({ ...right, members: { 1: "0.0.0.0:7001" } }).faults, []);
+  assert.deepEqual(checkOptions({ ...right, secret, members: { 1: "0.0.0.0:7001" } }).faults, []);
 });
 
 test("options: a machine that lacks a method is refused with the name of the method", () => {

@@ -1,6 +1,6 @@
 // Checks the options of `createReplica` before anything starts. Rule: each error message names the option, the value
 // given and the value expected; options that a released version accepted stay valid.
-import { type HostPort, hostPortText } from "../../base/host-port.js";
+import { type HostPort, hostPortText, isLoopback } from "../../base/host-port.js";
 import { checkKnown } from "../../base/known-options.js";
 import type { ClusterMember } from "../../paxos/cluster/genesis.js";
 import type { GivenQuorums, QuorumRule } from "../../paxos/terms/quorum-sizes.js";
@@ -14,6 +14,7 @@ import type { About } from "../replica/members/requests.js";
 import { type CheckedDiscovery, discoveryOf } from "./discover-options.js";
 import { parseAddress, shown } from "./option-values.js";
 import { quorumRuleOf } from "./quorum-options.js";
+import { type CredentialsProvider, checkCredentials } from "./s3/credentials-option.js";
 import { placeRefusal } from "./s3/url.js";
 
 const METHODS = ["encode", "decode", "apply", "query", "snapshot", "restore"] as const;
@@ -138,6 +139,7 @@ export function checkOptions(options: unknown): CheckedOptions {
     if (unused !== undefined)
       throw new TypeError(`${unused} has no effect with a network of your own: remove it`);
   }
+  const tcp = network === null ? tcpOf(members, discovery, given.listen ?? own) : null;
   return {
     id: id as number,
     join,
@@ -147,7 +149,7 @@ export function checkOptions(options: unknown): CheckedOptions {
     storage,
     network,
     members: isPlaced ? named(members, given.names) : [{ id: 0, address: own }],
-    tcp: network === null ? tcpOf(members, discovery, given.listen ?? own) : null,
+    tcp,
     token,
     witness: witnessOf(given.witness, members),
     quorum: join === null ? quorumOf(given.quorums, discovery?.size ?? members.size) : "majority",
@@ -159,6 +161,7 @@ export function checkOptions(options: unknown): CheckedOptions {
         ? []
         : [`createReplica ignores ${names}: its options are ${REPLICA_OPTIONS.join(", ")}`]),
       ...(network === null ? unreachable(members) : []),
+      ...(tcp === null ? [] : unprotected(tcp.listen, given)),
     ],
   };
 }
@@ -291,6 +294,13 @@ function unreachable(members: ReadonlyMap<number, string>): string[] {
     );
 }
 
+function unprotected(listen: HostPort, { secret = null, tls = null }: Given): string[] {
+  if (secret !== null || tls !== null || isLoopback(listen)) return [];
+  return [
+    `anyone who can connect to the peer port ${hostPortText(listen)} can read and change all data: set the option secret or tls in the whole cluster`,
+  ];
+}
+
 function named(members: ReadonlyMap<number, string>, names: unknown): ClusterMember[] {
   const given = (names ?? {}) as Given;
   if (typeof given !== "object") {
@@ -367,13 +377,16 @@ export interface RestoredFile {
   readonly path: string;
   readonly migrations?: number | undefined;
   readonly identity?: string | undefined;
+  readonly credentials?: CredentialsProvider | undefined;
 }
 
 function restoredFileOf(restore: unknown): RestoredFile | null {
   if (restore === null) return null;
   const isObject = typeof restore === "object" && !Array.isArray(restore) && isPlain(restore);
-  if (isObject) checkKnown("restore", restore, ["path", "migrations", "identity"]);
-  const { path, migrations, identity } = (isObject ? restore : { path: restore }) as RestoredFile;
+  if (isObject) checkKnown("restore", restore, ["path", "migrations", "identity", "credentials"]);
+  const { path, migrations, identity, credentials } = (
+    isObject ? restore : { path: restore }
+  ) as RestoredFile;
   if (typeof path !== "string" || path === "") {
     const name = isObject ? "restore.path" : "restore";
     throw new TypeError(`${name} must be the path of a backup or an SQLite file, not ${shown(path)}`);
@@ -384,8 +397,9 @@ function restoredFileOf(restore: unknown): RestoredFile | null {
     throw new TypeError(
       `restore.identity must be the path of a file from age-keygen, not ${shown(identity)}`,
     );
+  checkCredentials("restore", credentials);
   if (migrations === undefined || (Number.isSafeInteger(migrations) && migrations > 0))
-    return { path, migrations, ...(identity && { identity }) };
+    return { path, migrations, ...(identity && { identity }), ...(credentials && { credentials }) };
   throw new TypeError(
     `restore.migrations must be the number of migrations that the file has, at least 1, not ${shown(migrations)}`,
   );

@@ -8,6 +8,7 @@ import { checkKnown } from "../../base/known-options.js";
 import { isNoSpace } from "../../base/no-space.js";
 import { allKnow } from "../../base/protocol-versions.js";
 import { inTime } from "../../base/wait.js";
+import { isRestoredToken } from "../../paxos/cluster/genesis.js";
 import type { Roster } from "../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../paxos/terms/ballot.js";
 import type { GivenQuorums } from "../../paxos/terms/quorum-sizes.js";
@@ -442,6 +443,11 @@ export class Replica<C, R, Q, A> {
   /** The ids of the first members' data directories; null until it takes part. */
   get firstDiskIds(): readonly string[] | null {
     return this.#running?.genesis.members.map(({ diskId }) => diskId) ?? null;
+  }
+
+  /** Whether its cluster has started from no backup or file; false until it takes part. */
+  get hasBegunEmpty(): boolean {
+    return this.#running !== null && !isRestoredToken(this.#running.genesis.token);
   }
 
   /** Whether it takes part without a vote. Cheaper than `members`. */

@@ -1,6 +1,8 @@
 // Opens, commits and replaces the database of the objects, together with the rest of the replicated state.
 
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { assert } from "../../base/assert.js";
+import type { CancelSignal } from "../../base/cancel.js";
 import { stateBytes, stateIn } from "../../library/machine/json-state.js";
 import type { DurableState, ScrubStep, StatePlace } from "../../library/machine/machine.js";
 import { decodeProgress } from "../../library/machine/progress.js";
@@ -39,6 +41,8 @@ export interface Share {
   readonly copies: number;
 }
 
+/** How long the check of a backup keeps the thread at a time. */
+const CHECK_MS = 2;
 const NOTHING = new Uint8Array(0);
 const EMPTY: Head = {
   slot: 0,
@@ -169,6 +173,22 @@ export class SavedObjects implements DurableState {
       this.#objects.lastBatch = null;
     }
     if (this.#head.caveats !== undefined) this.#tell(restoredWith(this.#head.caveats));
+  }
+
+  checkSnapshot(chunks: AsyncIterable<Uint8Array>, signal: CancelSignal): Promise<void> {
+    return this.#files.checkSnapshot(chunks, async (path) => {
+      const copy = new ObjectDatabase(this.#options.driver, path, false);
+      try {
+        while (!signal.aborted) {
+          const until = performance.now() + CHECK_MS;
+          if (copy.scrub(() => performance.now() >= until).isEnd) return null;
+          await nextTurn();
+        }
+        throw signal.reason;
+      } finally {
+        copy.close();
+      }
+    });
   }
 
   scrub(isOver: () => boolean): ScrubStep {

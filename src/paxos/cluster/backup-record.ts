@@ -25,4 +25,6 @@ export interface BackupRecord {
   readonly claims: readonly BackupClaim[];
   /** The backups of the series up to this time are the cluster's too. */
   readonly ownsUpTo: number;
+  /** If the cluster began empty: the time of its first backup. Earlier ones in the same place are a predecessor's. */
+  readonly firstAt?: number;
 }

@@ -103,6 +103,11 @@ export function restoredToken(token: string, sum: string): string {
   return `${token}, restored from ${sum}`;
 }
 
+/** Whether the cluster with this token has started from a backup or a file. */
+export function isRestoredToken(token: string): boolean {
+  return token.includes(restoredToken("", ""));
+}
+
 /** The genesis for replicas with these disks; `diskIds` must name one for every member. */
 export function makeGenesis(config: ClusterConfig, diskIds: ReadonlyMap<ReplicaId, string>): Genesis {
   const members = config.members

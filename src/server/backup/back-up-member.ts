@@ -26,7 +26,6 @@ import type { Slot } from "../../paxos/terms/ballot.js";
 import { KvMachine } from "../kv/machine.js";
 import { backupPieces } from "../kv/persistence/backup-format.js";
 import { UnknownStoreFormat } from "../kv/records/record-store.js";
-import { LmdbRecordStore } from "../lmdb/record-store.js";
 import { checkInChild } from "../lmdb/store-check.js";
 import { notCopied, withStoreCopy } from "../lmdb/store-copy.js";
 import { StoreMark } from "../lmdb/store-mark.js";
@@ -121,6 +120,8 @@ async function writeSnapshot(
   files: SnapshotFiles,
 ): Promise<{ readonly chosenUpTo: Slot; readonly info: SnapshotInfo }> {
   const clock = new NodeClock();
+  // Only now, because the same commands serve the libraries, which are installed without lmdb.
+  const { LmdbRecordStore } = await import("../lmdb/record-store.js");
   const machine = await KvMachine.open(await LmdbRecordStore.open(scratch));
   try {
     const log = await SurvivingLog.open(disk, machine.held().slot, clock);

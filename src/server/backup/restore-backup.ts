@@ -37,7 +37,6 @@ import { Sessions } from "../../paxos/cluster/sessions.js";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
 import { KvMachine } from "../kv/machine.js";
 import { MAX_IMPORTED_REVISION } from "../kv/requests/migration.js";
-import { LmdbRecordStore } from "../lmdb/record-store.js";
 import { checkSource, isEtcdMemberFile, type RestoreSource, type SourceOptions } from "./restore-source.js";
 
 /**
@@ -186,6 +185,8 @@ async function buildStore(
   { slot, bumped }: RestoredFrom,
   meta: Uint8Array,
 ): Promise<void> {
+  // Only now, because the same commands serve the libraries, which are installed without lmdb.
+  const { LmdbRecordStore } = await import("../lmdb/record-store.js");
   const machine = await KvMachine.open(await LmdbRecordStore.open(join(path, STORE_NAME)));
   try {
     await backup.fill(machine, () => machine.commit(slot, meta));

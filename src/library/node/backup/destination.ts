@@ -1,5 +1,6 @@
 // Where backups are kept: in a directory, or under a prefix in an object store.
 import { createHash } from "node:crypto";
+import type { CredentialsProvider } from "../s3/credentials-option.js";
 import { chunksOf } from "./local-files.js";
 import type { NamedBackup } from "./names.js";
 
@@ -42,6 +43,7 @@ export interface Access {
   /** Ends whatever could take long. */
   readonly signal?: AbortSignal | undefined;
   readonly warn: (text: string) => void;
+  readonly credentials?: CredentialsProvider | undefined;
 }
 
 export const DIFFERS = "what was read back differs from what was written; check the storage, and save again";

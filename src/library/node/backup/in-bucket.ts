@@ -39,11 +39,11 @@ export class InBucket implements Destination {
   readonly #signal: AbortSignal | undefined;
   readonly #warn: Access["warn"];
 
-  constructor(url: string, { signal, warn }: Access) {
+  constructor(url: string, { signal, warn, credentials }: Access) {
     this.#folder = url.replace(/\/?$/, "/");
     const { bucket, key } = parseS3Url(this.#folder);
     this.#prefix = key;
-    this.#bucket = new Bucket(bucket, process.env, PATIENCE, warn);
+    this.#bucket = new Bucket(bucket, process.env, PATIENCE, warn, credentials);
     this.#signal = signal;
     this.#warn = warn;
   }

@@ -5,9 +5,13 @@ import { type LocalReplica, saveBackupRecord } from "../../replica/members/membe
 import type { Ledger } from "./ownership.js";
 
 /** `discover` is empty without discovery. */
-export function ledgerOf(replica: LocalReplica, discover: readonly HostPort[]): Ledger {
+export function ledgerOf(
+  replica: LocalReplica & { readonly hasBegunEmpty: boolean },
+  discover: readonly HostPort[],
+): Ledger {
   return {
     isKept: () => allKnow(replica.roster, "backupRecord"),
+    hasBegunEmpty: () => replica.hasBegunEmpty && allKnow(replica.roster, "emptyStart"),
     record: () => replica.roster?.backups,
     site: () => ({
       discover: discover.map(hostPortText),

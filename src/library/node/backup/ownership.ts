@@ -11,6 +11,8 @@ const MAX_CLAIMS = 48;
 export interface Ledger {
   /** False while a member has a release that knows no record. */
   isKept(): boolean;
+  /** Whether the cluster has started from no backup or file, and its record may say so. */
+  hasBegunEmpty?(): boolean;
   /** Undefined until the first one is saved. */
   record(): BackupRecord | undefined;
   site(): ClusterSite;

@@ -5,6 +5,7 @@ import { basename, dirname } from "node:path";
 import { BadBackup } from "../../replica/snapshots/bad-backup.js";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
 import { fileErrorIn, fileSentence } from "../directory/file-errors.js";
+import type { CredentialsProvider } from "../s3/credentials-option.js";
 import { StoreError } from "../s3/store-error.js";
 import { isUrl, parseS3Url } from "../s3/url.js";
 import { ARMOR_BEGIN, MAX_SPACE_BYTES, unarmored } from "./armor.js";
@@ -25,6 +26,7 @@ export interface Reading {
   readonly path: string | undefined;
   /** How the user gives one. */
   readonly option: string;
+  readonly credentials?: CredentialsProvider | undefined;
   readonly warn: Warn;
 }
 
@@ -38,10 +40,16 @@ export interface Saving<T> {
 }
 
 /** Whether this stands for the backups under it. A slash at its end says so without asking the store. */
-export async function isPrefix(place: string, warn: Warn): Promise<boolean> {
+export async function isPrefix(
+  place: string,
+  warn: Warn,
+  credentials?: CredentialsProvider,
+): Promise<boolean> {
   if (!isUrl(place)) return false;
   if (place.endsWith("/") || parseS3Url(place).key === "") return true;
-  return (await (await openDestination(place, { warn })).list().catch(failedAt(place))).length > 0;
+  return (
+    (await (await openDestination(place, { warn, credentials })).list().catch(failedAt(place))).length > 0
+  );
 }
 
 /** Stores the file that `make` writes. Under a prefix, it is named after the time. */
@@ -84,7 +92,9 @@ export async function withPlainFile<T>(
   use: (file: string, place: string) => Promise<T>,
 ): Promise<T> {
   if (!isUrl(given) && !(await isEncryptedFile(given))) return use(given, given);
-  const place = (await isPrefix(given, reading.warn)) ? await newestUnder(given, reading.warn) : given;
+  const place = (await isPrefix(given, reading.warn, reading.credentials))
+    ? await newestUnder(given, reading)
+    : given;
   return withTemporaryFile(async (file) => {
     await writeFile(file, plainChunksOf(place, reading), { mode: 0o600 }).catch(failedAt(place, file));
     return use(file, place).catch((error: unknown) => {
@@ -96,8 +106,8 @@ export async function withPlainFile<T>(
 }
 
 /** It does not choose among clusters: one that has lost all disks may have formed again, and backed up nothing. */
-async function newestUnder(prefix: string, warn: Warn): Promise<string> {
-  const from = await openDestination(prefix, { warn });
+async function newestUnder(prefix: string, access: Access): Promise<string> {
+  const from = await openDestination(prefix, access);
   const listed = await from.list().catch(failedAt(prefix));
   const backups = listed.filter(({ isVerified }) => isVerified).sort((a, b) => a.at - b.at);
   const newest = backups.at(-1);
@@ -128,8 +138,11 @@ function choicesOf(from: Destination, backups: readonly NamedBackup[]): string {
   return lines.sort().slice(-SHOWN_CHOICES).join("");
 }
 
-async function* plainChunksOf(place: string, { path, option, warn }: Reading): AsyncGenerator<Uint8Array> {
-  const from = await openDestination(dirname(place), { warn });
+async function* plainChunksOf(
+  place: string,
+  { path, option, ...access }: Reading,
+): AsyncGenerator<Uint8Array> {
+  const from = await openDestination(dirname(place), access);
   const read = (): Chunks => from.read(basename(place));
   const form = await formOf(read());
   if (form === "plain") return yield* read();

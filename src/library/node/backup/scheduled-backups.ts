@@ -16,7 +16,8 @@ const STUCK_MS = 3_600_000;
 /** Time to learn of the last backup after a start, or to pass on the turn, before the alarm is raised. */
 const GRACE_MS = 15_000;
 
-export type Directory = Pick<BackupSeries, "open" | "save">;
+export type Directory = Pick<BackupSeries, "open" | "save"> &
+  Partial<Pick<BackupSeries, "checkPredecessors">>;
 
 export interface BackupPorts {
   readonly replica: {
@@ -49,6 +50,10 @@ export class ScheduledBackups {
   #lastAt = 0;
   #ownAt = 0;
   #wasOverdue = false;
+  #predecessorAlarm: string | undefined;
+  /** When to look for the backups of a predecessor, in monotonic time. */
+  #lookAt = 0;
+  #looking: Promise<void> | undefined;
   /** When a migration was last seen in progress, in monotonic time. */
   #migratingAt = Number.NEGATIVE_INFINITY;
   /** When it was last seen that no migration had ended, in milliseconds since 1970. */
@@ -73,14 +78,16 @@ export class ScheduledBackups {
   }
 
   alarms(): string[] {
-    return [this.#overdueText(), this.#failure?.text].filter((text) => text !== undefined);
+    return [this.#overdueText(), this.#failure?.text, this.#predecessorAlarm].filter(
+      (text) => text !== undefined,
+    );
   }
 
   /** Abandons a backup in progress, and resolves when its file is deleted. */
   async stop(): Promise<void> {
     this.#stopping.abort();
     this.#stopTicks();
-    await this.#work?.done;
+    await Promise.all([this.#work?.done, this.#looking]);
   }
 
   #tick(): void {
@@ -99,6 +106,22 @@ export class ScheduledBackups {
       this.#begin(false, () => this.#open(directory));
     }
     void this.#report(this.#directory);
+    if (this.#ports.clock.now() >= this.#lookAt) this.#looking = this.#lookForPredecessors(this.#directory);
+  }
+
+  async #lookForPredecessors(directory: Directory): Promise<void> {
+    const { clock, logger } = this.#ports;
+    this.#lookAt = Number.POSITIVE_INFINITY;
+    try {
+      const alarm = await directory.checkPredecessors?.(this.#stopping.signal);
+      if (alarm && alarm !== this.#predecessorAlarm) logger.warn({}, alarm);
+      this.#predecessorAlarm = alarm ?? undefined;
+      if (alarm !== null)
+        this.#lookAt = clock.now() + (alarm === undefined ? 0 : Math.min(RETRY_MS, this.intervalMs));
+    } catch (error) {
+      this.#fail(error as Error);
+      this.#lookAt = clock.now() + this.#plan.intervalMs;
+    }
   }
 
   #noteMigration(): void {

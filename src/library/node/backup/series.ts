@@ -10,6 +10,7 @@ import { messageOf } from "../../../base/thrown.js";
 import type { StateSnapshot } from "../../replica/status.js";
 import { causeAndWayOut, fileErrorIn } from "../directory/file-errors.js";
 import { randomHex } from "../random-hex.js";
+import type { CredentialsProvider } from "../s3/credentials-option.js";
 import { StoreError } from "../s3/store-error.js";
 import { isUrl } from "../s3/url.js";
 import { copyOf, type Destination, type StoredBackup } from "./destination.js";
@@ -26,6 +27,7 @@ import {
   wholeSeries,
   withClaim,
 } from "./ownership.js";
+import { begunEmptyText, newestOfOthers, type Origin, olderOriginText } from "./predecessors.js";
 
 /** What a backup leaves free on the disk of the data directory, so that the member can go on writing. */
 const RESERVED_BYTES = 256 << 20;
@@ -39,6 +41,7 @@ export interface BackupPlan {
   readonly keep: number;
   /** Public keys of age. Without any, backups are not encrypted. */
   readonly recipients?: readonly string[];
+  readonly credentials?: CredentialsProvider | undefined;
 }
 
 export interface BackupOwner {
@@ -49,6 +52,8 @@ export interface BackupOwner {
   /** Empty if the program has storage of its own. */
   readonly dataDir: string;
   readonly ledger: Ledger;
+  /** Set if this process has restored its data directory. */
+  readonly origin?: Origin | undefined;
 }
 
 /** The files of the server and of the library differ. */
@@ -120,6 +125,30 @@ export class BackupSeries {
     return saved;
   }
 
+  /**
+   * Resolves with an alarm if the cluster began empty beside backups that are still there, and warns if it has started
+   * from an older file. Null: there is no need to ask again. Undefined: the record cannot tell yet.
+   */
+  async checkPredecessors(signal: PlatformSignal): Promise<string | null | undefined> {
+    const { ledger, origin } = this.#owner;
+    const record = ledger.record();
+    if (record === undefined) return undefined;
+    if (record.firstAt === undefined && origin === undefined) return null;
+    // Opening and saving give the destination's warnings.
+    const to = await openDestination(this.#plan.directory, {
+      signal,
+      warn: () => {},
+      credentials: this.#plan.credentials,
+    });
+    const upTo = record.firstAt === undefined ? Number.POSITIVE_INFINITY : record.firstAt - 1;
+    const newest = newestOfOthers(await to.list(), record.series, upTo);
+    if (newest === undefined) return null;
+    if (origin === undefined) return begunEmptyText(to, newest);
+    const text = await olderOriginText(to, newest, origin);
+    if (text !== null) this.#warn(text);
+    return null;
+  }
+
   /** A warning that comes with every backup is given once. */
   #open(signal: PlatformSignal): Promise<Destination> {
     const earlier = this.#warnings;
@@ -129,7 +158,7 @@ export class BackupSeries {
       if (!earlier.has(text) && !current.has(text)) this.#warn(text);
       current.add(text);
     };
-    return openDestination(this.#plan.directory, { signal, warn });
+    return openDestination(this.#plan.directory, { signal, warn, credentials: this.#plan.credentials });
   }
 
   /** Puts the name of the next backup into the cluster's log, and returns its series. */
@@ -156,8 +185,14 @@ export class BackupSeries {
       // A copy from before the first backup would find the founding series, so that is only for those who have used it.
       const isNew = reason !== undefined || (record === undefined && own.length === 0);
       const owned = withClaim(isNew ? emptySeries(randomHex(4)) : before, { at, replica }, listed);
+      const firstAt = record === undefined && isNew && ledger.hasBegunEmpty?.() ? at : record?.firstAt;
       const isSaved = await ledger
-        .save({ ...owned, number: (record?.number ?? 0) + 1, site })
+        .save({
+          ...owned,
+          number: (record?.number ?? 0) + 1,
+          site,
+          ...(firstAt !== undefined && { firstAt }),
+        })
         .catch(blameLog);
       if (!isSaved) continue;
       if (reason !== undefined) {

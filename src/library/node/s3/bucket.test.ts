@@ -16,6 +16,8 @@ import { scratchFolder } from "../../../../test/support/scratch-folder.js";
 import { makeAuthority } from "../../../transport/tls/certificates-for-tests.js";
 import type { Values } from "./aws-files.js";
 import { Bucket } from "./bucket.js";
+import { Credentials } from "./credentials.js";
+import type { CredentialsProvider } from "./credentials-option.js";
 import { PATIENCE, withRetries } from "./request.js";
 import { containerUrl, instanceUrl } from "./role-keys.js";
 import { readSettings } from "./settings.js";
@@ -267,4 +269,35 @@ test("the addresses of agents are computed only from settings that ask for them"
   assert.equal(instanceUrl(await readSettings({})), null);
   const asked = await readSettings({ AWS_EC2_METADATA_DISABLED: "false" });
   assert.equal(instanceUrl(asked)?.href, "http://169.254.169.254/");
+});
+
+test("a login of the profile that is not followed is reported, also beside a web identity", async () => {
+  const identity = { AWS_WEB_IDENTITY_TOKEN_FILE: fileWith("token"), AWS_ROLE_ARN: "pod" };
+  for (const [line, expected] of [
+    ["source_profile = other", /^source_profile .* web identity/],
+    ["role_arn = backups", /^role_arn /],
+    ["role_arn = pod", /^$/],
+  ] as const) {
+    const settings = await readSettings({ ...identity, AWS_CONFIG_FILE: fileWith("[default]", line) });
+    assert.match(new Credentials().warnings(settings).join(), expected);
+  }
+});
+
+test("the program's function comes before all settings, and is named if it fails or hangs", async (t) => {
+  const { seen, there } = await mockStore(t, () => [204, ""]);
+  const bucket = (provider: CredentialsProvider, idleMs = 60_000) =>
+    new Bucket("b", { ...there, ...KEYS }, { tries: 1, pauseMs: 1, idleMs }, assert.fail, provider);
+  let calls = 0;
+  const same = bucket(async () => {
+    calls += 1;
+    const expiration = new Date(Date.now() + (calls === 1 ? 60_000 : 3_600_000));
+    return { accessKeyId: `own${calls}`, secretAccessKey: "s", expiration };
+  });
+  for (let i = 0; i < 3; i += 1) await same.delete("k");
+  assert.deepEqual(
+    seen.map(({ headers }) => /Credential=(.*?)\//.exec(headers.authorization!)![1]),
+    ["own1", "own2", "own2"],
+  );
+  await assert.rejects(bucket(() => ({}) as never).delete("k"), /option credentials .* lacks accessKeyId/);
+  await assert.rejects(bucket(() => new Promise(() => {}), 1).delete("k"), /option credentials .* no answer/);
 });

@@ -5,6 +5,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { AwsV4Signer } from "aws4fetch";
 import type { Values } from "./aws-files.js";
 import { Credentials } from "./credentials.js";
+import type { CredentialsProvider } from "./credentials-option.js";
 import { bucketUrl } from "./endpoints.js";
 import { ignoredSettings } from "./ignored-settings.js";
 import { type Answer, lacking, PATIENCE, type Patience, required, send, withRetries } from "./request.js";
@@ -34,7 +35,7 @@ export class Bucket {
   readonly #name: string;
   readonly #env: Values;
   readonly #patience: Patience;
-  readonly #credentials = new Credentials();
+  readonly #credentials: Credentials;
   readonly #warn: (text: string) => void;
   /** Deriving one costs more than signing with it. A `Bucket` serves one backup, so there are few. */
   readonly #signingKeys = new Map<string, ArrayBuffer>();
@@ -47,7 +48,9 @@ export class Bucket {
     env: Values = process.env,
     patience: Patience = PATIENCE,
     warn: (text: string) => void = () => {},
+    provider?: CredentialsProvider,
   ) {
+    this.#credentials = new Credentials(provider);
     this.#warn = warn;
     this.#name = name;
     this.#env = env;
@@ -166,7 +169,9 @@ export class Bucket {
     url.search = Object.entries(query)
       .map(([name, value]) => `${name}=${encoded(value)}`)
       .join("&");
-    if (!this.#hasCheckedSettings) for (const text of ignoredSettings(settings, url)) this.#warn(text);
+    if (!this.#hasCheckedSettings)
+      for (const text of [...ignoredSettings(settings, url), ...this.#credentials.warnings(settings)])
+        this.#warn(text);
     this.#hasCheckedSettings = true;
     const attempt = async (): Promise<Answer> => {
       const keys = await this.#credentials.keys(settings, limits);

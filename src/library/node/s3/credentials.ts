@@ -1,5 +1,9 @@
 // Finds the keys that sign requests, in the order of the AWS CLI. Rule: only what is configured is tried, so no
 // metadata service is asked unless a setting says so.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "../../../base/thrown.js";
+import type { CredentialsProvider } from "./credentials-option.js";
 import {
   containerKeys,
   containerUrl,
@@ -33,10 +37,32 @@ interface Keys {
 }
 
 export class Credentials {
+  readonly #provider: CredentialsProvider | undefined;
   #temporary: { readonly keys: Keys; readonly expiresAt: number } | null = null;
+
+  constructor(provider?: CredentialsProvider) {
+    this.#provider = provider;
+  }
+
+  /** About the settings by which the CLI would log in as somebody else. */
+  warnings(settings: AwsSettings): string[] {
+    const { env, profile } = settings;
+    if (this.#provider !== undefined || env.AWS_ACCESS_KEY_ID) return [];
+    const hasWebIdentity = Boolean(env.AWS_WEB_IDENTITY_TOKEN_FILE || profile.web_identity_token_file);
+    const role = hasWebIdentity ? env.AWS_ROLE_ARN || profile.role_arn : undefined;
+    const ignored =
+      unsupportedLogin(settings) ?? (profile.role_arn && profile.role_arn !== role ? "role_arn" : undefined);
+    if (ignored === undefined) return [];
+    const instead = hasWebIdentity
+      ? "the role of the web identity is used"
+      : "only keys in that profile are used";
+    return [`${ignored} in the AWS profile is not followed: ${instead}`];
+  }
 
   async keys(settings: AwsSettings, limits: Limits): Promise<Keys> {
     const { env, profile } = settings;
+    const provider = this.#provider;
+    if (provider !== undefined) return this.#ofRole(() => providedKeys(provider, limits));
     if (env.AWS_ACCESS_KEY_ID)
       return checked(env.AWS_ACCESS_KEY_ID, env.AWS_SECRET_ACCESS_KEY, env.AWS_SESSION_TOKEN);
     const tokenFile = env.AWS_WEB_IDENTITY_TOKEN_FILE || profile.web_identity_token_file;
@@ -70,10 +96,33 @@ export class Credentials {
 }
 
 /** The setting of the profile by which the CLI would get its keys, if we cannot follow it. */
-export function unsupportedLogin({ env, profile }: AwsSettings): string | undefined {
-  if (env.AWS_ACCESS_KEY_ID || env.AWS_WEB_IDENTITY_TOKEN_FILE || profile.web_identity_token_file)
-    return undefined;
+function unsupportedLogin({ profile }: AwsSettings): string | undefined {
   return OTHER_LOGINS.find((setting) => profile[setting] !== undefined);
+}
+
+async function providedKeys(provider: CredentialsProvider, { idleMs, signal }: Limits): Promise<RoleKeys> {
+  const done = new AbortController();
+  // A function that hangs must not keep the replica from closing.
+  const timeout = async (): Promise<never> => {
+    await sleep(idleMs, undefined, { signal: AbortSignal.any([done.signal, ...(signal ? [signal] : [])]) });
+    throw new Error(`no answer within ${idleMs} ms`);
+  };
+  try {
+    const given = await Promise.race([provider(), timeout()]);
+    if (!given?.accessKeyId || !given.secretAccessKey)
+      throw new Error("its result lacks accessKeyId or secretAccessKey");
+    return {
+      AccessKeyId: given.accessKeyId,
+      SecretAccessKey: given.secretAccessKey,
+      Token: given.sessionToken ?? "",
+      Expiration: String(given.expiration),
+    };
+  } catch (error) {
+    signal?.throwIfAborted();
+    throw new StoreError(`the function in the option credentials has failed: ${messageOf(error)}`);
+  } finally {
+    done.abort();
+  }
 }
 
 function noCredentials(): StoreError {

@@ -1,5 +1,4 @@
 // The settings that the AWS CLI follows and we do not. None of them changes the bucket, so they only draw a warning.
-import { unsupportedLogin } from "./credentials.js";
 import type { AwsSettings } from "./settings.js";
 
 /** `url` is that of the bucket. */
@@ -13,9 +12,6 @@ export function ignoredSettings(settings: AwsSettings, url: URL): string[] {
       `${proxy} is not followed: requests go straight to ${url.origin}; if that is right, add its host to NO_PROXY`,
     );
   }
-  const login = unsupportedLogin(settings);
-  if (login !== undefined)
-    warnings.push(`${login} in the AWS profile is not followed: only keys in that profile are used`);
   const signature = profile["s3.signature_version"];
   if (signature !== undefined && signature !== "s3v4")
     warnings.push("signature_version in the AWS profile is not followed: requests are signed with version 4");

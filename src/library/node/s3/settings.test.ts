@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { scratchFolder } from "../../../../test/support/scratch-folder.js";
 import type { Values } from "./aws-files.js";
 import { objectUrl } from "./bucket.js";
+import { Credentials } from "./credentials.js";
 import { ignoredSettings } from "./ignored-settings.js";
 import { type AwsSettings, readSettings } from "./settings.js";
 
@@ -80,9 +81,13 @@ test("what would lead elsewhere than its author means is refused", async () => {
   await assert.rejects(urlOf("", {}, "b--use1-az4--x-s3"), /general purpose bucket/);
 });
 
+function allWarnings(settings: AwsSettings, url: URL): string[] {
+  return [...ignoredSettings(settings, url), ...new Credentials().warnings(settings)];
+}
+
 test("a setting that is not followed draws a warning", async () => {
   const warningsOf = async (config: string, env: Values = {}): Promise<string[]> =>
-    ignoredSettings(await settingsOf(`[default]\n${config}`, env), new URL("https://s3.example.com"));
+    allWarnings(await settingsOf(`[default]\n${config}`, env), new URL("https://s3.example.com"));
   const proxy = { HTTPS_PROXY: "http://proxy" };
   assert.match(String(await warningsOf("", proxy)), /^HTTPS_PROXY is not followed/);
   assert.deepEqual(await warningsOf("", { ...proxy, NO_PROXY: "a, .example.com" }), []);

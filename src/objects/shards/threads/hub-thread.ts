@@ -5,6 +5,7 @@ import type { Logger } from "../../../library/replica/status.js";
 import { checkNode, startHub, timingOf } from "../assembly.js";
 import { SNAPSHOT_KEPT_MS, snapshotExpired } from "../backups/backups.js";
 import { closeAll } from "../host/host.js";
+import { withProviders } from "./lent-credentials.js";
 import { sentError, withError } from "./sent-error.js";
 import {
   assemblyOf,
@@ -19,7 +20,7 @@ import { type Supervision, type WatchedHost, watchedHost } from "./watched-host.
 
 const READINGS_MS = 250;
 
-const { synodSetup, ports, leftovers } = workerData as HubData;
+const { synodSetup, ports, leftovers, lent } = workerData as HubData;
 announceLeftoversTo(leftovers);
 let isInspectorOpen = false;
 const waits = new Map<number, AbortController>();
@@ -80,7 +81,8 @@ function logging(level: keyof Logger): Logger["info"] {
 }
 
 const logger = { info: logging("info"), warn: logging("warn"), error: logging("error") };
-const assembly = assemblyOf({ ...synodSetup, replica: { ...synodSetup.replica, logger } });
+const replica = withProviders(synodSetup.replica, lent, (option) => () => program.ask("credentials", option));
+const assembly = assemblyOf({ ...synodSetup, replica: { ...replica, logger } });
 const timing = timingOf(assembly);
 const { hub, control } = startHub(assembly, timing, checkNode(assembly, timing), () => closeAll(hosts));
 let hangs = 0;

@@ -6,6 +6,7 @@ import { type MessagePort, parentPort, Worker } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
 import type { OwnOptions, Readings } from "../../../library/create-replica.js";
 import { NODE_PLATFORM } from "../../../library/node/platform.js";
+import type { StoreCredentials } from "../../../library/node/s3/credentials-option.js";
 import type { Logger, ReplicaEvents } from "../../../library/replica/status.js";
 import type { NodeSnapshot, SnapshotOptions } from "../../node/node-snapshot.js";
 import type { Control } from "../../node/object-node.js";
@@ -13,6 +14,7 @@ import type { Assembly } from "../assembly.js";
 import { refusingOtherForm } from "../data-form.js";
 import { NODE_FOLDERS } from "../host/copy-folders.js";
 import type { HostPort, HubPort, RouterPort } from "../mesh/messages.js";
+import type { StoreOption } from "./lent-credentials.js";
 import { loadProgram } from "./program-module.js";
 import type { SentError } from "./sent-error.js";
 
@@ -29,6 +31,8 @@ export interface HubData {
   readonly ports: MessagePort[];
   /** For `announceLeftoversTo`. */
   readonly leftovers: MessagePort;
+  /** The options whose `credentials` the program has. */
+  readonly lent: readonly StoreOption[];
 }
 
 export interface HostData {
@@ -49,6 +53,7 @@ export interface ProgramForHub extends Pick<RouterPort, "onView"> {
   event(name: keyof ReplicaEvents, event: ReplicaEvents[keyof ReplicaEvents]): void;
   log(level: keyof Logger, fields: object, text: string): void;
   crashed(error: SentError): void;
+  credentials(option: StoreOption): Promise<StoreCredentials>;
   /** The last host has been stopped. */
   stalled(alarm: string): void;
 }

@@ -19,6 +19,7 @@ import type { Router } from "../routing/router.js";
 import { shardedNode } from "../sharded-node.js";
 import { type RouterForHost, routerForHost } from "./cluster-port.js";
 import { isInspectorOpen } from "./inspector.js";
+import { providersIn, withProviders } from "./lent-credentials.js";
 import { errorIn, withError } from "./sent-error.js";
 import {
   assemblyOf,
@@ -55,8 +56,11 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
   if (metrics) fillRegistry(metrics, { ...read, isOpen: () => isRunning });
   const leftovers = new MessageChannel();
   const channels = Array.from({ length: setup.settings.threads }, () => new MessageChannel());
+  const providers = providersIn(replica);
+  const lent = [...providers.keys()];
   const worker = startThread("hub", {
-    synodSetup: { ...setup, replica },
+    synodSetup: { ...setup, replica: withProviders(replica, lent, () => undefined) },
+    lent,
     ports: channels.map(({ port2 }) => port2),
     leftovers: leftovers.port2,
   });
@@ -94,6 +98,10 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
     // On its own, so that a logger that throws does not take the rest of the batch with it.
     log: (level, fields, text) => queueMicrotask(() => logger?.[level](withError(fields, errorIn), text)),
     crashed: (error) => fail(errorIn(error)),
+    async credentials(option) {
+      const { accessKeyId, secretAccessKey, sessionToken, expiration } = await providers.get(option)!();
+      return { accessKeyId, secretAccessKey, sessionToken, expiration };
+    },
     stalled(alarm) {
       stall = alarm;
       router.waiters.wake();
